@@ -1,13 +1,21 @@
 /** What a compiled topology offers to the code that runs it: `Streams` or `TestDriver`. */
+
 import type { Clock, Timers } from "../ports/clock.ts";
 import type { Entry } from "../ports/key-value-store.ts";
+import type { Dropped } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
+import type { InputRecord } from "./core/time/input.ts";
+import type { Stamp } from "./core/time/stamps.ts";
+
+export type { InputRecord };
 
 export interface Plan {
   readonly subtopologies: readonly Subtopology[];
   /** Every instance keeps all partitions of these topics, and catches up before it processes. */
   readonly globalTopics: readonly string[];
   readonly lineage: Lineage;
+  /** The steps whose input has no defined order. */
+  readonly racingSteps: readonly string[];
   /** Takes a table or windowed table of this topology, or its name. Throws INVALID_ARGUMENT. */
   storeOf(table: unknown): QueryableStore;
 }
@@ -34,6 +42,10 @@ export interface Subtopology {
   readonly sources: readonly PlannedTopic[];
   readonly sinks: readonly PlannedTopic[];
   readonly stores: readonly PlannedStore[];
+  /** Whether it writes or reads progress records. */
+  readonly isLinked: boolean;
+  /** The sources from which records reach it through repartition topics. */
+  readonly upstreamTopics: readonly string[];
   createProcessor(options: ProcessorOptions): Processor;
 }
 
@@ -64,6 +76,15 @@ export interface ScanRange {
 }
 
 export interface ProcessorOptions {
+  readonly partition: number;
+  /** The partition count of any subtopology's source. */
+  readonly tasksOf: (topic: string) => number;
+  /** Each source's committed offset and its `Inputs.note`. */
+  readonly committed?: ReadonlyMap<string, { readonly offset: number; readonly note: string }>;
+  /** The memory for one repartition topic's records that wait for other upstream tasks. */
+  readonly heldBytes?: number;
+  /** The longest that a task which reads its own `keyBy` pauses to let those records return. Default 0. */
+  readonly leadPauseMs?: number;
   readonly state: StateReader;
   /** Looks up record values by record keys in one of `globalTopics`. */
   readGlobal(
@@ -74,7 +95,7 @@ export interface ProcessorOptions {
   hasUnfetched(topic: string): boolean;
   /** Return records that fail in `failures`. Otherwise the first one rejects `process`. */
   readonly collectsFailures: boolean;
-  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
   readonly timers: Pick<Timers, "after">;
   /** Outlives the processor. Whoever passes it must replace a processor that throws `OversizedBatch`. */
   readonly batchSize?: BatchSize;
@@ -95,11 +116,12 @@ export interface RecordLimit {
  * rejected `process`, discard it and create another, which starts from the committed state.
  */
 export interface Processor {
-  /** Queues records of one source, in offset order. Their bytes must stay unchanged. */
-  add(topic: string, records: readonly InputRecord[]): void;
-  /** The number of records in a source's queue, for backpressure. */
-  queued(topic: string): number;
-  /** Whether `process` would make progress. With `closeAfterIdleMs`, time alone can make it true. */
+  readonly inputs: Inputs;
+  /** Whether a window with `closeAfterIdleMs` needs `onQuiet`. */
+  readonly awaitsQuiet: boolean;
+  /** At this monotonic time, neither this task nor any before it had unprocessed input. */
+  onQuiet(atMs: number): void;
+  /** Whether `process` would make progress. */
   readonly hasWork: boolean;
   /** Runs one batch. Calls must not overlap. Aborting `signal` ends async steps and rejects. */
   process(signal: AbortSignal): Promise<BatchResult>;
@@ -113,14 +135,50 @@ export interface Processor {
   changesStored(): void;
 }
 
-export interface InputRecord {
+/** The input that a task waits for. */
+export interface AwaitedInput {
   readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-  readonly timestamp: number;
-  readonly key: Buffer | null;
-  readonly value: Buffer | null;
-  readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
+  /** For a repartition topic, the partition number of the task before it that is furthest behind. */
+  readonly upstreamTask: number | null;
+}
+
+/** A task's input queues. Times are -1 until they are known. */
+export interface Inputs {
+  /** Whether a source needs records: the next ones, or those from an offset, after a `seek`. */
+  wanted(topic: string): number | "next" | undefined;
+  seek(topic: string, offset: number): void;
+  /** Queues records in offset order, between batches. Their bytes must stay unchanged. */
+  add(topic: string, records: readonly InputRecord[]): Promise<void>;
+  /** Raises `seenMs` with records of an input topic that will be added later. */
+  foresee(topic: string, records: readonly InputRecord[]): Promise<void>;
+  /** The offset of the first unprocessed record. Undefined if all that were added are processed. */
+  pendingOffset(topic: string): number | undefined;
+  /** The time up to which the task has processed the source's timeline. */
+  positionMs(topic: string): number;
+  /** The largest time among the source's records. */
+  seenMs(topic: string): number;
+  readonly awaited: AwaitedInput | undefined;
+  /**
+   * If anything waits for this empty input, returns the function to call once it proves idle. `seen`
+   * has each topic's largest `seenMs` in all tasks, and `ends` the end offsets of this task's inputs.
+   */
+  demand(
+    topic: string,
+    seen: ReadonlyMap<string, number>,
+    ends: ReadonlyMap<string, number>,
+  ): (() => void) | undefined;
+  /** The records to send after all outputs of a transaction. */
+  takeProgress(): readonly OutputRecord[];
+  /** The text to commit with a source's offset. */
+  note(topic: string, offset: number): string;
+}
+
+export interface Drop {
+  readonly reason: Dropped["reason"];
+  readonly step: string;
+  /** Undefined for a result that time produced. */
+  readonly record: InputRecord | undefined;
+  readonly explain: () => string;
 }
 
 /** A valid argument of `Producer.send`, for the default partitioner. */
@@ -129,17 +187,16 @@ export interface OutputRecord {
   readonly key: Uint8Array | string | null;
   readonly value: Uint8Array | string | null;
   readonly timestamp: number;
+  readonly headers?: readonly Stamp[] | undefined;
+  readonly partition?: number | undefined;
 }
 
 export interface BatchResult {
   /** A batch that closes windows can have outputs and changes without any processed record. */
   readonly processed: number;
-  /** For each source that advanced, the offset after its last processed record. */
-  readonly offsets: ReadonlyMap<string, number>;
   readonly outputs: readonly OutputRecord[];
   readonly failures: readonly { readonly record: InputRecord; readonly error: unknown }[];
-  /** Records that an operator skipped: too late, or with a null key or value. */
-  readonly dropped: { readonly late: number; readonly null: number };
+  readonly drops: readonly Drop[];
 }
 
 /** Also the key and value of the changelog's record. Null deletes the row. */

@@ -1,22 +1,32 @@
-/** Runs a topology in memory, with one partition for each topic. */
+/** Runs a topology in memory. */
+
 import { systemTimers } from "../adapters/system/system-timers.ts";
 import { invalidArgument } from "../client/arguments.ts";
-import { optional } from "../client/shapes.ts";
+import { integer, optional } from "../client/shapes.ts";
+import { partitionOfKey } from "../core/base/murmur2.ts";
 import type { Topic } from "./codecs.ts";
-import type { InputRecord, OutputRecord, Plan, Processor } from "./plan.ts";
+import type { OutputRecord, Plan } from "./plan.ts";
 import { compile } from "./processor/compile.ts";
 import { binaryOf } from "./processor/formats.ts";
 import { MemoryState } from "./processor/memory-state.ts";
+import { copy, MemoryTask } from "./processor/memory-task.ts";
 import { Naming } from "./processor/naming.ts";
 import { duration, exactly, graphTopic } from "./topology/arguments.ts";
 import type { Topology } from "./topology/topology.ts";
 import type { Query, Queryable } from "./topology/types.ts";
+
+export interface TestDriverOptions {
+  /** Of every topic. Default 1. */
+  readonly partitions?: number | undefined;
+}
 
 export interface TestInput<Key, Value> {
   readonly key?: Key | null | undefined;
   readonly value: Value | null;
   /** Default: that of the record sent before, or 0. */
   readonly timestamp?: number | undefined;
+  /** Default: that of the key, or the next in turn without one. */
+  readonly partition?: number | undefined;
 }
 
 export interface TestOutput<Key, Value> {
@@ -32,37 +42,51 @@ const testInput = exactly<TestInput<unknown, unknown>>("the record", {
   key: (key) => key ?? null,
   value: (value) => value ?? null,
   timestamp: optional(duration),
+  partition: optional(duration),
+});
+const driverOptions = exactly<TestDriverOptions>("options", {
+  partitions: optional(integer(1, 100)),
 });
 
 /** Calls take effect in the order in which they are made. An error in a step stops the driver. */
 export class TestDriver {
-  /** How many records the operators have skipped: too late, or with a null key or value. */
-  readonly dropped = { late: 0, null: 0 };
+  /** How many records the operators have skipped: too late, with a null key or value, or past `maxAheadMs`. */
+  readonly dropped: { late: number; null: number; ahead?: number } = { late: 0, null: 0 };
   readonly #plan: Plan;
-  readonly #state = new MemoryState();
+  readonly #partitions: number;
+  readonly #tasks: MemoryTask[] = [];
   readonly #globals = new MemoryState();
-  readonly #readers = new Map<string, Processor>();
-  readonly #unread = new Map<string, InputRecord[]>();
-  readonly #offsets = new Map<string, number>();
+  readonly #readers = new Map<string, readonly MemoryTask[]>();
+  readonly #unread = new Map<string, OutputRecord[]>();
   readonly #signal = new AbortController().signal;
   #lastCall: Promise<unknown> = Promise.resolve();
   #lastRun: Promise<void> = Promise.resolve();
   #timestamp = 0;
   #clockMs = 0;
+  #keyless = 0;
+  #isPaused = false;
 
-  constructor(topology: Topology) {
+  constructor(topology: Topology, options: TestDriverOptions = {}) {
+    const { partitions = 1 } = driverOptions(options);
+    this.#partitions = partitions;
     this.#plan = compile(topology, APPLICATION_ID);
-    for (const { createProcessor, sinks, sources } of this.#plan.subtopologies) {
-      const processor = createProcessor({
-        state: this.#state,
-        readGlobal: (topic, keys) => this.#globals.getMany(topic, keys),
-        hasUnfetched: () => false,
-        collectsFailures: false,
-        clock: { monotonicMs: () => this.#clockMs },
-        timers: systemTimers,
-      });
-      for (const { topic } of sources) this.#readers.set(topic, processor);
-      for (const { topic, isRepartition } of sinks) if (!isRepartition) this.#unread.set(topic, []);
+    for (const subtopology of this.#plan.subtopologies) {
+      const tasks = Array.from(
+        { length: partitions },
+        (_, partition) =>
+          new MemoryTask(subtopology, {
+            partition,
+            tasksOf: () => partitions,
+            readGlobal: (topic, keys) => this.#globals.getMany(topic, keys),
+            collectsFailures: false,
+            clock: { monotonicMs: () => this.#clockMs, wallMs: () => Date.now() + this.#clockMs },
+            timers: systemTimers,
+          }),
+      );
+      this.#tasks.push(...tasks);
+      for (const { topic } of subtopology.sources) this.#readers.set(topic, tasks);
+      for (const { topic, isRepartition } of subtopology.sinks)
+        if (!isRepartition) this.#unread.set(topic, []);
     }
   }
 
@@ -75,10 +99,11 @@ export class TestDriver {
       const formats = NAMING.topicFormats(graphTopic(topic));
       checkAmong(topic.name, "reads", [...this.#readers.keys(), ...this.#plan.globalTopics]);
       const encoded: OutputRecord[] = [];
-      for (const { key, value, timestamp } of [records].flat().map(testInput)) {
+      for (const { key, partition, value, timestamp } of [records].flat().map(testInput)) {
         this.#timestamp = timestamp ?? this.#timestamp;
         encoded.push({
           topic: topic.name,
+          partition: optional(integer(0, this.#partitions - 1))(partition, "partition"),
           key: key === null ? null : await formats.key.serialize(key),
           value: value === null ? null : await formats.value.serialize(value),
           timestamp: this.#timestamp,
@@ -97,8 +122,8 @@ export class TestDriver {
       const records = this.#unread.get(topic.name)!.splice(0);
       return Promise.all(
         records.map(async ({ key, value, timestamp }) => ({
-          key: key && ((await formats.key.decode(binaryOf(key))) as Key),
-          value: value && ((await formats.value.decode(binaryOf(value))) as Value),
+          key: key === null ? null : ((await formats.key.decode(binaryOf(key))) as Key),
+          value: value === null ? null : ((await formats.value.decode(binaryOf(value))) as Value),
           timestamp,
         })),
       );
@@ -110,7 +135,11 @@ export class TestDriver {
     return {
       get: (key, range = {}) =>
         this.#inTurn(async () => {
-          const answer = await store.read(this.#state, await store.encodeKey(key), range);
+          const bytes = await store.encodeKey(key);
+          const { state } = this.#readers.get(store.subtopology.sources[0]!.topic)![
+            this.#partitionOf(bytes)
+          ]!;
+          const answer = await store.read(state, bytes, range);
           return (await store.decode(answer)) as Result;
         }),
     };
@@ -124,6 +153,21 @@ export class TestDriver {
     });
   }
 
+  /** Lets sent records pile up as a backlog. Otherwise each `send` finds all other inputs idle. */
+  pause(): Promise<void> {
+    return this.#inTurn(async () => {
+      this.#isPaused = true;
+    });
+  }
+
+  /** Processes the backlog of all topics, in the order of time. */
+  resume(): Promise<void> {
+    return this.#inTurn(() => {
+      this.#isPaused = false;
+      return this.#run();
+    });
+  }
+
   #inTurn<Result>(call: () => Promise<Result>): Promise<Result> {
     const result = this.#lastCall.then(call);
     this.#lastCall = result.catch(() => undefined);
@@ -133,50 +177,59 @@ export class TestDriver {
   /** Once a run has failed, every later one rejects with the same error. */
   #run(): Promise<void> {
     this.#lastRun = this.#lastRun.then(async () => {
-      for (;;) {
-        const processor = [...this.#readers.values()].find(({ hasWork }) => hasWork);
-        if (processor === undefined) return;
-        const { dropped, outputs } = await processor.process(this.#signal);
-        this.#state.apply(processor.takeChanges());
-        processor.changesStored();
-        this.dropped.late += dropped.late;
-        this.dropped.null += dropped.null;
-        for (const record of this.#append(outputs)) this.#unread.get(record.topic)?.push(record);
+      if (this.#isPaused) return;
+      await this.#settle();
+      for (const task of this.#tasks) {
+        task.processor.onQuiet(this.#clockMs);
+        if (task.processor.hasWork) await this.#settle();
       }
     });
     return this.#lastRun;
   }
 
-  #append(outputs: readonly OutputRecord[]): InputRecord[] {
-    const records = outputs.map(({ topic, key, value, timestamp }): InputRecord => {
-      const offset = this.#offsets.get(topic) ?? 0;
-      this.#offsets.set(topic, offset + 1);
-      return {
-        topic,
-        partition: 0,
-        offset,
-        timestamp,
-        key: copy(key),
-        value: copy(value),
-        headers: [],
-      };
-    });
-    for (const [topic, processor] of this.#readers) {
-      processor.add(
-        topic,
-        records.filter((record) => record.topic === topic),
-      );
+  /** Runs all tasks until nothing is left, and treats the inputs that they wait for as idle. */
+  async #settle(): Promise<void> {
+    for (let isBusy = true; isBusy; ) {
+      isBusy = false;
+      for (const task of this.#tasks) {
+        const result = await task.step(this.#signal);
+        if (result === undefined) continue;
+        isBusy = true;
+        for (const { reason } of result.drops)
+          this.dropped[reason] = (this.dropped[reason] ?? 0) + 1;
+        this.#append(result.outputs);
+        for (const record of result.outputs) {
+          this.#unread
+            .get(record.topic)
+            ?.push({ ...record, key: copy(record.key), value: copy(record.value) });
+        }
+      }
+      isBusy ||= this.#concede();
     }
-    for (const { topic, key, value } of records) {
-      if (key === null || !this.#plan.globalTopics.includes(topic)) continue;
-      this.#globals.apply([{ store: topic, key, value }]);
-    }
-    return records;
   }
-}
 
-function copy(data: Uint8Array | string | null): Buffer | null {
-  return data === null ? null : Buffer.from(data);
+  #concede(): boolean {
+    const seen = new Map<string, number>();
+    for (const [topic, tasks] of this.#readers) {
+      seen.set(topic, Math.max(...tasks.map(({ processor }) => processor.inputs.seenMs(topic))));
+    }
+    return this.#tasks.map((task) => task.concede(seen)).includes(true);
+  }
+
+  #append(records: readonly OutputRecord[]): void {
+    for (const record of records) {
+      const { key, partition, topic, value } = record;
+      this.#readers.get(topic)?.[partition ?? this.#partitionOf(copy(key))]?.append(record);
+      if (key === null || !this.#plan.globalTopics.includes(topic)) continue;
+      this.#globals.apply([{ store: topic, key: copy(key)!, value: copy(value) }]);
+    }
+  }
+
+  #partitionOf(key: Uint8Array | null): number {
+    return key === null
+      ? this.#keyless++ % this.#partitions
+      : partitionOfKey(key, this.#partitions);
+  }
 }
 
 function checkAmong(topic: string, verb: string, topics: readonly string[]): void {

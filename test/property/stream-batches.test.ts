@@ -1,70 +1,164 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { systemTimers } from "../../src/adapters/system/system-timers.ts";
+import { partitionOfKey } from "../../src/core/base/murmur2.ts";
 import { Prng } from "../../src/core/base/prng.ts";
+import { BatchSize } from "../../src/streams/core/batch-size.ts";
+import type {
+  InputRecord,
+  OutputRecord,
+  Processor,
+  StateChange,
+  Subtopology,
+} from "../../src/streams/plan.ts";
 import { compile } from "../../src/streams/processor/compile.ts";
-import {
-  type Case,
-  type CaseRecord,
-  GLOBAL_TOPIC,
-  randomCase,
-} from "../../tools/differential/streams/cases.ts";
-import { driverResults, lineOf, topologyOf } from "../../tools/differential/streams/topologies.ts";
-import { StreamTask } from "../support/stream-task.ts";
+import { MemoryState } from "../../src/streams/processor/memory-state.ts";
+import { copy } from "../../src/streams/processor/memory-task.ts";
+import { type Case, GLOBAL_TOPIC, randomCase } from "../../tools/differential/streams/cases.ts";
+import { topologyOf } from "../../tools/differential/streams/topologies.ts";
 
-/** Runs one subtopology after the other. Returns the input and all committed output. */
-async function runWithAborts(given: Case, prng: Prng): Promise<CaseRecord[]> {
-  const topology = topologyOf(given);
-  const log = [...given.records];
-  const recordsOf = (name: string): CaseRecord[] => log.filter(({ topic }) => topic === name);
-  for (const [index, { sources }] of compile(topology, "app").subtopologies.entries()) {
-    const inputs = new Map(sources.map(({ topic }) => [topic, recordsOf(topic)]));
-    const committed = new Map(sources.map(({ topic }) => [topic, 0]));
-    let fetched = new Map(committed);
-    const hasUnfetched = (topic: string): boolean =>
-      fetched.get(topic)! < inputs.get(topic)!.length;
-    const task = new StreamTask(topology, { hasUnfetched }, index);
-    for (const { key, value } of recordsOf(GLOBAL_TOPIC)) {
-      task.state.apply([
-        { store: GLOBAL_TOPIC, key: Buffer.from(key!), value: Buffer.from(value!) },
-      ]);
-    }
-    const work = () => {
-      for (const [topic, from] of fetched) {
-        const records = inputs.get(topic)!.slice(from, from + prng.pick([0, 1, 3, 10, 30]));
-        task.add(topic, records, from);
-        fetched.set(topic, from + records.length);
-      }
-      return task.step();
-    };
-    let open = [await work()];
-    while ([...inputs].some(([topic, { length }]) => committed.get(topic)! < length)) {
-      while (prng.chance(1, 2)) open.push(await work());
-      if (prng.chance(1, 5)) {
-        task.restart();
-        fetched = new Map(committed);
-        open = [];
-        continue;
-      }
-      for (const { offsets, outputs } of open) {
-        for (const [topic, offset] of offsets) committed.set(topic, offset);
-        log.push(...(outputs as CaseRecord[]));
-      }
-      const changes = task.processor.takeChanges();
-      open = prng.chance(1, 2) ? [await work()] : [];
-      task.commit(changes);
-    }
+const PARTITIONS = [0, 1, 2];
+const { signal } = new AbortController();
+
+class Logs {
+  readonly all = new Map<string, InputRecord[]>();
+
+  of(topic: string, partition: number): InputRecord[] {
+    const name = `${topic}-${partition}`;
+    if (!this.all.has(name)) this.all.set(name, []);
+    return this.all.get(name)!;
   }
-  return log;
+
+  append({ headers = [], key, timestamp, topic, value, ...given }: OutputRecord): void {
+    const partition = given.partition ?? partitionOfKey(copy(key ?? "")!, PARTITIONS.length);
+    const log = this.of(topic, partition);
+    const stored = headers.map((header) => ({ key: header.key, value: copy(header.value) }));
+    log.push({
+      topic,
+      partition,
+      offset: log.length,
+      timestamp,
+      key: copy(key),
+      value: copy(value),
+      headers: stored,
+    });
+  }
 }
 
-it("results do not depend on fetches, batches, commits or aborts", async () => {
+/** With a `prng`, it fetches, commits and aborts at random, and has room for only a few records and due rows. */
+function* task(
+  subtopology: Subtopology,
+  partition: number,
+  logs: Logs,
+  seen: Map<string, number>,
+  prng: Prng | undefined,
+): Generator<Promise<boolean>, never> {
+  const state = new MemoryState();
+  const topics = subtopology.sources.map(({ topic }) => topic);
+  const committed = new Map(topics.map((topic) => [topic, { offset: 0, note: "" }]));
+  const positions = new Map<string, number>();
+  const hasUnfetched = (topic: string): boolean =>
+    positions.get(topic)! < logs.of(topic, partition).length;
+  const batchSize = new BatchSize();
+  if (prng?.chance(1, 2)) batchSize.started = () => prng.pick([1, 3, 100]);
+  let open: OutputRecord[] | undefined;
+  let unstored: readonly StateChange[] = [];
+  let processor: Processor;
+  const start = (): void => {
+    open = undefined;
+    for (const [topic, { offset }] of committed) positions.set(topic, offset);
+    processor = subtopology.createProcessor({
+      partition,
+      state,
+      committed,
+      hasUnfetched,
+      batchSize,
+      tasksOf: () => PARTITIONS.length,
+      heldBytes: prng?.pick([1, 5_000]) ?? Infinity,
+      readGlobal: async (_, keys) => keys,
+      collectsFailures: false,
+      clock: { monotonicMs: () => 0, wallMs: () => 0 },
+      timers: systemTimers,
+    });
+  };
+  const step = async (): Promise<boolean> => {
+    const { inputs } = processor;
+    const ends = new Map(topics.map((topic) => [topic, logs.of(topic, partition).length]));
+    let isBusy = false;
+    for (const topic of topics) {
+      const from = inputs.wanted(topic);
+      if (from === undefined) continue;
+      if (from !== "next") inputs.seek(topic, positions.set(topic, from).get(topic)!);
+      const concede = hasUnfetched(topic) ? undefined : inputs.demand(topic, seen, ends);
+      concede?.();
+      isBusy ||= concede !== undefined || hasUnfetched(topic);
+      const at = positions.get(topic)!;
+      const records = logs
+        .of(topic, partition)
+        .slice(at, at + (prng?.pick([0, 1, 3, 10, 30]) ?? Infinity));
+      positions.set(topic, at + records.length);
+      await inputs.add(topic, records);
+    }
+    if (processor.hasWork) open = [...(open ?? []), ...(await processor.process(signal)).outputs];
+    state.apply(unstored);
+    processor.changesStored();
+    unstored = [];
+    if (open === undefined) return isBusy;
+    if (prng?.chance(1, 20)) start();
+    else if (!prng?.chance(1, 2)) {
+      for (const record of [...open, ...inputs.takeProgress()]) logs.append(record);
+      for (const topic of topics) {
+        const offset = inputs.pendingOffset(topic) ?? positions.get(topic)!;
+        committed.set(topic, { offset, note: inputs.note(topic, offset) });
+        seen.set(topic, Math.max(seen.get(topic) ?? -1, inputs.seenMs(topic)));
+      }
+      unstored = processor.takeChanges();
+      open = undefined;
+    }
+    return true;
+  };
+  start();
+  for (;;) yield step();
+}
+
+/** The committed output of each topic and key, in order. */
+async function run(given: Case, prng?: Prng): Promise<Record<string, string[]>> {
+  const logs = new Logs();
+  const seen = new Map<string, number>();
+  for (const record of given.records) if (record.topic !== GLOBAL_TOPIC) logs.append(record);
+  const tasks = compile(topologyOf(given), "app").subtopologies.flatMap((subtopology) =>
+    PARTITIONS.map((partition) => ({
+      steps: task(subtopology, partition, logs, seen, prng),
+      speed: prng?.pick([1, 1, 10]) ?? 1,
+    })),
+  );
+  for (let isBusy = true; isBusy; ) {
+    isBusy = false;
+    for (const { speed, steps } of tasks) {
+      for (let turn = 0; turn < speed && (await steps.next().value); turn++) isBusy = true;
+    }
+  }
+  const results: Record<string, string[]> = {};
+  for (const { key, timestamp, topic, value } of [...logs.all.values()].flat()) {
+    if (!topic.startsWith("out")) continue;
+    results[`${topic} ${key}`] ??= [];
+    results[`${topic} ${key}`]!.push(`${value} ${timestamp}`);
+  }
+  return results;
+}
+
+/** An aggregate after each `keyBy` makes its records' order matter. */
+function ordered({ records, steps }: Case): Case {
+  const folds = steps.flatMap(({ kind }, at) =>
+    kind === "keyBy" || kind === "merge" ? { kind: "aggregate", inputs: [at], times: [] } : [],
+  );
+  return { records, steps: [...steps, ...folds] };
+}
+
+it("results do not depend on fetches, batches, commits, aborts or the pace of other tasks", async () => {
   const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
-    const given = randomCase(seed, { isForKafka: false });
-    const log = await runWithAborts(given, new Prng(seed));
-    const outputs = given.steps.flatMap((_, step) =>
-      log.filter(({ topic }) => topic === `out${step}`),
-    );
-    expect(outputs.map(lineOf)).toEqual(await driverResults(given));
+    const given = ordered(randomCase(seed, { isForKafka: false }));
+    expect(await run(given, new Prng(seed))).toEqual(await run(given));
   });
   await fc.assert(property, { numRuns: 50 });
 });

@@ -11,16 +11,20 @@ import { MemoryState } from "../../src/streams/processor/memory-state.ts";
 import type { Topology } from "../../src/streams/topology/index.ts";
 import type { CaseRecord } from "../../tools/differential/streams/cases.ts";
 
+type Options = Partial<
+  Omit<ProcessorOptions, "clock"> & { clock: Partial<ProcessorOptions["clock"]> }
+>;
+
 const bytes = (text: string | null): Buffer | null => (text === null ? null : Buffer.from(text));
 
 export class StreamTask {
   readonly state = new MemoryState();
-  readonly #options: Partial<ProcessorOptions>;
+  readonly #options: Options;
   readonly #topology: Topology;
   readonly #index: number;
   processor!: Processor;
 
-  constructor(topology: Topology, options: Partial<ProcessorOptions> = {}, index = 0) {
+  constructor(topology: Topology, options: Options = {}, index = 0) {
     this.#index = index;
     this.#topology = topology;
     this.#options = options;
@@ -30,13 +34,15 @@ export class StreamTask {
   /** Loses the queued records and the uncommitted state. */
   restart(topology = this.#topology): void {
     this.processor = compile(topology, "app").subtopologies[this.#index]!.createProcessor({
+      partition: 0,
+      tasksOf: () => 1,
       state: this.state,
       readGlobal: (topic, keys) => this.state.getMany(topic, keys),
       hasUnfetched: () => false,
       collectsFailures: false,
-      clock: { monotonicMs: () => 0 },
       timers: systemTimers,
       ...this.#options,
+      clock: { monotonicMs: () => 0, wallMs: () => 0, ...this.#options.clock },
     });
   }
 
@@ -53,7 +59,7 @@ export class StreamTask {
         headers: [],
       };
     });
-    this.processor.add(topic, inputs);
+    void this.processor.inputs.add(topic, inputs);
   }
 
   step(signal = new AbortController().signal): Promise<BatchResult> {

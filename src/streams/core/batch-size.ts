@@ -108,12 +108,12 @@ export class BatchSize {
     };
   }
 
-  /** Returns how many due rows each step may take. Further records must not overtake the rest. */
+  /** Returns how many due rows each step may take. */
   started(records: readonly Sized[]): number {
     this.#batch = records;
     if (records.length === 0) return Math.min(this.#dueRows, this.#left());
     const isWary = this.#misses > 1 || this.#budget === 1 || this.#isSuspect(records[0]!);
-    return records.length === 1 && isWary ? 1 : MAX_DUE_ROWS;
+    return records.length === 1 && isWary ? 1 : this.#dueRows;
   }
 
   finished(

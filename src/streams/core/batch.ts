@@ -3,7 +3,9 @@
  * results must not depend on where batches end. Every event therefore knows its cause, from which
  * `interleave` restores the order that passing one record at a time, depth first, would give.
  */
+
 import type { Binary, Row } from "./rows.ts";
+import type { Moment } from "./time/task-clock.ts";
 
 export interface Keyed {
   readonly key: unknown;
@@ -11,11 +13,9 @@ export interface Keyed {
   readonly id: Binary | null;
 }
 
-export interface Event extends Keyed {
+export interface Event extends Keyed, Moment {
   readonly value: unknown;
   readonly timestamp: number;
-  /** The index of the input record that caused the event, or -1. */
-  readonly input: number;
   readonly cause: Event | undefined;
   /** The step that emitted the event. Steps are numbered in the order of their definition. */
   readonly step: number;
@@ -27,10 +27,18 @@ export interface Event extends Keyed {
   replaced: Row | undefined;
 }
 
+export interface Dropped {
+  readonly event: Pick<Event, "id" | "input" | "isTimed" | "timestamp">;
+  readonly reason: "late" | "null" | "ahead";
+  readonly step: number;
+  /** For a late event, the step's time. */
+  readonly timeMs: number | undefined;
+}
+
 export const FAILED = Symbol("failed");
 
 export class Batch {
-  readonly dropped = { late: 0, null: 0 };
+  readonly dropped: Dropped[] = [];
   /** How long the task has had nothing to read. */
   readonly idleMs: number;
   /** Reports an error that an event caused. It throws unless the record can be dead-lettered. */
@@ -57,19 +65,25 @@ export class Batch {
     return this.#events;
   }
 
-  emitInput(input: number, keyed: Keyed, value: unknown, timestamp: number): void {
-    this.#events.push(this.#create(undefined, input, keyed, value, timestamp, false));
+  emitInput(moment: Moment, keyed: Keyed, value: unknown, timestamp: number): void {
+    this.#events.push(this.#create(undefined, moment, keyed, value, timestamp, false));
   }
 
   emit(cause: Event, value: unknown, timestamp = cause.timestamp, keyed: Keyed = cause): Event {
-    const event = this.#create(cause, cause.input, keyed, value, timestamp, cause.isTimed);
+    const event = this.#create(cause, cause, keyed, value, timestamp, cause.isTimed);
     if (this.#keepsUpdates) this.#events.push(event);
     return event;
   }
 
-  /** `cause` is the event that advanced the time, if there is one. */
-  emitTimed(cause: Event | undefined, value: unknown, timestamp: number, keyed: Keyed): void {
-    this.#events.push(this.#create(cause, cause?.input ?? -1, keyed, value, timestamp, true));
+  /** `when` is the moment at which the result is due, or the event that it follows from. */
+  emitTimed(when: Moment | Event, value: unknown, timestamp: number, keyed: Keyed): void {
+    this.#events.push(
+      this.#create("cause" in when ? when : undefined, when, keyed, value, timestamp, true),
+    );
+  }
+
+  drop(event: Dropped["event"], reason: Dropped["reason"], timeMs?: number): void {
+    this.dropped.push({ event, reason, step: this.#step, timeMs });
   }
 
   /** Calls one of the application's functions for an event. */
@@ -84,7 +98,7 @@ export class Batch {
 
   #create(
     cause: Event | undefined,
-    input: number,
+    { input, positionMs }: Moment,
     { key, id }: Keyed,
     value: unknown,
     timestamp: number,
@@ -96,6 +110,7 @@ export class Batch {
       value: value ?? null,
       timestamp,
       input,
+      positionMs,
       cause,
       step: this.#step,
       serial: this.#serial++,
@@ -138,12 +153,14 @@ export function compareEvents(
   otherReceiver = AT_EMISSION,
 ): number {
   if (one.input !== other.input) return one.input - other.input;
+  if (one.positionMs !== other.positionMs) return one.positionMs - other.positionMs;
   const path = [...pathOf(one), receiver];
   const otherPath = [...pathOf(other), otherReceiver];
   const at = path.findIndex((part, index) => part !== otherPath[index]);
   return at < 0 ? 0 : path[at]! - otherPath[at]!;
 }
 
-function pathOf(event: Event | undefined): number[] {
-  return event === undefined ? [] : [...pathOf(event.cause), event.step, event.serial];
+/** What is due precedes the record of its moment, and a step's own results precede what it then receives. */
+function pathOf({ cause, isTimed, serial, step }: Event): number[] {
+  return cause === undefined ? [isTimed ? -step : step, serial] : [...pathOf(cause), step, serial];
 }

@@ -1,9 +1,9 @@
 /** Hands out a store's timed rows in key order as they become due, without keeping them in memory. */
 import { Heap } from "../../core/base/heap.ts";
-import type { Rows, Steps } from "./operator.ts";
-import { type Binary, timedRow } from "./rows.ts";
+import type { LoadedRange, Rows, Steps } from "./operator.ts";
+import { type Binary, numberOf, timedRow } from "./rows.ts";
 
-/** One record can close millions of windows. The rest follow in batches without input. */
+/** One record can close millions of windows. It waits while they close, batch by batch. */
 export const MAX_DUE_ROWS = 10_000;
 
 export class DueRows {
@@ -11,6 +11,7 @@ export class DueRows {
   readonly #heap = new Heap<Binary>((left, right) => left < right);
   #end: Binary;
   #hasBacklog = false;
+  #previewed: LoadedRange | undefined;
 
   constructor(rows: Rows, from = timedRow(0)) {
     this.#rows = rows;
@@ -26,10 +27,26 @@ export class DueRows {
     return this.#hasBacklog;
   }
 
+  /**
+   * Reads the rows whose time is below `timeMs`, for a `load` in this batch with at most that bound.
+   * `restMs` is the time from which they did not fit, or Infinity.
+   */
+  *preview(timeMs: number): Steps<{ readonly keys: readonly Binary[]; readonly restMs: number }> {
+    const bound = timedRow(timeMs);
+    if (bound <= this.#end) return { keys: [], restMs: Infinity };
+    this.#previewed = yield* this.#rows.loadRange(this.#end, bound, MAX_DUE_ROWS);
+    const { end, keys } = this.#previewed;
+    return { keys, restMs: end < bound ? numberOf(end, 0) : Infinity };
+  }
+
   /** Queues the rows below `bound`, and returns their keys. The batch must take all of them. */
   *load(bound: Binary): Steps<readonly Binary[]> {
+    const previewed = this.#previewed;
+    this.#previewed = undefined;
     if (bound <= this.#end) return [];
-    const { keys, end } = yield* this.#rows.loadRange(this.#end, bound, MAX_DUE_ROWS);
+    const range = previewed ?? (yield* this.#rows.loadRange(this.#end, bound, MAX_DUE_ROWS));
+    const end = range.end < bound ? range.end : bound;
+    const keys = range.keys.filter((key) => key < end);
     for (const key of keys) this.#heap.push(key);
     this.#end = end;
     this.#hasBacklog = end < bound;

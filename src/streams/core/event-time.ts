@@ -1,50 +1,94 @@
-/** An operator's time: the largest timestamp that it has seen with a key. It survives restarts. */
+/** An operator's time. It follows the task's clock, never goes back, and survives restarts. */
 import type { Event } from "./batch.ts";
+import type { DueRows } from "./due-rows.ts";
 import type { Rows, Steps } from "./operator.ts";
 import { TIME_ROW } from "./rows.ts";
+import { NO_TIME } from "./time/input.ts";
+import type { Moment, StepTime } from "./time/task-clock.ts";
 
 export interface IdleRule {
-  /** After this long without input, the time follows the clock. */
+  /** After this long without input, the time follows the wall clock. */
   readonly afterMs: number | undefined;
   /** It stops this far past the last record, where every window has closed. */
   readonly limitMs: number;
 }
 
-export class EventTime {
-  /** -1 before the first record. */
-  nowMs = -1;
-  readonly #rows: Rows;
-  readonly #idle: IdleRule | undefined;
-  #lastRecordMs = -1;
+/** The operator's time, and the largest timestamp that has reached it. */
+export function* storedTime(rows: Rows): Steps<Record<"nowMs" | "lastRecordMs", number>> {
+  yield* rows.load([TIME_ROW]);
+  const row = rows.get(TIME_ROW);
+  return { nowMs: row?.timestamp ?? NO_TIME, lastRecordMs: Number(row?.data ?? NO_TIME) };
+}
 
-  constructor(rows: Rows, idle?: IdleRule) {
+export class EventTime {
+  nowMs = NO_TIME;
+  readonly #rows: Rows;
+  readonly #step: StepTime;
+  readonly #idle: IdleRule | undefined;
+  #lastRecordMs = NO_TIME;
+  #endMs = NO_TIME;
+
+  constructor(rows: Rows, step: StepTime, idle?: IdleRule) {
     this.#rows = rows;
+    this.#step = step;
     this.#idle = idle;
   }
 
-  /** Starts a batch. Returns the time that the operator will have after `events`. */
-  *load(events: readonly Event[], idleMs = 0): Steps<number> {
-    yield* this.#rows.load([TIME_ROW]);
-    const row = this.#rows.get(TIME_ROW);
-    this.nowMs = row?.timestamp ?? -1;
-    this.#lastRecordMs = Number(row?.data ?? -1);
-    if (row !== undefined && this.#idle?.afterMs !== undefined && idleMs >= this.#idle.afterMs) {
-      this.nowMs = Math.max(this.nowMs, this.#lastRecordMs + Math.min(idleMs, this.#idle.limitMs));
+  /** Starts a batch. Returns the time that the operator will have at its end. */
+  *load(idleMs = 0): Steps<number> {
+    const { clock, delayMs } = this.#step;
+    const { lastRecordMs, nowMs } = yield* storedTime(this.#rows);
+    this.#lastRecordMs = lastRecordMs;
+    this.nowMs = Math.max(nowMs, clock.startMs - delayMs);
+    let endMs = clock.endMs;
+    if (lastRecordMs >= 0 && this.#idle?.afterMs !== undefined && idleMs >= this.#idle.afterMs) {
+      const closedMs = lastRecordMs + this.#idle.limitMs + delayMs;
+      endMs = Math.max(endMs, Math.min(Math.max(endMs, lastRecordMs) + idleMs, closedMs));
     }
-    let endMs = this.nowMs;
-    for (const { id, timestamp } of events) if (id !== null && timestamp > endMs) endMs = timestamp;
-    return endMs;
+    this.#endMs = Math.max(nowMs, endMs - delayMs);
+    return this.#endMs;
   }
 
-  observe(timestamp: number): void {
-    if (timestamp > this.nowMs) this.nowMs = timestamp;
+  /** Implements `Operator.horizon` for rows that are due `afterMs` past the time in their keys. */
+  *horizon(due: DueRows, afterMs: number): Steps<number> {
+    const { restMs } = yield* due.preview((yield* this.load()) - afterMs + 1);
+    return this.positionOf(restMs + afterMs);
+  }
+
+  observe({ positionMs, timestamp }: Event): void {
+    const timeMs = this.#step.clock.clamp(positionMs) - this.#step.delayMs;
+    if (timeMs > this.nowMs) this.nowMs = timeMs;
     if (timestamp > this.#lastRecordMs) this.#lastRecordMs = timestamp;
   }
 
-  save(): void {
+  positionOf(timeMs: number): number {
+    return timeMs + this.#step.delayMs;
+  }
+
+  /** The point in the batch at which the operator's time reaches `timeMs`. */
+  momentOf(timeMs: number): Moment {
+    const { clock } = this.#step;
+    const positionMs = this.positionOf(timeMs);
+    return { input: clock.reaching(positionMs).input, positionMs: clock.clamp(positionMs) };
+  }
+
+  /** The end of the jump in time that passes `timeMs`. */
+  jumpEnd(timeMs: number): number {
+    const { clock, delayMs } = this.#step;
+    const { positionMs } = clock.reaching(this.positionOf(timeMs));
+    return (positionMs === clock.endMs ? Math.max(positionMs, clock.goalMs) : positionMs) - delayMs;
+  }
+
+  /** Moves to the end of the batch. */
+  finish(): void {
+    this.nowMs = this.#endMs;
     const saved = this.#rows.get(TIME_ROW);
     const data = String(this.#lastRecordMs);
-    if (this.nowMs < 0 || (saved?.timestamp === this.nowMs && saved.data === data)) return;
+    if (
+      Math.max(this.nowMs, this.#lastRecordMs) < 0 ||
+      (saved?.timestamp === this.nowMs && saved.data === data)
+    )
+      return;
     this.#rows.set(TIME_ROW, { timestamp: this.nowMs, data });
   }
 }

@@ -5,6 +5,7 @@
  * |---|---|
  * | `k` record key | A key's value or state, or the list of its timed rows |
  * | `t` time ... record key | A window, session, join input or timer, in the order in which they end |
+ * | `h` ... | A table's replaced rows (table-history.ts) |
  * | `m` name | A fact about the whole store |
  */
 
@@ -20,7 +21,7 @@ export interface Row {
   readonly data: Binary;
 }
 
-/** The row's timestamp is the largest that the operator has seen. */
+/** The row's timestamp is the operator's time, and its data the largest timestamp of its input. */
 export const TIME_ROW: Binary = "mtime";
 /** The row describes the operator that writes the store. */
 export const LAYOUT_ROW: Binary = "mlayout";

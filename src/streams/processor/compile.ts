@@ -4,11 +4,12 @@ import { invalidArgument } from "../../client/arguments.ts";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
-import { GRAPHS, type GraphTopic, STEPS, type Step } from "./graph.ts";
+import { GRAPHS, type GraphTopic, STEPS, type Step, stepTitle } from "./graph.ts";
 import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
 import { queryableStore } from "./store-query.ts";
 import { TaskProcessor } from "./task-processor.ts";
+import { Timing } from "./timing.ts";
 
 /** Steps that are added to the topology afterwards are not part of the plan. */
 export function compile(topology: object, applicationId: string): Plan {
@@ -19,9 +20,10 @@ export function compile(topology: object, applicationId: string): Plan {
     throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
   }
   const naming = new Naming(applicationId);
+  const timing = new Timing(graph);
   const queryable = new Map<unknown, QueryableStore>();
   const subtopologies = graph.subtopologies().map((steps) => {
-    const subtopology = subtopologyOf(steps, naming);
+    const subtopology = subtopologyOf(steps, naming, timing);
     for (const step of steps) {
       if (step.store?.isQueryable !== true) continue;
       const store = queryableStore(step, subtopology, naming);
@@ -31,6 +33,7 @@ export function compile(topology: object, applicationId: string): Plan {
   });
   return {
     subtopologies,
+    racingSteps: timing.racingSteps().map(stepTitle),
     globalTopics: [...new Set(graph.globals.map(({ name }) => name))],
     lineage: lineageOf(graph.steps, naming),
     storeOf(table) {
@@ -41,7 +44,7 @@ export function compile(topology: object, applicationId: string): Plan {
   };
 }
 
-function subtopologyOf(steps: readonly Step[], naming: Naming): Subtopology {
+function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): Subtopology {
   const planned = (topics: readonly GraphTopic[]): PlannedTopic[] =>
     [...new Map(topics.map((each) => [naming.topic(each), each.isRepartition === true]))].map(
       ([topic, isRepartition]) => ({ topic, isRepartition }),
@@ -56,6 +59,8 @@ function subtopologyOf(steps: readonly Step[], naming: Naming): Subtopology {
     sources,
     sinks: planned(steps.flatMap((step) => step.sink ?? [])),
     stores,
-    createProcessor: (options) => new TaskProcessor(steps, naming, options),
+    isLinked: timing.linkedSources(steps[0]!).length > 0,
+    upstreamTopics: timing.upstreamSources(steps).map((step) => naming.topic(step.source!)),
+    createProcessor: (options) => new TaskProcessor(steps, naming, timing, options),
   };
 }

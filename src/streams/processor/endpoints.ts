@@ -1,16 +1,21 @@
 /** The first and last steps of a task, which decode and encode records. */
+
 import { OttlaError } from "../../core/model/errors.ts";
+import type { Event } from "../core/batch.ts";
 import type { Operator, Steps } from "../core/operator.ts";
-import type { InputRecord, OutputRecord, RecordLimit } from "../plan.ts";
+import type { Taken } from "../core/time/input-merge.ts";
+import type { Stamp } from "../core/time/stamps.ts";
+import type { OutputRecord, RecordLimit } from "../plan.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
 import { type GraphTopic, isTableSource, type Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 
 /** For one UTF-16 code unit. */
 const MAX_UTF8_BYTES = 3;
+const STAMP_BYTES = 32;
 
 export interface BatchInput {
-  readonly records: readonly InputRecord[];
+  readonly taken: readonly Taken[];
   readonly signal: AbortSignal;
 }
 
@@ -22,15 +27,19 @@ export function source(step: Step, naming: Naming, input: () => BatchInput): Ope
   const allowsNull = isTable || from.isRepartition === true || from.value.isNullable === true;
   return {
     *run(batch): Steps {
-      const { records, signal } = input();
-      for (let index = 0; index < records.length; index++) {
-        const record = records[index]!;
+      const { signal, taken } = input();
+      for (let index = 0; index < taken.length; index++) {
+        const { entry, positionMs } = taken[index]!;
+        const { record, refusal } = entry;
         if (record.topic !== topic) continue;
-        const { headers, timestamp, value: bytes } = record;
+        const { headers, value: bytes } = record;
+        const timestamp = from.isRepartition ? record.timestamp : entry.timeMs;
+        if (refusal?.isAhead) {
+          batch.drop({ id: null, input: index, isTimed: false, timestamp }, "ahead");
+          continue;
+        }
         try {
-          if (timestamp < 0 || !Number.isSafeInteger(timestamp)) {
-            throw invalidRecord(`the timestamp is ${timestamp}; expected 0 to 2^53 - 1`);
-          }
+          if (refusal !== undefined) throw refusal.error;
           const context = { topic, headers, signal };
           const id = record.key === null ? null : binaryOf(record.key);
           const key = id === null ? null : yield formats.key.decode(id, context);
@@ -39,7 +48,7 @@ export function source(step: Step, naming: Naming, input: () => BatchInput): Ope
             throw invalidRecord("the value is null; use codecs.nullable() to accept that");
           }
           const payload = isTable && value !== null ? { value, data: binaryOf(bytes!) } : value;
-          batch.emitInput(index, { id, key }, payload, timestamp);
+          batch.emitInput({ input: index, positionMs }, { id, key }, payload, timestamp);
         } catch (error) {
           batch.fail({ input: index, isTimed: false }, error);
         }
@@ -49,7 +58,12 @@ export function source(step: Step, naming: Naming, input: () => BatchInput): Ope
 }
 
 /** The value of each event that it emits is an `OutputRecord`. */
-export function sink(to: GraphTopic, naming: Naming, limit: RecordLimit | undefined): Operator {
+export function sink(
+  to: GraphTopic,
+  naming: Naming,
+  limit: RecordLimit | undefined,
+  stamp: ((event: Event) => Stamp) | undefined,
+): Operator {
   const topic = naming.topic(to);
   const formats = naming.topicFormats(to);
   return {
@@ -58,11 +72,12 @@ export function sink(to: GraphTopic, naming: Naming, limit: RecordLimit | undefi
         try {
           const key = event.key === null ? null : yield formats.key.serialize(event.key);
           const value = event.value === null ? null : yield formats.value.serialize(event.value);
-          const record = { topic, key, value, timestamp: event.timestamp } as OutputRecord;
+          const headers = stamp && [stamp(event)];
+          const record = { topic, key, value, timestamp: event.timestamp, headers } as OutputRecord;
           if (limit !== undefined && lengthOf(record) * MAX_UTF8_BYTES > limit.safeBytes) {
             yield limit.check(
               bytesOf(binaryOf(record.key ?? "") + binaryOf(record.value ?? "")),
-              0,
+              stamp ? STAMP_BYTES : 0,
             );
           }
           batch.emit(event, record);

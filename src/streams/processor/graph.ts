@@ -1,9 +1,20 @@
 /** A topology without its types: the steps that the builder records and that `compile` reads. */
+
 import { invalidArgument } from "../../client/arguments.ts";
 import type { Codec, Topic } from "../codecs.ts";
-import type { Operator, Rows, StateFormat, Steps, Store, Windowed } from "../core/operator.ts";
+import type {
+  Mapper,
+  Operator,
+  Rows,
+  StateFormat,
+  Steps,
+  Store,
+  Windowed,
+} from "../core/operator.ts";
 import type { GlobalRows } from "../core/operators/tables.ts";
 import type { Binary } from "../core/rows.ts";
+import type { TableHistory } from "../core/table-history.ts";
+import type { StepTime } from "../core/time/task-clock.ts";
 import type { AsyncHost } from "./map-async.ts";
 
 export interface GraphTopic extends Topic<unknown, unknown> {
@@ -29,9 +40,17 @@ export interface GraphStore {
 /** What a task gives to the operators that it creates. */
 export interface TaskParts extends AsyncHost {
   store(step: Step): Store;
+  time(step: Step): StepTime;
+  /** For a join with a table that can be ahead of its stream. */
+  history(join: Step): TableHistory | undefined;
   /** A second value format for the step's store. */
   otherFormat(step: Step, codec: Codec<unknown>): StateFormat;
   global(topic: GraphTopic): GlobalRows;
+}
+
+export interface SourceTime {
+  readonly timestamp?: Mapper | undefined;
+  readonly maxAheadMs?: number | undefined;
 }
 
 export interface StepDefinition {
@@ -39,11 +58,20 @@ export interface StepDefinition {
   readonly label: string;
   readonly inputs: readonly Step[];
   readonly source?: GraphTopic;
+  readonly time?: SourceTime;
   readonly sink?: GraphTopic;
   readonly global?: GraphTopic;
   readonly store?: GraphStore;
   readonly concurrency?: number;
   readonly closeAfterIdleMs?: number | undefined;
+  /** Its results depend on the order of its input, or on time. */
+  readonly needsOrder?: boolean;
+  /** Only time matters to it: any order of its input gives the same final results. */
+  readonly isCommutative?: boolean;
+  /** Its second input is a table in which it looks rows up. */
+  readonly joinsTable?: boolean;
+  /** If time makes it emit to this reader: how far a result's timestamp can be behind its time. */
+  readonly holdsMs?: (reader: Pick<Step, "label">) => number | undefined;
   /** Sources and sinks have none. */
   readonly operator?: (task: TaskParts, step: Step) => Operator;
 }
@@ -99,4 +127,9 @@ export const STEPS = new WeakMap<object, Step>();
 
 export function isTableSource(step: Step): boolean {
   return step.outputs[0]?.label === "table";
+}
+
+export function stepTitle({ label, source, store }: Step): string {
+  const name = (store ?? source)?.name;
+  return name === undefined ? label : `${label} "${name}"`;
 }

@@ -4,12 +4,13 @@ import { abortedError } from "../../client/errors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { Batch, compareEvents, type Event } from "../core/batch.ts";
 import { BatchSize } from "../core/batch-size.ts";
-import { InputMerge } from "../core/input-merge.ts";
 import type { Operator, Steps } from "../core/operator.ts";
 import { LAYOUT_ROW } from "../core/rows.ts";
+import { TableHistory } from "../core/table-history.ts";
+import type { Taken } from "../core/time/input-merge.ts";
+import { positionStamp, type Stamp } from "../core/time/stamps.ts";
 import type {
   BatchResult,
-  InputRecord,
   OutputRecord,
   Processor,
   ProcessorOptions,
@@ -19,73 +20,88 @@ import { BatchMeter, keepsUpdates } from "./batch-meter.ts";
 import { BufferedRows } from "./buffered-rows.ts";
 import { CheckedState } from "./checked-state.ts";
 import { drive } from "./drive.ts";
+import { dropOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
 import { explain, isSetupError, recordName } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
-import { isTableSource, type Step, type TaskParts } from "./graph.ts";
+import type { Step, TaskParts } from "./graph.ts";
 import { internalCodec } from "./internal-codec.ts";
 import type { Naming } from "./naming.ts";
+import { TaskInputs } from "./task-inputs.ts";
+import type { Timing } from "./timing.ts";
 
 /** The rows that one task keeps in memory besides its uncommitted changes. */
 const CACHE_BYTES = 4 << 20;
-/** How often an idle task with `closeAfterIdleMs` looks for windows to close. */
-const IDLE_CHECK_MS = 100;
 
 export class TaskProcessor implements Processor {
+  readonly inputs: TaskInputs;
   readonly #options: ProcessorOptions;
-  readonly #merge: InputMerge<InputRecord>;
   readonly #size: BatchSize;
   readonly #meter: BatchMeter;
   readonly #concurrency: number;
   readonly #stores = new Map<Step, BufferedRows>();
   readonly #operators = new Map<Step, Operator>();
   readonly #closeAfterIdleMs: number;
+  /** After this long without input, no window is left to close. */
+  readonly #allClosedMs: number;
   #input: (BatchInput & Pick<Batch, "fail">) | undefined;
   /** The first batch has no input. It finds the backlog that an earlier processor left. */
   #isResuming: boolean;
   #lastInputMs: number;
-  #lastBatchMs = -Infinity;
+  #quietMs = -Infinity;
+  #usedIdleMs = 0;
 
-  constructor(steps: readonly Step[], naming: Naming, options: ProcessorOptions) {
+  constructor(steps: readonly Step[], naming: Naming, timing: Timing, options: ProcessorOptions) {
     this.#options = options;
-    const sources = steps
-      .filter((step) => step.source !== undefined)
-      .sort((one, other) => Number(isTableSource(other)) - Number(isTableSource(one)))
-      .map((step) => naming.topic(step.source!));
-    this.#merge = new InputMerge(sources, (topic) => options.hasUnfetched(topic));
+    this.inputs = new TaskInputs(steps, naming, timing, options);
     this.#size = options.batchSize ?? new BatchSize();
     this.#meter = new BatchMeter(options);
     this.#concurrency = Math.min(...steps.map((step) => step.concurrency ?? Infinity));
     this.#closeAfterIdleMs = Math.min(...steps.map((step) => step.closeAfterIdleMs ?? Infinity));
+    const closedMs = (step: Step): number =>
+      step.closeAfterIdleMs === undefined
+        ? 0
+        : Math.max(
+            step.closeAfterIdleMs,
+            step.holdsMs!({ label: "final" })! + timing.delayOf(step),
+          );
+    this.#allClosedMs = Math.max(...steps.map(closedMs));
     this.#lastInputMs = options.clock.monotonicMs();
-    const parts = this.#parts(naming);
+    const parts = this.#parts(naming, timing);
     for (const step of steps) {
       if (step.store)
         this.#stores.set(step, new BufferedRows(step.store.name, options.state, this.#meter));
       const operator =
         step.operator?.(parts, step) ??
         (step.sink
-          ? sink(step.sink, naming, options.limitOf?.(naming.topic(step.sink)))
+          ? sink(
+              step.sink,
+              naming,
+              options.limitOf?.(naming.topic(step.sink)),
+              timing.isStamped(step) ? this.#stamper(step) : undefined,
+            )
           : source(step, naming, () => this.#input!));
       this.#operators.set(step, operator);
     }
     this.#isResuming = this.#stores.size > 0;
   }
 
-  add(topic: string, records: readonly InputRecord[]): void {
-    this.#merge.add(topic, records);
-  }
-
-  queued(topic: string): number {
-    return this.#merge.queued(topic);
-  }
-
   get hasWork(): boolean {
-    if (this.#merge.isReady || this.#hasBacklog()) return true;
-    const nowMs = this.#options.clock.monotonicMs();
+    if (this.inputs.hasWork || this.#hasBacklog()) return true;
     return (
-      this.#idleMs(nowMs) >= this.#closeAfterIdleMs && nowMs >= this.#lastBatchMs + IDLE_CHECK_MS
+      this.awaitsQuiet &&
+      this.#idleMs() >= this.#closeAfterIdleMs &&
+      this.#idleMs() > this.#usedIdleMs
     );
+  }
+
+  get awaitsQuiet(): boolean {
+    const sinceMs = this.#options.clock.monotonicMs() - this.#lastInputMs;
+    return sinceMs >= this.#closeAfterIdleMs && this.#usedIdleMs < this.#allClosedMs;
+  }
+
+  onQuiet(atMs: number): void {
+    this.#quietMs = atMs;
   }
 
   get changedBytes(): number {
@@ -107,10 +123,12 @@ export class TaskProcessor implements Processor {
 
   async process(signal: AbortSignal): Promise<BatchResult> {
     const { clock, collectsFailures } = this.#options;
-    const startMs = clock.monotonicMs();
-    const idleMs = this.#idleMs(startMs);
-    const records = this.#hasBacklog() ? [] : this.#merge.take(this.#size.open(this.#concurrency));
-    this.#meter.start(records, this.#size.started(records));
+    this.#trimCache();
+    const idleMs = this.inputs.hasWork ? 0 : this.#idleMs();
+    const taken = await this.#take();
+    if (signal.aborted) throw abortedError(signal);
+    const records = taken.map(({ entry }) => entry.record);
+    this.#size.started(records);
     const errors = new Map<number, unknown>();
     const batch = new Batch(idleMs, ({ input, isTimed }, error) => {
       if (signal.aborted) throw abortedError(signal);
@@ -119,23 +137,38 @@ export class TaskProcessor implements Processor {
       if (!collectsFailures) throw explain(`cannot process ${recordName(records[input]!)}`, error);
       if (!errors.has(input)) errors.set(input, error);
     });
-    this.#trimCache();
-    this.#input = { records, signal, fail: batch.fail };
-    await drive(this.#checkLayouts(records.length > 0));
+    this.#input = { taken, signal, fail: batch.fail };
+    await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced));
     const outputs = await this.#run(batch, signal);
     // A successor may be using the batch size by now.
     if (signal.aborted) throw abortedError(signal);
     this.#input = undefined;
     this.#isResuming = false;
-    this.#lastBatchMs = clock.monotonicMs();
-    if (records.length > 0) this.#lastInputMs = this.#lastBatchMs;
+    this.#usedIdleMs = idleMs;
+    if (records.length > 0 || this.inputs.hasAdvanced) this.#lastInputMs = clock.monotonicMs();
+    this.inputs.finish(this.#hasBacklog(), outputs);
     this.#size.finished(this.#meter.cost(), this.#concurrency);
-    const offsets = new Map<string, number>();
-    for (const { topic, offset } of records) offsets.set(topic, offset + 1);
+    const { steps } = [...this.#operators.keys()][0]!.graph;
+    const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken));
     const failures = [...errors]
       .sort(([one], [other]) => one - other)
       .map(([input, error]) => ({ record: records[input]!, error }));
-    return { processed: records.length, offsets, outputs, failures, dropped: batch.dropped };
+    return { processed: records.length, outputs, failures, drops };
+  }
+
+  /** A batch ends where more rows are due than it can handle, so that no record overtakes them. */
+  async #take(): Promise<Taken[]> {
+    const { inputs } = this;
+    const taken = inputs.take(this.#hasBacklog() ? undefined : this.#size.open(this.#concurrency));
+    const records = taken.map(({ entry }) => entry.record);
+    this.#meter.start(records, this.#size.started(records));
+    for (const [step, operator] of this.#operators) {
+      if (operator.horizon === undefined) continue;
+      const { clock } = inputs.timeOf(step);
+      if (clock.endMs > clock.startMs)
+        inputs.cut(taken, clock, await drive(operator.horizon(this.#meter.dueLimit)));
+    }
+    return taken;
   }
 
   async #run(batch: Batch, signal: AbortSignal): Promise<OutputRecord[]> {
@@ -177,8 +210,14 @@ export class TaskProcessor implements Processor {
     return this.#isResuming || [...this.#operators.values()].some((each) => each.hasBacklog);
   }
 
-  #idleMs(nowMs: number): number {
-    return this.#merge.isCaughtUp ? Math.floor(nowMs - this.#lastInputMs) : 0;
+  #idleMs(): number {
+    return this.inputs.isCaughtUp ? Math.max(0, Math.floor(this.#quietMs - this.#lastInputMs)) : 0;
+  }
+
+  #stamper(step: Step): (event: Event) => Stamp {
+    const { clock } = this.inputs.timeOf(step);
+    return ({ positionMs, timestamp }) =>
+      positionStamp(this.#options.partition, clock.clamp(positionMs) - timestamp);
   }
 
   #trimCache(): void {
@@ -192,7 +231,7 @@ export class TaskProcessor implements Processor {
     }
   }
 
-  #parts(naming: Naming): TaskParts {
+  #parts(naming: Naming, timing: Timing): TaskParts {
     const options = this.#options;
     const checked = ({ store }: Step, format: TopicFormat): CheckedState =>
       new CheckedState(
@@ -207,6 +246,18 @@ export class TaskProcessor implements Processor {
       store: (step) => {
         const { key, value } = naming.storeFormats(step);
         return { rows: this.#stores.get(step)!, key, value: checked(step, value) };
+      },
+      time: (step) => this.inputs.timeOf(step),
+      history: (join) => {
+        if (!timing.needsHistory(join)) return undefined;
+        const table = join.inputs[1]!;
+        const number = table.outputs.filter(({ joinsTable }) => joinsTable).indexOf(join);
+        return new TableHistory(
+          this.#stores.get(table)!,
+          number,
+          this.inputs.timeOf(join),
+          timing.delayOf(table),
+        );
       },
       // The other name gives the codec its own subject in a schema registry.
       otherFormat: (step, codec) =>

@@ -1,4 +1,5 @@
 /** A member of the application's group: its consumer, its producer, its tasks and its global tables. */
+
 import { abortable } from "../../client/abort.ts";
 import { GroupFeed } from "../../client/consumer/partition-feed.ts";
 import { TransactionLoop } from "../../client/consumer/transaction-loop.ts";
@@ -8,6 +9,7 @@ import type { Plan } from "../plan.ts";
 import { CHECK_INTERVAL_MS } from "./clients.ts";
 import { CommitInterval } from "./core/commit-interval.ts";
 import { TaskAssignor } from "./core/task-assignor.ts";
+import { Idleness } from "./idleness.ts";
 import { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { GlobalCopy } from "./state/global-copy.ts";
@@ -15,6 +17,7 @@ import { noCounts, type StreamsStatus } from "./status.ts";
 import type { TaskParts } from "./task.ts";
 import { TaskIntake } from "./task-intake.ts";
 import { Tasks } from "./tasks.ts";
+import { TimeWarnings } from "./time-warnings.ts";
 
 export class Instance {
   readonly parts: TaskParts;
@@ -25,15 +28,22 @@ export class Instance {
   readonly #counts = noCounts();
 
   constructor(
-    parts: Omit<TaskParts, "batchSizes" | "limits" | "feed" | "readGlobal">,
+    parts: Omit<
+      TaskParts,
+      "batchSizes" | "limits" | "feed" | "readGlobal" | "tasksOf" | "warnings"
+    >,
     plan: Plan,
     id: string,
   ) {
     const { clients, directory, settings } = parts;
     const { advertisedUrl: url, applicationId, sessionTimeoutMs } = settings;
-    const outlines = plan.subtopologies.map(({ sources, stores }) => ({
+    const outlines = plan.subtopologies.map(({ isLinked, sources, stores }) => ({
       sources: sources.map(({ topic }) => topic).sort(),
-      stores: stores.map(({ name }) => name).sort(),
+      // 0.3.0 would take a progress record for data. With one more store, this version gets the tasks.
+      stores: [
+        ...stores.map(({ name }) => name),
+        ...(isLinked ? [`time of ${sources.map(({ topic }) => topic).sort()[0]}`] : []),
+      ].sort(),
     }));
     this.assignor = new TaskAssignor(id, () => ({ url, outlines, local: directory.names() }));
     const member = { groupId: applicationId, groupInstanceId: id, sessionTimeoutMs };
@@ -58,9 +68,19 @@ export class Instance {
       feed,
       batchSizes: new Map(),
       limits: new RecordLimits(clients.environment, settings.compressionType),
+      warnings: new TimeWarnings(clients),
+      tasksOf: (name) =>
+        parts.topics.tasksOf(
+          plan.subtopologies.find(({ sources }) => sources.some(({ topic }) => topic === name))!,
+        ),
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
-    this.tasks = new Tasks(this.parts, plan.subtopologies, () => this.#hasGlobals());
+    for (const step of plan.racingSteps) this.parts.warnings.onRacing(step);
+    this.tasks = new Tasks(
+      this.parts,
+      plan.subtopologies,
+      () => this.#hasGlobals() && this.assignor.isCurrent,
+    );
   }
 
   /** When `stop` aborts, it commits, leaves the group and resolves. Errors go to `parts.fail`. */
@@ -70,6 +90,7 @@ export class Instance {
     const jobs = [
       ...[...this.#globals.values()].map((copy) => copy.run(done.signal)),
       this.#maintain(done.signal),
+      new Idleness(this.parts, () => this.tasks.all()).run(done.signal),
     ].map((job) => job.catch((thrown: unknown) => done.signal.aborted || fail(thrown)));
     const processing = this.#process(stop).catch(fail);
     await abortable(processing, stop).catch(() => undefined);

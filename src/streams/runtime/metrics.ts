@@ -32,6 +32,28 @@ export const STREAMS_METRICS: Readonly<Record<string, Definition>> = {
         inputs.map(({ lag, topic }) => [lag, { topic, partition }] as const),
       ),
   },
+  ottla_streams_event_time_seconds: {
+    type: "Gauge",
+    help: "The event time that a task has reached for an input, since the Unix epoch.",
+    labels: ["topic", "partition"],
+    read: ({ tasks }) =>
+      tasks.flatMap(({ eventTimesMs, partition }) =>
+        Object.entries(eventTimesMs).map(
+          ([topic, timeMs]) => [timeMs / 1_000, { topic, partition }] as const,
+        ),
+      ),
+  },
+  ottla_streams_awaited_inputs: {
+    type: "Gauge",
+    help: "1 while a task holds records back until this input has caught up or is idle.",
+    labels: ["topic", "partition"],
+    read: ({ tasks }) =>
+      tasks.flatMap(({ inputs, partition, waitingFor }) =>
+        inputs.map(
+          ({ topic }) => [Number(waitingFor?.topic === topic), { topic, partition }] as const,
+        ),
+      ),
+  },
   ottla_streams_restore_lag_records: {
     type: "Gauge",
     help: "Offsets of changelogs and global tables that are left to read.",
@@ -52,11 +74,12 @@ export const STREAMS_METRICS: Readonly<Record<string, Definition>> = {
   },
   ottla_streams_dropped_records_total: {
     type: "Counter",
-    help: "Records that an operator skipped, by reason: late or null.",
+    help: "Records that an operator skipped, by reason: late, null or ahead.",
     labels: ["reason"],
     read: ({ records }) => [
       [records.droppedLate, { reason: "late" }],
       [records.droppedNull, { reason: "null" }],
+      [records.droppedAhead, { reason: "ahead" }],
     ],
   },
   ottla_streams_dead_letters_total: {

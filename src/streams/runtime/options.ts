@@ -42,6 +42,13 @@ export interface StreamsOptions extends ConnectionOptions {
    * the application.
    */
   readonly deadLetter?: { readonly topic: string } | undefined;
+  /** An existing topic for records that are late, or ahead by more than `maxAheadMs`. Default: they are only logged and counted. */
+  readonly lateRecords?: { readonly topic: string } | undefined;
+  /**
+   * How long records wait for an input partition that gets no records, in ms. Raise it if producers
+   * can fall behind each other by more than this and the grace period. Default 500.
+   */
+  readonly idleAfterMs?: number | undefined;
   /**
    * How long a transaction takes in records, in ms. Results appear when it commits. Default: 100,
    * and up to 1,000 while the instance is behind its input.
@@ -68,6 +75,8 @@ export interface Settings {
   readonly fetch: QueryFetch;
   readonly queryTimeoutMs: number;
   readonly deadLetterTopic: string | undefined;
+  readonly lateTopic: string | undefined;
+  readonly idleAfterMs: number;
   readonly commitIntervalMs: number;
   readonly maxCommitIntervalMs: number;
   readonly transactionTimeoutMs: number;
@@ -86,6 +95,8 @@ const STREAMS_KEYS: KnownKeys<StreamsOptions> = {
   fetch: true,
   queryTimeoutMs: true,
   deadLetter: true,
+  lateRecords: true,
+  idleAfterMs: true,
   commitIntervalMs: true,
   transactionTimeoutMs: true,
   sessionTimeoutMs: true,
@@ -102,7 +113,7 @@ export function checkGlobalTableOptions(options: GlobalTableOptions): void {
 /** Checks and completes the options. Throws INVALID_ARGUMENT. */
 export function streamsSettings(options: StreamsOptions): Settings {
   checkOptions(options, { call: "new Streams()", scope: "admin", known: STREAMS_KEYS });
-  const { advertisedUrl, applicationId, deadLetter, replicationFactor, stateDir } = options;
+  const { advertisedUrl, applicationId, replicationFactor, stateDir } = options;
   checkApplicationId(applicationId);
   checkStateDir(stateDir);
   if (
@@ -114,12 +125,6 @@ export function streamsSettings(options: StreamsOptions): Settings {
       advertisedUrl,
       "an http or https URL without credentials",
     );
-  }
-  if (deadLetter !== undefined) {
-    checkObject("deadLetter", deadLetter, "{ topic }");
-    const { topic } = deadLetter;
-    if (!matches(TOPIC_NAME, topic))
-      throw invalidArgument("deadLetter.topic", topic, TOPIC_NAME_ALLOWED);
   }
   checkOptional("fetch", options.fetch, "function");
   const duration = (
@@ -134,7 +139,9 @@ export function streamsSettings(options: StreamsOptions): Settings {
     advertisedUrl: advertisedUrl ?? "",
     fetch: options.fetch ?? ((url, init) => fetch(url, init)),
     queryTimeoutMs: duration("queryTimeoutMs", 30_000, 1),
-    deadLetterTopic: deadLetter?.topic,
+    deadLetterTopic: topicOption("deadLetter", options.deadLetter),
+    lateTopic: topicOption("lateRecords", options.lateRecords),
+    idleAfterMs: duration("idleAfterMs", 500, 0),
     commitIntervalMs: duration("commitIntervalMs", 100, 0),
     maxCommitIntervalMs: duration("commitIntervalMs", 1_000, 0),
     transactionTimeoutMs: duration("transactionTimeoutMs", 10_000, 1_000),
@@ -142,6 +149,16 @@ export function streamsSettings(options: StreamsOptions): Settings {
     replicationFactor,
     compressionType: choiceOption("compressionType", options.compressionType, "none", COMPRESSIONS),
   };
+}
+
+function topicOption(
+  name: string,
+  option: { readonly topic: string } | undefined,
+): string | undefined {
+  if (option === undefined) return undefined;
+  checkObject(name, option, "{ topic }");
+  if (matches(TOPIC_NAME, option.topic)) return option.topic;
+  throw invalidArgument(`${name}.topic`, option.topic, TOPIC_NAME_ALLOWED);
 }
 
 export function checkApplicationId(applicationId: unknown): void {

@@ -1,10 +1,15 @@
 /** What `Streams.status` returns. */
+import type { AwaitedInput } from "../plan.ts";
 
 export interface TaskStatus {
   readonly partition: number;
   readonly state: "restoring" | "running";
   /** `lag` counts the offsets that can be read and are not processed. Null while it is unknown. */
   readonly inputs: readonly { readonly topic: string; readonly lag: number | null }[];
+  /** The event time that the task has reached, for each input topic that has one yet. */
+  readonly eventTimesMs: Readonly<Record<string, number>>;
+  /** The input that may still have an older record than those that are fetched. */
+  readonly waitingFor: AwaitedInput | null;
   /** The changelog offsets that are left to restore. */
   readonly restoreLag: number;
 }
@@ -16,6 +21,8 @@ export interface RecordCounts {
   droppedLate: number;
   /** An operator needed their key or value, and it was null. */
   droppedNull: number;
+  /** Their time was more than `maxAheadMs` ahead of the clock. */
+  droppedAhead: number;
   deadLetters: number;
 }
 
@@ -29,5 +36,5 @@ export interface StreamsStatus {
 }
 
 export function noCounts(): RecordCounts {
-  return { processed: 0, droppedLate: 0, droppedNull: 0, deadLetters: 0 };
+  return { processed: 0, droppedLate: 0, droppedNull: 0, droppedAhead: 0, deadLetters: 0 };
 }

@@ -40,18 +40,15 @@ export class Streams implements AsyncDisposable {
   /** Throws INVALID_ARGUMENT. */
   constructor(topology: Topology, options: StreamsOptions) {
     const settings = streamsSettings(options);
-    const { applicationId, deadLetterTopic } = settings;
+    const { applicationId, deadLetterTopic, lateTopic } = settings;
     const plan = compile(topology, applicationId);
-    if (
-      plan.subtopologies.some(({ sources }) =>
-        sources.some(({ topic }) => topic === deadLetterTopic),
-      )
-    ) {
-      throw invalidArgument(
-        "deadLetter.topic",
-        deadLetterTopic,
-        "a topic that the topology does not read",
-      );
+    const read = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
+    for (const [option, topic] of Object.entries({
+      deadLetter: deadLetterTopic,
+      lateRecords: lateTopic,
+    })) {
+      if (topic === undefined || !read.includes(topic)) continue;
+      throw invalidArgument(`${option}.topic`, topic, "a topic that the topology does not read");
     }
     this.#settings = settings;
     this.#plan = plan;

@@ -20,6 +20,7 @@ const IN_FLIGHT_BATCHES = 32;
 /** The share of the transaction's timeout for its batches. The rest is for the commit. */
 const DEADLINE_SHARE = 0.8;
 const REPEATING = "repeating a transaction in smaller batches";
+const DROP_COUNTS = { late: "droppedLate", null: "droppedNull", ahead: "droppedAhead" } as const;
 
 export class TaskIntake implements Intake<Task> {
   readonly #parts: TaskParts;
@@ -74,6 +75,12 @@ export class TaskIntake implements Intake<Task> {
   }
 
   async beforeCommit(output: Output): Promise<void> {
+    for (const { processor } of this.#included) {
+      this.#send(
+        { outputs: processor?.inputs.takeProgress() ?? [], processed: 0, failures: [], drops: [] },
+        output,
+      );
+    }
     // Every send must have ended before a task can restart.
     const results = await Promise.allSettled(
       [...this.#included].map((task) =>
@@ -142,8 +149,8 @@ export class TaskIntake implements Intake<Task> {
   }
 
   /** The commit waits for the sends, and the transaction reports their failures. */
-  #send({ dropped, failures, outputs, processed }: BatchResult, output: Output): void {
-    const { applicationId: group, deadLetterTopic } = this.#parts.settings;
+  #send({ drops, failures, outputs, processed }: BatchResult, output: Output): void {
+    const { applicationId: group, deadLetterTopic, lateTopic } = this.#parts.settings;
     const byTopic = new Map<string, OutputRecord[]>();
     for (const record of outputs) {
       const records = byTopic.get(record.topic);
@@ -161,11 +168,26 @@ export class TaskIntake implements Intake<Task> {
         }),
       );
     }
+    // Several steps or windows can drop the same record.
+    const setAside = new Set<unknown>();
+    for (const drop of drops) {
+      const { explain, reason, record } = drop;
+      this.#counts[DROP_COUNTS[reason]]++;
+      this.#parts.warnings.onDropped(drop);
+      if (
+        lateTopic === undefined ||
+        reason === "null" ||
+        record === undefined ||
+        setAside.has(record)
+      )
+        continue;
+      setAside.add(record);
+      const error = { name: reason, message: explain() };
+      sends.push(output.send(deadLetterOf(lateTopic, record, { group, error, attempts: 1 })));
+    }
     // The acknowledgements hold an object for each record, which must not be kept.
     this.#sends.push(Promise.allSettled(sends).then(() => undefined));
     this.#counts.processed += processed;
-    this.#counts.droppedLate += dropped.late;
-    this.#counts.droppedNull += dropped.null;
     this.#counts.deadLetters += failures.length;
   }
 }

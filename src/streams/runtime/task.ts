@@ -18,22 +18,26 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
+import { timeNoteOf, withTimeNote } from "./core/commit-notes.ts";
 import type { Settings } from "./options.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { restoreTask } from "./state/restore-task.ts";
 import { type StateParts, TaskState } from "./state/task-state.ts";
 import type { TaskStatus } from "./status.ts";
+import type { TimeWarnings } from "./time-warnings.ts";
 
 /** An input's queue is refilled only when it is empty, so the feed's limit in bytes bounds it too. */
 const QUEUE_RECORDS = 2_000;
 /** A replaced leader or a newer owner of the task can make an offset seem out of range for a while. */
 const DOUBT_ATTEMPTS = 10;
 const DOUBT_RETRY_MS = 1_000;
+const LEAD_PAUSE_MS = 2_000;
 
-export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGlobal"> {
+export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGlobal" | "tasksOf"> {
   readonly feed: GroupFeed;
   readonly settings: Settings;
+  readonly warnings: TimeWarnings;
   readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
   readonly batchSizes: Map<string, BatchSize>;
@@ -51,6 +55,10 @@ export class Task {
   readonly #closing = sharedController();
   /** For each input, the offset of the first record that is not processed. */
   readonly #offsets = new Map<string, number>();
+  /** What `#offsets` and the inputs' notes were after the last batch, or at the start. */
+  readonly #noted = new Map<string, { offset: number; note: string }>();
+  /** Since when each input's first unprocessed record has been the same. */
+  readonly #waits = new Map<string, { offset: number; sinceMs: number }>();
   /** Undefined while the task restores, and once it is closed. */
   #processor: Processor | undefined;
   #starting: Promise<void> = Promise.resolve();
@@ -78,6 +86,17 @@ export class Task {
 
   get name(): string {
     return this.inputs.map(({ partition, topic }) => `${topic}-${partition}`).join(", ");
+  }
+
+  get processor(): Processor | undefined {
+    return this.#processor;
+  }
+
+  /** The time up to which the task has processed its input. */
+  get positionMs(): number {
+    return Math.max(
+      ...this.inputs.map(({ topic }) => this.#processor?.inputs.positionMs(topic) ?? -1),
+    );
   }
 
   get isRunning(): boolean {
@@ -108,20 +127,10 @@ export class Task {
 
   /** Queues fetched records. Returns whether there is anything to process or to commit. */
   async fill(): Promise<boolean> {
-    const { feed } = this.#parts;
     const processor = this.#processor;
     if (processor === undefined) return false;
-    for (const input of this.inputs) {
-      if (processor.queued(input.topic) > 0 || !this.isRunning) continue;
-      if (input.paused) feed.resume(input);
-      while (input.readyBytes > 0 && processor.queued(input.topic) === 0) {
-        const records = await feed.take(input, QUEUE_RECORDS);
-        if (records[0] === undefined) continue;
-        if (!this.#offsets.has(input.topic)) this.#offsets.set(input.topic, records[0].offset);
-        this.#parts.topics.checkKeys(this.subtopology, records);
-        processor.add(input.topic, records);
-      }
-    }
+    for (const input of this.inputs) await this.#fillInput(input, processor);
+    this.#watchWait(processor);
     if (!this.isRunning || this.inputs.some(({ failed, held }) => failed || held)) return false;
     if (this.inputs.every(({ lastStableOffset }) => lastStableOffset >= 0)) this.#doubts = 0;
     // An offset left before a marker would seem to have lost records once that marker expires.
@@ -133,10 +142,8 @@ export class Task {
   /** The inputs whose fetched records cannot be queued until another input has been fetched. */
   blockedInputs(): PartitionState[] {
     const processor = this.#processor;
-    const isEmpty = ({ topic }: PartitionState): boolean => processor?.queued(topic) === 0;
-    const isAwaited = (input: PartitionState): boolean =>
-      isEmpty(input) && input.readyBytes === 0 && hasUntaken(input);
-    return this.inputs.some(isAwaited) ? this.inputs.filter((input) => !isEmpty(input)) : [];
+    if (processor === undefined || processor.hasWork) return [];
+    return this.inputs.filter(({ topic }) => processor.inputs.wanted(topic) === undefined);
   }
 
   /** Runs one batch, if there is one. */
@@ -145,10 +152,11 @@ export class Task {
     const result = processor.hasWork
       ? await abortable(processor.process(signal), signal)
       : undefined;
-    for (const [topic, offset] of result?.offsets ?? []) this.#offsets.set(topic, offset);
     for (const input of this.inputs) {
       const offset = this.#offsetOf(input);
-      if (offset !== undefined) this.#offsets.set(input.topic, offset);
+      if (offset === undefined) continue;
+      this.#offsets.set(input.topic, offset);
+      this.#noted.set(input.topic, { offset, note: processor.inputs.note(input.topic, offset) });
     }
     return result;
   }
@@ -165,9 +173,10 @@ export class Task {
 
   /** The position is not committed, because it is after the records that wait in the queues. */
   commits(): CommitOffsetMessage[] {
-    const metadata = this.#state.notes();
+    const notes = this.#state.notes();
     return this.inputs.flatMap(({ partition, topic, topicId }) => {
       const offset = this.#offsets.get(topic);
+      const metadata = withTimeNote(notes, this.#noted.get(topic)?.note ?? "");
       return offset === undefined
         ? []
         : [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
@@ -209,6 +218,12 @@ export class Task {
         const offset = this.isRunning ? this.#offsetOf(input) : undefined;
         return { topic, lag: offset === undefined || end < 0 ? null : Math.max(0, end - offset) };
       }),
+      eventTimesMs: Object.fromEntries(
+        this.inputs
+          .map(({ topic }) => [topic, this.#processor?.inputs.positionMs(topic) ?? -1] as const)
+          .filter(([, timeMs]) => timeMs >= 0),
+      ),
+      waitingFor: this.#processor?.inputs.awaited ?? null,
       restoreLag: this.#state.remaining,
     };
   }
@@ -223,7 +238,42 @@ export class Task {
   }
 
   #offsetOf({ position, topic }: PartitionState): number | undefined {
-    return this.#processor?.queued(topic) === 0 ? position : this.#offsets.get(topic);
+    return this.#processor?.inputs.pendingOffset(topic) ?? position;
+  }
+
+  async #fillInput(input: PartitionState, processor: Processor): Promise<void> {
+    const { feed, topics } = this.#parts;
+    const { inputs } = processor;
+    const { topic } = input;
+    while (this.isRunning && this.#processor === processor && !input.failed) {
+      const from = inputs.wanted(topic);
+      if (from === undefined) return;
+      if (from !== "next") {
+        feed.seek(input, from);
+        inputs.seek(topic, from);
+      }
+      if (input.paused) feed.resume(input);
+      if (input.readyBytes === 0) return;
+      const records = await feed.take(input, QUEUE_RECORDS);
+      if (records[0] === undefined) continue;
+      if (!this.#offsets.has(topic)) this.#offsets.set(topic, records[0].offset);
+      topics.checkKeys(this.subtopology, records);
+      await inputs.add(topic, records);
+    }
+  }
+
+  #watchWait({ inputs }: Processor): void {
+    const { clients, settings, warnings } = this.#parts;
+    const nowMs = clients.nowMs();
+    for (const { topic } of this.inputs) {
+      const offset = inputs.pendingOffset(topic);
+      const wait = this.#waits.get(topic);
+      if (offset === undefined) this.#waits.delete(topic);
+      else if (wait?.offset !== offset) this.#waits.set(topic, { offset, sinceMs: nowMs });
+      else if (nowMs - wait.sinceMs > 2 * settings.idleAfterMs && inputs.awaited) {
+        warnings.onWaiting(`${topic}-${this.partition}`, inputs.awaited, nowMs - wait.sinceMs);
+      }
+    }
   }
 
   #running(): Processor {
@@ -246,6 +296,10 @@ export class Task {
     }
     if (signal.aborted) return;
     this.#processor = this.subtopology.createProcessor({
+      partition: this.partition,
+      tasksOf: this.#parts.tasksOf,
+      committed: this.#noted,
+      leadPauseMs: LEAD_PAUSE_MS,
       state: this.#state,
       readGlobal,
       batchSize: this.batchSize,
@@ -272,9 +326,14 @@ export class Task {
     const { feed } = this.#parts;
     const committed = await restoreTask(this.#parts, this, this.#state, signal);
     this.#offsets.clear();
+    this.#noted.clear();
+    this.#waits.clear();
     for (const [at, input] of this.inputs.entries()) {
       const offset = committed[at]?.offset ?? NONE;
-      if (offset >= 0) this.#offsets.set(input.topic, offset);
+      if (offset >= 0) {
+        this.#offsets.set(input.topic, offset);
+        this.#noted.set(input.topic, { offset, note: timeNoteOf(committed[at]!.metadata) });
+      }
       feed.seek(input, offset < 0 ? "beginning" : offset);
     }
   }

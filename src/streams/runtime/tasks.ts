@@ -9,6 +9,7 @@ import { Task, type TaskParts } from "./task.ts";
 
 /** How often idle tasks are asked for work, which `closeAfterIdleMs` creates without any event. */
 const IDLE_POLL_MS = 100;
+const MAX_SKIPPED_TURNS = 16;
 
 export class Tasks {
   readonly #parts: TaskParts;
@@ -17,6 +18,7 @@ export class Tasks {
   /** The task that has waited longest is first. */
   readonly #tasks = new Set<Task>();
   readonly #purged = new WeakMap<PartitionState, number>();
+  readonly #skipped = new WeakMap<Task, number>();
   #isClosed = false;
 
   constructor(parts: TaskParts, subtopologies: readonly Subtopology[], mayRun: () => boolean) {
@@ -135,9 +137,32 @@ export class Tasks {
     for (const task of this.all()) {
       if (!(await task.fill()) || !this.#tasks.delete(task)) continue;
       this.#tasks.add(task);
-      return task;
+      return task.subtopology.isLinked ? this.#furthestBehind(task) : task;
     }
     return undefined;
+  }
+
+  /** A task that is ahead gives up its turn, because its results would only wait downstream. */
+  #furthestBehind(task: Task): Task {
+    if (!task.subtopology.sinks.some(({ isRepartition }) => isRepartition)) return task;
+    // A task that is ahead on one timeline may be needed on another, so it cannot wait for good.
+    const skipped = this.#skipped.get(task) ?? 0;
+    this.#skipped.set(task, (skipped + 1) % MAX_SKIPPED_TURNS);
+    if (skipped === 0) return task;
+    const behind = this.all()
+      .filter(
+        ({ positionMs, subtopology }) =>
+          subtopology === task.subtopology && positionMs < task.positionMs,
+      )
+      .sort((one, other) => one.positionMs - other.positionMs);
+    return (
+      behind.find(
+        (other) =>
+          other.isRunning &&
+          other.processor!.hasWork &&
+          !other.inputs.some(({ failed, held }) => failed || held),
+      ) ?? task
+    );
   }
 
   /** Blocked inputs could use up a broker's credit, so that the awaited records would never come. */

@@ -91,6 +91,7 @@ export class Topics {
     const sinks = subtopologies.flatMap((each) => each.sinks.map(({ topic }) => topic));
     const names = [...this.#sources, ...this.#internal, ...sinks, ...globalTopics];
     if (deadLetterTopic !== undefined) names.push(deadLetterTopic);
+    if (this.#settings.lateTopic !== undefined) names.push(this.#settings.lateTopic);
     this.#stop = signal;
     const ledger = this.#ledger;
     const hasLedger = this.#internal.length > 0;

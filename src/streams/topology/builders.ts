@@ -142,7 +142,10 @@ export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
       }
       return addStep([this, other], {
         label,
-        operator: (task) => streamTableJoin(task.store(stepOf(other)), rule),
+        needsOrder: true,
+        joinsTable: true,
+        operator: (task, step) =>
+          streamTableJoin(task.store(stepOf(other)), rule, task.history(step)),
       });
     }
     if (!(other instanceof GlobalTableBuilder)) {

@@ -68,6 +68,7 @@ export function aggregateStep(name: unknown, options: unknown): Definition {
   const aggregator = aggregateOptions(options);
   return {
     label: "aggregate",
+    needsOrder: options !== COUNT,
     store: tableStore(name, aggregator.value),
     operator: (task, step) => aggregate(task.store(step), aggregator),
   };
@@ -99,13 +100,22 @@ function timeWindowSteps(given: unknown): AggregateDefiner {
     return {
       label: "aggregate",
       closeAfterIdleMs,
+      needsOrder: true,
+      isCommutative: options === COUNT,
+      holdsMs: ({ label }) => (label === "final" ? sizeMs + graceMs : undefined),
       store: {
         ...tableStore(name, aggregator.value, `windows of ${sizeMs} ms every ${advanceMs} ms`),
         findWindows: (rows, id, range) => findTimeWindows(windows, rows, id, range),
       },
       operator: (task, step) => {
         const emitsFinal = step.outputs.some(({ label }) => label === "final");
-        return new TimeWindowAggregate(task.store(step), windows, aggregator, emitsFinal);
+        return new TimeWindowAggregate(
+          task.store(step),
+          task.time(step),
+          windows,
+          aggregator,
+          emitsFinal,
+        );
       },
     };
   };
@@ -126,9 +136,13 @@ function sessionSteps(given: unknown): AggregateDefiner {
     return {
       label: "aggregate",
       closeAfterIdleMs,
+      needsOrder: true,
+      isCommutative: options === COUNT,
+      // The update that removes a session also has the timestamp of its end.
+      holdsMs: () => gapMs + graceMs + 1,
       store: { ...tableStore(name, value, "sessions"), findWindows: findSessions },
       operator: (task, step) =>
-        new SessionAggregate(task.store(step), windows, { initial, add, merge }),
+        new SessionAggregate(task.store(step), task.time(step), windows, { initial, add, merge }),
     };
   };
 }
@@ -145,11 +159,14 @@ export function streamJoinStep(rule: JoinRule, options: unknown): Definition {
   const { name, left, right, ...times } = streamJoinOptions(options);
   return {
     label: joinLabel(rule),
+    needsOrder: true,
+    isCommutative: true,
+    holdsMs: () => (rule.isLeftJoin ? times.withinMs + times.graceMs + 1 : undefined),
     store: { name, layout: "the inputs of a join", value: left },
     operator: (task, step) => {
       const { rows, key, value } = task.store(step);
       const store = { rows, key, left: value, right: task.otherFormat(step, right) };
-      return new StreamJoin(store, { ...rule, ...times });
+      return new StreamJoin(store, task.time(step), { ...rule, ...times });
     },
   };
 }
@@ -163,6 +180,8 @@ export function tableJoinStep(rule: JoinRule, options: unknown): Definition {
   const { name, value } = tableJoinOptions(options);
   return {
     label: joinLabel(rule),
+    needsOrder: true,
+    isCommutative: true,
     store: tableStore(name, value),
     operator: (task, step) => {
       const [left, right] = step.inputs.map((input) => task.store(input));
@@ -191,9 +210,11 @@ export function processStep(name: unknown, options: unknown): Definition {
   const { state, onRecord, onTimer } = processOptions(options);
   return {
     label: "process",
+    needsOrder: true,
+    holdsMs: () => (onTimer === undefined ? undefined : 0),
     store: { name: stepName(name), layout: "states and timers", value: state },
     operator: (task, step) =>
-      new Process(task.store(step), {
+      new Process(task.store(step), task.time(step), {
         onRecord(value, context) {
           const result = processResult(onRecord(value, context) ?? {});
           if (onTimer !== undefined || typeof result.timerMs !== "number") return result;

@@ -1,11 +1,17 @@
 import { invalidArgument } from "../../client/arguments.ts";
+import { optional } from "../../client/shapes.ts";
 import type { Topic } from "../codecs.ts";
-import { GRAPHS, Graph, type GraphTopic, type Step } from "../processor/graph.ts";
-import { graphTopic } from "./arguments.ts";
+import { GRAPHS, Graph, type GraphTopic, type SourceTime, type Step } from "../processor/graph.ts";
+import { callback, duration, exactly, graphTopic } from "./arguments.ts";
 import { GlobalTableBuilder, StreamBuilder, TableBuilder } from "./builders.ts";
 import { mermaid } from "./mermaid.ts";
 import { tableStep } from "./stateful-steps.ts";
-import type { GlobalTableSource, Stream, Table } from "./types.ts";
+import type { GlobalTableSource, SourceOptions, Stream, Table } from "./types.ts";
+
+const sourceOptions = exactly<SourceTime>("options", {
+  timestamp: optional(callback),
+  maxAheadMs: optional(duration),
+});
 
 /** Describes what an application computes. `Streams` runs it on a cluster, and `TestDriver` without. */
 export class Topology {
@@ -15,14 +21,23 @@ export class Topology {
     GRAPHS.set(this, this.#graph);
   }
 
-  stream<Key, Value>(topic: Topic<Key, Value>): Stream<Key, Value> {
-    return new StreamBuilder(this.#source(graphTopic(topic))) as unknown as Stream<Key, Value>;
+  stream<Key, Value>(
+    topic: Topic<Key, Value>,
+    options: SourceOptions<Key, Value> = {},
+  ): Stream<Key, Value> {
+    return new StreamBuilder(this.#source(graphTopic(topic), options)) as unknown as Stream<
+      Key,
+      Value
+    >;
   }
 
   /** The latest value of each key, in a store with the topic's name. A tombstone deletes its key. */
-  table<Key, Value>(topic: Topic<Key, Value>): Table<Key, NonNullable<Value>> {
+  table<Key, Value>(
+    topic: Topic<Key, Value>,
+    options: SourceOptions<Key, Value> = {},
+  ): Table<Key, NonNullable<Value>> {
     const source = graphTopic(topic);
-    const step = this.#graph.add({ inputs: [this.#source(source)], ...tableStep(source) });
+    const step = this.#graph.add({ inputs: [this.#source(source, options)], ...tableStep(source) });
     return new TableBuilder(step) as unknown as Table<Key, NonNullable<Value>>;
   }
 
@@ -38,11 +53,11 @@ export class Topology {
     return mermaid(this.#graph);
   }
 
-  #source(source: GraphTopic): Step {
+  #source(source: GraphTopic, options: unknown): Step {
     if (this.#graph.reads(source)) {
       const allowed = "a topic that the topology does not read yet; reuse its stream or table";
       throw invalidArgument("topic", source.name, allowed);
     }
-    return this.#graph.add({ label: "source", inputs: [], source });
+    return this.#graph.add({ label: "source", inputs: [], source, time: sourceOptions(options) });
   }
 }

@@ -130,6 +130,15 @@ export interface WindowedTable<Key, Value, Update = Value>
   final(): Stream<Key, Windowed<Value>>;
 }
 
+export interface SourceOptions<Key, Value> {
+  /** Returns a record's event time, in whole ms since the Unix epoch. Default, and for a null value: its timestamp. */
+  readonly timestamp?:
+    | ((value: NonNullable<Value>, info: RecordInfo<Key | null>) => number)
+    | undefined;
+  /** A record whose time is further ahead of the wall clock is set aside as a late one is. Default: no limit. */
+  readonly maxAheadMs?: number | undefined;
+}
+
 export interface MapAsyncOptions {
   /** Calls in flight in one task. Default 16. */
   readonly concurrency?: number | undefined;
@@ -175,7 +184,7 @@ export interface StreamJoinOptions<Left, Right> {
   readonly name: string;
   /** The largest difference between the timestamps of a pair. */
   readonly withinMs: number;
-  /** A record that is more than this behind the newest of either side is dropped. */
+  /** A record that is more than this behind event time is dropped. */
   readonly graceMs: number;
   readonly left: Codec<Left>;
   readonly right: Codec<Right>;

@@ -147,9 +147,9 @@ describe("failures", () => {
       ...["0", "2", "{", "4"].map((value) => record("a", value)),
       record("a", "1", -1),
     ]);
-    const { failures, offsets, outputs } = await task.step();
+    const { failures, outputs, processed } = await task.step();
     expect(failures.map((each) => each.record.offset)).toEqual([0, 1, 2, 4]);
-    expect([outputs.map(({ value }) => value), offsets.get("in")]).toEqual([["0.25"], 5]);
+    expect([outputs.map(({ value }) => value), processed]).toEqual([["0.25"], 5]);
   });
 
   it.each<[string, Build]>([

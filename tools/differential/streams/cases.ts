@@ -24,7 +24,7 @@ export interface Case {
 
 interface Candidate extends CaseStep {
   readonly type: "stream" | "table" | "end";
-  /** Steps on different sides of a repartition are not combined, because their order is a race. */
+  /** Steps on different sides of a repartition are not combined, because Kafka leaves their order to a race. */
   readonly region: number;
   /** Its records can be later than a join's grace. Kafka's results then depend on its store. */
   readonly isLate: boolean;
@@ -93,6 +93,15 @@ function randomStep(
   const isLate = parents.some((parent) => parent.isLate);
   const isDense = parents.some((parent) => parent.isDense);
   if (inputs[0] === inputs[1] || parents.some((parent) => parent.region !== region))
+    return undefined;
+  if (isForKafka && isLate && /^(window|session)/.test(kind)) return undefined;
+  const sourcesOf = (index: number): number[] =>
+    steps[index]!.inputs.length === 0 ? [index] : steps[index]!.inputs.flatMap(sourcesOf);
+  if (
+    isForKafka &&
+    kind === "tablesJoin" &&
+    sourcesOf(inputs[0]!).some((each) => sourcesOf(inputs[1]!).includes(each))
+  )
     return undefined;
   const step: Candidate = { kind, inputs, times: [], type: "stream", region, isLate, isDense };
   const graceMs = prng.pick([0, 3, 10, 40]);

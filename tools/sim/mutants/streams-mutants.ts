@@ -141,8 +141,8 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-commits-the-position",
     file: "src/streams/runtime/task.ts",
-    find: "this.#processor?.queued(topic) === 0",
-    replace: "true",
+    find: "this.#processor?.inputs.pendingOffset(topic) ?? position",
+    replace: "position",
     scenario: "streams-queued-records",
     seeds: "cluster",
   },
@@ -172,9 +172,9 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "streams-idle-time-stands-still",
-    file: "src/streams/runtime/task.ts",
-    find: "clock: clients.environment.clock,",
-    replace: "clock: { monotonicMs: () => 0 },",
+    file: "src/streams/runtime/idleness.ts",
+    find: "processor.onQuiet(askedMs);",
+    replace: "",
     scenario: "streams-quiet-partition",
     seeds: "cluster",
   },

@@ -2,6 +2,7 @@
  * Runs the application's handlers with a state and one timer for each key. A key's row has the timer
  * as its timestamp, and an empty timed row puts the timer in order among those of other keys.
  */
+
 import { type Batch, type Event, FAILED } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
@@ -13,7 +14,8 @@ import {
   type Steps,
   type Store,
 } from "../operator.ts";
-import { afterNumbers, type Binary, keyedRow, timedRow } from "../rows.ts";
+import { afterNumbers, type Binary, keyedRow, numberOf, timedRow } from "../rows.ts";
+import type { StepTime } from "../time/task-clock.ts";
 import { loadKeys } from "./tables.ts";
 
 export interface ProcessContext<Key, State> extends RecordInfo<Key> {
@@ -40,6 +42,8 @@ export interface Handlers {
 }
 
 const NO_TIMER = -1;
+/** A periodic timer skips a jump in time over more periods than this, which could be billions. */
+const MAX_PERIODS = 1_000;
 /** Precedes a state's bytes, which may be empty. */
 const HAS_STATE = "s";
 
@@ -48,11 +52,13 @@ export class Process implements Operator {
   readonly #handlers: Handlers;
   readonly #time: EventTime;
   readonly #timers: DueRows;
+  /** The shortest time from a timer to the one that it set. Undefined until one has fired. */
+  #periodMs: number | undefined;
 
-  constructor(store: Store, handlers: Handlers) {
+  constructor(store: Store, time: StepTime, handlers: Handlers) {
     this.#store = store;
     this.#handlers = handlers;
-    this.#time = new EventTime(store.rows);
+    this.#time = new EventTime(store.rows, time);
     this.#timers = new DueRows(store.rows);
   }
 
@@ -60,22 +66,31 @@ export class Process implements Operator {
     return this.#timers.hasBacklog;
   }
 
+  /** A timer that sets the next one can fire many times in a batch, and each time counts. */
+  *horizon(limit: number): Steps<number> {
+    const { keys, restMs } = yield* this.#timers.preview((yield* this.#time.load()) + 1);
+    if (keys.length === 0) return this.#time.positionOf(restMs);
+    const firstMs = keys.reduce((least, key) => Math.min(least, numberOf(key, 0)), Infinity);
+    const repeatsMs = (this.#periodMs ?? 0) * Math.max(1, Math.floor(limit / keys.length));
+    return this.#time.positionOf(Math.min(restMs, firstMs + repeatsMs));
+  }
+
   *run(batch: Batch, [events = []]: readonly (readonly Event[])[]): Steps {
-    const endTimeMs = yield* this.#time.load(events);
+    const endTimeMs = yield* this.#time.load();
     const due = yield* this.#timers.load(timedRow(endTimeMs + 1));
     yield* this.#store.rows.load(due.map((key) => keyedRow(afterNumbers(key, 1))));
     yield* loadKeys(this.#store, events);
-    yield* this.#fireDue(batch, undefined);
     for (const event of events) {
       const { id, key, timestamp } = event;
       if (id === null) {
-        batch.dropped.null++;
+        batch.drop(event, "null");
         continue;
       }
-      this.#time.observe(timestamp);
-      yield* this.#fireDue(batch, event);
-      // The key's own timer must precede its record, even if that timer is in the backlog.
-      if ((this.#timerOf(id) ?? Infinity) <= this.#time.nowMs) yield* this.#fire(batch, event, id);
+      this.#time.observe(event);
+      yield* this.#fireDue(batch, undefined);
+      // After a step that holds results back, a record can be ahead of the time.
+      while ((this.#timerOf(id) ?? Infinity) <= Math.max(this.#time.nowMs, timestamp))
+        yield* this.#fire(batch, event, id);
       const state = yield this.#stateOf(event);
       if (state === FAILED) continue;
       const context = { key, timestamp, state, timerMs: this.#timerOf(id) };
@@ -84,9 +99,11 @@ export class Process implements Operator {
       for (const value of result.emit ?? []) batch.emit(event, value);
       yield* this.#fireDue(batch, event);
     }
-    this.#time.save();
+    this.#time.finish();
+    yield* this.#fireDue(batch, undefined);
   }
 
+  /** `cause` is the record that has set a timer in the past. */
   *#fireDue(batch: Batch, cause: Event | undefined): Steps {
     const boundMs = this.#time.nowMs + 1;
     for (let due = this.#timers.take(boundMs); due; due = this.#timers.take(boundMs)) {
@@ -100,10 +117,16 @@ export class Process implements Operator {
     const owner = dueOwner(id);
     const context = { key, timestamp, state: yield this.#stateOf(owner), timerMs: undefined };
     const { emit = [], state, timerMs = null } = this.#handlers.onTimer(context);
-    // A periodic timer skips the periods that a jump in time has passed, which could be billions.
-    const nextMs = timerMs === null ? null : Math.max(timerMs, this.#time.nowMs + 1);
+    const jumpEndMs = cause
+      ? Math.max(this.#time.nowMs, cause.timestamp)
+      : this.#time.jumpEnd(timestamp);
+    const periodMs = (timerMs ?? Infinity) - timestamp;
+    const skips = periodMs <= 0 || jumpEndMs - timestamp > periodMs * MAX_PERIODS;
+    const nextMs = skips ? Math.max(jumpEndMs, timestamp) + 1 : timerMs;
+    this.#periodMs = Math.min(this.#periodMs ?? Infinity, skips ? Infinity : periodMs);
     yield* this.#save(owner, { state, timerMs: nextMs });
-    for (const value of emit) batch.emitTimed(cause, value, timestamp, { id, key });
+    for (const value of emit)
+      batch.emitTimed(cause ?? this.#time.momentOf(timestamp), value, timestamp, { id, key });
   }
 
   #timerOf(id: Binary): number | undefined {

@@ -2,6 +2,7 @@
  * Aggregates in session windows. A session's row has the key (end, start, record key), and each record
  * key lists its sessions by ascending end. A session is deleted when it closes.
  */
+
 import { type Batch, type Event, FAILED } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
@@ -18,6 +19,7 @@ import {
   type Windowed,
 } from "../operator.ts";
 import { afterNumbers, type Binary, numberOf, sortable, timedRow } from "../rows.ts";
+import type { StepTime } from "../time/task-clock.ts";
 import { Final } from "./stateless.ts";
 
 export interface SessionWindows {
@@ -49,13 +51,18 @@ export class SessionAggregate implements Operator {
   readonly #closing: DueRows;
   readonly #spans: KeyLists<Span>;
 
-  constructor(store: Store, windows: SessionWindows, aggregator: SessionAggregator) {
+  constructor(
+    store: Store,
+    time: StepTime,
+    windows: SessionWindows,
+    aggregator: SessionAggregator,
+  ) {
     this.#store = store;
     this.#gapMs = windows.gapMs;
     this.#openForMs = windows.gapMs + windows.graceMs;
     this.#aggregator = aggregator;
     const limitMs = this.#openForMs + 1;
-    this.#time = new EventTime(store.rows, { afterMs: windows.closeAfterIdleMs, limitMs });
+    this.#time = new EventTime(store.rows, time, { afterMs: windows.closeAfterIdleMs, limitMs });
     this.#closing = new DueRows(store.rows);
     this.#spans = new KeyLists(store.rows);
   }
@@ -64,10 +71,14 @@ export class SessionAggregate implements Operator {
     return this.#closing.hasBacklog;
   }
 
+  horizon(): Steps<number> {
+    return this.#time.horizon(this.#closing, this.#openForMs + 1);
+  }
+
   *run(batch: Batch, [all = []]: readonly (readonly Event[])[]): Steps {
     const events = all.filter(({ id }) => id !== null);
-    batch.dropped.null += all.length - events.length;
-    const endTimeMs = yield* this.#time.load(events, batch.idleMs);
+    for (const event of all) if (event.id === null) batch.drop(event, "null");
+    const endTimeMs = yield* this.#time.load(batch.idleMs);
     const due = yield* this.#closing.load(timedRow(endTimeMs - this.#openForMs));
     yield* this.#spans.load([
       ...events.map(({ id }) => id!),
@@ -76,14 +87,14 @@ export class SessionAggregate implements Operator {
     yield* this.#store.rows.load(
       events.flatMap((event) => this.#touchedBy(event).map((span) => rowOf(event.id!, span))),
     );
-    yield* this.#close(batch, undefined);
     for (const event of events) {
-      this.#time.observe(event.timestamp);
+      this.#time.observe(event);
+      yield* this.#close(batch);
       yield* this.#add(batch, event, event.id!);
-      yield* this.#close(batch, event);
     }
+    this.#time.finish();
+    yield* this.#close(batch);
     this.#spans.save();
-    this.#time.save();
   }
 
   #touchedBy({ id, timestamp }: Event): Span[] {
@@ -98,7 +109,7 @@ export class SessionAggregate implements Operator {
     const startMs = Math.min(event.timestamp, ...touched.map(([start]) => start));
     const endMs = Math.max(event.timestamp, ...touched.map(([, end]) => end));
     if (endMs + this.#openForMs < this.#time.nowMs) {
-      batch.dropped.late++;
+      batch.drop(event, "late", this.#time.nowMs);
       return;
     }
     const parts: unknown[] = [];
@@ -128,7 +139,7 @@ export class SessionAggregate implements Operator {
     batch.emit(event, { startMs, endMs, value }, endMs);
   }
 
-  *#close(batch: Batch, cause: Event | undefined): Steps {
+  *#close(batch: Batch): Steps {
     const store = this.#store;
     for (;;) {
       const due = this.#closing.take(this.#time.nowMs - this.#openForMs);
@@ -142,7 +153,10 @@ export class SessionAggregate implements Operator {
         endMs,
         value: yield store.value.read(data, dueOwner(id)),
       };
-      batch.emitTimed(cause, new Final(result), endMs, { id, key: yield store.key.decode(id) });
+      batch.emitTimed(this.#time.momentOf(endMs + this.#openForMs + 1), new Final(result), endMs, {
+        id,
+        key: yield store.key.decode(id),
+      });
     }
   }
 }

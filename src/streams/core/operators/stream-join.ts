@@ -2,6 +2,7 @@
  * Joins two streams within a time difference. An input's row has the key (timestamp, n, side, record
  * key), where n tells equal timestamps apart. Each side of a record key lists its timestamps in order.
  */
+
 import { type Arrival, type Batch, type Event, FAILED, interleave } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
 import { EventTime } from "../event-time.ts";
@@ -15,6 +16,7 @@ import {
   type Steps,
 } from "../operator.ts";
 import { afterNumbers, type Binary, sortable, timedRow } from "../rows.ts";
+import type { StepTime } from "../time/task-clock.ts";
 import type { JoinRule } from "./tables.ts";
 
 export interface StreamJoinRule extends JoinRule {
@@ -42,10 +44,10 @@ export class StreamJoin implements Operator {
   readonly #expiring: DueRows;
   readonly #timestamps: KeyLists<number>;
 
-  constructor(store: JoinStore, rule: StreamJoinRule) {
+  constructor(store: JoinStore, time: StepTime, rule: StreamJoinRule) {
     this.#store = store;
     this.#rule = rule;
-    this.#time = new EventTime(store.rows);
+    this.#time = new EventTime(store.rows, time);
     this.#expiring = new DueRows(store.rows);
     this.#timestamps = new KeyLists(store.rows);
   }
@@ -54,35 +56,39 @@ export class StreamJoin implements Operator {
     return this.#expiring.hasBacklog;
   }
 
+  horizon(): Steps<number> {
+    return this.#time.horizon(this.#expiring, this.#rule.withinMs + this.#rule.graceMs + 1);
+  }
+
   *run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps {
     const { graceMs, isLeftJoin, joiner } = this.#rule;
     const arrivals = interleave(inputs, batch.step);
     yield* this.#load(arrivals.filter(({ event }) => event.id !== null && event.value !== null));
-    yield* this.#expire(batch, undefined);
     for (const arrival of arrivals) {
       const { event, isLeft } = arrival;
+      this.#time.observe(event);
+      yield* this.#expire(batch);
       if (event.value === null || (event.id === null && !(isLeft && isLeftJoin))) {
-        batch.dropped.null++;
+        batch.drop(event, "null");
       } else if (event.id === null) {
         const value = batch.call(event, () => joiner(event.value, null));
         if (value !== FAILED) batch.emit(event, value);
         yield;
       } else if (event.timestamp + graceMs < this.#time.nowMs) {
-        batch.dropped.late++;
+        batch.drop(event, "late", this.#time.nowMs);
       } else {
-        this.#time.observe(event.timestamp);
-        yield* this.#expire(batch, event);
         yield* this.#join(batch, arrival);
       }
     }
+    this.#time.finish();
+    yield* this.#expire(batch);
     this.#timestamps.save();
-    this.#time.save();
   }
 
   *#load(arrivals: readonly Arrival[]): Steps {
     const { graceMs, withinMs } = this.#rule;
     const events = arrivals.map(({ event }) => event);
-    const endTimeMs = yield* this.#time.load(events);
+    const endTimeMs = yield* this.#time.load();
     const due = yield* this.#expiring.load(timedRow(endTimeMs - withinMs - graceMs));
     yield* this.#timestamps.load([
       ...events.flatMap(({ id }) => [sideOf(true, id!), sideOf(false, id!)]),
@@ -138,7 +144,7 @@ export class StreamJoin implements Operator {
     this.#expiring.add(key);
   }
 
-  *#expire(batch: Batch, cause: Event | undefined): Steps {
+  *#expire(batch: Batch): Steps {
     const store = this.#store;
     const { graceMs, joiner, withinMs } = this.#rule;
     for (;;) {
@@ -151,7 +157,10 @@ export class StreamJoin implements Operator {
       if (data[0] !== UNMATCHED) continue;
       const id = side.slice(1);
       const value = joiner(yield store.left.read(data.slice(1), dueOwner(id)), null);
-      batch.emitTimed(cause, value, timestamp, { id, key: yield store.key.decode(id) });
+      batch.emitTimed(this.#time.momentOf(timestamp + withinMs + graceMs + 1), value, timestamp, {
+        id,
+        key: yield store.key.decode(id),
+      });
     }
   }
 }

@@ -1,4 +1,5 @@
 /** The operators that write a table with one row for each key, or join with one. */
+
 import { AT_EMISSION, type Batch, type Event, FAILED, interleave } from "../batch.ts";
 import {
   type Aggregator,
@@ -11,6 +12,7 @@ import {
   type Store,
 } from "../operator.ts";
 import { type Binary, keyedRow, type Row } from "../rows.ts";
+import type { TableHistory } from "../table-history.ts";
 
 export interface JoinRule {
   readonly joiner: Joiner;
@@ -31,7 +33,7 @@ export function sourceTable(store: Store, isJoined: boolean): Operator {
       if (isJoined) yield* loadKeys(store, events);
       for (const event of events) {
         if (event.id === null) {
-          batch.dropped.null++;
+          batch.drop(event, "null");
           continue;
         }
         const key = keyedRow(event.id);
@@ -52,7 +54,7 @@ export function aggregate(store: Store, { initial, add }: Aggregator): Operator 
       yield* loadKeys(store, events);
       for (const event of events) {
         if (event.id === null || event.value === null) {
-          batch.dropped.null++;
+          batch.drop(event, "null");
           continue;
         }
         const row = store.rows.get(keyedRow(event.id));
@@ -66,22 +68,41 @@ export function aggregate(store: Store, { initial, add }: Aggregator): Operator 
   };
 }
 
-export function streamTableJoin(table: Store, { joiner, isLeftJoin }: JoinRule): Operator {
+/** With a history, a record finds the row of its own time although the table has moved on. */
+export function streamTableJoin(
+  table: Store,
+  { joiner, isLeftJoin }: JoinRule,
+  history: TableHistory | undefined,
+): Operator {
   return {
+    get hasBacklog() {
+      return history?.hasBacklog === true;
+    },
     *run(batch, [events = [], updates = []]): Steps {
       const partners = yield* rowsSeenBy(batch, events, table, updates);
-      for (const event of events) {
-        if (event.value === null || (event.id === null && !isLeftJoin)) {
-          batch.dropped.null++;
+      if (history) yield* history.load([...events, ...updates]);
+      for (const { event, isLeft } of interleave(
+        [events, history ? updates : []],
+        batch.step,
+        AT_EMISSION,
+      )) {
+        if (!isLeft) {
+          history!.add(event);
           continue;
         }
-        const row = partners.get(event);
-        if (row === undefined && !isLeftJoin) continue;
-        const partner = yield row === undefined ? null : table.value.read(row.data, event);
+        if (event.value === null || (event.id === null && !isLeftJoin)) {
+          batch.drop(event, "null");
+          continue;
+        }
+        const latest = partners.get(event)?.data;
+        const data = history && event.id !== null ? yield* history.find(event, latest) : latest;
+        if (data === undefined && !isLeftJoin) continue;
+        const partner = yield data === undefined ? null : table.value.read(data, event);
         if (partner === FAILED) continue;
         const value = batch.call(event, () => joiner(event.value, partner));
         if (value !== FAILED) batch.emit(event, value);
       }
+      if (history) yield* history.expire();
     },
   };
 }
@@ -98,7 +119,9 @@ export function tableTableJoin(
       for (const { event, isLeft } of interleave([lefts, rights], batch.step)) {
         const row = (isLeft ? rightRows : leftRows).get(event);
         const isEffective = event.value !== null || event.replaced !== undefined;
-        if (row === undefined && !(isLeft && isLeftJoin && isEffective)) continue;
+        // One record can delete the key on both sides before the join sees either.
+        const isJoined = result.rows.get(keyedRow(event.id!)) !== undefined && event.value === null;
+        if (row === undefined && !(isLeftJoin ? isLeft && isEffective : isJoined)) continue;
         const other =
           row === undefined ? null : yield (isLeft ? right : left).value.read(row.data, event);
         if (other === FAILED) continue;
@@ -126,7 +149,7 @@ export function globalJoin(table: GlobalRows, keyOf: Mapper, rule: JoinRule): Op
           const key = event.value === null ? null : (keyOf(event.value, infoOf(event)) ?? null);
           if (key !== null) ids.set(event, (yield table.key.encode(key)) as Binary);
           else if (event.value !== null && rule.isLeftJoin) ids.set(event, null);
-          else batch.dropped.null++;
+          else batch.drop(event, "null");
         } catch (error) {
           batch.fail(event, error);
         }

@@ -2,10 +2,11 @@
  * Aggregates in tumbling and hopping windows. A row's key is the window's start and then the record
  * key, so the rows are stored in the order in which they close and need no index.
  */
+
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type Batch, type Event, FAILED } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
-import { EventTime } from "../event-time.ts";
+import { EventTime, storedTime } from "../event-time.ts";
 import {
   type Aggregator,
   dueOwner,
@@ -17,6 +18,7 @@ import {
   type Windowed,
 } from "../operator.ts";
 import { afterNumbers, type Binary, EMITTED_ROW, numberOf, timedRow } from "../rows.ts";
+import type { StepTime } from "../time/task-clock.ts";
 import { Final } from "./stateless.ts";
 
 const MAX_QUERIED_WINDOWS = 100_000;
@@ -43,13 +45,19 @@ export class TimeWindowAggregate implements Operator {
   readonly #expiring: DueRows;
   #closing: DueRows | undefined;
 
-  constructor(store: Store, windows: TimeWindows, aggregator: Aggregator, emitsFinal: boolean) {
+  constructor(
+    store: Store,
+    time: StepTime,
+    windows: TimeWindows,
+    aggregator: Aggregator,
+    emitsFinal: boolean,
+  ) {
     this.#store = store;
     this.#windows = windows;
     this.#aggregator = aggregator;
     this.#emitsFinal = emitsFinal;
     const limitMs = windows.sizeMs + windows.graceMs;
-    this.#time = new EventTime(store.rows, { afterMs: windows.closeAfterIdleMs, limitMs });
+    this.#time = new EventTime(store.rows, time, { afterMs: windows.closeAfterIdleMs, limitMs });
     this.#expiring = new DueRows(store.rows);
   }
 
@@ -57,29 +65,37 @@ export class TimeWindowAggregate implements Operator {
     return this.#expiring.hasBacklog || this.#closing?.hasBacklog === true;
   }
 
+  *horizon(): Steps<number> {
+    if (!this.#emitsFinal) return Infinity;
+    const closing = yield* this.#closingRows();
+    const { restMs } = yield* closing.preview(this.#firstOpen(yield* this.#time.load()));
+    return this.#time.positionOf(this.#closesAt(restMs));
+  }
+
   *run(batch: Batch, [events = []]: readonly (readonly Event[])[]): Steps {
     const { rows, value: format } = this.#store;
     const { advanceMs, sizeMs } = this.#windows;
     const { add, initial } = this.#aggregator;
-    const endTimeMs = yield* this.#time.load(events, batch.idleMs);
+    const endTimeMs = yield* this.#time.load(batch.idleMs);
     if (this.#emitsFinal) yield* this.#loadClosing(endTimeMs);
     const keys = this.#rowKeys(events);
     yield* rows.load(keys);
-    yield* this.#close(batch, undefined);
+    yield* this.#close(batch);
     let next = 0;
     for (const event of events) {
       if (event.id === null) {
-        batch.dropped.null++;
+        batch.drop(event, "null");
         continue;
       }
       const wasOpenMs = this.#firstOpen();
-      this.#time.observe(event.timestamp);
+      this.#time.observe(event);
       const openMs = this.#firstOpen();
+      if (openMs > wasOpenMs) yield* this.#close(batch);
       let startMs = firstStart(this.#windows, event.timestamp);
       for (; startMs <= event.timestamp; startMs += advanceMs) {
         const key = keys[next++]!;
         if (startMs < openMs) {
-          batch.dropped.late++;
+          batch.drop(event, "late", this.#time.nowMs);
           continue;
         }
         const row = rows.get(key);
@@ -93,10 +109,14 @@ export class TimeWindowAggregate implements Operator {
         if (row === undefined) this.#closing?.add(key);
         batch.emit(event, { startMs, endMs: startMs + sizeMs, value }, timestamp);
       }
-      if (openMs > wasOpenMs) yield* this.#close(batch, event);
     }
+    this.#time.finish();
+    yield* this.#close(batch);
     yield* this.#expire();
-    this.#time.save();
+  }
+
+  #closesAt(startMs: number): number {
+    return startMs + this.#windows.sizeMs + this.#windows.graceMs;
   }
 
   #firstOpen(timeMs = this.#time.nowMs): number {
@@ -115,17 +135,22 @@ export class TimeWindowAggregate implements Operator {
     return keys;
   }
 
-  *#loadClosing(endTimeMs: number): Steps {
+  *#closingRows(): Steps<DueRows> {
     const { rows } = this.#store;
     yield* rows.load([EMITTED_ROW]);
     this.#closing ??= new DueRows(rows, rows.get(EMITTED_ROW)?.data);
-    const from = this.#closing.end;
-    yield* this.#closing.load(timedRow(this.#firstOpen(endTimeMs)));
-    if (this.#closing.end !== from)
-      rows.set(EMITTED_ROW, { timestamp: 0, data: this.#closing.end });
+    return this.#closing;
   }
 
-  *#close(batch: Batch, cause: Event | undefined): Steps {
+  *#loadClosing(endTimeMs: number): Steps {
+    const closing = yield* this.#closingRows();
+    const from = closing.end;
+    yield* closing.load(timedRow(this.#firstOpen(endTimeMs)));
+    if (closing.end !== from)
+      this.#store.rows.set(EMITTED_ROW, { timestamp: 0, data: closing.end });
+  }
+
+  *#close(batch: Batch): Steps {
     const store = this.#store;
     for (;;) {
       const due = this.#closing?.take(this.#firstOpen());
@@ -135,7 +160,10 @@ export class TimeWindowAggregate implements Operator {
       const id = afterNumbers(due, 1);
       const value = yield store.value.read(data, dueOwner(id));
       const result = new Final({ startMs, endMs: startMs + this.#windows.sizeMs, value });
-      batch.emitTimed(cause, result, timestamp, { id, key: yield store.key.decode(id) });
+      batch.emitTimed(this.#time.momentOf(this.#closesAt(startMs)), result, timestamp, {
+        id,
+        key: yield store.key.decode(id),
+      });
     }
   }
 
@@ -159,9 +187,9 @@ export function* findTimeWindows(
   { fromMs, toMs }: Readonly<Record<"fromMs" | "toMs", number>>,
 ): Steps<Windowed<Binary>[]> {
   const { advanceMs, graceMs, keepClosedMs, sizeMs } = windows;
-  const nowMs = yield* new EventTime(rows).load([]);
+  const { lastRecordMs, nowMs } = yield* storedTime(rows);
   const firstMs = firstStart(windows, Math.max(fromMs, nowMs - graceMs - keepClosedMs));
-  const length = Math.floor((Math.min(toMs, nowMs) - firstMs) / advanceMs) + 1;
+  const length = Math.floor((Math.min(toMs, lastRecordMs) - firstMs) / advanceMs) + 1;
   if (length > MAX_QUERIED_WINDOWS) {
     const message = `fromMs and toMs span ${length} windows; expected at most ${MAX_QUERIED_WINDOWS}`;
     throw new OttlaError("INVALID_ARGUMENT", message, { field: "fromMs" });

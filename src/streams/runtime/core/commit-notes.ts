@@ -28,10 +28,12 @@ export function hasNotes(metadata: string): boolean {
 export function decodeStoreNotes(metadata: string): StoreNote[] {
   const [mark, ...words] = metadata.split(" ");
   if (mark !== MARK) return [];
-  return words.map((word) => {
-    const [store = "", topicId = "", end] = word.split(":");
-    return { store, topicId, end: Number(end) };
-  });
+  return words
+    .filter((word) => !word.startsWith(":"))
+    .map((word) => {
+      const [store = "", topicId = "", end] = word.split(":");
+      return { store, topicId, end: Number(end) };
+    });
 }
 
 /** Undefined if no note is about the changelog with this id. */
@@ -51,4 +53,13 @@ export function withStoreNote(metadata: string, note: StoreNote): string {
     .split(" ")
     .map((each) => (each.startsWith(`${note.store}:`) ? word : each))
     .join(" ");
+}
+
+/** An input's note on time is the last word. 0.3.0 reads it as a store without a name, and ignores it. */
+export function withTimeNote(metadata: string, note: string): string {
+  return `${metadata} :${note}`;
+}
+
+export function timeNoteOf(metadata: string): string {
+  return (metadata.startsWith(MARK) && metadata.split(" :")[1]) || "";
 }

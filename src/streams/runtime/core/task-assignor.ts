@@ -64,6 +64,8 @@ export function localName(store: string, partition: number): string {
 export class TaskAssignor implements SharingAssignor {
   readonly name = "ottla-streams";
   readonly protocol = "cooperative";
+  /** False while a restarted member has the assignment of its earlier topology. */
+  isCurrent = true;
   readonly #instanceId: string;
   readonly #report: () => Report;
   #peers: readonly Peer[] = [];
@@ -155,7 +157,8 @@ export class TaskAssignor implements SharingAssignor {
     this.#peers = parsed(shared, parsePeers) ?? [];
     const { outlines, url } = this.#report();
     const own = this.#peers.find(({ instanceId }) => instanceId === this.#instanceId);
-    return own?.url === url && own.version === versionOf(outlines);
+    this.isCurrent = own === undefined || own.version === versionOf(outlines);
+    return own?.url === url && this.isCurrent;
   }
 }
 

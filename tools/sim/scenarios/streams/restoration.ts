@@ -134,7 +134,7 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       // The last commit now says that the changelog was ten times as long.
       await stage.admin.alterGroupOffsets(
         "app",
-        offsets.map((each) => ({ ...each, metadata: `${each.metadata}0` })),
+        offsets.map((each) => ({ ...each, metadata: each.metadata.replace(" :", "0 :") })),
       );
       await stage.stops(
         stage.start("two"),

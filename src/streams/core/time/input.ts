@@ -1,0 +1,90 @@
+/** One input partition of a task, as the merge sees it. */
+
+/** The time of an input that has had no record, and of a record that has no usable time. */
+export const NO_TIME = -1;
+
+export interface InputRecord {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number;
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
+}
+
+export interface Entry {
+  readonly record: InputRecord;
+  /** Decides the record's place in the merge. */
+  readonly timeMs: number;
+  /** Why the record has no usable time. */
+  readonly refusal?: { readonly error: unknown; readonly isAhead: boolean };
+}
+
+/** Nothing more is expected at or below these times. */
+export interface Watermark {
+  /** For records on the same timeline, whose event time follows it. */
+  readonly ownMs: number;
+  /** For records on other timelines, such as a table's. It moves no event time. */
+  readonly othersMs: number;
+}
+
+export const NO_WATERMARK: Watermark = { ownMs: NO_TIME, othersMs: NO_TIME };
+
+export function watermarkAt(timeMs: number): Watermark {
+  return { ownMs: timeMs, othersMs: timeMs };
+}
+
+/** A queue whose latest removals can be undone until the next `compact`. */
+export class Lane {
+  /** False for records whose order is unknown. */
+  readonly movesTime: boolean;
+  #entries: Entry[] = [];
+  #head = 0;
+
+  constructor(movesTime = true) {
+    this.movesTime = movesTime;
+  }
+
+  get head(): Entry | undefined {
+    return this.#entries[this.#head];
+  }
+
+  push(entry: Entry): void {
+    this.#entries.push(entry);
+  }
+
+  shift(): void {
+    this.#head++;
+  }
+
+  unshift(): void {
+    this.#head--;
+  }
+
+  /** Returns the entries that it forgets. */
+  compact(): readonly Entry[] {
+    const taken = this.#entries.splice(0, this.#head);
+    this.#head = 0;
+    return taken;
+  }
+}
+
+export interface Input {
+  readonly topic: string;
+  /** The largest time that the partition is known to hold. Idle inputs of other tasks give way to it. */
+  seenMs: number;
+  /** The lane whose head is the input's next record, if that is certain. */
+  next(): Lane | undefined;
+  /** Holds while there is no `next`. */
+  watermark(): Watermark;
+  /** Whether the input was found idle after this record of another input had been written. */
+  isIdleSince(record: InputRecord): boolean;
+  /** A time that the input's timeline is known to reach in other tasks. */
+  readonly reachedMs: number;
+  /** The offset of the first unprocessed record. Undefined if all that were read are processed. */
+  readonly pendingOffset: number | undefined;
+  /** Where the input needs records from, if it needs any. */
+  wanted(): number | "next" | undefined;
+  compact(): void;
+}

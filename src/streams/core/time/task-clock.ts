@@ -1,0 +1,63 @@
+/** A task's position on one timeline, and how the running batch advances it. */
+import { NO_TIME } from "./input.ts";
+
+/** A point in a batch. */
+export interface Moment {
+  /** The index of the input record that it belongs to or precedes, or -1. */
+  readonly input: number;
+  readonly positionMs: number;
+}
+
+export class TaskClock {
+  readonly timeline: number;
+  /** The positions before and after the batch. */
+  startMs = NO_TIME;
+  endMs = NO_TIME;
+  /** Where the clock was heading when a batch had to end early. */
+  goalMs = NO_TIME;
+  #advances: Moment[] = [];
+
+  constructor(timeline: number) {
+    this.timeline = timeline;
+  }
+
+  begin(): void {
+    this.startMs = this.endMs;
+    this.#advances = [];
+  }
+
+  advance(input: number, positionMs: number): void {
+    if (positionMs <= this.endMs) return;
+    this.endMs = positionMs;
+    this.#advances.push({ input, positionMs });
+  }
+
+  /** Takes back the advances from this input on. */
+  undo(input: number): void {
+    this.#advances = this.#advances.filter((each) => each.input < input);
+    this.endMs = this.#advances.at(-1)?.positionMs ?? this.startMs;
+  }
+
+  /** An event of an earlier stage can be ahead of this clock. */
+  clamp(positionMs: number): number {
+    return Math.max(this.startMs, Math.min(positionMs, this.endMs));
+  }
+
+  /** The advance that reaches a position. */
+  reaching(positionMs: number): Moment {
+    if (positionMs <= this.startMs) return { input: -1, positionMs: this.startMs };
+    let low = 0;
+    for (let high = this.#advances.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (this.#advances[middle]!.positionMs < positionMs) low = middle + 1;
+      else high = middle;
+    }
+    return this.#advances[low] ?? { input: Number.MAX_SAFE_INTEGER, positionMs: this.endMs };
+  }
+}
+
+/** A step's event time is its clock minus the longest that the steps before it can hold a result. */
+export interface StepTime {
+  readonly clock: TaskClock;
+  readonly delayMs: number;
+}

@@ -1,0 +1,98 @@
+/** A partition of one of the application's input topics. Only its leader can say that it is idle. */
+import {
+  type Entry,
+  type Input,
+  type InputRecord,
+  Lane,
+  NO_TIME,
+  NO_WATERMARK,
+  type Watermark,
+  watermarkAt,
+} from "./input.ts";
+
+/** What waits for an input. An idle input gives way to this much, and never to later records. */
+export interface Demand extends Watermark {
+  /** The end offsets of the task's other inputs. */
+  readonly ends: ReadonlyMap<string, number>;
+}
+
+export class TopicInput implements Input {
+  readonly topic: string;
+  seenMs = NO_TIME;
+  reachedMs = NO_TIME;
+  readonly #lane = new Lane();
+  readonly #hasUnfetched: () => boolean;
+  #lastMs = NO_TIME;
+  #additions = 0;
+  #read = NO_WATERMARK;
+  #conceded: Demand | undefined;
+
+  constructor(topic: string, hasUnfetched: () => boolean) {
+    this.topic = topic;
+    this.#hasUnfetched = hasUnfetched;
+  }
+
+  get pendingOffset(): number | undefined {
+    return this.#lane.head?.record.offset;
+  }
+
+  add(entries: readonly Entry[]): void {
+    const beforeMs = this.#lastMs;
+    for (const entry of entries) {
+      this.#lane.push(entry);
+      if (entry.timeMs === NO_TIME) continue;
+      this.#lastMs = entry.timeMs;
+      this.#additions++;
+      this.#conceded = undefined;
+    }
+    this.foresee(entries);
+    if (this.#lastMs !== beforeMs) this.#read = watermarkAt(this.#lastMs - 1);
+  }
+
+  foresee(entries: readonly Entry[]): void {
+    for (const { timeMs } of entries) if (timeMs > this.seenMs) this.seenMs = timeMs;
+  }
+
+  /** Returns the function to call if the leader later confirms that the partition is read to its end. */
+  offer({ ends, othersMs, ownMs }: Demand): () => void {
+    const additions = this.#additions;
+    const lastMs = this.#lastMs;
+    return () => {
+      if (this.#additions === additions) {
+        this.#conceded = {
+          ends,
+          ownMs: Math.max(ownMs, lastMs),
+          othersMs: Math.max(othersMs, lastMs),
+        };
+        this.reachedMs = Math.max(this.reachedMs, ownMs);
+      } else if (this.#lastMs === lastMs) {
+        // An endless run of one timestamp would otherwise block the records that tie with it.
+        this.#read = watermarkAt(lastMs);
+      }
+    };
+  }
+
+  next(): Lane | undefined {
+    return this.#lane.head && this.#lane;
+  }
+
+  watermark(): Watermark {
+    return this.#concession() ?? this.#read;
+  }
+
+  isIdleSince({ offset, topic }: InputRecord): boolean {
+    return offset < (this.#concession()?.ends.get(topic) ?? 0);
+  }
+
+  wanted(): "next" | undefined {
+    return this.#lane.head === undefined ? "next" : undefined;
+  }
+
+  compact(): void {
+    this.#lane.compact();
+  }
+
+  #concession(): Demand | undefined {
+    return this.#conceded === undefined || this.#hasUnfetched() ? undefined : this.#conceded;
+  }
+}

@@ -1,0 +1,296 @@
+/** A task's input queues and clocks, and the progress that it passes on. */
+import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/time/input.ts";
+import { InputMerge, type Taken } from "../core/time/input-merge.ts";
+import { HELD_BYTES, RepartitionInput } from "../core/time/repartition-input.ts";
+import { decodeNumbers, encodeNumbers, progressStamp } from "../core/time/stamps.ts";
+import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
+import { TopicInput } from "../core/time/topic-input.ts";
+import type { AwaitedInput, Inputs, OutputRecord, ProcessorOptions } from "../plan.ts";
+import { drive } from "./drive.ts";
+import type { Step } from "./graph.ts";
+import type { Naming } from "./naming.ts";
+import { timedEntries } from "./record-times.ts";
+import type { Timing } from "./timing.ts";
+
+/** A first stage that is this far ahead of the last one pauses, because its lead becomes state. */
+const LEAD_RECORDS = 5_000;
+
+interface TaskSource {
+  readonly step: Step;
+  readonly input: TopicInput | RepartitionInput;
+  readonly clock: TaskClock;
+  /** The topics whose largest times an idle input gives way to. */
+  readonly linked: readonly { readonly topic: string; readonly isOwn: boolean }[];
+}
+
+interface Outlet {
+  readonly topic: string;
+  readonly stage: InputMerge;
+  readonly clock: TaskClock;
+  watermark: Watermark;
+  isUnsent: boolean;
+}
+
+export class TaskInputs implements Inputs {
+  readonly #naming: Naming;
+  readonly #timing: Timing;
+  readonly #options: ProcessorOptions;
+  readonly #isOrdered: boolean;
+  readonly #clocks = new Map<string, TaskClock>();
+  readonly #sources = new Map<string, TaskSource>();
+  readonly #stages: InputMerge[] = [];
+  readonly #outlets: Outlet[] = [];
+  /** Other tasks have yet to learn of a larger `seenMs`. */
+  #hasNews = false;
+  #lead = { records: 0, throughMs: NO_TIME, untilMs: -Infinity };
+
+  constructor(steps: readonly Step[], naming: Naming, timing: Timing, options: ProcessorOptions) {
+    this.#naming = naming;
+    this.#timing = timing;
+    this.#options = options;
+    this.#isOrdered = timing.isOrdered(steps[0]!);
+    const all = timing.ranked(steps).map((step) => this.#source(step));
+    for (const source of all) this.#sources.set(source.input.topic, source);
+    const numbers = new Set(all.map(({ step }) => timing.stageOf(step)));
+    for (const number of [...numbers].sort((one, other) => one - other)) {
+      const stage = new InputMerge({
+        sources: all.filter(({ step }) => timing.stageOf(step) === number),
+        earlier: this.#stages.slice(-1),
+        isAwaited: (topic) => this.#isOrdered || options.hasUnfetched(topic),
+      });
+      this.#stages.push(stage);
+      for (const step of steps) {
+        if (!step.sink || timing.stageOf(step) !== number || !timing.isStamped(step)) continue;
+        const { clock } = this.timeOf(step);
+        const watermark = { ownMs: NO_TIME, othersMs: NO_TIME };
+        this.#outlets.push({
+          topic: naming.topic(step.sink),
+          stage,
+          clock,
+          watermark,
+          isUnsent: false,
+        });
+      }
+    }
+  }
+
+  get hasWork(): boolean {
+    if (this.#hasNews || this.#nextStage() !== undefined) return true;
+    return this.#outlets.some((outlet) => exceeds(watermarkOf(outlet), outlet.watermark));
+  }
+
+  get isCaughtUp(): boolean {
+    return [...this.#sources].every(
+      ([topic, { input }]) =>
+        input.pendingOffset === undefined && !this.#options.hasUnfetched(topic),
+    );
+  }
+
+  get hasAdvanced(): boolean {
+    return [...this.#clocks.values()].some(({ endMs, startMs }) => endMs > startMs);
+  }
+
+  get awaited(): AwaitedInput | undefined {
+    const input = this.#stages.map((stage) => stage.awaited).find((each) => each !== undefined);
+    if (input === undefined) return undefined;
+    return {
+      topic: input.topic,
+      upstreamTask: input instanceof RepartitionInput ? input.slowestWriter : null,
+    };
+  }
+
+  timeOf(step: Step): StepTime {
+    const timeline = this.#timing.timelineOf(step);
+    const name = `${this.#timing.stageOf(step)} ${timeline}`;
+    if (!this.#clocks.has(name)) this.#clocks.set(name, new TaskClock(timeline));
+    return { clock: this.#clocks.get(name)!, delayMs: this.#timing.delayOf(step) };
+  }
+
+  wanted(topic: string): number | "next" | undefined {
+    return this.#sources.get(topic)!.input.wanted();
+  }
+
+  seek(topic: string, offset: number): void {
+    (this.#sources.get(topic)!.input as RepartitionInput).seek(offset);
+  }
+
+  async add(topic: string, records: readonly InputRecord[]): Promise<void> {
+    const { input } = this.#sources.get(topic)!;
+    if (input instanceof TopicInput)
+      return await this.#time(topic, records, (entries) => input.add(entries));
+    const { seenMs } = input;
+    input.add(records);
+    this.#hasNews ||= this.#isOrdered && input.seenMs > seenMs;
+  }
+
+  foresee(topic: string, records: readonly InputRecord[]): Promise<void> {
+    const input = this.#sources.get(topic)!.input as TopicInput;
+    return this.#time(topic, records, (entries) => input.foresee(entries));
+  }
+
+  pendingOffset(topic: string): number | undefined {
+    return this.#sources.get(topic)!.input.pendingOffset;
+  }
+
+  positionMs(topic: string): number {
+    return this.#sources.get(topic)!.clock.endMs;
+  }
+
+  seenMs(topic: string): number {
+    return this.#sources.get(topic)!.input.seenMs;
+  }
+
+  note(topic: string, offset: number): string {
+    const { clock, input } = this.#sources.get(topic)!;
+    return encodeNumbers([
+      clock.endMs,
+      input.seenMs,
+      ...(input instanceof RepartitionInput ? input.save(offset) : []),
+    ]);
+  }
+
+  demand(
+    topic: string,
+    seen: ReadonlyMap<string, number>,
+    ends: ReadonlyMap<string, number>,
+  ): (() => void) | undefined {
+    const { input, linked } = this.#sources.get(topic)!;
+    if (!this.#isOrdered || !(input instanceof TopicInput) || input.next() !== undefined)
+      return undefined;
+    const largest = (topics: typeof linked): number =>
+      Math.max(NO_TIME, ...topics.map((each) => seen.get(each.topic) ?? NO_TIME));
+    const demand = {
+      ends,
+      ownMs: largest(linked.filter(({ isOwn }) => isOwn)),
+      othersMs: largest(linked),
+    };
+    const isAwaited = [...this.#sources.values()].some((other) => {
+      const head = other.input.next()?.head;
+      return head !== undefined && !input.isIdleSince(head.record);
+    });
+    const isBehind = exceeds(demand, input.watermark()) || demand.ownMs > input.reachedMs;
+    return isAwaited || isBehind ? input.offer(demand) : undefined;
+  }
+
+  /** Starts a batch. Without `admits`, the batch has no records and leaves the clocks alone. */
+  take(admits: ((record: InputRecord) => boolean) | undefined): Taken[] {
+    for (const clock of this.#clocks.values()) clock.begin();
+    const stage = admits && this.#nextStage();
+    const taken = stage?.take(admits!) ?? [];
+    if (stage === this.#stages[0]) this.#lead.records += taken.length;
+    return taken;
+  }
+
+  /** Ends the batch where a clock reaches `positionMs`, and puts the later records back. */
+  cut(taken: Taken[], clock: TaskClock, positionMs: number): void {
+    if (positionMs > clock.endMs) return;
+    const reaching = clock.reaching(positionMs);
+    const input = Math.max(0, reaching.input);
+    if (reaching.positionMs < clock.endMs || reaching.positionMs > clock.goalMs)
+      clock.goalMs = reaching.positionMs;
+    for (const { lane } of taken.splice(input)) lane.unshift();
+    for (const each of this.#clocks.values()) each.undo(input);
+    clock.advance(input, positionMs);
+  }
+
+  /** Ends a batch. With `hasBacklog`, results at the clocks' positions are still to come. */
+  finish(hasBacklog: boolean, outputs: readonly OutputRecord[]): void {
+    this.#hasNews = false;
+    for (const { input } of this.#sources.values()) input.compact();
+    for (const outlet of this.#outlets) {
+      const watermark = watermarkOf(outlet, hasBacklog);
+      // A record takes back its writer's `othersMs`.
+      outlet.isUnsent ||=
+        exceeds(watermark, outlet.watermark) || outputs.some(({ topic }) => topic === outlet.topic);
+      outlet.watermark = watermark;
+    }
+    if (this.#stages.length > 1 && this.#lead.records >= LEAD_RECORDS) {
+      const { clock, leadPauseMs = 0 } = this.#options;
+      this.#lead = {
+        records: 0,
+        throughMs: this.#stages[0]!.throughMs() - 1,
+        untilMs: clock.monotonicMs() + leadPauseMs,
+      };
+      for (const { stage, watermark } of this.#outlets) {
+        if (stage === this.#stages[0])
+          this.#lead.throughMs = Math.min(this.#lead.throughMs, watermark.ownMs);
+      }
+    }
+  }
+
+  takeProgress(): OutputRecord[] {
+    const { partition: writer, tasksOf } = this.#options;
+    return this.#outlets.flatMap((outlet) => {
+      if (!outlet.isUnsent) return [];
+      outlet.isUnsent = false;
+      const { topic, watermark } = outlet;
+      const headers = [progressStamp(writer, watermark)];
+      const timestamp = Math.floor(this.#options.clock.wallMs());
+      return Array.from({ length: tasksOf(topic) }, (_, partition) => ({
+        topic,
+        partition,
+        key: null,
+        value: null,
+        timestamp,
+        headers,
+      }));
+    });
+  }
+
+  #nextStage(): InputMerge | undefined {
+    const { throughMs, untilMs } = this.#lead;
+    const isPaused =
+      this.#options.clock.monotonicMs() < untilMs && this.#stages.at(-1)!.throughMs() < throughMs;
+    return this.#stages.findLast((stage, at) => !(at === 0 && isPaused) && stage.hasWork);
+  }
+
+  /** With synchronous codecs, `use` runs before this returns. */
+  #time(
+    topic: string,
+    records: readonly InputRecord[],
+    use: (entries: Entry[]) => void,
+  ): Promise<void> {
+    const { input, linked, step } = this.#sources.get(topic)!;
+    const formats = this.#naming.topicFormats(step.source!);
+    const wallMs = Math.floor(this.#options.clock.wallMs());
+    const apply = (entries: Entry[]): void => {
+      const { seenMs } = input;
+      use(entries);
+      this.#hasNews ||= linked.length > 0 && input.seenMs > seenMs;
+    };
+    function* steps(): Generator<unknown, void, unknown> {
+      apply(yield* timedEntries(records, step.time ?? {}, formats, wallMs));
+    }
+    return drive(steps());
+  }
+
+  #source(step: Step): TaskSource {
+    const timing = this.#timing;
+    const { committed, hasUnfetched, heldBytes = HELD_BYTES, tasksOf } = this.#options;
+    const topic = this.#naming.topic(step.source!);
+    const { note = "", offset = 0 } = committed?.get(topic) ?? {};
+    const [clockMs = NO_TIME, seenMs = NO_TIME, ...saved] = decodeNumbers(note);
+    const { clock } = this.timeOf(step);
+    clock.advance(0, clockMs);
+    const upstream = timing.writerOf(step)?.keyTopic;
+    const writers = (): number => (this.#isOrdered ? tasksOf(this.#naming.topic(upstream!)) : 0);
+    const input = upstream
+      ? new RepartitionInput(topic, { writers, heldBytes, offset, saved })
+      : new TopicInput(topic, () => hasUnfetched(topic));
+    input.seenMs = seenMs;
+    const linked = timing.linkedSources(step).map((each) => ({
+      topic: this.#naming.topic(each.source!),
+      isOwn: timing.timelineOf(each) === clock.timeline,
+    }));
+    return { step, input, clock, linked };
+  }
+}
+
+function watermarkOf({ clock, stage }: Outlet, hasBacklog = false): Watermark {
+  const ownMs = Math.min(clock.endMs - Number(hasBacklog), stage.throughMs(clock.timeline));
+  return { ownMs, othersMs: hasBacklog ? ownMs : Math.max(ownMs, stage.throughMs()) };
+}
+
+function exceeds(one: Watermark, other: Watermark): boolean {
+  return one.ownMs > other.ownMs || one.othersMs > other.othersMs;
+}

@@ -1,0 +1,169 @@
+/** Works out from the graph which steps need order, which share a clock, and how far each is behind it. */
+
+import { type Graph, isTableSource, type Step } from "./graph.ts";
+import { assignStages, type StageRule } from "./stages.ts";
+
+/** Disjoint sets of steps, each named by the id of one member. */
+class Groups {
+  readonly #parents = new Map<Step, Step>();
+
+  of(step: Step): Step {
+    const parent = this.#parents.get(step);
+    return parent === undefined ? step : this.of(parent);
+  }
+
+  unite(steps: readonly Step[]): void {
+    for (const step of steps) {
+      if (this.of(step) !== this.of(steps[0]!))
+        this.#parents.set(this.of(step), this.of(steps[0]!));
+    }
+  }
+}
+
+function reachable(from: readonly Step[], next: (step: Step) => readonly Step[]): Step[] {
+  const found = new Set(from);
+  for (const step of found) for (const each of next(step)) found.add(each);
+  return [...found];
+}
+
+export class Timing {
+  readonly #steps: readonly Step[];
+  readonly #ordered: ReadonlySet<Step>;
+  readonly #timelines = new Groups();
+  readonly #linked = new Groups();
+  /** Only the steps whose input can come from a closed window, an expired join or a timer. */
+  readonly #delays = new Map<Step, number>();
+  readonly #stages = new Map<Step, number>();
+
+  constructor(graph: Graph) {
+    this.#steps = [...graph.steps];
+    const sensitive = this.#steps.filter(({ needsOrder }) => needsOrder);
+    this.#ordered = new Set(this.#upstream(sensitive));
+    for (const step of this.#steps) {
+      const inputs = step.joinsTable ? step.inputs.slice(0, 1) : this.#feeders(step);
+      const delays = inputs.flatMap((input) => this.#delayAfter(input, step) ?? []);
+      if (delays.length > 0) this.#delays.set(step, Math.max(...delays));
+    }
+    for (const step of this.#ordered) {
+      this.#linked.unite([step, ...this.#feeders(step)]);
+      if (!step.needsOrder && !step.source?.isRepartition) continue;
+      this.#timelines.unite(reachable([step], (each) => this.#timeFeeders(each)));
+    }
+    const stages = assignStages(this.#stageRules(sensitive));
+    for (const step of this.#steps) {
+      const before = step.source ? [] : this.#timeFeeders(step).map((each) => this.stageOf(each));
+      this.#stages.set(step, Math.max(stages.get(step) ?? 0, ...before));
+    }
+  }
+
+  /** Whether the step's subtopology, or one after it, has a step whose results depend on order. */
+  isOrdered(step: Step): boolean {
+    return this.#ordered.has(step);
+  }
+
+  /** Whether a sink writes positions and progress. */
+  isStamped(sink: Step): boolean {
+    return this.#steps.some((step) => this.writerOf(step) === sink && this.isOrdered(step));
+  }
+
+  /** Streams that meet share a timeline. A table that they only look up has its own. */
+  timelineOf(step: Step): number {
+    return this.#timelines.of(step).id;
+  }
+
+  /** Zero, unless the subtopology reads what it has repartitioned itself. */
+  stageOf(step: Step): number {
+    return this.#stages.get(step) ?? 0;
+  }
+
+  delayOf(step: Step): number {
+    return this.#delays.get(step) ?? 0;
+  }
+
+  /** Whether the table of a join can be ahead of its stream. */
+  needsHistory(join: Step): boolean {
+    const table = sourcesOf(join.inputs[1]!);
+    return this.#delays.has(join) || table.some((step) => this.stageOf(step) < this.stageOf(join));
+  }
+
+  /** The steps whose input comes from both ends of a loop, in an order that can change their results. */
+  racingSteps(): Step[] {
+    const streamStages = (step: Step): number[] =>
+      reachable([step], ({ inputs, joinsTable }) => (joinsTable ? inputs.slice(0, 1) : inputs)).map(
+        (each) => this.stageOf(each),
+      );
+    return this.#steps.filter((step) => {
+      if (!step.needsOrder || step.isCommutative) return false;
+      const earliest = Math.min(...streamStages(step));
+      return earliest < this.stageOf(step.joinsTable ? step.inputs[1]! : step);
+    });
+  }
+
+  /** The sources in the order in which they win ties: tables, those that feed a joined table, the rest. */
+  ranked(steps: readonly Step[]): Step[] {
+    const tables = steps.flatMap((step) => (step.joinsTable ? step.inputs[1]! : []));
+    const feeding = reachable(tables, ({ inputs }) => inputs);
+    const rank = (step: Step): number => (isTableSource(step) ? 0 : feeding.includes(step) ? 1 : 2);
+    return steps.filter(({ source }) => source).sort((one, other) => rank(one) - rank(other));
+  }
+
+  /** The sources whose tasks exchange progress with this step's. Empty without an ordered `keyBy`. */
+  linkedSources(step: Step): Step[] {
+    const sources = this.#steps.filter(
+      (each) => each.source && this.#linked.of(each) === this.#linked.of(step),
+    );
+    return this.isOrdered(step) && sources.some((each) => this.writerOf(each)) ? sources : [];
+  }
+
+  /** The sources of the subtopologies from which records reach these steps through a `keyBy`. */
+  upstreamSources(steps: readonly Step[]): Step[] {
+    return this.#upstream(steps.flatMap((step) => this.writerOf(step) ?? [])).filter(
+      ({ source }) => source,
+    );
+  }
+
+  writerOf({ source }: Step): Step | undefined {
+    if (!source?.isRepartition) return undefined;
+    return this.#steps.find(({ sink }) => sink?.isRepartition && sink.name === source.name);
+  }
+
+  #feeders(step: Step): readonly Step[] {
+    const writer = this.writerOf(step);
+    return writer === undefined ? step.inputs : [writer];
+  }
+
+  /** A table that time itself changes must follow the time of the stream that looks it up. */
+  #timeFeeders(step: Step): readonly Step[] {
+    const isLookup = step.joinsTable && !this.#delays.has(step.inputs[1]!);
+    return isLookup ? step.inputs.slice(0, 1) : this.#feeders(step);
+  }
+
+  #delayAfter(step: Step, reader: Step): number | undefined {
+    const heldMs = step.holdsMs?.(reader);
+    return heldMs === undefined ? this.#delays.get(step) : this.delayOf(step) + heldMs;
+  }
+
+  /** All steps of these steps' subtopologies, and of those before them. */
+  #upstream(steps: readonly Step[]): Step[] {
+    return reachable(steps, (step) => [...this.#feeders(step), ...step.outputs]);
+  }
+
+  /** A loop separates its two ends. All other sources that meet stay together where they can. */
+  #stageRules(sensitive: readonly Step[]): StageRule[] {
+    const rules = (from: Step, to: Step, gap: 0 | 1): StageRule[] =>
+      sourcesOf(from).flatMap((earlier) => sourcesOf(to).map((later) => ({ earlier, later, gap })));
+    const loops = [...this.#ordered].flatMap((step) => {
+      const writer = this.writerOf(step);
+      return writer && this.#upstream([writer]).includes(step) ? rules(writer, step, 1) : [];
+    });
+    const lookups = sensitive.flatMap(({ inputs, joinsTable }) =>
+      joinsTable ? rules(inputs[1]!, inputs[0]!, 0) : [],
+    );
+    return [...loops, ...lookups, ...sensitive.flatMap((step) => rules(step, step, 0))];
+  }
+}
+
+/** The sources of a step within its subtopology. */
+function sourcesOf(step: Step): Step[] {
+  return reachable([step], ({ inputs }) => inputs).filter(({ source }) => source);
+}

@@ -1,0 +1,170 @@
+/**
+ * Asks leaders whether the inputs that hold time back are idle. An input is idle after two answers
+ * from one leader, `idleAfterMs` apart, with no record in between. It then gives way to what was
+ * waiting before the first question.
+ */
+import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
+import { hasUntaken } from "../../client/consumer/partition-feed.ts";
+import { notedSeenMs } from "../core/time/stamps.ts";
+import type { Processor } from "../plan.ts";
+import { timeNoteOf } from "./core/commit-notes.ts";
+import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
+import type { Task, TaskParts } from "./task.ts";
+
+const ROUND_MS = 100;
+/** Bounds the offers that an input keeps during a long `idleAfterMs`. */
+const MAX_OFFERS = 20;
+
+interface Question {
+  readonly input: PartitionState;
+  readonly concede: () => void;
+}
+
+interface Offer extends Question {
+  readonly leaderEpoch: number;
+  readonly answeredMs: number;
+}
+
+export class Idleness {
+  readonly #parts: TaskParts;
+  readonly #tasks: () => readonly Task[];
+  /** The largest time of each topic, according to the group's committed offsets. */
+  #seen = new Map<string, number>();
+  readonly #offers = new WeakMap<PartitionState, Offer[]>();
+  /** The end offset at which an input's last records were read ahead. */
+  readonly #foreseen = new WeakMap<PartitionState, number>();
+  readonly #inFlight = new Set<unknown>();
+
+  constructor(parts: TaskParts, tasks: () => readonly Task[]) {
+    this.#parts = parts;
+    this.#tasks = tasks;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.#parts.clients.environment.timers.sleep(ROUND_MS, signal);
+      this.#round(signal);
+    }
+  }
+
+  #round(signal: AbortSignal): void {
+    const tasks = this.#tasks().filter(({ isRunning }) => isRunning);
+    const seen = new Map(this.#seen);
+    for (const { inputs, processor } of tasks) {
+      for (const { topic } of inputs) raise(seen, topic, processor!.inputs.seenMs(topic));
+    }
+    const byLeader = new Map<number, Question[]>();
+    for (const task of tasks) {
+      const { inputs, subtopology } = task;
+      const processor = task.processor!;
+      const ends = new Map(inputs.map(({ highWatermark, topic }) => [topic, highWatermark]));
+      if (processor.awaitsQuiet)
+        this.#once(task, () => this.#confirmQuiet(task, processor, signal));
+      for (const input of inputs.filter((_, at) => !subtopology.sources[at]!.isRepartition)) {
+        if (hasUntaken(input)) {
+          if (
+            subtopology.isLinked &&
+            processor.inputs.awaited &&
+            processor.inputs.wanted(input.topic) === undefined
+          ) {
+            this.#once(input, () => this.#foresee(input, processor, signal));
+          }
+          continue;
+        }
+        if (subtopology.isLinked) this.#once("group", () => this.#readSeen(signal));
+        const concede = processor.inputs.demand(input.topic, seen, ends);
+        if (concede === undefined) this.#offers.delete(input);
+        else
+          byLeader.set(input.leader, [...(byLeader.get(input.leader) ?? []), { input, concede }]);
+      }
+    }
+    for (const [leader, questions] of byLeader)
+      this.#once(leader, () => this.#ask(questions, signal));
+  }
+
+  /** A failure only means that nothing is idle yet. A task that keeps waiting says so itself. */
+  #once(subject: unknown, call: () => Promise<void>): void {
+    if (this.#inFlight.has(subject)) return;
+    this.#inFlight.add(subject);
+    const done = (): void => void this.#inFlight.delete(subject);
+    call().then(done, done);
+  }
+
+  async #ask(questions: readonly Question[], signal: AbortSignal): Promise<void> {
+    const { clients, feed, settings } = this.#parts;
+    const askedMs = clients.nowMs();
+    const ends = await confirmedEnds(
+      this.#parts.feed.cluster,
+      questions.map(({ input }) => input),
+      signal,
+    ).catch(() => []);
+    for (const [at, { concede, input }] of questions.entries()) {
+      const end = ends[at];
+      const offers = (this.#offers.get(input) ?? []).filter(
+        ({ leaderEpoch }) => leaderEpoch === end?.leaderEpoch,
+      );
+      this.#offers.set(input, offers);
+      if (end === undefined) continue;
+      const ripe = offers.findLastIndex(
+        ({ answeredMs }) => answeredMs + settings.idleAfterMs <= askedMs,
+      );
+      const offer = offers.splice(0, ripe + 1).at(-1);
+      // The high watermark is also past the records of open transactions.
+      if ((input.position ?? -1) >= end.offset) offer?.concede();
+      if (askedMs - (offers.at(-1)?.answeredMs ?? -Infinity) < settings.idleAfterMs / MAX_OFFERS)
+        continue;
+      offers.push({ input, concede, leaderEpoch: end.leaderEpoch, answeredMs: clients.nowMs() });
+    }
+    feed.change.notify();
+  }
+
+  async #readSeen(signal: AbortSignal): Promise<void> {
+    const { clients, settings } = this.#parts;
+    const offsets = await clients.admin.listGroupOffsets(settings.applicationId, {
+      signal,
+      timeoutMs: QUESTION_TIMEOUT_MS,
+    });
+    this.#seen = new Map();
+    for (const { metadata, topic } of offsets)
+      raise(this.#seen, topic, notedSeenMs(timeNoteOf(metadata)));
+    await clients.environment.timers.sleep(ROUND_MS, signal);
+  }
+
+  /** Idle upstream tasks would otherwise give way to a backlog one queue at a time. */
+  async #foresee(input: PartitionState, { inputs }: Processor, signal: AbortSignal): Promise<void> {
+    const { lastStableOffset: end, position = 0, topic } = input;
+    if (position >= end || position < (this.#foreseen.get(input) ?? 0)) return;
+    await inputs.foresee(topic, await lastRecords(this.#parts.clients, input, signal));
+    this.#foreseen.set(input, end);
+  }
+
+  /** For `closeAfterIdleMs`: the task and all tasks before it have processed all their input. */
+  async #confirmQuiet(
+    { inputs, subtopology }: Task,
+    processor: Processor,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clients, settings, tasksOf } = this.#parts;
+    const askedMs = clients.nowMs();
+    const partitions = subtopology.upstreamTopics.flatMap((topic) =>
+      Array.from({ length: tasksOf(topic) }, (_, partition) => ({ topic, partition })),
+    );
+    const committed = await clients.admin.listGroupOffsets(settings.applicationId, {
+      partitions,
+      signal,
+      timeoutMs: QUESTION_TIMEOUT_MS,
+    });
+    const reached = [
+      ...committed.map(({ offset }) => offset),
+      ...inputs.map(({ position }) => position),
+    ];
+    const ends = await confirmedEnds(this.#parts.feed.cluster, [...committed, ...inputs], signal);
+    if (ends.every((end, at) => end !== undefined && Math.max(0, reached[at] ?? 0) >= end.offset)) {
+      processor.onQuiet(askedMs);
+    }
+  }
+}
+
+function raise(times: Map<string, number>, topic: string, timeMs = -1): void {
+  times.set(topic, Math.max(times.get(topic) ?? -1, timeMs));
+}

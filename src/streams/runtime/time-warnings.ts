@@ -1,0 +1,48 @@
+/** Warns of dropped records and of tasks that keep waiting, at a limited rate. */
+import type { AwaitedInput, Drop } from "../plan.ts";
+import type { Clients } from "./clients.ts";
+
+const INTERVAL_MS = 60_000;
+/** Longer than an instance takes to be replaced. */
+const WAIT_MS = 30_000;
+
+export class TimeWarnings {
+  readonly #clients: Clients;
+  readonly #kinds = new Map<string, { nextMs: number; count: number }>();
+
+  constructor(clients: Clients) {
+    this.#clients = clients;
+  }
+
+  onDropped({ explain, reason, step }: Drop): void {
+    const count = this.#admit(`${reason} ${step}`);
+    if (count === 0) return;
+    const more = count > 1 ? ` (and ${count - 1} more since the last warning)` : "";
+    this.#clients.alert("OTTLA_STREAMS_DROPPED", { step, reason, count }, explain() + more);
+  }
+
+  onWaiting(task: string, { topic, upstreamTask }: AwaitedInput, waitedMs: number): void {
+    if (waitedMs < WAIT_MS || this.#admit(`waiting ${topic}`) === 0) return;
+    const cause =
+      upstreamTask === null
+        ? `${topic}, which is unreachable, has an open transaction, or keeps getting older timestamps`
+        : `upstream task ${upstreamTask} of ${topic}, which is stopped, restoring or behind`;
+    const message = `a record of ${task} has waited ${Math.round(waitedMs / 1_000)} s for ${cause}; if its own timestamp is wrong, set maxAheadMs`;
+    this.#clients.alert("OTTLA_STREAMS_WAITING", { task, topic, upstreamTask }, message);
+  }
+
+  onRacing(step: string): void {
+    const message = `the step ${step} gets records from before and after the same keyBy, so their order depends on timing; if that matters, pass the earlier side through a keyBy of its own`;
+    this.#clients.alert("OTTLA_STREAMS_UNORDERED", { step }, message);
+  }
+
+  /** Returns the number of occurrences to report now, or 0. */
+  #admit(name: string): number {
+    const kind = this.#kinds.get(name) ?? { nextMs: -Infinity, count: 0 };
+    const nowMs = this.#clients.nowMs();
+    kind.count++;
+    if (nowMs < kind.nextMs) return 0;
+    this.#kinds.set(name, { nextMs: nowMs + INTERVAL_MS, count: 0 });
+    return kind.count;
+  }
+}

@@ -1,6 +1,6 @@
 /** Runs a test for each seed, checks that it repeats, and shrinks the first failure. */
 import { OttlaError } from "../core/model/errors.ts";
-import { drawFaults, type Fault } from "./faults/plan.ts";
+import { drawFaults, drawWarmUpMs, type Fault } from "./faults/plan.ts";
 import { shrinkFaults } from "./faults/shrink.ts";
 import { checkFunction, parseSimulateOptions, type SimulateOptions, seed } from "./options.ts";
 import { divergenceError, failureError } from "./report/failure-report.ts";
@@ -34,8 +34,7 @@ export async function simulate(
   const results: SeedResult[] = [];
   for (const each of isReplay ? [seed(replayed, "OTTLA_SEED")] : seedsOf(parsed)) {
     const play: Play = (faults) => runOnce({ seed: each, faults, options: parsed, test });
-    const plan = drawFaults(each, parsed.faults ?? []);
-    const outcome = await play(plan);
+    const { outcome, plan } = await playSeed(each, parsed, play);
     if (
       parsed.checkDeterminism !== false &&
       outcome.failure?.isEscape !== true &&
@@ -57,6 +56,20 @@ export async function simulate(
   }
   if (parsed.faults?.length) warnOfFewFaults(results);
   return results;
+}
+
+/** A test that is over within its warm-up runs again, with a warm-up that fits. */
+async function playSeed(
+  each: number,
+  { faults = [] }: SimulateOptions,
+  play: Play,
+): Promise<{ readonly outcome: Outcome; readonly plan: readonly Fault[] }> {
+  const warmUpMs = drawWarmUpMs(each, faults);
+  const plan = drawFaults(each, faults, warmUpMs);
+  const outcome = await play(plan);
+  if (outcome.failure || warmUpMs <= outcome.workloadMs) return { outcome, plan };
+  const fitted = drawFaults(each, faults, warmUpMs % Math.max(1, outcome.workloadMs));
+  return { outcome: await play(fitted), plan: fitted };
 }
 
 function warnOfFewFaults(results: readonly SeedResult[]): void {

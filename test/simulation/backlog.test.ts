@@ -73,3 +73,20 @@ test.each([
     "SimulationWarning",
   );
 });
+
+test("heal waits for a process that has not joined its group yet", async () => {
+  const late: Worker = (context, handle) => context.sleep(1_500).then(() => queue(context, handle));
+  expect((await play(late, 1)).results[0]?.workUnderFaults).toBeGreaterThan(0.5);
+});
+
+test("a short test meets faults in the seeds that have a warm-up", async () => {
+  const options = { seeds: [3, 6], brokers: 1, topics: ["t"], faults: ["processes"] } as const;
+  const results = await simulate(options, async (sim) => {
+    sim.process("app", async ({ clientOptions }) => {
+      const producer = new Producer(clientOptions);
+      for (;;) await producer.send({ topic: "t", value: "1" });
+    });
+    await sim.runFor(200);
+  });
+  for (const { faults } of results) expect(faults).not.toEqual([]);
+});

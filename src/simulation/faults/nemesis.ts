@@ -13,6 +13,9 @@ export class Nemesis {
   readonly happened: string[] = [];
   /** When the last fault of a process ends, in `runningMs`. */
   lastProcessFaultMs = Number.NEGATIVE_INFINITY;
+  /** See `Outcome`. */
+  workloadMs = 0;
+  #startMs = 0;
   readonly #stage: Stage;
   readonly #machines: ReadonlyMap<string, Machine>;
   /** The faults that wait for steps, and for how many more. */
@@ -36,6 +39,7 @@ export class Nemesis {
   }
 
   start(plan: readonly Fault[]): void {
+    this.#startMs = this.#stage.runningMs;
     this.#forBacklog = plan.filter(({ inBacklog }) => inBacklog !== undefined);
     for (const fault of plan.filter(({ inBacklog }) => inBacklog === undefined)) {
       this.#later(fault.atMs, () => {
@@ -46,14 +50,20 @@ export class Nemesis {
     }
   }
 
-  /** Replaces the timed faults by ones that are spread over the records. False if faults are off. */
-  aimAtBacklog(recordsCount: number): boolean {
+  /** Returns false if faults are off. */
+  endTimedFaults(): boolean {
     if (!this.#isEnabled || this.#phase !== "test") return false;
     this.#phase = "backlog";
+    this.#armed.clear();
+    return true;
+  }
+
+  /** Arms the faults that are spread over the records. */
+  aimAtBacklog(recordsCount: number): void {
+    if (this.#phase !== "backlog") return;
     const { workload } = this.#stage;
     const { finishedCount } = workload;
     this.#finishedShare = () => (workload.finishedCount - finishedCount) / recordsCount;
-    this.#armed.clear();
     for (const fault of this.#forBacklog) {
       this.reached.push(fault);
       this.#armed.set(
@@ -61,7 +71,6 @@ export class Nemesis {
         fault.count + Math.floor(recordsCount * (fault.inBacklog?.stepsPerRecord ?? 0)),
       );
     }
-    return true;
   }
 
   stop(): void {
@@ -93,6 +102,8 @@ export class Nemesis {
 
   #count(step: TakenStep): void {
     const machine = this.#machines.get(step.machine);
+    if (this.#phase === "test" && step.type !== "wait")
+      this.workloadMs = this.#stage.runningMs - this.#startMs;
     if (step.type === "write" || (machine && step.bringsRecords)) this.#messagesCount++;
     if (machine && step.bringsRecords) this.#consumers.add(machine.node.incarnation);
     const isWork = this.#consumers.has(machine?.node.incarnation) && this.#finishedShare() < 1;

@@ -58,7 +58,17 @@ const WARM_UP_MS_MAX = 8_000;
 const STEPS_PER_RECORD = [0, 1, 2, 6];
 const BACKLOG_PARTS = [0, 1, 2];
 
-export function drawFaults(seed: number, classes: readonly FaultClass[]): readonly Fault[] {
+/** A crash stalls its group. Every third seed lets processes run first, so that it hits later work. */
+export function drawWarmUpMs(seed: number, classes: readonly FaultClass[]): number {
+  if (seed % 3 !== 0 || !classes.includes("processes")) return 0;
+  return new Prng(seed).fork("warm-up").below(WARM_UP_MS_MAX);
+}
+
+export function drawFaults(
+  seed: number,
+  classes: readonly FaultClass[],
+  warmUpMs: number,
+): readonly Fault[] {
   if (classes.length === 0) return [];
   const prng = new Prng(seed).fork("faults");
   const kinds = [...new Set(classes)].sort().flatMap((name) => KINDS[name]);
@@ -80,10 +90,11 @@ export function drawFaults(seed: number, classes: readonly FaultClass[]): readon
     faults.push(draw(atMs));
     atMs += prng.below(prng.pick([100, 1_000, 3_000]) + Math.floor(atMs / 5));
   }
-  // A crash stalls its group. Every third seed lets processes run first, so that it hits later work.
-  const warmUpMs = seed % 3 === 0 ? prng.below(WARM_UP_MS_MAX) : 0;
-  const isEarly = ({ atMs, kind }: Fault): boolean =>
-    atMs < warmUpMs && KINDS.processes.some((each) => each === kind);
+  const stalls = ({ kind }: Fault): boolean => KINDS.processes.some((each) => each === kind);
+  const delayMs = Math.max(0, warmUpMs - (faults.find(stalls)?.atMs ?? 0));
+  const timed = faults.map((fault) =>
+    stalls(fault) ? { ...fault, atMs: fault.atMs + delayMs } : fault,
+  );
   const fraction = (): number => prng.uint32() / 2 ** 32;
   const places: BacklogPlace[] = [
     ...STEPS_PER_RECORD.map((most) => ({ share: 0, stepsPerRecord: most * fraction() })),
@@ -98,5 +109,5 @@ export function drawFaults(seed: number, classes: readonly FaultClass[]): readon
       fault.kind === "lose response" ? fault.steps : ["write", "receive", "wait"];
     return { ...fault, steps, inBacklog };
   });
-  return [...faults.filter((fault) => !isEarly(fault)), ...forBacklog];
+  return [...timed, ...forBacklog];
 }

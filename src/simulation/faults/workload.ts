@@ -30,6 +30,7 @@ export class Workload {
   finishedCount = 0;
   readonly #ends = new Map<string, Position>();
   readonly #readers = new Map<string, Reader>();
+  readonly #active = new Set<string>();
   readonly #settled = new Set<string>();
   /** The sizes of each call's unanswered batches, by `keyOf`. */
   readonly #inFlight = new WeakMap<CallNames, Map<string, number[]>>();
@@ -50,11 +51,17 @@ export class Workload {
     return count;
   }
 
+  /** Whether records exist, and this machine's program has yet to show if it reads or writes. */
+  mayJoin(machine: string): boolean {
+    return this.#ends.size > 0 && !this.#active.has(programOf(machine));
+  }
+
   noteAssignment(machine: string, partitions: readonly { readonly topic: string }[]): void {
     for (const { topic } of partitions) this.#readerOf(machine)?.topics.add(topic);
   }
 
   noteRequest(machine: string, call: CallNames, message: unknown): void {
+    this.#active.add(programOf(machine));
     const as = <Name extends keyof Calls>(name: Name): Calls[Name]["request"] | undefined =>
       call.method === name ? (message as Calls[Name]["request"]) : undefined;
     if (call.method === "ShareSession") this.#readerOf(machine);

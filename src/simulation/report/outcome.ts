@@ -17,6 +17,8 @@ export interface Outcome extends SeedResult {
   readonly failure: Failure | undefined;
   /** The faults whose time came before the run ended or healed. */
   readonly plan: readonly Fault[];
+  /** The time until the last send or fetch before `heal`. */
+  readonly workloadMs: number;
   readonly lines: readonly Line[];
 }
 

@@ -9,6 +9,8 @@ import type { Stage } from "./stage.ts";
 import { callerIn, waitUntil } from "./waits.ts";
 
 const POLL_MS = 100;
+const JOIN_POLL_MS = 5;
+const JOIN_MS_MAX = 5_000;
 /** Twice the default interval of automatic commits. */
 const IDLE_MS = 10_000;
 /** The default session timeout. */
@@ -26,10 +28,9 @@ export async function heal(
     stage.heal();
     for (const machine of machines.values()) machine.recover();
   };
-  const backlog = stage.workload.backlog();
-  if (!immediately && backlog > 0 && nemesis.aimAtBacklog(backlog)) {
-    log(`ends the current faults, and waits for a backlog of ${backlog}`);
+  if (!immediately && nemesis.endTimedFaults()) {
     repair();
+    await waitForFirstJoin(stage, [...machines.keys()]);
     await workOffBacklog(stage, nemesis);
   }
   log("ends all faults");
@@ -38,14 +39,33 @@ export async function heal(
   await waitUntil(stage, () => stage.isSettled(), "the cluster has not recovered");
 }
 
+/** A process that a fault hit at its start has no backlog until it joins its group. */
+async function waitForFirstJoin(stage: Stage, names: readonly string[]): Promise<void> {
+  const { workload } = stage;
+  while (
+    stage.backlogMs < JOIN_MS_MAX &&
+    workload.backlog() === 0 &&
+    names.some((name) => workload.mayJoin(name))
+  )
+    await pause(stage, JOIN_POLL_MS);
+}
+
+function pause(stage: Stage, ms: number): Promise<void> {
+  stage.backlogMs += ms;
+  return callerIn(stage).ports.timers.sleep(ms);
+}
+
 /** Gives up on a group that makes no progress, because a process need not ever commit. */
 async function workOffBacklog(stage: Stage, nemesis: Nemesis): Promise<void> {
   const { workload } = stage;
   const ends = workload.ends();
   let progressMs = stage.runningMs;
-  for (let left = workload.backlog(ends); left > 0 && stage.backlogMs < BACKLOG_MS_MAX; ) {
-    stage.backlogMs += POLL_MS;
-    await callerIn(stage).ports.timers.sleep(POLL_MS);
+  let left = workload.backlog(ends);
+  if (left === 0) return;
+  callerIn(stage).log(`waits for a backlog of ${left}, with further faults`);
+  nemesis.aimAtBacklog(left);
+  while (left > 0 && stage.backlogMs < BACKLOG_MS_MAX) {
+    await pause(stage, POLL_MS);
     const before = left;
     left = workload.backlog(ends);
     if (left < before) progressMs = stage.runningMs;

@@ -69,6 +69,7 @@ export async function runOnce({ faults, options, seed, test }: Run): Promise<Out
     plan: nemesis.reached,
     faults: nemesis.happened,
     workUnderFaults: nemesis.workUnderFaults(),
+    workloadMs: nemesis.workloadMs,
     lines: timeline.lines,
   };
 }

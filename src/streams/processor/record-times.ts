@@ -18,12 +18,13 @@ export function* timedEntries(
     let isAhead = false;
     try {
       let timeMs: unknown = record.timestamp;
-      if (extract !== undefined && record.value !== null) {
+      if (extract !== undefined) {
         const { headers, timestamp, topic } = record;
         const key =
           record.key && (yield formats.key.decode(binaryOf(record.key), { topic, headers }));
-        const value = (yield formats.value.deserialize(record.value, { topic, headers })) ?? null;
-        if (value !== null) timeMs = extract(value, { key, timestamp });
+        const value =
+          record.value && (yield formats.value.deserialize(record.value, { topic, headers }));
+        timeMs = extract(value ?? null, { key, timestamp });
       }
       if (typeof timeMs !== "number" || timeMs < 0 || !Number.isSafeInteger(timeMs)) {
         const message = `the timestamp is ${describeValue(timeMs)}; expected 0 to 2^53 - 1, in whole ms`;

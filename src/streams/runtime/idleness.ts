@@ -12,6 +12,11 @@ import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Task, TaskParts } from "./task.ts";
 
 const ROUND_MS = 100;
+/** The group's offsets are read less often while their times stay the same. */
+const MAX_PAUSE_MS = 600;
+const PAUSE_STEP_MS = 10;
+/** After a leader change or an outage, producers may be backing off with records that they could not write. */
+const RECOVERY_MS = 10_000;
 /** Bounds the offers that an input keeps during a long `idleAfterMs`. */
 const MAX_OFFERS = 20;
 
@@ -30,9 +35,11 @@ export class Idleness {
   readonly #tasks: () => readonly Task[];
   /** The largest time of each topic, according to the group's committed offsets. */
   #seen = new Map<string, number>();
+  #pauseMs = ROUND_MS;
   readonly #offers = new WeakMap<PartitionState, Offer[]>();
   /** The end offset at which an input's last records were read ahead. */
   readonly #foreseen = new WeakMap<PartitionState, number>();
+  readonly #leaders = new WeakMap<PartitionState, { epoch: number; settledMs: number }>();
   readonly #inFlight = new Set<unknown>();
 
   constructor(parts: TaskParts, tasks: () => readonly Task[]) {
@@ -61,6 +68,7 @@ export class Idleness {
       if (processor.awaitsQuiet)
         this.#once(task, () => this.#confirmQuiet(task, processor, signal));
       for (const input of inputs.filter((_, at) => !subtopology.sources[at]!.isRepartition)) {
+        if (input.leaderEpoch >= 0) this.#noteLeader(input, input.leaderEpoch);
         if (hasUntaken(input)) {
           if (
             subtopology.isLinked &&
@@ -104,7 +112,8 @@ export class Idleness {
         ({ leaderEpoch }) => leaderEpoch === end?.leaderEpoch,
       );
       this.#offers.set(input, offers);
-      if (end === undefined) continue;
+      const settledMs = this.#noteLeader(input, end?.leaderEpoch);
+      if (end === undefined || clients.nowMs() < settledMs) continue;
       const ripe = offers.findLastIndex(
         ({ answeredMs }) => answeredMs + settings.idleAfterMs <= askedMs,
       );
@@ -118,16 +127,30 @@ export class Idleness {
     feed.change.notify();
   }
 
+  /** `epoch` is undefined if no leader has answered. Returns the time from which the input can be idle. */
+  #noteLeader(input: PartitionState, epoch: number | undefined): number {
+    const known = this.#leaders.get(input) ?? { epoch: epoch ?? -1, settledMs: -Infinity };
+    this.#leaders.set(input, known);
+    if (epoch === undefined || epoch > known.epoch) {
+      known.epoch = epoch ?? known.epoch;
+      known.settledMs = this.#parts.clients.nowMs() + RECOVERY_MS;
+    }
+    return known.settledMs;
+  }
+
   async #readSeen(signal: AbortSignal): Promise<void> {
     const { clients, settings } = this.#parts;
     const offsets = await clients.admin.listGroupOffsets(settings.applicationId, {
       signal,
       timeoutMs: QUESTION_TIMEOUT_MS,
     });
+    const before = this.#seen;
     this.#seen = new Map();
     for (const { metadata, topic } of offsets)
       raise(this.#seen, topic, notedSeenMs(timeNoteOf(metadata)));
-    await clients.environment.timers.sleep(ROUND_MS, signal);
+    const isSame = [...this.#seen].every(([topic, timeMs]) => before.get(topic) === timeMs);
+    this.#pauseMs = isSame ? Math.min(this.#pauseMs + PAUSE_STEP_MS, MAX_PAUSE_MS) : ROUND_MS;
+    await clients.environment.timers.sleep(this.#pauseMs, signal);
   }
 
   /** Idle upstream tasks would otherwise give way to a backlog one queue at a time. */

@@ -4,6 +4,7 @@ import { abortable } from "../../client/abort.ts";
 import { GroupFeed } from "../../client/consumer/partition-feed.ts";
 import { TransactionLoop } from "../../client/consumer/transaction-loop.ts";
 import { Producer } from "../../client/producer/producer.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Plan } from "../plan.ts";
 import { CHECK_INTERVAL_MS } from "./clients.ts";
@@ -92,7 +93,7 @@ export class Instance {
       this.#maintain(done.signal),
       new Idleness(this.parts, () => this.tasks.all()).run(done.signal),
     ].map((job) => job.catch((thrown: unknown) => done.signal.aborted || fail(thrown)));
-    const processing = this.#process(stop).catch(fail);
+    const processing = this.#process(stop).catch((thrown: unknown) => fail(explained(thrown)));
     await abortable(processing, stop).catch(() => undefined);
 
     // After this long, the brokers have aborted the transaction anyway.
@@ -170,4 +171,12 @@ export class Instance {
       await directory.removeUnused().catch(warn("cannot delete an unused local store"));
     }
   }
+}
+
+function explained(cause: unknown): unknown {
+  const error = toOttlaError(cause);
+  const code = "OFFSET_METADATA_TOO_LARGE";
+  if (error.code !== code && toOttlaError(error.cause).code !== code) return cause;
+  const message = `cannot commit a task's offsets: ${error.message}; each store takes about 40 bytes, and each partition before a keyBy about 10, so raise the brokers' offset.metadata.max.bytes`;
+  return new OttlaError(code, message, { cause });
 }

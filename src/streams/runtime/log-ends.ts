@@ -39,17 +39,21 @@ export async function confirmedEnds(
   };
   const ends = await listOffsets(cluster, queries, { readCommitted: false }, call);
   return await Promise.all(
-    ends.map(async (end) => {
-      const known = cluster.cache.leader(end.topic, end.partition);
-      const witnesses = cluster.cache
-        .brokers()
-        .filter(({ id }) => id !== known?.leader)
-        .slice(0, WITNESSES);
-      if (witnesses.length > 0) await Promise.any(witnesses.map(({ id }) => viewOf(id)));
-      const newest = cluster.cache.leader(end.topic, end.partition);
-      return (newest?.leaderEpoch ?? 0) > end.leaderEpoch ? undefined : end;
-    }),
+    ends.map(async (end) =>
+      (await isCurrentLeader(cluster.cache, end, viewOf)) ? end : undefined,
+    ),
   );
+}
+
+/** `learn` adds a broker's metadata to the cache. */
+export async function isCurrentLeader(
+  cache: ClusterClient["cache"],
+  { leaderEpoch, partition, topic }: Pick<ListedOffset, "leaderEpoch" | "partition" | "topic">,
+  learn: (broker: number) => Promise<void>,
+): Promise<boolean> {
+  const others = cache.brokers().filter(({ id }) => id !== cache.leader(topic, partition)?.leader);
+  if (others.length > 0) await Promise.any(others.slice(0, WITNESSES).map(({ id }) => learn(id)));
+  return (cache.leader(topic, partition)?.leaderEpoch ?? 0) <= leaderEpoch;
 }
 
 /** Reads a few records from the end of an input, apart from its task. There may be none. */

@@ -34,7 +34,7 @@ export class Topology {
   /** The latest value of each key, in a store with the topic's name. A tombstone deletes its key. */
   table<Key, Value>(
     topic: Topic<Key, Value>,
-    options: SourceOptions<Key, Value> = {},
+    options: SourceOptions<Key, Value | null> = {},
   ): Table<Key, NonNullable<Value>> {
     const source = graphTopic(topic);
     const step = this.#graph.add({ inputs: [this.#source(source, options)], ...tableStep(source) });

@@ -131,10 +131,8 @@ export interface WindowedTable<Key, Value, Update = Value>
 }
 
 export interface SourceOptions<Key, Value> {
-  /** Returns a record's event time, in whole ms since the Unix epoch. Default, and for a null value: its timestamp. */
-  readonly timestamp?:
-    | ((value: NonNullable<Value>, info: RecordInfo<Key | null>) => number)
-    | undefined;
+  /** Returns a record's event time, in whole ms since the Unix epoch. A tombstone's value is null. Default: its timestamp. */
+  readonly timestamp?: ((value: Value, info: RecordInfo<Key | null>) => number) | undefined;
   /** A record whose time is further ahead of the wall clock is set aside as a late one is. Default: no limit. */
   readonly maxAheadMs?: number | undefined;
 }

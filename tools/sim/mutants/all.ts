@@ -25,6 +25,7 @@ import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { STREAMS_CONTINUITY_MUTANTS } from "./streams-continuity-mutants.ts";
 import { STREAMS_MUTANTS } from "./streams-mutants.ts";
 import { STREAMS_PROGRESS_MUTANTS } from "./streams-progress-mutants.ts";
+import { STREAMS_TIME_MUTANTS } from "./streams-time-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
@@ -55,6 +56,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCHEDULE_MUTANTS,
   ...BACKOFF_MUTANTS,
   ...STREAMS_MUTANTS,
+  ...STREAMS_TIME_MUTANTS,
   ...STREAMS_PROGRESS_MUTANTS,
   ...STREAMS_CONTINUITY_MUTANTS,
 ];

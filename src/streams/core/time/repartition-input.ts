@@ -70,7 +70,7 @@ export class RepartitionInput implements Input {
       const lane = this.#writer(this.#writers.length);
       lane.cursor = Math.max(offset, base + saved[at]!);
       lane.ownMs = before.ownMs + saved[at + 1]!;
-      lane.othersMs = before.othersMs + saved[at + 2]!;
+      lane.othersMs = lane.ownMs + (before.othersMs - before.ownMs) + saved[at + 2]!;
       this.reachedMs = Math.max(this.reachedMs, lane.ownMs);
       before = lane;
     }
@@ -164,7 +164,7 @@ export class RepartitionInput implements Input {
       saved.push(
         Math.max(0, lane.offset - offset),
         ownMs - before.ownMs,
-        othersMs - before.othersMs,
+        othersMs - ownMs - (before.othersMs - before.ownMs),
       );
       before = lane.watermark;
     }

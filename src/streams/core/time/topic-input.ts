@@ -40,7 +40,8 @@ export class TopicInput implements Input {
     const beforeMs = this.#lastMs;
     for (const entry of entries) {
       this.#lane.push(entry);
-      if (entry.timeMs === NO_TIME) continue;
+      // A busy table whose rows all have time 0 must not hold its stream back for good.
+      if (entry.timeMs <= 0) continue;
       this.#lastMs = entry.timeMs;
       this.#additions++;
       this.#conceded = undefined;

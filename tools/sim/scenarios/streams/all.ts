@@ -4,6 +4,7 @@ import { MISTAKE_SCENARIOS } from "./mistakes.ts";
 import { PROCESSING_SCENARIOS } from "./processing.ts";
 import { PROGRESS_SCENARIOS } from "./progress.ts";
 import { RESTORATION_SCENARIOS } from "./restoration.ts";
+import { TIME_SCENARIOS } from "./time.ts";
 
 export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...RESTORATION_SCENARIOS,
@@ -11,4 +12,5 @@ export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...MISTAKE_SCENARIOS,
   ...PROCESSING_SCENARIOS,
   ...PROGRESS_SCENARIOS,
+  ...TIME_SCENARIOS,
 ];

@@ -142,6 +142,12 @@ export class Stage {
     network.setQuality(links, { minMs: 1, meanMs: 0, bytesPerSecond });
   }
 
+  restartBroker(): void {
+    const broker = this.#cluster.broker(1);
+    this.#cluster.kill(broker, "crash");
+    this.#cluster.start(broker);
+  }
+
   sleep(durationMs: number): Promise<void> {
     return new Promise((resolve) => this.world.schedule(durationMs, "script", resolve));
   }

@@ -1,0 +1,125 @@
+import { describe, expect, it } from "vitest";
+import type { ClusterClient } from "../../../src/client/cluster/cluster-client.ts";
+import type { InputRecord } from "../../../src/streams/core/time/input.ts";
+import { TopicInput } from "../../../src/streams/core/time/topic-input.ts";
+import { compile } from "../../../src/streams/processor/compile.ts";
+import { isCurrentLeader } from "../../../src/streams/runtime/log-ends.ts";
+import { codecs, TestDriver, Topology, topic } from "../../../src/streams/topology/index.ts";
+
+const NUMBERS = { key: codecs.string, value: codecs.json<number>() };
+const one = topic("one", NUMBERS);
+const two = topic("two", NUMBERS);
+const out = topic("out", NUMBERS);
+const at = (...times: number[]) =>
+  times.map((timestamp) => ({ key: "a", value: timestamp, timestamp }));
+const values = async (driver: TestDriver) => (await driver.read(out)).map(({ value }) => value);
+
+describe("event time", () => {
+  it("is separate for streams that only share an output", async () => {
+    const topology = new Topology();
+    const [left, right] = [one, two].map((each) =>
+      topology.stream(each).window({ sizeMs: 10 }).count(each.name).final(),
+    );
+    left!
+      .merge(right!)
+      .map(({ value }) => value)
+      .to(out);
+    const driver = new TestDriver(topology);
+    await driver.send(one, at(1, 1_000));
+    await driver.send(two, at(1, 2, 10));
+    expect(await values(driver)).toEqual([1, 2]);
+  });
+
+  it("fires each period of a timer, however time advances", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .filter((value) => value === 0)
+      .keyBy("k", () => "b", NUMBERS)
+      .process<number, number>("p", {
+        state: NUMBERS.value,
+        onRecord: () => ({ timerMs: 10 }),
+        onTimer: ({ timestamp }) => ({ emit: [timestamp], timerMs: timestamp + 10 }),
+      })
+      .to(out);
+    const driver = new TestDriver(topology, { partitions: 3 });
+    await driver.send(one, at(0, 35));
+    await driver.send(one, at(40));
+    expect(await values(driver)).toEqual([10, 20, 30, 40]);
+  });
+
+  it("comes from the function for a tombstone too", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .join(topology.table(two, { timestamp: () => 0 }), (_, row) => row)
+      .to(out);
+    const driver = new TestDriver(topology);
+    await driver.pause();
+    await driver.send(one, at(1));
+    await driver.send(two, [...at(50), { key: "a", value: null }, ...at(70)]);
+    await driver.resume();
+    expect(await values(driver)).toEqual([70]);
+  });
+
+  it.each([Number.NaN, -1, 1.5, "1", undefined, new Date(0)])("cannot be %s", async (time) => {
+    const topology = new Topology();
+    topology.stream(one, { timestamp: () => time as number }).to(out);
+    await expect(new TestDriver(topology).send(one, at(1))).rejects.toThrow(
+      /offset 0 of one-0: the timestamp is/,
+    );
+  });
+});
+
+it("deletes a joined row whose two sides one record deletes", async () => {
+  const topology = new Topology();
+  const table = topology.table(one);
+  const joined = table.join(table, (left) => left, { name: "j", value: NUMBERS.value });
+  const driver = new TestDriver(topology);
+  await driver.send(one, [...at(1), { key: "a", value: null }]);
+  expect(await driver.query(joined).get("a")).toBeUndefined();
+});
+
+it("names a step whose order a loop leaves open", () => {
+  const racing = (isRekeyed: boolean): readonly string[] => {
+    const topology = new Topology();
+    const stream = topology.stream(one);
+    const counts = stream.keyBy("to", String, NUMBERS).count("n");
+    (isRekeyed ? stream.keyBy("from", String, NUMBERS) : stream).join(counts, Math.max).to(out);
+    return compile(topology, "app").racingSteps;
+  };
+  expect([racing(false), racing(true)]).toEqual([["join"], []]);
+});
+
+describe("idleness", () => {
+  it.each([
+    ["advance", [5, 6], 5],
+    ["repeat", [5, 5], 5],
+    ["are all 0", [0, 0], 100],
+  ])("bounds a busy input whose times %s", (_, [before, after], ownMs) => {
+    const input = new TopicInput("one", () => false);
+    input.add([{ record: {} as InputRecord, timeMs: before! }]);
+    const concede = input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 });
+    input.add([{ record: {} as InputRecord, timeMs: after! }]);
+    concede();
+    expect(input.watermark().ownMs).toBe(ownMs);
+  });
+
+  it.each([
+    [7, true],
+    [8, false],
+  ])("judges a leader of epoch 7 when another broker knows epoch %i", async (newest, isCurrent) => {
+    let leaderEpoch = 7;
+    const cache = {
+      brokers: () => [{ id: 1 }, { id: 2 }],
+      leader: () => ({ leader: 1, leaderEpoch }),
+    };
+    const learn = async (broker: number): Promise<void> => {
+      if (broker === 2) leaderEpoch = newest;
+    };
+    const answer = { topic: "one", partition: 0, leaderEpoch: 7 };
+    expect(await isCurrentLeader(cache as unknown as ClusterClient["cache"], answer, learn)).toBe(
+      isCurrent,
+    );
+  });
+});

@@ -1,0 +1,218 @@
+/** Watermarks, idle inputs and dropped records. */
+import assert from "node:assert/strict";
+import { Consumer } from "../../../../src/client/index.ts";
+import { type Stream, type TaskStatus, Topology } from "../../../../src/streams/index.ts";
+import type { Scenario } from "../scenario.ts";
+import { numbers, type Stage, SUM, streamsScenario } from "./stage.ts";
+
+type Numbers = Stream<string, number>;
+
+const { key, value } = numbers("in");
+const rekeyed = (stream: Numbers): Numbers => stream.keyBy("all", () => "a", { key, value });
+const counted = (stream: Numbers, closeAfterIdleMs?: number): Numbers =>
+  stream
+    .window({ sizeMs: 100, closeAfterIdleMs })
+    .count("n")
+    .final()
+    .map((window) => window.value);
+const priced = (stream: Numbers, topology: Topology): Numbers =>
+  stream.leftJoin(topology.table(numbers("rates")), (_, rate) => rate ?? 0);
+
+function pipeline(build: (input: Numbers, topology: Topology) => Numbers): Topology {
+  const topology = new Topology();
+  build(topology.stream(numbers("in")), topology).to(numbers("out"));
+  return topology;
+}
+
+/** Retention would delete records with timestamps this small. */
+async function create(stage: Stage, partitions: number, ...names: string[]): Promise<void> {
+  await stage.admin.createTopics(
+    names.map((name) => ({ name, partitions, configs: { "retention.ms": -1 } })),
+  );
+}
+
+/** Each record's value is its timestamp. */
+function write(
+  stage: Stage,
+  topic: string,
+  partition: number,
+  times: readonly number[],
+): Promise<unknown> {
+  return stage.producer.sendBatch(
+    topic,
+    times.map((timestamp) => ({ partition, timestamp, key: "a", value: `${timestamp}` })),
+  );
+}
+
+export const TIME_SCENARIOS: readonly Scenario[] = [
+  streamsScenario(
+    "time-dead-upstream",
+    "a window waits for a dead upstream task, but not for an empty partition",
+    async (stage) => {
+      await create(stage, 2, "in");
+      const topology = pipeline((input) => counted(rekeyed(input), 3_000));
+      const both = ["one", "two"].map((name) => stage.start(name, topology));
+      const tasks = () => both.map(({ app }) => app.status().tasks);
+      await stage.until(() => tasks().map(({ length }) => length), [2, 2]);
+      await write(stage, "in", 0, [10, 110]);
+      await stage.outputIs(1);
+      const readsKey = ({ inputs, partition }: TaskStatus): boolean =>
+        partition === 0 && inputs[0]!.topic !== "in";
+      both[tasks().findIndex((each) => !each.some(readsKey))]!.node.crash();
+      for (const partition of [0, 1]) await write(stage, "in", partition, [120, 210, 310]);
+      await stage.outputIs(1, 3, 2, 2);
+    },
+  ),
+
+  streamsScenario(
+    "time-writer-far-ahead",
+    "records of a task that is far ahead wait in their topic, also across a crash",
+    async (stage) => {
+      await create(stage, 2, "in");
+      await write(stage, "in", 1, [150]);
+      const abort = await stage.leaveOpen("in", [1]);
+      await write(stage, "in", 0, [100, ...Array(8_000).fill(200), ...Array(8_000).fill(300), 400]);
+      await write(stage, "in", 1, [160, 350]);
+      const topology = pipeline((input) => counted(rekeyed(input)));
+      const { app } = stage.start("one", topology);
+      await stage.sleep(3_000);
+      const awaited = app.status().tasks.flatMap(({ waitingFor }) => waitingFor ?? []);
+      assert.deepEqual(awaited, [{ topic: "app-all-repartition", upstreamTask: 1 }]);
+      stage.start("one", topology);
+      await abort();
+      await stage.outputIs(3, 8_000, 8_001);
+      await stage.sleep(2_000);
+      const offsets = await stage.admin.listGroupOffsets("app");
+      await stage.sleep(2_000);
+      assert.deepEqual(
+        await stage.admin.listGroupOffsets("app"),
+        offsets,
+        "an idle application commits nothing",
+      );
+    },
+  ),
+
+  streamsScenario(
+    "time-slow-producer",
+    "an input that was idle before is waited for again, for as long as it gets records",
+    async (stage) => {
+      await create(stage, 1, "in", "rates");
+      stage.start("one", pipeline(priced));
+      await write(stage, "in", 0, [1]);
+      await stage.outputIs(0);
+      await write(stage, "in", 0, [100]);
+      for (const time of [10, 20, 30, 40, 100]) {
+        await stage.sleep(400);
+        await write(stage, "rates", 0, [time]);
+      }
+      await stage.outputIs(0, 100);
+    },
+  ),
+
+  streamsScenario(
+    "time-newer-table",
+    "a large table passes a quiet stream at once, and does not make it late",
+    async (stage) => {
+      await create(stage, 1, "in", "rates");
+      const length = 20_000;
+      await write(
+        stage,
+        "rates",
+        0,
+        Array.from({ length }, (_, at) => 1_000 + at),
+      );
+      const { app } = stage.start(
+        "one",
+        pipeline((input, topology) => counted(priced(rekeyed(input), topology))),
+        { idleAfterMs: 2_000 },
+      );
+      await stage.until(() => app.status().records.processed, length, 4_000);
+      await write(stage, "in", 0, [10, 20, 110]);
+      await stage.outputIs(2);
+    },
+  ),
+
+  streamsScenario(
+    "time-held-results",
+    "a final result finds the row of its own time, and is not late for the next window",
+    async (stage) => {
+      await create(stage, 1, "in", "rates");
+      await write(stage, "rates", 0, [5, 15, 25, 150]);
+      await write(stage, "in", 0, [20, 500]);
+      stage.start(
+        "one",
+        pipeline((input, topology) =>
+          priced(counted(input), topology)
+            .window({ sizeMs: 10 })
+            .aggregate("sums", SUM)
+            .final()
+            .map((window) => window.value),
+        ),
+      );
+      await stage.outputIs(15);
+    },
+  ),
+
+  streamsScenario(
+    "time-own-key-by",
+    "a stream joins its own keyBy without a round trip for each record",
+    async (stage) => {
+      await create(stage, 1, "in");
+      const times = Array.from({ length: 500 }, (_, at) => at * 10);
+      await write(stage, "in", 0, times);
+      const within = { name: "pairs", withinMs: 1, graceMs: 0, left: value, right: value };
+      stage.start(
+        "one",
+        pipeline((input) => rekeyed(input).join(input, (left) => left, within)),
+      );
+      await stage.until(() => stage.output, times, 5_000);
+    },
+  ),
+
+  streamsScenario(
+    "time-set-aside",
+    "late and future records are logged at a limited rate, and go to their topic",
+    async (stage) => {
+      await create(stage, 1, "in", "late");
+      const topology = new Topology();
+      counted(topology.stream(numbers("in"), { timestamp: (time) => time, maxAheadMs: 1_000 })).to(
+        numbers("out"),
+      );
+      for (const time of [10, 9e15, 20, 110, 30, 40]) await stage.send("in", "a", time);
+      const warnings: unknown[] = [];
+      const ignore = (): void => undefined;
+      const warn = ({ reason }: { reason?: string }): void => void warnings.push(reason);
+      const logger = { debug: ignore, info: ignore, error: ignore, warn };
+      stage.start("one", topology, { lateRecords: { topic: "late" }, logger });
+      await stage.outputIs(2);
+      const late: number[] = [];
+      const consumer = new Consumer(stage.options);
+      await consumer.assign([{ topic: "late", partition: 0 }]);
+      void consumer.run({
+        onError: ({ error }) => assert.ifError(error),
+        eachMessage: (message) => void late.push(Number(message.value)),
+      });
+      await stage.until(() => late, [9e15, 30, 40]);
+      assert.deepEqual(warnings, ["ahead", "late"]);
+    },
+  ),
+
+  streamsScenario(
+    "time-new-leader",
+    "producers get time to deliver what an outage has held up",
+    async (stage) => {
+      await create(stage, 2, "in");
+      stage.start(
+        "one",
+        pipeline((input) => counted(rekeyed(input))),
+      );
+      await write(stage, "in", 0, [10, 110]);
+      await stage.outputIs(1);
+      stage.restartBroker();
+      await write(stage, "in", 0, [210]);
+      await stage.sleep(5_000);
+      await write(stage, "in", 1, [120]);
+      await stage.outputIs(1, 2);
+    },
+  ),
+];

@@ -183,15 +183,18 @@ describe("a transaction aborts", () => {
     ]);
   });
 
-  it("if the group refuses its offsets", async () => {
-    await using world = setUp();
-    world.cluster.failing.set("TransactionOffsetCommit", "ILLEGAL_GENERATION");
-    const error = await world.producer
-      .transaction((tx) => tx.sendOffsets([{ ...RECORD, offset: 1 }], { groupId: "g" }))
-      .catch((thrown: unknown) => thrown);
-    expect(error).toMatchObject({ code: "TRANSACTION_ABORTED" });
-    expect([mayRepeat(error), world.cluster.ends]).toEqual([true, ["abort 0"]]);
-  });
+  it.each(["ILLEGAL_GENERATION", "FENCED_INSTANCE_ID"] as const)(
+    "if the group refuses its offsets with %s",
+    async (code) => {
+      await using world = setUp();
+      world.cluster.failing.set("TransactionOffsetCommit", code);
+      const error = await world.producer
+        .transaction((tx) => tx.sendOffsets([{ ...RECORD, offset: 1 }], { groupId: "g" }))
+        .catch((thrown: unknown) => thrown);
+      expect(error).toMatchObject({ code: "TRANSACTION_ABORTED" });
+      expect([mayRepeat(error), world.cluster.ends]).toEqual([true, ["abort 0"]]);
+    },
+  );
 
   it("if a record is invalid, which no repetition can fix", async () => {
     await using world = setUp();

@@ -43,6 +43,9 @@ export class TransformInputs {
 const PASSING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "ILLEGAL_GENERATION",
   "UNKNOWN_MEMBER_ID",
+  // A static member that rejoins after its session expired fences its own earlier commit. If another
+  // process has taken its place, the group's session fails too, which ends the loop.
+  "FENCED_INSTANCE_ID",
   "INVALID_PRODUCER_EPOCH",
   "PRODUCER_FENCED",
   "INVALID_TXN_STATE",

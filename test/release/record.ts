@@ -7,6 +7,7 @@ import { formatSnapshot, snapshotFileOf, takeSnapshot } from "./api/snapshot.ts"
 import { buildRelease, FORMATS, fixturesOf, loadBuild, RELEASES, REPOSITORY } from "./builds.ts";
 import { SHUTDOWNS } from "./data/manifest.ts";
 import { writeStreamsFixture } from "./data/streams.ts";
+import { hasWatermarks, writeBacklogFixture } from "./data/streams-backlog.ts";
 import { writeFixture } from "./data/write-fixture.ts";
 
 // A new cluster starts at the highest level, so the working tree cannot write an older format.
@@ -25,4 +26,5 @@ if (release !== undefined) {
 }
 for (const shutdown of SHUTDOWNS) await writeFixture(build, fixtures, shutdown);
 if (release?.hasStreams) await writeStreamsFixture(build, release);
+if (hasWatermarks(fixtures)) await writeBacklogFixture(build, fixtures);
 console.log(`Wrote ${fixturesOf(fixtures)}`);

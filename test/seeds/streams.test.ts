@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
-import { simulateStreams } from "../support/streams-faults.ts";
+import { randomCase } from "../../tools/streams/generate.ts";
+import { checkOnBrokers } from "../../tools/streams/on-brokers.ts";
 
-test("6 seeds of a streams application pass", async () => {
-  const results = await simulateStreams(Array.from({ length: 6 }, (_, index) => 2 + index));
-  expect(results.flatMap(({ faults }) => faults).length).toBeGreaterThan(20);
+// These seeds find half, all and none of their input as a backlog.
+test.each([1, 5, 6])("amid faults, topology %i commits the batch results", async (seed) => {
+  const { faults } = await checkOnBrokers(randomCase(seed));
+  expect(faults.length).toBeGreaterThan(0);
 });

@@ -1,9 +1,10 @@
 import { expect, test, vi } from "vitest";
-import { simulateStreams } from "../support/streams-faults.ts";
+import { randomCase } from "../../tools/streams/generate.ts";
+import { checkOnBrokers } from "../../tools/streams/on-brokers.ts";
 
-test("a streams application amid faults commits what the test driver computes", async () => {
+test("a streams application amid faults commits the batch results", async () => {
   const warn = vi.spyOn(process, "emitWarning");
-  const [result] = await simulateStreams([1]);
+  const result = await checkOnBrokers(randomCase(4));
   expect(result.faults.length).toBeGreaterThan(0);
   // Many queries wait on one signal during a rebalance.
   expect(warn).not.toHaveBeenCalled();

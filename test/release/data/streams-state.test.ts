@@ -1,7 +1,8 @@
 /** The current build continues a streams application from the state that each release stored. */
 import { describe, expect, it } from "vitest";
-import { loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
+import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import { continueStreams, recordedResults } from "./streams.ts";
+import { finishBacklogFixture, hasWatermarks } from "./streams-backlog.ts";
 
 const build = await loadBuild(REPOSITORY);
 const releases = RELEASES.filter(({ hasStreams }) => hasStreams);
@@ -18,3 +19,12 @@ describe.each(releases)("a streams application of $version", (release) => {
     expect(continued.restoredCount).toBeGreaterThan(0);
   });
 });
+
+describe.each([...RELEASES, ...FORMATS].filter(hasWatermarks))(
+  "the watermarks, table history and unread repartition records of $version",
+  (fixtures) => {
+    it.each([true, false])("lead to the batch results (state directory: %s)", (hasLocalState) =>
+      finishBacklogFixture(build, fixtures, { hasLocalState }),
+    );
+  },
+);

@@ -88,11 +88,11 @@ export async function continueStreams(
   return { results: results.sort(), restoredCount };
 }
 
-function newCluster(): Promise<MixedCluster> {
+export function newCluster(): Promise<MixedCluster> {
   return MixedCluster.create(1, { ...BROKER_SETTINGS, "group.initial.rebalance.delay.ms": "0" });
 }
 
-function stateOf({ directory }: MixedCluster): string {
+export function stateOf({ directory }: MixedCluster): string {
   return join(directory, "state");
 }
 

@@ -1,0 +1,16 @@
+/** A release's application stops with unread repartition records, and the current build continues it. */
+import { it } from "vitest";
+import { buildRelease, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
+import { newCluster } from "../data/streams.ts";
+import { CASE, finishBacklog, stopWithBacklog } from "../data/streams-backlog.ts";
+
+it.each(RELEASES.filter(({ hasStreams }) => hasStreams))(
+  "an application of $version ends with the batch results",
+  async (release) => {
+    const [old, current] = await Promise.all([buildRelease(release), loadBuild(REPOSITORY)]);
+    await using cluster = await newCluster();
+    await cluster.start(1, old);
+    await stopWithBacklog({ build: old, cluster, given: CASE });
+    await finishBacklog({ build: current, cluster, given: CASE });
+  },
+);

@@ -1,0 +1,168 @@
+/**
+ * Each stateful step as a function of all records of one key. `delayMs` is how far the step's time
+ * trails the position. It only places due results in the order, and no record is ever dropped for it.
+ */
+import { add, mix, onRecord, onTimer, type Reaction, type Step, type Value } from "./case.ts";
+import { byPosition, type Event } from "./order.ts";
+
+const latestOf = (events: readonly Event[]): number => Math.max(...events.map(({ atMs }) => atMs));
+const earliestOf = (events: readonly Event[]): number =>
+  Math.min(...events.map(({ atMs }) => atMs));
+const totalOf = (step: Step, events: readonly Event[]): number =>
+  events.reduce((total, { value }) => add(step, total, value), 0);
+
+function due({ name }: Step, event: Event, position: number): Event {
+  return { ...event, position, topic: null, lane: `${name} ${event.key}` };
+}
+
+export function aggregate(step: Step, events: readonly Event[]): Event[] {
+  return events.map((event, at) => {
+    const seen = events.slice(0, at + 1);
+    return {
+      ...event,
+      value: step.kind === "count" ? seen.length : totalOf(step, seen),
+      atMs: latestOf(seen),
+    };
+  });
+}
+
+export function windows(step: Step, events: readonly Event[], delayMs: number): Event[] {
+  const { spanMs = 0, advanceMs = spanMs, graceMs = 0 } = step;
+  const startsOf = ({ atMs }: Event): number[] => {
+    const starts: number[] = [];
+    for (let start = atMs - (atMs % advanceMs); start + spanMs > atMs; start -= advanceMs)
+      starts.unshift(start);
+    return starts;
+  };
+  const resultOf = (start: number, seen: readonly Event[]): Event => {
+    const inside = seen.filter(({ atMs }) => start <= atMs && atMs < start + spanMs);
+    return {
+      ...inside.at(-1)!,
+      value: mix(start, start + spanMs, totalOf(step, inside)),
+      atMs: latestOf(inside),
+    };
+  };
+  return step.isFinal
+    ? [...new Set(events.flatMap(startsOf))].map((start) =>
+        due(step, resultOf(start, events), start + spanMs + graceMs + delayMs),
+      )
+    : events.flatMap((event, at) =>
+        startsOf(event).map((start) => resultOf(start, events.slice(0, at + 1))),
+      );
+}
+
+export function sessions(step: Step, events: readonly Event[], delayMs: number): Event[] {
+  const { spanMs = 0, graceMs = 0 } = step;
+  const split = (seen: readonly Event[]): Event[][] => {
+    const all: Event[][] = [];
+    for (const event of seen.toSorted((one, other) => one.atMs - other.atMs)) {
+      const last = all.at(-1);
+      if (last !== undefined && event.atMs - last.at(-1)!.atMs <= spanMs) last.push(event);
+      else all.push([event]);
+    }
+    return all;
+  };
+  const resultOf = (
+    cause: Event,
+    session: readonly Event[],
+    total: Value = totalOf(step, session),
+  ): Event => ({
+    ...cause,
+    value: mix(earliestOf(session), latestOf(session), total),
+    atMs: latestOf(session),
+  });
+  if (step.isFinal) {
+    return split(events).map((session) =>
+      due(step, resultOf(session[0]!, session), latestOf(session) + spanMs + graceMs + 1 + delayMs),
+    );
+  }
+  return events.flatMap((event, at) => {
+    const session = split(events.slice(0, at + 1)).find((each) => each.includes(event))!;
+    // As in Kafka Streams, only a session of a single instant is updated without being replaced.
+    const replaced =
+      earliestOf(session) === latestOf(session)
+        ? []
+        : split(session.filter((each) => each !== event));
+    return [...replaced.map((old) => resultOf(event, old, null)), resultOf(event, session)];
+  });
+}
+
+export function process(step: Step, events: readonly Event[], delayMs: number): Event[] {
+  const results: Event[] = [];
+  let state: Value = null;
+  let timer: Event | undefined;
+  const apply = (cause: Event, reaction: Reaction): void => {
+    state = reaction.state;
+    results.push(...reaction.emit.map((value) => ({ ...cause, value })));
+    if (reaction.timerInMs === null) timer = undefined;
+    if (typeof reaction.timerInMs !== "number") return;
+    const atMs = cause.atMs + reaction.timerInMs;
+    timer =
+      atMs + delayMs > cause.position
+        ? due(step, { ...cause, atMs }, atMs + delayMs)
+        : { ...cause, atMs };
+  };
+  for (const event of events) {
+    while (timer !== undefined && (timer.position <= event.position || timer.atMs <= event.atMs)) {
+      apply(
+        timer.position <= event.position ? timer : { ...event, atMs: timer.atMs },
+        onTimer(step, state),
+      );
+    }
+    apply(event, onRecord(step, state, event.value));
+  }
+  while (timer !== undefined) apply(timer, onTimer(step, state));
+  return results;
+}
+
+export function streamJoin(
+  step: Step,
+  lefts: readonly Event[],
+  rights: readonly Event[],
+  delayMs: number,
+): Event[] {
+  const { spanMs = 0, graceMs = 0 } = step;
+  const results = lefts.flatMap((left) => {
+    const partners = rights.filter(
+      ({ key, atMs }) => key === left.key && Math.abs(atMs - left.atMs) <= spanMs,
+    );
+    if (partners.length === 0 && step.isLeft) {
+      return [
+        due(
+          step,
+          { ...left, value: mix(left.value, null) },
+          left.atMs + spanMs + graceMs + 1 + delayMs,
+        ),
+      ];
+    }
+    return partners.map((right) => ({
+      ...(byPosition(left, right) > 0 ? left : right),
+      value: mix(left.value, right.value),
+      atMs: latestOf([left, right]),
+    }));
+  });
+  return results.map((result, at) => ({ ...result, lane: `${step.name} ${result.key} ${at}` }));
+}
+
+export function joined({ isLeft }: Step, left: Value = null, right: Value = null): Value {
+  return left === null || (right === null && !isLeft) ? null : mix(left, right);
+}
+
+/** `updates` has those of both tables. */
+export function tablesJoin(
+  step: Step,
+  updates: readonly Event[],
+  isLeftSide: (update: Event) => boolean,
+): Event[] {
+  return updates.flatMap((update, at) => {
+    const isOwn = isLeftSide(update);
+    const before = updates.slice(0, at);
+    const own = before.findLast((each) => isLeftSide(each) === isOwn);
+    const last = before.findLast((each) => isLeftSide(each) !== isOwn);
+    const other = last?.value === null ? undefined : last;
+    const valueWith = (row?: Event): Value =>
+      isOwn ? joined(step, row?.value, other?.value) : joined(step, other?.value, row?.value);
+    if (other === undefined && valueWith(update) === null && valueWith(own) === null) return [];
+    return [{ ...update, value: valueWith(update), atMs: latestOf([update, other ?? update]) }];
+  });
+}

@@ -1,0 +1,44 @@
+/** Runs a case on `TestDriver`. */
+import { Prng } from "../../src/core/base/prng.ts";
+import * as library from "../../src/streams/index.ts";
+import { batchResults } from "./batch.ts";
+import { type Case, GLOBAL_ROWS, groupBy, scheduleOf } from "./case.ts";
+import { differenceOf } from "./compare.ts";
+import { applicationOf, GLOBAL_TOPIC, RESULTS_TOPIC, recordOf } from "./topology.ts";
+
+const { codecs, TestDriver, topic } = library;
+const TEXT = { key: codecs.string, value: codecs.string };
+
+/** Rejects if the results differ from the batch computation's. */
+export async function checkOnDriver(given: Case): Promise<void> {
+  const { partitions, seed } = given;
+  const prng = new Prng(seed).fork("driver");
+  const driver = new TestDriver(applicationOf(library, given).topology, { partitions });
+  await driver.send(
+    topic(GLOBAL_TOPIC, TEXT),
+    [...GLOBAL_ROWS].map(([key, value]) => ({ key, value: String(value) })),
+  );
+  const maxCount = prng.pick([1, 10, 50, Number.POSITIVE_INFINITY]);
+  for (const left = scheduleOf(given); left.length > 0; ) {
+    // The driver finds these records as a backlog, in which the partitions come in any order.
+    const backlog = groupBy(
+      left.splice(0, maxCount),
+      (record) => `${record.topic} ${record.partition}`,
+    );
+    await driver.pause();
+    for (const records of prng.shuffle(backlog)) {
+      await driver.send(
+        topic(records[0]!.topic, TEXT),
+        records.map((record) => recordOf(given, record)),
+      );
+    }
+    await driver.resume();
+  }
+  const results = (await driver.read(topic(RESULTS_TOPIC, TEXT))).map(({ value }) =>
+    JSON.parse(value!),
+  );
+  if (driver.dropped.late > 0)
+    throw new Error(`${driver.dropped.late} records were dropped as late`);
+  const difference = differenceOf(given, batchResults(given), results);
+  if (difference !== undefined) throw new Error(difference);
+}

@@ -1,0 +1,49 @@
+/** The order of records, as far as the manual defines it. */
+import { type Entry, groupBy, type Step, upstreamOf } from "./case.ts";
+
+export interface Event extends Entry {
+  /** That of its input record, or the one at which it was due. */
+  readonly position: number;
+  /** The topic of its input record. Null for a final result, an unmatched record or a timer. */
+  readonly topic: string | null;
+  /** Events of one position have a defined order, that of their list, only within a lane. */
+  readonly lane: string;
+}
+
+/** Due results precede the records of their position. */
+export function byPosition(one: Event, other: Event): number {
+  return one.position - other.position || Number(one.topic !== null) - Number(other.topic !== null);
+}
+
+export function byKey<Item extends Entry>(events: readonly Item[]): Item[][] {
+  return groupBy(events, ({ key }) => key);
+}
+
+export function isOrdered(events: readonly Event[]): boolean {
+  return byKey(events).every((own) =>
+    own
+      .slice(1)
+      .every((event, at) => byPosition(own[at]!, event) < 0 || own[at]!.lane === event.lane),
+  );
+}
+
+export function inLane(events: readonly Event[], lane: string): Event[] {
+  return events.map((event) => ({ ...event, lane: `${event.lane} ${lane}` }));
+}
+
+/** The `keyBy` steps up to `name` whose records come back to the tasks that sent them. */
+export function loopsBefore(steps: readonly Step[], name: string): string[] {
+  const upstream = upstreamOf(steps, name);
+  const loops = steps.filter((keyBy) => {
+    if (keyBy.kind !== "keyBy" || !upstream.has(keyBy.name)) return false;
+    const reached = new Set([keyBy]);
+    for (const from of reached) {
+      for (const step of steps) {
+        const sharesTask = from.kind !== "keyBy" && from.inputs.includes(step.name);
+        if (sharesTask || step.inputs.includes(from.name)) reached.add(step);
+      }
+    }
+    return [...reached].some((step) => step.name === keyBy.inputs[0]);
+  });
+  return loops.map((step) => step.name);
+}

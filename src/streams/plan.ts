@@ -46,6 +46,8 @@ export interface Subtopology {
   readonly isLinked: boolean;
   /** The sources from which records reach it through repartition topics. */
   readonly upstreamTopics: readonly string[];
+  /** Those of its own and upstream sources that count as input for `closeAfterIdleMs`. */
+  readonly wakingTopics: readonly string[];
   createProcessor(options: ProcessorOptions): Processor;
 }
 
@@ -85,6 +87,8 @@ export interface ProcessorOptions {
   readonly heldBytes?: number;
   /** The longest that a task which reads its own `keyBy` pauses to let those records return. Default 0. */
   readonly leadPauseMs?: number;
+  /** A record from the future was not made to wait for its time. */
+  onOutlier?(record: InputRecord, aheadMs: number): void;
   readonly state: StateReader;
   /** Looks up record values by record keys in one of `globalTopics`. */
   readGlobal(

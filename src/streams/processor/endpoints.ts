@@ -33,7 +33,7 @@ export function source(step: Step, naming: Naming, input: () => BatchInput): Ope
         const { record, refusal } = entry;
         if (record.topic !== topic) continue;
         const { headers, value: bytes } = record;
-        const timestamp = from.isRepartition ? record.timestamp : entry.timeMs;
+        const timestamp = from.isRepartition ? record.timestamp : (entry.timestamp ?? entry.timeMs);
         if (refusal?.isAhead) {
           batch.drop({ id: null, input: index, isTimed: false, timestamp }, "ahead");
           continue;

@@ -66,6 +66,8 @@ export interface StepDefinition {
   readonly closeAfterIdleMs?: number | undefined;
   /** Its results depend on the order of its input, or on time. */
   readonly needsOrder?: boolean;
+  /** It has windows or timers. */
+  readonly usesTime?: boolean;
   /** Only time matters to it: any order of its input gives the same final results. */
   readonly isCommutative?: boolean;
   /** Its second input is a table in which it looks rows up. */

@@ -30,9 +30,11 @@ export function* timedEntries(
         const message = `the timestamp is ${describeValue(timeMs)}; expected 0 to 2^53 - 1, in whole ms`;
         throw new OttlaError("INVALID_RECORD", message);
       }
-      isAhead = timeMs > wallMs + maxAheadMs;
+      // A backlog is judged as of the time at which it was written.
+      const nowMs = extract && record.timestamp > 0 ? Math.min(wallMs, record.timestamp) : wallMs;
+      isAhead = timeMs > nowMs + maxAheadMs;
       if (isAhead) {
-        const message = `the timestamp ${timeMs} is ${timeMs - wallMs} ms ahead of the clock, and maxAheadMs is ${maxAheadMs}`;
+        const message = `the timestamp ${timeMs} is ${timeMs - nowMs} ms ahead of the clock, and maxAheadMs is ${maxAheadMs}`;
         throw new OttlaError("INVALID_RECORD", message);
       }
       entries.push({ record, timeMs });

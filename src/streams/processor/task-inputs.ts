@@ -1,13 +1,15 @@
 /** A task's input queues and clocks, and the progress that it passes on. */
+
 import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/time/input.ts";
 import { InputMerge, type Taken } from "../core/time/input-merge.ts";
+import { keepInPlace } from "../core/time/outliers.ts";
 import { HELD_BYTES, RepartitionInput } from "../core/time/repartition-input.ts";
 import { decodeNumbers, encodeNumbers, progressStamp } from "../core/time/stamps.ts";
 import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
 import { TopicInput } from "../core/time/topic-input.ts";
 import type { AwaitedInput, Inputs, OutputRecord, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
-import type { Step } from "./graph.ts";
+import { isTableSource, type Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import { timedEntries } from "./record-times.ts";
 import type { Timing } from "./timing.ts";
@@ -19,6 +21,8 @@ interface TaskSource {
   readonly step: Step;
   readonly input: TopicInput | RepartitionInput;
   readonly clock: TaskClock;
+  /** Whether a record from the future takes the place of the one before it. */
+  readonly keepsPlace: boolean;
   /** The topics whose largest times an idle input gives way to. */
   readonly linked: readonly { readonly topic: string; readonly isOwn: boolean }[];
 }
@@ -79,15 +83,15 @@ export class TaskInputs implements Inputs {
     return this.#outlets.some((outlet) => exceeds(watermarkOf(outlet), outlet.watermark));
   }
 
-  get isCaughtUp(): boolean {
-    return [...this.#sources].every(
-      ([topic, { input }]) =>
-        input.pendingOffset === undefined && !this.#options.hasUnfetched(topic),
-    );
+  isCaughtUp(topic: string): boolean {
+    return this.pendingOffset(topic) === undefined && !this.#options.hasUnfetched(topic);
   }
 
-  get hasAdvanced(): boolean {
-    return [...this.#clocks.values()].some(({ endMs, startMs }) => endMs > startMs);
+  /** Whether the running batch moves the clock of any of these sources. */
+  hasAdvanced(topics: Iterable<string> = this.#sources.keys()): boolean {
+    return [...topics]
+      .map((topic) => this.#sources.get(topic)!.clock)
+      .some(({ endMs, startMs }) => endMs > startMs);
   }
 
   get awaited(): AwaitedInput | undefined {
@@ -102,7 +106,8 @@ export class TaskInputs implements Inputs {
   timeOf(step: Step): StepTime {
     const timeline = this.#timing.timelineOf(step);
     const name = `${this.#timing.stageOf(step)} ${timeline}`;
-    if (!this.#clocks.has(name)) this.#clocks.set(name, new TaskClock(timeline));
+    if (!this.#clocks.has(name))
+      this.#clocks.set(name, new TaskClock(timeline, this.#timing.linkedSources(step).length > 0));
     return { clock: this.#clocks.get(name)!, delayMs: this.#timing.delayOf(step) };
   }
 
@@ -255,13 +260,23 @@ export class TaskInputs implements Inputs {
     const wallMs = Math.floor(this.#options.clock.wallMs());
     const apply = (entries: Entry[]): void => {
       const { seenMs } = input;
-      use(entries);
+      use(this.#placed(topic, entries, wallMs));
       this.#hasNews ||= linked.length > 0 && input.seenMs > seenMs;
     };
     function* steps(): Generator<unknown, void, unknown> {
       apply(yield* timedEntries(records, step.time ?? {}, formats, wallMs));
     }
     return drive(steps());
+  }
+
+  #placed(topic: string, entries: Entry[], wallMs: number): Entry[] {
+    const { clock, keepsPlace } = this.#sources.get(topic)!;
+    if (!keepsPlace) return entries;
+    const placed = keepInPlace(entries, clock.endMs, wallMs);
+    const outlier = placed.find(({ timestamp }) => timestamp !== undefined);
+    if (outlier !== undefined)
+      this.#options.onOutlier?.(outlier.record, outlier.timestamp! - wallMs);
+    return placed;
   }
 
   #source(step: Step): TaskSource {
@@ -276,13 +291,14 @@ export class TaskInputs implements Inputs {
     const writers = (): number => (this.#isOrdered ? tasksOf(this.#naming.topic(upstream!)) : 0);
     const input = upstream
       ? new RepartitionInput(topic, { writers, heldBytes, offset, saved })
-      : new TopicInput(topic, () => hasUnfetched(topic));
+      : new TopicInput(topic, () => hasUnfetched(topic), isTableSource(step));
     input.seenMs = seenMs;
     const linked = timing.linkedSources(step).map((each) => ({
       topic: this.#naming.topic(each.source!),
       isOwn: timing.timelineOf(each) === clock.timeline,
     }));
-    return { step, input, clock, linked };
+    const keepsPlace = step.time?.maxAheadMs === undefined && timing.onlyOrders(step);
+    return { step, input, clock, keepsPlace, linked };
   }
 }
 

@@ -44,6 +44,8 @@ export class TaskProcessor implements Processor {
   readonly #closeAfterIdleMs: number;
   /** After this long without input, no window is left to close. */
   readonly #allClosedMs: number;
+  /** The sources that count as input for `closeAfterIdleMs`. */
+  readonly #waking: readonly string[];
   #input: (BatchInput & Pick<Batch, "fail">) | undefined;
   /** The first batch has no input. It finds the backlog that an earlier processor left. */
   #isResuming: boolean;
@@ -65,6 +67,10 @@ export class TaskProcessor implements Processor {
             step.closeAfterIdleMs,
             step.holdsMs!({ label: "final" })! + timing.delayOf(step),
           );
+    this.#waking = timing
+      .wakingSources(steps)
+      .filter((step) => steps.includes(step))
+      .map((step) => naming.topic(step.source!));
     this.#allClosedMs = Math.max(...steps.map(closedMs));
     this.#lastInputMs = options.clock.monotonicMs();
     const parts = this.#parts(naming, timing);
@@ -138,14 +144,17 @@ export class TaskProcessor implements Processor {
       if (!errors.has(input)) errors.set(input, error);
     });
     this.#input = { taken, signal, fail: batch.fail };
-    await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced));
+    await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced()));
     const outputs = await this.#run(batch, signal);
     // A successor may be using the batch size by now.
     if (signal.aborted) throw abortedError(signal);
     this.#input = undefined;
     this.#isResuming = false;
-    this.#usedIdleMs = idleMs;
-    if (records.length > 0 || this.inputs.hasAdvanced) this.#lastInputMs = clock.monotonicMs();
+    const isAwake =
+      this.inputs.hasAdvanced(this.#waking) ||
+      records.some(({ topic }) => this.#waking.includes(topic));
+    this.#usedIdleMs = isAwake ? 0 : Math.max(idleMs, this.#usedIdleMs);
+    if (isAwake) this.#lastInputMs = clock.monotonicMs();
     this.inputs.finish(this.#hasBacklog(), outputs);
     this.#size.finished(this.#meter.cost(), this.#concurrency);
     const { steps } = [...this.#operators.keys()][0]!.graph;
@@ -211,7 +220,9 @@ export class TaskProcessor implements Processor {
   }
 
   #idleMs(): number {
-    return this.inputs.isCaughtUp ? Math.max(0, Math.floor(this.#quietMs - this.#lastInputMs)) : 0;
+    return this.#waking.every((topic) => this.inputs.isCaughtUp(topic))
+      ? Math.max(0, Math.floor(this.#quietMs - this.#lastInputMs))
+      : 0;
   }
 
   #stamper(step: Step): (event: Event) => Stamp {

@@ -71,6 +71,25 @@ export class Timing {
     return this.#timelines.of(step).id;
   }
 
+  /** Whether a source's time only orders its records among those of other partitions or topics. */
+  onlyOrders(source: Step): boolean {
+    const steps = this.#steps.filter((each) => this.#linked.of(each) === this.#linked.of(source));
+    const usesTime = steps.some(
+      (each) => each.usesTime && this.timelineOf(each) === this.timelineOf(source),
+    );
+    return !usesTime && steps.filter((each) => each.source).length > 1;
+  }
+
+  /** The sources whose records keep these steps' windows from closing after `closeAfterIdleMs`. */
+  wakingSources(steps: readonly Step[]): Step[] {
+    const timelines = steps
+      .filter((step) => step.closeAfterIdleMs)
+      .map((step) => this.timelineOf(step));
+    return this.#upstream(steps).filter(
+      (step) => step.source && timelines.includes(this.timelineOf(step)),
+    );
+  }
+
   /** Zero, unless the subtopology reads what it has repartitioned itself. */
   stageOf(step: Step): number {
     return this.#stages.get(step) ?? 0;

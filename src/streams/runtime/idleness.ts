@@ -163,15 +163,19 @@ export class Idleness {
 
   /** For `closeAfterIdleMs`: the task and all tasks before it have processed all their input. */
   async #confirmQuiet(
-    { inputs, subtopology }: Task,
+    { inputs: all, subtopology }: Task,
     processor: Processor,
     signal: AbortSignal,
   ): Promise<void> {
     const { clients, settings, tasksOf } = this.#parts;
     const askedMs = clients.nowMs();
-    const partitions = subtopology.upstreamTopics.flatMap((topic) =>
-      Array.from({ length: tasksOf(topic) }, (_, partition) => ({ topic, partition })),
-    );
+    const wakes = (topic: string): boolean => subtopology.wakingTopics.includes(topic);
+    const inputs = all.filter(({ topic }) => wakes(topic));
+    const partitions = subtopology.upstreamTopics
+      .filter(wakes)
+      .flatMap((topic) =>
+        Array.from({ length: tasksOf(topic) }, (_, partition) => ({ topic, partition })),
+      );
     const committed = await clients.admin.listGroupOffsets(settings.applicationId, {
       partitions,
       signal,

@@ -299,6 +299,7 @@ export class Task {
       partition: this.partition,
       tasksOf: this.#parts.tasksOf,
       committed: this.#noted,
+      onOutlier: (record, aheadMs) => this.#parts.warnings.onOutlier(record, aheadMs),
       leadPauseMs: LEAD_PAUSE_MS,
       state: this.#state,
       readGlobal,

@@ -1,5 +1,7 @@
 /** Warns of dropped records and of tasks that keep waiting, at a limited rate. */
-import type { AwaitedInput, Drop } from "../plan.ts";
+
+import type { AwaitedInput, Drop, InputRecord } from "../plan.ts";
+import { recordName } from "../processor/failures.ts";
 import type { Clients } from "./clients.ts";
 
 const INTERVAL_MS = 60_000;
@@ -27,8 +29,14 @@ export class TimeWarnings {
       upstreamTask === null
         ? `${topic}, which is unreachable, has an open transaction, or keeps getting older timestamps`
         : `upstream task ${upstreamTask} of ${topic}, which is stopped, restoring or behind`;
-    const message = `a record of ${task} has waited ${Math.round(waitedMs / 1_000)} s for ${cause}; if its own timestamp is wrong, set maxAheadMs`;
+    const message = `a record of ${task} has waited ${Math.round(waitedMs / 1_000)} s for ${cause}; a timestamp in the future has the same effect, which maxAheadMs prevents from then on`;
     this.#clients.alert("OTTLA_STREAMS_WAITING", { task, topic, upstreamTask }, message);
+  }
+
+  onOutlier(record: InputRecord, aheadMs: number): void {
+    if (this.#admit(`outlier ${record.topic}`) === 0) return;
+    const message = `${recordName(record)} is ${aheadMs} ms ahead of the clock, and is processed without waiting for that time; maxAheadMs sets such records aside, or allows them if it is large`;
+    this.#clients.alert("OTTLA_STREAMS_FUTURE", { topic: record.topic, aheadMs }, message);
   }
 
   onRacing(step: string): void {

@@ -101,6 +101,7 @@ function timeWindowSteps(given: unknown): AggregateDefiner {
       label: "aggregate",
       closeAfterIdleMs,
       needsOrder: true,
+      usesTime: true,
       isCommutative: options === COUNT,
       holdsMs: ({ label }) => (label === "final" ? sizeMs + graceMs : undefined),
       store: {
@@ -137,6 +138,7 @@ function sessionSteps(given: unknown): AggregateDefiner {
       label: "aggregate",
       closeAfterIdleMs,
       needsOrder: true,
+      usesTime: true,
       isCommutative: options === COUNT,
       // The update that removes a session also has the timestamp of its end.
       holdsMs: () => gapMs + graceMs + 1,
@@ -161,6 +163,7 @@ export function streamJoinStep(rule: JoinRule, options: unknown): Definition {
     label: joinLabel(rule),
     needsOrder: true,
     isCommutative: true,
+    usesTime: true,
     holdsMs: () => (rule.isLeftJoin ? times.withinMs + times.graceMs + 1 : undefined),
     store: { name, layout: "the inputs of a join", value: left },
     operator: (task, step) => {
@@ -211,6 +214,7 @@ export function processStep(name: unknown, options: unknown): Definition {
   return {
     label: "process",
     needsOrder: true,
+    usesTime: onTimer !== undefined,
     holdsMs: () => (onTimer === undefined ? undefined : 0),
     store: { name: stepName(name), layout: "states and timers", value: state },
     operator: (task, step) =>

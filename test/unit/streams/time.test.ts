@@ -62,6 +62,69 @@ describe("event time", () => {
     expect(await values(driver)).toEqual([70]);
   });
 
+  it("does not take the progress of a backlog for a gap that timers skip", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .filter((value) => value === 0)
+      .keyBy("k", () => "b", NUMBERS)
+      .process<number, number>("p", {
+        state: NUMBERS.value,
+        onRecord: () => ({ timerMs: 1 }),
+        onTimer: ({ timestamp }) => ({ emit: [timestamp], timerMs: timestamp + 1 }),
+      })
+      .to(out);
+    const driver = new TestDriver(topology);
+    await driver.send(one, at(0, 500, 1_000, 1_500));
+    expect(await values(driver)).toHaveLength(1_500);
+  });
+
+  it("keeps a future record in its place if no step uses time", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .keyBy("k", () => "a", NUMBERS)
+      .join(topology.table(two), (_, row) => row)
+      .to(out);
+    const driver = new TestDriver(topology);
+    await driver.pause();
+    await driver.send(one, at(10, 9e15, 30));
+    await driver.send(two, at(5, 25, 45));
+    await driver.resume();
+    expect(await driver.read(out)).toMatchObject([
+      { value: 5 },
+      { value: 5, timestamp: 9e15 },
+      { value: 25 },
+    ]);
+  });
+
+  it("is too far ahead if it was so when the record was written", async () => {
+    const topology = new Topology();
+    topology.stream(one, { timestamp: (value) => value, maxAheadMs: 10 }).to(out);
+    const driver = new TestDriver(topology);
+    await driver.send(
+      one,
+      [110, 111].map((value) => ({ value, timestamp: 100 })),
+    );
+    expect([await values(driver), driver.dropped.ahead]).toEqual([[110], 1]);
+  });
+
+  it("follows the clock while only a looked-up table is busy", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .leftJoin(topology.table(two), () => 1)
+      .window({ sizeMs: 10, closeAfterIdleMs: 100 })
+      .count("n")
+      .final()
+      .map(({ value }) => value)
+      .to(out);
+    const driver = new TestDriver(topology);
+    await driver.send(one, at(1));
+    for (const time of [2, 3, 4]) await Promise.all([driver.send(two, at(time)), driver.idle(40)]);
+    expect(await values(driver)).toEqual([1]);
+  });
+
   it.each([Number.NaN, -1, 1.5, "1", undefined, new Date(0)])("cannot be %s", async (time) => {
     const topology = new Topology();
     topology.stream(one, { timestamp: () => time as number }).to(out);
@@ -93,11 +156,11 @@ it("names a step whose order a loop leaves open", () => {
 
 describe("idleness", () => {
   it.each([
-    ["advance", [5, 6], 5],
-    ["repeat", [5, 5], 5],
-    ["are all 0", [0, 0], 100],
-  ])("bounds a busy input whose times %s", (_, [before, after], ownMs) => {
-    const input = new TopicInput("one", () => false);
+    ["advance", [5, 6], 5, true],
+    ["repeat", [5, 5], 5, false],
+    ["stay old in a table", [5, 3], 100, true],
+  ])("bounds a busy input whose times %s", (_, [before, after], ownMs, isTable) => {
+    const input = new TopicInput("one", () => false, isTable);
     input.add([{ record: {} as InputRecord, timeMs: before! }]);
     const concede = input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 });
     input.add([{ record: {} as InputRecord, timeMs: after! }]);

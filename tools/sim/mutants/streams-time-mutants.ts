@@ -85,7 +85,7 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-time-accepts-the-future",
     file: "src/streams/processor/record-times.ts",
-    find: "timeMs > wallMs + maxAheadMs",
+    find: "timeMs > nowMs + maxAheadMs",
     replace: "false",
     scenario: "streams-time-set-aside",
     seeds: "cluster",

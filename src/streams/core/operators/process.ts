@@ -44,6 +44,8 @@ export interface Handlers {
 const NO_TIMER = -1;
 /** A periodic timer skips a jump in time over more periods than this, which could be billions. */
 const MAX_PERIODS = 1_000;
+/** One progress record of a backlog can span days. */
+const MAX_LINKED_PERIODS = 1_000_000;
 /** Precedes a state's bytes, which may be empty. */
 const HAS_STATE = "s";
 
@@ -51,12 +53,14 @@ export class Process implements Operator {
   readonly #store: Store;
   readonly #handlers: Handlers;
   readonly #time: EventTime;
+  readonly #maxPeriods: number;
   readonly #timers: DueRows;
   /** The shortest time from a timer to the one that it set. Undefined until one has fired. */
   #periodMs: number | undefined;
 
   constructor(store: Store, time: StepTime, handlers: Handlers) {
     this.#store = store;
+    this.#maxPeriods = time.clock.isLinked ? MAX_LINKED_PERIODS : MAX_PERIODS;
     this.#handlers = handlers;
     this.#time = new EventTime(store.rows, time);
     this.#timers = new DueRows(store.rows);
@@ -121,7 +125,7 @@ export class Process implements Operator {
       ? Math.max(this.#time.nowMs, cause.timestamp)
       : this.#time.jumpEnd(timestamp);
     const periodMs = (timerMs ?? Infinity) - timestamp;
-    const skips = periodMs <= 0 || jumpEndMs - timestamp > periodMs * MAX_PERIODS;
+    const skips = periodMs <= 0 || jumpEndMs - timestamp > periodMs * this.#maxPeriods;
     const nextMs = skips ? Math.max(jumpEndMs, timestamp) + 1 : timerMs;
     this.#periodMs = Math.min(this.#periodMs ?? Infinity, skips ? Infinity : periodMs);
     yield* this.#save(owner, { state, timerMs: nextMs });

@@ -60,7 +60,9 @@ export class InputMerge {
       if (this.#movesTime) clock.advance(taken.length, entry.timeMs);
       taken.push({ entry, lane, positionMs: clock.endMs });
     }
-    for (const clock of this.clocks) clock.advance(taken.length, this.#reachable(clock));
+    // Progress gets its own batch, whose horizon then knows the timers that these records set.
+    if (taken.length > 0) return taken;
+    for (const clock of this.clocks) clock.advance(0, this.#reachable(clock));
     return taken;
   }
 

@@ -17,6 +17,8 @@ export interface Entry {
   readonly record: InputRecord;
   /** Decides the record's place in the merge. */
   readonly timeMs: number;
+  /** The record's event time, if its place is not decided by it. */
+  readonly timestamp?: number;
   /** Why the record has no usable time. */
   readonly refusal?: { readonly error: unknown; readonly isAhead: boolean };
 }

@@ -10,6 +10,8 @@ export interface Moment {
 
 export class TaskClock {
   readonly timeline: number;
+  /** Whether other tasks' progress moves it, in jumps that are no gaps in the input. */
+  readonly isLinked: boolean;
   /** The positions before and after the batch. */
   startMs = NO_TIME;
   endMs = NO_TIME;
@@ -17,7 +19,8 @@ export class TaskClock {
   goalMs = NO_TIME;
   #advances: Moment[] = [];
 
-  constructor(timeline: number) {
+  constructor(timeline: number, isLinked: boolean) {
+    this.isLinked = isLinked;
     this.timeline = timeline;
   }
 

@@ -22,14 +22,17 @@ export class TopicInput implements Input {
   reachedMs = NO_TIME;
   readonly #lane = new Lane();
   readonly #hasUnfetched: () => boolean;
+  readonly #isTable: boolean;
+  #newestMs = NO_TIME;
   #lastMs = NO_TIME;
   #additions = 0;
   #read = NO_WATERMARK;
   #conceded: Demand | undefined;
 
-  constructor(topic: string, hasUnfetched: () => boolean) {
+  constructor(topic: string, hasUnfetched: () => boolean, isTable = false) {
     this.topic = topic;
     this.#hasUnfetched = hasUnfetched;
+    this.#isTable = isTable;
   }
 
   get pendingOffset(): number | undefined {
@@ -40,9 +43,11 @@ export class TopicInput implements Input {
     const beforeMs = this.#lastMs;
     for (const entry of entries) {
       this.#lane.push(entry);
-      // A busy table whose rows all have time 0 must not hold its stream back for good.
-      if (entry.timeMs <= 0) continue;
+      if (entry.timeMs === NO_TIME) continue;
       this.#lastMs = entry.timeMs;
+      // A table that keeps getting rows with old times must not hold its stream back for good.
+      if (this.#isTable && entry.timeMs <= this.#newestMs) continue;
+      this.#newestMs = entry.timeMs;
       this.#additions++;
       this.#conceded = undefined;
     }

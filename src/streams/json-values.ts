@@ -27,6 +27,14 @@ function isRecord(value: object): value is Fields {
   return true;
 }
 
+/** Listing the keys of every array would be slow, and one that serves as an object has no items. */
+function isList(array: readonly unknown[]): boolean {
+  return (
+    Array.isArray(Object.getPrototypeOf(array)) &&
+    (array.length > 0 || Object.keys(array).length === 0)
+  );
+}
+
 function typeOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }
@@ -38,6 +46,7 @@ export function isJson(value: unknown, depth = 0): boolean {
   if (value === null) return true;
   if (depth > MAX_DEPTH) return false;
   if (Array.isArray(value)) {
+    if (!isList(value)) return false;
     for (const item of value) if (!isJson(item, depth + 1)) return false;
     return true;
   }
@@ -78,11 +87,33 @@ function isLost(value: unknown): boolean {
 export function isRevived(value: unknown, read: unknown): boolean {
   if (value === undefined) return read !== null;
   if (isJson(value)) return true;
-  if (typeof value !== "object" || !(Array.isArray(value) || isRecord(value as object)))
+  if (
+    typeof value !== "object" ||
+    !((Array.isArray(value) && isList(value)) || isRecord(value as object))
+  )
     return isDeepStrictEqual(value, read);
   return Object.entries(value as object).every(([key, part]) =>
     isRevived(part, (read as Fields | undefined)?.[key]),
   );
+}
+
+/** The path of the first part of `value` that `read` lacks or has changed. Added fields do not count. */
+export function changedPath(value: unknown, read: unknown, depth = 0): string | undefined {
+  if (value === read || value === undefined) return undefined;
+  if (value instanceof Uint8Array && read instanceof Uint8Array)
+    return Buffer.compare(value, read) === 0 ? undefined : "";
+  const hasParts =
+    typeof value === "object" && (Array.isArray(value) || typeOf(value) === "Object");
+  if (!hasParts || depth > MAX_DEPTH) return isDeepStrictEqual(value, read) ? undefined : "";
+  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value as Fields)) {
+    const path = changedPath(
+      (value as Fields)[key],
+      (read as Fields | undefined)?.[key],
+      depth + 1,
+    );
+    if (path !== undefined) return `.${key}${path}`;
+  }
+  return undefined;
 }
 
 export function taggedJson(value: unknown): string {
@@ -101,6 +132,8 @@ function tagged(value: unknown, key: string, depth: number): unknown {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (depth > MAX_DEPTH) throw refusal(key, value, `no cycle, and at most ${MAX_DEPTH} levels`);
   const inner = (part: unknown, name = key): unknown => tagged(part, name, depth + 1);
+  if (Array.isArray(value) && !isList(value))
+    throw refusal(key, value, "a plain array, or an object for named fields");
   if (Array.isArray(value)) return ["Array", Array.from(value, (item) => inner(item))];
   if (typeof value === "object") {
     if (isRecord(value)) return mapFields(value, inner);

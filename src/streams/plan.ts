@@ -31,7 +31,10 @@ export interface Lineage {
 export type StoreOrigin =
   | { readonly type: "topic"; readonly topic: string }
   | {
-      readonly type: "tables" /** A key needs a row in each. */;
+      readonly type: "tables";
+      /** Names the kind of join and both tables. */
+      readonly definition: string;
+      /** A key needs a row in each. */
       readonly required: readonly string[];
     }
   | { readonly type: "records" };
@@ -103,6 +106,10 @@ export interface ProcessorOptions {
   readonly timers: Pick<Timers, "after">;
   /** Outlives the processor. Whoever passes it must replace a processor that throws `OversizedBatch`. */
   readonly batchSize?: BatchSize;
+  /** With it, `Inputs.add` works in slices, and rejects if one takes longer than `timeoutMs`. */
+  readonly addLimit?: { readonly timeoutMs: number; readonly signal: AbortSignal };
+  /** Warns of something that affects results. Default: a process warning. */
+  readonly alert?: (code: string, fields: object, message: string) => void;
   /** For a changelog or a sink. Default: no limit. */
   limitOf?(topic: string): RecordLimit;
 }
@@ -151,8 +158,8 @@ export interface Inputs {
   /** Whether a source needs records: the next ones, or those from an offset, after a `seek`. */
   wanted(topic: string): number | "next" | undefined;
   seek(topic: string, offset: number): void;
-  /** Queues records in offset order, between batches. Their bytes must stay unchanged. */
-  add(topic: string, records: readonly InputRecord[]): Promise<void>;
+  /** Queues records in offset order, between batches. Their bytes must stay unchanged. Returns how many. */
+  add(topic: string, records: readonly InputRecord[]): Promise<number>;
   /** Raises `seenMs` with records of an input topic that will be added later. */
   foresee(topic: string, records: readonly InputRecord[]): Promise<void>;
   /** The offset of the first unprocessed record. Undefined if all that were added are processed. */

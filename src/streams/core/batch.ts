@@ -35,6 +35,13 @@ export interface Dropped {
   readonly timeMs: number | undefined;
 }
 
+export interface Culprit
+  extends Pick<Event, "input" | "isTimed">,
+    Partial<Pick<Event, "id" | "timestamp">> {
+  /** A timer whose key keeps its former state, so that a dead letter can report it without a value. */
+  readonly keepsState?: boolean;
+}
+
 export const FAILED = Symbol("failed");
 
 export class Batch {
@@ -42,7 +49,7 @@ export class Batch {
   /** How long the task has had nothing to read. */
   readonly idleMs: number;
   /** Reports an error that an event caused. It throws unless the record can be dead-lettered. */
-  readonly fail: (event: Pick<Event, "input" | "isTimed">, error: unknown) => void;
+  readonly fail: (event: Culprit, error: unknown) => void;
   #step = 0;
   #serial = 0;
   #keepsUpdates = true;
@@ -87,7 +94,7 @@ export class Batch {
   }
 
   /** Calls one of the application's functions for an event. */
-  call<Result>(event: Event, action: () => Result): Result | typeof FAILED {
+  call<Result>(event: Culprit, action: () => Result): Result | typeof FAILED {
     try {
       return action();
     } catch (error) {

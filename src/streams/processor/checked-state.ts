@@ -1,9 +1,11 @@
 /** Keeps out of a store what its changelog would refuse, or its codec could not read again. */
+
 import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
 import { type Batch, FAILED } from "../core/batch.ts";
 import type { Owner, StateFormat } from "../core/operator.ts";
 import type { Binary } from "../core/rows.ts";
-import type { RecordLimit } from "../plan.ts";
+import { changedPath } from "../json-values.ts";
+import type { ProcessorOptions, RecordLimit } from "../plan.ts";
 import { explain, isSetupError, keyName } from "./failures.ts";
 import { bytesOf, type TopicFormat } from "./formats.ts";
 
@@ -21,17 +23,22 @@ export class CheckedState implements StateFormat {
   readonly #format: TopicFormat;
   readonly #limit: RecordLimit | undefined;
   readonly #fail: Batch["fail"];
+  /** Undefined after the first warning. */
+  #alert: ProcessorOptions["alert"];
 
   constructor(
     store: string,
     format: TopicFormat,
     limit: RecordLimit | undefined,
     fail: Batch["fail"],
+    alert: ProcessorOptions["alert"] = (code, _, text) =>
+      process.emitWarning(text, { type: "OttlaWarning", code }),
   ) {
     this.#store = store;
     this.#format = format;
     this.#limit = limit;
     this.#fail = fail;
+    this.#alert = alert;
   }
 
   read(data: Binary, owner: Owner): unknown {
@@ -45,9 +52,9 @@ export class CheckedState implements StateFormat {
     } catch (error) {
       return this.#report(owner, REFUSED, error);
     }
-    if (typeof data === "string") return this.#verify(data, owner);
+    if (typeof data === "string") return this.#verify(value, data, owner);
     return data.then(
-      (late) => this.#verify(late, owner),
+      (late) => this.#verify(value, late, owner),
       (error) => this.#report(owner, REFUSED, error),
     );
   }
@@ -69,11 +76,14 @@ export class CheckedState implements StateFormat {
     return this.#limit === undefined || ROW_BYTES + id!.length + bytes <= this.#limit.safeBytes;
   }
 
-  #verify(data: Binary, owner: Owner): unknown {
+  #verify(written: unknown, data: Binary, owner: Owner): unknown {
     if (this.#format.isPlain) return this.admit(data, owner);
     const judge = (value: unknown): unknown => {
       if (value === FAILED) return FAILED;
-      if (value !== null && value !== undefined) return this.admit(data, owner);
+      if (value !== null && value !== undefined) {
+        this.#compare(written, value, owner);
+        return this.admit(data, owner);
+      }
       return this.#report(
         owner,
         ONE_WAY,
@@ -82,6 +92,15 @@ export class CheckedState implements StateFormat {
     };
     const value = this.#decode(data, owner, ONE_WAY);
     return isPromiseLike(value) ? value.then(judge) : judge(value);
+  }
+
+  /** It only warns, because a schema may be meant to trim or round what it stores. */
+  #compare(written: unknown, read: unknown, { id }: Owner): void {
+    const path = this.#alert && changedPath(written, read);
+    if (path === undefined) return;
+    const message = `the codec of the store "${this.#store}" drops or changes state${path.slice(0, 200)} of the key ${keyName(id!)} when it reads it back; give the store a schema that lists every field and transforms none`;
+    this.#alert?.("OTTLA_STREAMS_CHANGED_STATE", { store: this.#store }, message);
+    this.#alert = undefined;
   }
 
   #decode(data: Binary, owner: Owner, problem: string): unknown {

@@ -1,8 +1,11 @@
 /** Tells the errors of a record from those of the setup, and says what they are about. */
+
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { Culprit } from "../core/batch.ts";
 import type { Binary } from "../core/rows.ts";
 import type { InputRecord } from "../plan.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
+import type { Step } from "./graph.ts";
 
 const SHOWN_KEY_CHARACTERS = 100;
 const SETUP_ERRORS: readonly ErrorCode[] = [
@@ -24,6 +27,26 @@ export function explain(context: string, cause: unknown): OttlaError {
 
 export function recordName({ offset, partition, topic }: InputRecord): string {
   return `the record at offset ${offset} of ${topic}-${partition}`;
+}
+
+export function timedName({ id, timestamp }: Culprit, { label, sink, store }: Step): string {
+  const name = (store ?? sink)?.name;
+  const key = typeof id === "string" ? ` of the key ${keyName(id)}` : "";
+  const time = timestamp === undefined ? "" : ` with the timestamp ${timestamp}`;
+  return `a result of a closed window or a timer${key}${time}, in the step ${label}${name === undefined ? "" : ` "${name}"`}`;
+}
+
+/** Stands for a timer in a dead letter. It names no topic, so that no replay can take it for input. */
+export function timerRecord({ id, timestamp = -1 }: Culprit, partition: number): InputRecord {
+  return {
+    topic: "",
+    partition,
+    offset: -1,
+    timestamp,
+    key: bytesOf(id ?? ""),
+    value: null,
+    headers: [],
+  };
 }
 
 /** A key that is not UTF-8 is shown in hexadecimal. */

@@ -1,8 +1,18 @@
 /** The codecs of stores and repartition topics, whose values must come back as they were written. */
+
 import { invalidArgument } from "../../client/arguments.ts";
 import { deserializers, serializers, validated } from "../../client/serializers.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { type Codec, codecs, JSON_SCHEMAS } from "../codecs.ts";
-import { isJson, isRevived, parseJson, standardJson, TAG, taggedJson } from "../json-values.ts";
+import {
+  changedPath,
+  isJson,
+  isRevived,
+  parseJson,
+  standardJson,
+  TAG,
+  taggedJson,
+} from "../json-values.ts";
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -67,8 +77,12 @@ async function chooseForm(value: unknown, validate: (value: unknown) => unknown)
   }
   const tagged = taggedJson(value);
   try {
-    await validate(parseJson(tagged));
-    return tagged;
+    const read = await validate(parseJson(tagged));
+    if (isRevived(value, read)) return tagged;
+    throw new OttlaError(
+      "INVALID_RECORD",
+      `the schema changes value${changedPath(value, read) ?? ""}`,
+    );
   } catch (thrown) {
     // The schema asks for what `toJSON` gives, such as a string in place of a Date.
     if (accepted !== undefined) return accepted;

@@ -36,5 +36,9 @@ function originOf({ inputs, label }: Step, naming: Naming): StoreOrigin {
   if (label === "table") return { type: "topic", topic: naming.topic(inputs[0]!.keyTopic) };
   const [left, right] = inputs.map(({ store }) => (store?.isQueryable ? store.name : undefined));
   if (left === undefined || right === undefined) return { type: "records" };
-  return { type: "tables", required: label === "leftJoin" ? [left] : [left, right] };
+  return {
+    type: "tables",
+    definition: `${left}.${label}(${right})`,
+    required: label === "leftJoin" ? [left] : [left, right],
+  };
 }

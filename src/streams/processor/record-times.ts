@@ -1,4 +1,5 @@
 /** Finds the event time of an input topic's records, which the merge needs before any step runs. */
+
 import { describeValue } from "../../client/arguments.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Steps } from "../core/operator.ts";
@@ -6,24 +7,26 @@ import { type Entry, type InputRecord, NO_TIME } from "../core/time/input.ts";
 import { binaryOf } from "./formats.ts";
 import type { SourceTime } from "./graph.ts";
 import type { Formats } from "./naming.ts";
+import type { TimeSlice } from "./time-slice.ts";
 
 export function* timedEntries(
   records: readonly InputRecord[],
   { maxAheadMs = Infinity, timestamp: extract }: SourceTime,
   formats: Formats,
   wallMs: number,
+  slice?: TimeSlice,
 ): Steps<Entry[]> {
   const entries: Entry[] = [];
   for (const record of records) {
+    if (slice?.admits(record) === false) break;
     let isAhead = false;
     try {
       let timeMs: unknown = record.timestamp;
       if (extract !== undefined) {
         const { headers, timestamp, topic } = record;
-        const key =
-          record.key && (yield formats.key.decode(binaryOf(record.key), { topic, headers }));
-        const value =
-          record.value && (yield formats.value.deserialize(record.value, { topic, headers }));
+        const context = { topic, headers, signal: slice?.signal };
+        const key = record.key && (yield formats.key.decode(binaryOf(record.key), context));
+        const value = record.value && (yield formats.value.deserialize(record.value, context));
         timeMs = extract(value ?? null, { key, timestamp });
       }
       if (typeof timeMs !== "number" || timeMs < 0 || !Number.isSafeInteger(timeMs)) {

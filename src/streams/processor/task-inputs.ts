@@ -12,6 +12,7 @@ import { drive } from "./drive.ts";
 import { isTableSource, type Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import { timedEntries } from "./record-times.ts";
+import { TimeSlice } from "./time-slice.ts";
 import type { Timing } from "./timing.ts";
 
 /** A first stage that is this far ahead of the last one pauses, because its lead becomes state. */
@@ -119,18 +120,20 @@ export class TaskInputs implements Inputs {
     (this.#sources.get(topic)!.input as RepartitionInput).seek(offset);
   }
 
-  async add(topic: string, records: readonly InputRecord[]): Promise<void> {
+  async add(topic: string, records: readonly InputRecord[]): Promise<number> {
     const { input } = this.#sources.get(topic)!;
     if (input instanceof TopicInput)
       return await this.#time(topic, records, (entries) => input.add(entries));
     const { seenMs } = input;
     input.add(records);
     this.#hasNews ||= this.#isOrdered && input.seenMs > seenMs;
+    return records.length;
   }
 
-  foresee(topic: string, records: readonly InputRecord[]): Promise<void> {
+  async foresee(topic: string, records: readonly InputRecord[]): Promise<void> {
     const input = this.#sources.get(topic)!.input as TopicInput;
-    return this.#time(topic, records, (entries) => input.foresee(entries));
+    // A slice may end early, and the last records usually have the largest times.
+    await this.#time(topic, records.toReversed(), (entries) => input.foresee(entries));
   }
 
   pendingOffset(topic: string): number | undefined {
@@ -254,7 +257,7 @@ export class TaskInputs implements Inputs {
     topic: string,
     records: readonly InputRecord[],
     use: (entries: Entry[]) => void,
-  ): Promise<void> {
+  ): Promise<number> {
     const { input, linked, step } = this.#sources.get(topic)!;
     const formats = this.#naming.topicFormats(step.source!);
     const wallMs = Math.floor(this.#options.clock.wallMs());
@@ -263,10 +266,14 @@ export class TaskInputs implements Inputs {
       use(this.#placed(topic, entries, wallMs));
       this.#hasNews ||= linked.length > 0 && input.seenMs > seenMs;
     };
-    function* steps(): Generator<unknown, void, unknown> {
-      apply(yield* timedEntries(records, step.time ?? {}, formats, wallMs));
+    const { addLimit } = this.#options;
+    const slice = addLimit && step.time?.timestamp && new TimeSlice(this.#options, addLimit);
+    function* steps(): Generator<unknown, number, unknown> {
+      const entries = yield* timedEntries(records, step.time ?? {}, formats, wallMs, slice);
+      apply(entries);
+      return entries.length;
     }
-    return drive(steps());
+    return slice ? slice.watch(drive(steps())) : drive(steps());
   }
 
   #placed(topic: string, entries: Entry[], wallMs: number): Entry[] {

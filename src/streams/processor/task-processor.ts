@@ -22,7 +22,7 @@ import { CheckedState } from "./checked-state.ts";
 import { drive } from "./drive.ts";
 import { dropOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
-import { explain, isSetupError, recordName } from "./failures.ts";
+import { explain, isSetupError, recordName, timedName, timerRecord } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import type { Step, TaskParts } from "./graph.ts";
 import { internalCodec } from "./internal-codec.ts";
@@ -136,9 +136,16 @@ export class TaskProcessor implements Processor {
     const records = taken.map(({ entry }) => entry.record);
     this.#size.started(records);
     const errors = new Map<number, unknown>();
-    const batch = new Batch(idleMs, ({ input, isTimed }, error) => {
+    const failedTimers: BatchResult["failures"][number][] = [];
+    const { steps } = [...this.#operators.keys()][0]!.graph;
+    const batch: Batch = new Batch(idleMs, (culprit, error) => {
+      const { input, isTimed, keepsState } = culprit;
       if (signal.aborted) throw abortedError(signal);
-      if (isTimed) throw explain("cannot process a result of a closed window or a timer", error);
+      if (keepsState && collectsFailures) {
+        failedTimers.push({ record: timerRecord(culprit, this.#options.partition), error });
+        return;
+      }
+      if (isTimed) throw explain(`cannot process ${timedName(culprit, steps[batch.step]!)}`, error);
       if (isSetupError(error)) throw error;
       if (!collectsFailures) throw explain(`cannot process ${recordName(records[input]!)}`, error);
       if (!errors.has(input)) errors.set(input, error);
@@ -157,11 +164,11 @@ export class TaskProcessor implements Processor {
     if (isAwake) this.#lastInputMs = clock.monotonicMs();
     this.inputs.finish(this.#hasBacklog(), outputs);
     this.#size.finished(this.#meter.cost(), this.#concurrency);
-    const { steps } = [...this.#operators.keys()][0]!.graph;
     const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken));
     const failures = [...errors]
       .sort(([one], [other]) => one - other)
-      .map(([input, error]) => ({ record: records[input]!, error }));
+      .map(([input, error]) => ({ record: records[input]!, error }))
+      .concat(failedTimers);
     return { processed: records.length, outputs, failures, drops };
   }
 
@@ -250,6 +257,7 @@ export class TaskProcessor implements Processor {
         format,
         options.limitOf?.(naming.changelog(store!)),
         (event, error) => this.#input!.fail(event, error),
+        options.alert,
       );
     return {
       timers: options.timers,

@@ -22,6 +22,7 @@ export class Clients {
   readonly feed: PartitionFeed;
   readonly environment: ClientEnvironment;
   restoredRecords = 0;
+  readonly #alerted = new Set<string>();
   #wasReached = false;
 
   /** Throws INVALID_ARGUMENT. */
@@ -52,6 +53,13 @@ export class Clients {
   alert(code: string, fields: object, message: string): void {
     if (this.options.logger !== undefined) this.warn(fields, message);
     else process.emitWarning(message, { type: "OttlaWarning", code });
+  }
+
+  /** As `alert`, once for the same code and fields. */
+  alertOnce(code: string, fields: object, message: string): void {
+    const subject = JSON.stringify([code, fields]);
+    if (!this.#alerted.has(subject)) this.alert(code, fields, message);
+    this.#alerted.add(subject);
   }
 
   /** Repeats the call through an outage of any length, once a broker has answered. */

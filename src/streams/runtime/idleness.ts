@@ -4,7 +4,6 @@
  * waiting before the first question.
  */
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
-import { hasUntaken } from "../../client/consumer/partition-feed.ts";
 import { notedSeenMs } from "../core/time/stamps.ts";
 import type { Processor } from "../plan.ts";
 import { timeNoteOf } from "./core/commit-notes.ts";
@@ -69,7 +68,7 @@ export class Idleness {
         this.#once(task, () => this.#confirmQuiet(task, processor, signal));
       for (const input of inputs.filter((_, at) => !subtopology.sources[at]!.isRepartition)) {
         if (input.leaderEpoch >= 0) this.#noteLeader(input, input.leaderEpoch);
-        if (hasUntaken(input)) {
+        if (task.hasUnqueued(input)) {
           if (
             subtopology.isLinked &&
             processor.inputs.awaited &&

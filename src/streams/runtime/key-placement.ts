@@ -25,7 +25,7 @@ export class KeyPlacement {
     const nowMs = this.#clients.nowMs();
     if (nowMs < (this.#quietUntilMs.get(topic) ?? nowMs)) return;
     this.#quietUntilMs.set(topic, nowMs + WARNING_INTERVAL_MS);
-    const message = `the key at offset ${offset} of ${topic}-${partition} belongs in partition ${partitionOfKey(key as Buffer, count)} by the default partitioner (murmur2), so queries and joins can miss it; write the topic with that partitioner (in librdkafka, partitioner=murmur2_random), or read it as a stream and repartition it with keyBy`;
+    const message = `the key at offset ${offset} of ${topic}-${partition} belongs in partition ${partitionOfKey(key as Buffer, count)} by the default partitioner (murmur2), so queries and joins can miss it; write the topic with that partitioner (in librdkafka, partitioner=murmur2_random), or read it as a stream and repartition it with keyBy; then start over with "ottla streams reset"`;
     this.#clients.alert("OTTLA_STREAMS_PARTITIONER", { topic, partition, offset }, message);
   }
 }

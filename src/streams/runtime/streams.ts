@@ -132,8 +132,14 @@ export class Streams implements AsyncDisposable {
         metrics && registerMetrics(metrics, { applicationId, status: () => this.status() });
       await directory.lock();
       const id = await directory.instanceId();
-      await clients.retrying(signal, () => topics.prepare(signal));
-      const parts = { clients, directory, topics, settings, fail: this.#fail };
+      await clients.retrying(signal, () => topics.prepare(directory.names(), signal));
+      const parts = {
+        clients,
+        directory,
+        topics,
+        settings,
+        fail: (error: unknown) => this.#fail(topics.explain(error)),
+      };
       this.#instance = new Instance(parts, this.#plan, id);
       await this.#instance.run(signal);
     } catch (thrown) {

@@ -13,6 +13,7 @@ import { NONE } from "../../core/model/ids.ts";
 import { BatchSize } from "../core/batch-size.ts";
 import type {
   BatchResult,
+  InputRecord,
   Processor,
   ProcessorOptions,
   StateReader,
@@ -57,6 +58,8 @@ export class Task {
   readonly #offsets = new Map<string, number>();
   /** What `#offsets` and the inputs' notes were after the last batch, or at the start. */
   readonly #noted = new Map<string, { offset: number; note: string }>();
+  /** Records that were taken from the feed, and that a slow `timestamp` has yet to see. */
+  readonly #untimed = new Map<string, readonly InputRecord[]>();
   /** Since when each input's first unprocessed record has been the same. */
   readonly #waits = new Map<string, { offset: number; sinceMs: number }>();
   /** Undefined while the task restores, and once it is closed. */
@@ -144,6 +147,11 @@ export class Task {
     const processor = this.#processor;
     if (processor === undefined || processor.hasWork) return [];
     return this.inputs.filter(({ topic }) => processor.inputs.wanted(topic) === undefined);
+  }
+
+  /** Whether the input has, or may have, records that the processor has not been given. */
+  hasUnqueued(input: PartitionState): boolean {
+    return this.#untimed.has(input.topic) || hasUntaken(input);
   }
 
   /** Runs one batch, if there is one. */
@@ -238,7 +246,11 @@ export class Task {
   }
 
   #offsetOf({ position, topic }: PartitionState): number | undefined {
-    return this.#processor?.inputs.pendingOffset(topic) ?? position;
+    return (
+      this.#processor?.inputs.pendingOffset(topic) ??
+      this.#untimed.get(topic)?.[0]?.offset ??
+      position
+    );
   }
 
   async #fillInput(input: PartitionState, processor: Processor): Promise<void> {
@@ -253,12 +265,31 @@ export class Task {
         inputs.seek(topic, from);
       }
       if (input.paused) feed.resume(input);
+      const untimed = this.#untimed.get(topic);
+      if (untimed !== undefined) return await this.#add(processor, topic, untimed);
       if (input.readyBytes === 0) return;
       const records = await feed.take(input, QUEUE_RECORDS);
       if (records[0] === undefined) continue;
       if (!this.#offsets.has(topic)) this.#offsets.set(topic, records[0].offset);
       topics.checkKeys(this.subtopology, records);
-      await inputs.add(topic, records);
+      await this.#add(processor, topic, records);
+    }
+  }
+
+  async #add(processor: Processor, topic: string, records: readonly InputRecord[]): Promise<void> {
+    if (this.#processor !== processor) return;
+    const isFirstSlice = !this.#untimed.has(topic);
+    this.#untimed.set(topic, records);
+    try {
+      const count = await processor.inputs.add(topic, records);
+      if (this.#processor !== processor) return;
+      if (count === records.length) return void this.#untimed.delete(topic);
+      this.#untimed.set(topic, records.slice(count));
+      // Idle inputs would otherwise give way one slice at a time.
+      if (isFirstSlice) await processor.inputs.foresee(topic, records.slice(-1));
+      await this.#parts.clients.environment.timers.yield();
+    } catch (thrown) {
+      if (this.#processor === processor) throw thrown;
     }
   }
 
@@ -306,7 +337,9 @@ export class Task {
       batchSize: this.batchSize,
       limitOf: (topic) => this.#parts.limits.of(topic),
       hasUnfetched: (topic) =>
-        this.inputs.some((input) => input.topic === topic && hasUntaken(input)),
+        this.inputs.some((input) => input.topic === topic && this.hasUnqueued(input)),
+      addLimit: { timeoutMs: 2 * settings.transactionTimeoutMs, signal },
+      alert: (code, fields, message) => clients.alertOnce(code, fields, message),
       collectsFailures: settings.deadLetterTopic !== undefined,
       clock: clients.environment.clock,
       timers: clients.environment.timers,
@@ -329,6 +362,7 @@ export class Task {
     this.#offsets.clear();
     this.#noted.clear();
     this.#waits.clear();
+    this.#untimed.clear();
     for (const [at, input] of this.inputs.entries()) {
       const offset = committed[at]?.offset ?? NONE;
       if (offset >= 0) {

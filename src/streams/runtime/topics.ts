@@ -2,9 +2,9 @@
 
 import type { NewTopic, TopicDescription } from "../../client/admin/types.ts";
 import type { Output } from "../../client/consumer/transaction-loop.ts";
-import { OttlaError } from "../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
-import type { InputRecord, Plan, Subtopology } from "../plan.ts";
+import type { InputRecord, Plan, StoreOrigin, Subtopology } from "../plan.ts";
 import type { Clients } from "./clients.ts";
 import type { CopiedTopic } from "./core/checkpoint.ts";
 import { decodeStoreNotes, hasNotes } from "./core/commit-notes.ts";
@@ -14,10 +14,21 @@ import {
   checkRepartitions,
   checkTask,
   type History,
+  knownInputs,
+  lostChangelog,
   startOver,
+  storeNotesOf,
   withNotes,
 } from "./core/continuity.ts";
 import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entries.ts";
+import {
+  checkJoins,
+  checkWithoutLedger,
+  definitionOf,
+  possibleRewind,
+  replayedInputs,
+  storesOf,
+} from "./core/start-checks.ts";
 import { internalTopics, taskCounts } from "./core/task-counts.ts";
 import { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
@@ -65,6 +76,27 @@ export class Topics {
     return this.#sources;
   }
 
+  get hasLedger(): boolean {
+    return this.#internal.length > 0;
+  }
+
+  originOf(store: string): StoreOrigin {
+    return this.#plan.lineage.origins.get(store) as StoreOrigin;
+  }
+
+  /** Adds the remedy to the error of a transaction that wrote to a deleted changelog. */
+  explain(thrown: unknown): unknown {
+    const { code, message } = toOttlaError(toOttlaError(thrown).cause ?? thrown);
+    const topic = [...this.#changelogs.keys()].find(
+      (name) => name !== this.#ledger.name && message.includes(name),
+    );
+    if (topic === undefined || !code.startsWith("UNKNOWN_TOPIC")) return thrown;
+    return lostChangelog(
+      this.#settings.applicationId,
+      `${topic} was deleted while the application ran`,
+    );
+  }
+
   tasksOf(subtopology: Subtopology): number {
     return this.#tasks.get(subtopology) ?? 0;
   }
@@ -84,7 +116,7 @@ export class Topics {
   }
 
   /** Names a mistake before it creates any topic. */
-  async prepare(signal: AbortSignal): Promise<void> {
+  async prepare(localStores: readonly string[], signal: AbortSignal): Promise<void> {
     const clients = this.#clients;
     const { applicationId, deadLetterTopic } = this.#settings;
     const { globalTopics, subtopologies } = this.#plan;
@@ -94,7 +126,7 @@ export class Topics {
     if (this.#settings.lateTopic !== undefined) names.push(this.#settings.lateTopic);
     this.#stop = signal;
     const ledger = this.#ledger;
-    const hasLedger = this.#internal.length > 0;
+    const { hasLedger } = this;
     // Another instance may be starting too. It writes topics, ledger and offsets in the opposite order.
     const ledgerTopic = hasLedger ? await clients.find(ledger.name, signal) : undefined;
     let offsets = await clients.groupOffsets(applicationId, { requireStable: false, signal });
@@ -116,18 +148,26 @@ export class Topics {
     for (const each of [ledgerTopic, ...found])
       if (each !== undefined) this.#ids.set(each.name, each.id);
     checkNoReset(this.history);
+    checkJoins(this.history, this.#plan);
+    // These rows are written only if all checks pass, because they rule out a recovery.
+    const discarded = await this.#discarded(offsets, signal);
+    const history = { ...this.history, entries: ledger.entries.with(discarded) };
     try {
-      this.#checkOffsets(offsets, tasks);
+      this.#checkOffsets(history, offsets, tasks);
     } catch {
       // Stable offsets can take a transaction's timeout, so they only confirm a problem.
       offsets = await clients.groupOffsets(applicationId, { requireStable: true, signal });
-      this.#checkOffsets(offsets, tasks);
+      this.#checkOffsets(history, offsets, tasks);
     }
     await this.checkNames(
       offsets.map((each) => withNotes(this.history, each)),
       signal,
     );
+    for (const topic of checkWithoutLedger(history, this.#plan, offsets, localStores)) {
+      clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, possibleRewind(applicationId, topic));
+    }
     this.#reportAddedStores(offsets);
+    if (ledgerTopic !== undefined) await ledger.write(discarded, signal);
     if (hasLedger && ledgerTopic === undefined)
       missing.push(ledger.newTopic(this.#settings.replicationFactor));
     if (missing.length > 0)
@@ -139,7 +179,7 @@ export class Topics {
   /** Checks the topics and reads the ledger, after the call began. Tasks that start together share the work. */
   refresh(): Promise<void> {
     const signal = this.#stop as AbortSignal;
-    if (this.#internal.length === 0) return Promise.resolve();
+    if (!this.hasLedger) return Promise.resolve();
     this.#nextRefresh ??= this.#refreshed.then(async () => {
       this.#nextRefresh = undefined;
       await this.#ledger.read(await this.#describe(this.#ledger.name, signal), signal);
@@ -159,7 +199,7 @@ export class Topics {
 
   /** Copies a task's offsets to the ledger, in the transaction that commits them. */
   recordCommits(commits: readonly Committed[], output: Output): void {
-    if (this.#internal.length > 0)
+    if (this.hasLedger)
       this.#ledger.send(
         commits.map((each) => this.#commitRow(each)),
         output,
@@ -170,7 +210,7 @@ export class Topics {
   async check(signal: AbortSignal): Promise<void> {
     const clients = this.#clients;
     const names = [...new Set([...this.#sources, ...this.#internal])];
-    if (this.#internal.length > 0) names.push(this.#ledger.name);
+    if (this.hasLedger) names.push(this.#ledger.name);
     const found = await Promise.all(names.map((name) => this.#describe(name, signal)));
     this.#tasks = taskCounts(this.#plan.subtopologies, countsOf(found));
     const changelogs = found.filter(({ name }) => !this.#sources.includes(name));
@@ -229,25 +269,51 @@ export class Topics {
     return topic;
   }
 
-  #checkOffsets(offsets: readonly Committed[], tasks: ReadonlyMap<Subtopology, number>): void {
+  #checkOffsets(
+    history: History,
+    offsets: readonly Committed[],
+    tasks: ReadonlyMap<Subtopology, number>,
+  ): void {
     const byName = new Map(offsets.map((each) => [`${each.topic} ${each.partition}`, each]));
-    checkRepartitions(this.history, this.#plan, offsets);
+    checkRepartitions(history, this.#plan, offsets);
     for (const [subtopology, count] of tasks) {
       for (let partition = 0; partition < count; partition++) {
         const inputs = subtopology.sources.map(
           ({ topic }) =>
             byName.get(`${topic} ${partition}`) ?? { topic, partition, offset: NONE, metadata: "" },
         );
-        this.checkTask(subtopology, inputs);
+        checkTask(
+          history,
+          this.#plan,
+          subtopology,
+          inputs.map((each) => withNotes(history, each)),
+        );
       }
     }
   }
 
+  /** A changelog may be deleted if its store is dropped, or if all of its input will be read again. */
+  async #discarded(offsets: readonly Committed[], signal: AbortSignal): Promise<LedgerRow[]> {
+    const { history } = this;
+    const notes = knownInputs(history, offsets).flatMap((input) => storeNotesOf(history, input));
+    const rows: LedgerRow[] = [];
+    for (const [topicId, name] of new Map(notes.map((note) => [note.topicId, note.store]))) {
+      const topic = `${history.applicationId}-${name}-changelog`;
+      if (this.#ids.has(topic) || (await this.#clients.find(topic, signal))) continue;
+      const store = storesOf(this.#plan).find((each) => each.name === name);
+      const inputs = store ? replayedInputs(history, this.#plan, store, offsets) : [];
+      if (inputs === undefined) continue;
+      const starts = await Promise.all(
+        inputs.map((input) => this.#clients.logStart(input.topic, input.partition, signal)),
+      );
+      if (starts.every((start) => start === 0)) rows.push(ledgerRows.discarded(topicId));
+    }
+    return rows;
+  }
+
   #reportAddedStores(offsets: readonly Committed[]): void {
     const { applicationId } = this.#settings;
-    for (const { changelogTopic, name } of this.#plan.subtopologies.flatMap(
-      ({ stores }) => stores,
-    )) {
+    for (const { changelogTopic, name } of storesOf(this.#plan)) {
       const read = offsets.find(
         ({ metadata, topic }) => hasNotes(metadata) && this.fedBy(topic).includes(changelogTopic),
       );
@@ -268,7 +334,12 @@ export class Topics {
       (each) => hasNotes(each.metadata) && !entries.lastCommit(each),
     );
     const rows = [
-      ...this.#internal.map((name) => ledgerRows.topic(name, this.#idsOf(name))),
+      ...this.#internal.map((name) =>
+        ledgerRows.topic(name, {
+          ...this.#idsOf(name),
+          definition: definitionOf(this.#plan, name),
+        }),
+      ),
       ...unrecorded.map((each) => this.#commitRow(each)),
       ledgerRows.intermediate(
         this.#sources.filter((name) => sinks.includes(name) && !this.#internal.includes(name)),

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { deserializers, serializers } from "../../../src/client/index.ts";
 import { type Codec, codecs, TestDriver, Topology, topic } from "../../../src/streams/index.ts";
@@ -74,6 +74,7 @@ describe("state", () => {
   it.each([
     [new Money()],
     [/a/],
+    [Object.assign([], { alice: 1 })],
     [() => 1],
     [Symbol("a")],
     [new URL("http://a")],
@@ -88,6 +89,18 @@ describe("state", () => {
     await expect(stored(cycle)).rejects.toThrow("no cycle");
     await expect(stored("\ud83d", codecs.string)).rejects.toThrow("UTF-8");
     await expect(stored("a", codecs.bytes)).rejects.toThrow("Uint8Array");
+  });
+
+  it("reports a schema that changes it", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    await stored({}, codecs.json(z.object({ n: z.number().default(0) })));
+    expect(warn).not.toHaveBeenCalled();
+    await stored({ n: 1 }, codecs.json(z.object({ n: z.number().transform((n) => n * 100) })));
+    expect(warn.mock.calls[0]?.[0]).toContain('"last" drops or changes state.n of the key "k"');
+    await expect(
+      stored({ n: Infinity }, codecs.json(z.object({ n: z.number().catch(0) }))),
+    ).rejects.toThrow("the schema changes value.n");
   });
 
   it("follows the schema", async () => {

@@ -82,4 +82,28 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
     scenario: "streams-interrupted-reset",
     seeds: "cluster",
   },
+  {
+    name: "streams-rebuilds-from-expired-input",
+    file: "src/streams/runtime/topics.ts",
+    find: "start === 0",
+    replace: "true",
+    scenario: "streams-lost-changelog-and-offsets",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-forgets-its-ledger",
+    file: "src/streams/runtime/core/start-checks.ts",
+    find: "metadata.startsWith(LEDGER_NOTES)",
+    replace: "false",
+    scenario: "streams-lost-ledger",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-accepts-another-join",
+    file: "src/streams/runtime/core/start-checks.ts",
+    find: "before === now",
+    replace: "true",
+    scenario: "streams-changed-table-join",
+    seeds: "cluster",
+  },
 ];

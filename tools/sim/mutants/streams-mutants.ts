@@ -141,8 +141,8 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-commits-the-position",
     file: "src/streams/runtime/task.ts",
-    find: "this.#processor?.inputs.pendingOffset(topic) ?? position",
-    replace: "position",
+    find: "this.#processor?.inputs.pendingOffset(topic) ??",
+    replace: "",
     scenario: "streams-queued-records",
     seeds: "cluster",
   },

@@ -50,4 +50,20 @@ export const STREAMS_PROGRESS_MUTANTS: readonly Mutant[] = [
     scenario: "streams-oversized-result",
     seeds: "cluster",
   },
+  {
+    name: "streams-commits-untimed-records",
+    file: "src/streams/runtime/task.ts",
+    find: "this.#untimed.get(topic)?.[0]?.offset",
+    replace: "undefined",
+    scenario: "streams-slow-timestamps",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-stops-at-timer-state",
+    file: "src/streams/core/operators/process.ts",
+    find: "keepsState: true",
+    replace: "keepsState: false",
+    scenario: "streams-timer-state",
+    seeds: "cluster",
+  },
 ];

@@ -118,9 +118,13 @@ export class Process implements Operator {
   *#fire(batch: Batch, cause: Event | undefined, id: Binary): Steps {
     const timestamp = this.#timerOf(id)!;
     const key = yield this.#store.key.decode(id);
-    const owner = dueOwner(id);
+    const owner = { timestamp, ...dueOwner(id) };
     const context = { key, timestamp, state: yield this.#stateOf(owner), timerMs: undefined };
-    const { emit = [], state, timerMs = null } = this.#handlers.onTimer(context);
+    const {
+      emit = [],
+      state,
+      timerMs = null,
+    } = batch.call(owner, () => this.#handlers.onTimer(context)) as Result;
     const jumpEndMs = cause
       ? Math.max(this.#time.nowMs, cause.timestamp)
       : this.#time.jumpEnd(timestamp);
@@ -128,7 +132,11 @@ export class Process implements Operator {
     const skips = periodMs <= 0 || jumpEndMs - timestamp > periodMs * this.#maxPeriods;
     const nextMs = skips ? Math.max(jumpEndMs, timestamp) + 1 : timerMs;
     this.#periodMs = Math.min(this.#periodMs ?? Infinity, skips ? Infinity : periodMs);
-    yield* this.#save(owner, { state, timerMs: nextMs });
+    const writer = { keepsState: true, ...owner };
+    if (!(yield* this.#save(writer, { state, timerMs: nextMs }))) {
+      yield* this.#save(owner, { timerMs: nextMs });
+      return;
+    }
     for (const value of emit)
       batch.emitTimed(cause ?? this.#time.momentOf(timestamp), value, timestamp, { id, key });
   }

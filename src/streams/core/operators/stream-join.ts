@@ -156,7 +156,9 @@ export class StreamJoin implements Operator {
       this.#timestamps.of(side).shift();
       if (data[0] !== UNMATCHED) continue;
       const id = side.slice(1);
-      const value = joiner(yield store.left.read(data.slice(1), dueOwner(id)), null);
+      const owner = { timestamp, ...dueOwner(id) };
+      const left = yield store.left.read(data.slice(1), owner);
+      const value = batch.call(owner, () => joiner(left, null));
       batch.emitTimed(this.#time.momentOf(timestamp + withinMs + graceMs + 1), value, timestamp, {
         id,
         key: yield store.key.decode(id),

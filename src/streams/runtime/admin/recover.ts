@@ -7,8 +7,8 @@ import { Producer } from "../../../client/producer/producer.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { Clients } from "../clients.ts";
-import { decodeStoreNotes, type StoreNote, withStoreNote } from "../core/commit-notes.ts";
-import { type Committed, withNotes } from "../core/continuity.ts";
+import { type StoreNote, withStoreNote } from "../core/commit-notes.ts";
+import { type Committed, type History, knownInputs, storeNotesOf } from "../core/continuity.ts";
 import { ledgerRows } from "../core/ledger-entries.ts";
 import { localName } from "../core/task-assignor.ts";
 import { checkStateDir } from "../options.ts";
@@ -103,10 +103,10 @@ class Recovery {
     });
     // This aborts the transaction of an interrupted recovery.
     if (!dryRun) await abortable(producer.initTransactions(), this.#signal);
-    await this.#readOffsets();
+    const history = await this.#readOffsets();
     const latest = new Map<string, readonly [StoreNote, Committed]>();
     for (const input of this.#offsets) {
-      for (const note of decodeStoreNotes(input.metadata)) {
+      for (const note of storeNotesOf(history, input)) {
         const name = localName(note.store, input.partition);
         if (note.end > (latest.get(name)?.[0].end ?? 0)) latest.set(name, [note, input]);
       }
@@ -126,7 +126,7 @@ class Recovery {
     return results;
   }
 
-  async #readOffsets(): Promise<void> {
+  async #readOffsets(): Promise<History> {
     const { applicationId } = this.#options;
     const signal = this.#signal;
     const offsets = await this.#clients.groupOffsets(applicationId, {
@@ -134,11 +134,12 @@ class Recovery {
       signal,
     });
     const history = await readHistory(this.#clients, applicationId, this.#ledger, signal);
-    if (offsets.length === 0) {
-      const message = `${applicationId} has no committed offsets, so no store can be matched with its input; recover the offsets first`;
+    this.#offsets = knownInputs(history, offsets);
+    if (this.#offsets.length === 0) {
+      const message = `${applicationId} has no committed offsets, so no store can be matched with its input`;
       throw new OttlaError("GROUP_ID_NOT_FOUND", message, { field: "applicationId" });
     }
-    this.#offsets = offsets.map((each) => withNotes(history, each));
+    return history;
   }
 
   /** Undefined if the changelog is intact. */
@@ -201,20 +202,17 @@ class Recovery {
         if (input.partition !== partition || metadata === input.metadata) return [];
         return [{ topic: input.topic, partition, offset: input.offset, metadata }];
       });
-      const entries = offsets.flatMap((input) => {
+      const entries = this.#offsets.flatMap((input) => {
         const last = this.#ledger.entries.lastCommit(input);
-        return last
-          ? [
-              ledgerRows.commit(input, {
-                ...last,
-                metadata: input.metadata,
-                fedIds: [...last.fedIds, topic.id],
-              }),
-            ]
-          : [];
+        if (last === undefined || input.partition !== partition) return [];
+        const metadata = withStoreNote(last.metadata, renewed);
+        return [
+          ledgerRows.commit(input, { ...last, metadata, fedIds: [...last.fedIds, topic.id] }),
+        ];
       });
       this.#ledger.send(entries, transaction as Pick<Output, "sendBatch">);
-      transaction.sendOffsets(offsets, { groupId: this.#options.applicationId });
+      if (offsets.length > 0)
+        transaction.sendOffsets(offsets, { groupId: this.#options.applicationId });
     });
   }
 }

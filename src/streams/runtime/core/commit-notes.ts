@@ -11,6 +11,8 @@ export interface StoreNote {
 }
 
 const MARK = "streams/1";
+/** Tells a deleted ledger from none. 0.3.0 reads it as a store without a changelog, and ignores it. */
+const LEDGER_WORD = "streams.ledger:-:0";
 const ID_CHARACTERS = 8;
 
 export function encodeStoreNotes(notes: readonly StoreNote[]): string {
@@ -29,7 +31,7 @@ export function decodeStoreNotes(metadata: string): StoreNote[] {
   const [mark, ...words] = metadata.split(" ");
   if (mark !== MARK) return [];
   return words
-    .filter((word) => !word.startsWith(":"))
+    .filter((word) => !word.startsWith(":") && word !== LEDGER_WORD)
     .map((word) => {
       const [store = "", topicId = "", end] = word.split(":");
       return { store, topicId, end: Number(end) };
@@ -63,3 +65,6 @@ export function withTimeNote(metadata: string, note: string): string {
 export function timeNoteOf(metadata: string): string {
   return (metadata.startsWith(MARK) && metadata.split(" :")[1]) || "";
 }
+
+/** The notes of a task that has no store, in an application with a ledger. */
+export const LEDGER_NOTES = `${MARK} ${LEDGER_WORD}`;

@@ -1,12 +1,13 @@
 /** Decides whether an application can continue from its offsets without changing or losing state. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Plan, StoreOrigin, Subtopology } from "../../plan.ts";
-import { decodeStoreNotes, hasNotes } from "./commit-notes.ts";
+import { decodeStoreNotes, hasNotes, type StoreNote } from "./commit-notes.ts";
 import {
   type Input,
   type LastCommit,
   LEDGER_SUFFIX,
   type LedgerEntries,
+  ledgerRows,
 } from "./ledger-entries.ts";
 
 export interface Committed {
@@ -70,6 +71,23 @@ export function withNotes(history: History, input: Committed): Committed {
   return { ...input, metadata: last.metadata };
 }
 
+/** What was committed to the stores of an input's task, whatever became of its offset or its topic. */
+export function storeNotesOf({ entries }: History, input: Committed): StoreNote[] {
+  const metadata = hasNotes(input.metadata) ? input.metadata : entries.lastCommit(input)?.metadata;
+  return decodeStoreNotes(metadata ?? "").filter(
+    ({ topicId }) => !entries.includes(ledgerRows.discarded(topicId)),
+  );
+}
+
+/** The group's offsets, and an empty one for each other input that the ledger knows. */
+export function knownInputs({ entries }: History, offsets: readonly Committed[]): Committed[] {
+  const all = [
+    ...entries.inputs.map((input) => ({ ...input, offset: -1, metadata: "" })),
+    ...offsets,
+  ];
+  return [...new Map(all.map((each) => [`${each.topic} ${each.partition}`, each])).values()];
+}
+
 /** `inputs` has every source of one task, after `withNotes`. */
 export function checkTask(
   history: History,
@@ -78,7 +96,7 @@ export function checkTask(
   inputs: readonly Committed[],
 ): void {
   const { applicationId, ids } = history;
-  const notes = inputs.flatMap(({ metadata }) => decodeStoreNotes(metadata));
+  const notes = inputs.flatMap((input) => storeNotesOf(history, input));
   for (const input of inputs) checkNotRewound(history, plan, input);
   for (const { changelogTopic, name } of stores) {
     if (!ids.has(changelogTopic) && notes.some(({ end, store }) => store === name && end > 0)) {

@@ -7,6 +7,7 @@
  * | `topic NAME` | An `OwnedTopic`, or null once it was dropped |
  * | `input TOPIC PARTITION` | The input's `LastCommit` |
  * | `intermediate` | The names of other topics that the application both writes and reads |
+ * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
  * | `reset` | Whether a reset has begun |
  */
 
@@ -19,7 +20,10 @@ interface Entry {
 }
 
 /** An internal topic of the application. */
-export type OwnedTopic = Entry;
+export interface OwnedTopic extends Entry {
+  /** For the changelog of a join of tables, which join that is. */
+  readonly definition?: string | undefined;
+}
 
 export interface LastCommit extends Entry {
   readonly offset: number;
@@ -42,6 +46,7 @@ export const ledgerRows = {
   topic: (name: string, entry: OwnedTopic | null): LedgerRow => [`${TOPIC}${name}`, entry],
   commit: (input: Input, entry: LastCommit): LedgerRow => [inputKey(input), entry],
   intermediate: (names: readonly string[]): LedgerRow => ["intermediate", names],
+  discarded: (topicId: string): LedgerRow => [`discarded ${topicId}`, true],
   reset: (hasBegun: boolean): LedgerRow => ["reset", hasBegun],
 } as const;
 
@@ -55,6 +60,13 @@ export class LedgerEntries {
   apply([key, value]: LedgerRow): void {
     if (value === null) this.#values.delete(key);
     else this.#values.set(key, value);
+  }
+
+  /** A copy that also has these rows. */
+  with(rows: readonly LedgerRow[]): LedgerEntries {
+    const copy = new LedgerEntries();
+    for (const row of [...this.#values, ...rows]) copy.apply(row);
+    return copy;
   }
 
   includes([key, value]: LedgerRow): boolean {

@@ -1,9 +1,11 @@
 /** Restores a task's stores, and checks that they fit the group's offsets. */
+
 import { abortable } from "../../../client/abort.ts";
 import type { GroupFeed } from "../../../client/consumer/partition-feed.ts";
 import type { Subtopology } from "../../plan.ts";
-import { decodeStoreNotes, hasNotes } from "../core/commit-notes.ts";
-import { type Committed, discontinuity, lastCommitOf, startOver } from "../core/continuity.ts";
+import { hasNotes } from "../core/commit-notes.ts";
+import { type Committed, discontinuity, lastCommitOf, storeNotesOf } from "../core/continuity.ts";
+import { possibleRewind } from "../core/start-checks.ts";
 import type { StateParts, TaskState } from "./task-state.ts";
 
 type Parts = StateParts & { readonly feed: GroupFeed };
@@ -35,13 +37,34 @@ export async function restoreTask(
     if (input.offset < 0 && subtopology.sources[at]?.isRepartition)
       await checkUnread(parts, input, signal);
   }
-  await state.restore(
-    inputs.flatMap(({ metadata }) => decodeStoreNotes(metadata)),
-    signal,
+  const notes = inputs.flatMap((input) => storeNotesOf(topics.history, input));
+  await state.restore(notes, signal);
+  const added = subtopology.stores.find(
+    ({ name }) =>
+      topics.originOf(name).type !== "records" && !notes.some(({ store }) => store === name),
   );
+  if (added !== undefined) await reportSkippedRows(parts, task, added.name, inputs, signal);
   if (!inputs.some(({ metadata }) => hasNotes(metadata)) && (await state.hasRows()))
     checkUnnoted(parts, task, inputs);
   return inputs;
+}
+
+/** It only warns, because an operator may mean to start a table in the middle of its topic. */
+async function reportSkippedRows(
+  { clients, topics }: Parts,
+  { subtopology }: RestoredTask,
+  store: string,
+  inputs: readonly Committed[],
+  signal: AbortSignal,
+): Promise<void> {
+  const origins = subtopology.stores.map(({ name }) => topics.originOf(name));
+  for (const { metadata, offset, partition, topic } of inputs) {
+    const isTable = origins.some((origin) => origin.type === "topic" && origin.topic === topic);
+    if (!isTable || offset <= 0 || hasNotes(metadata)) continue;
+    if (offset <= (await clients.logStart(topic, partition, signal))) continue;
+    const message = `the new table "${store}" lacks the rows before offset ${offset} of ${topic}-${partition}, which was set by hand; to fill it, reset the offsets of ${topic} to the earliest`;
+    clients.alertOnce("OTTLA_STREAMS_ADDED_STORE", { store, topic }, message);
+  }
 }
 
 /** The application deletes only the repartition records that it has processed. */
@@ -70,7 +93,11 @@ function checkUnnoted(
   const { applicationId, entries } = topics.history;
   if (inputs.every(({ offset }) => offset < 0)) {
     const problem = `${applicationId} has state but no committed offset for ${name}, so records could count twice`;
-    throw discontinuity(applicationId, problem, "set the group's offsets");
+    throw discontinuity(
+      applicationId,
+      problem,
+      "set the group's offsets if no new keyBy or input has moved keys to other partitions",
+    );
   }
   if (entries.inputs.length > 0 || inputs.every(({ topic }) => topics.fedBy(topic).length === 0))
     return;
@@ -78,6 +105,5 @@ function checkUnnoted(
     const problem = `${applicationId} has state, but the offsets of ${name} were rewound to 0, so records would count twice`;
     throw discontinuity(applicationId, problem, "set the offsets back");
   }
-  const message = `the offsets of ${name} were set by hand before ${applicationId} had a ledger; if they were rewound, records count twice, so ${startOver(applicationId)}`;
-  clients.alert("OTTLA_STREAMS_OFFSETS", { task: name }, message);
+  clients.alert("OTTLA_STREAMS_OFFSETS", { task: name }, possibleRewind(applicationId, name));
 }

@@ -3,7 +3,7 @@ import type { Output } from "../../../client/consumer/transaction-loop.ts";
 import type { Entry } from "../../../ports/key-value-store.ts";
 import type { PlannedStore, ScanRange, StateChange, StateReader } from "../../plan.ts";
 import type { Clients } from "../clients.ts";
-import { encodeStoreNotes, notedEnd, type StoreNote } from "../core/commit-notes.ts";
+import { encodeStoreNotes, LEDGER_NOTES, notedEnd, type StoreNote } from "../core/commit-notes.ts";
 import { lostChangelog } from "../core/continuity.ts";
 import { localName } from "../core/task-assignor.ts";
 import { together } from "../signals.ts";
@@ -112,6 +112,7 @@ export class TaskState implements StateReader {
 
   /** The metadata for the task's offsets. */
   notes(): string {
+    if (this.#stores.size === 0 && this.#parts.topics.hasLedger) return LEDGER_NOTES;
     return encodeStoreNotes(
       this.#all().map((store) => ({
         store: store.name,

@@ -4,6 +4,7 @@ import {
   recoverApplication,
   recoverOffsets,
   resetApplication,
+  type StreamsOptions,
   Topology,
 } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
@@ -32,6 +33,12 @@ async function runOnce(stage: Stage, topology: Topology): Promise<void> {
   await stage.send("in", "a", 1);
   await stage.outputIs(1);
   await one.app.close();
+}
+
+function collecting(warnings: string[]): Partial<StreamsOptions> {
+  const ignore = (): void => undefined;
+  const warn = (_: unknown, text: unknown): void => void warnings.push(String(text));
+  return { logger: { debug: ignore, info: ignore, error: ignore, warn } };
 }
 
 function setOffset(stage: Stage, topic: string, offset: number): Promise<void> {
@@ -206,12 +213,8 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
     "keys in the wrong partition cause one warning",
     async (stage) => {
       await stage.create(2, "in");
-      const warnings: unknown[] = [];
-      const ignore = (): void => undefined;
-      const warn = (_: unknown, text: unknown): void => void warnings.push(text);
-      stage.start("one", summing(), {
-        logger: { debug: ignore, info: ignore, error: ignore, warn },
-      });
+      const warnings: string[] = [];
+      stage.start("one", summing(), collecting(warnings));
       const told = () => warnings.filter((text) => String(text).includes("murmur2_random")).length;
       await stage.send("in", "a", 1);
       await stage.outputIs(1);
@@ -275,6 +278,67 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
       assert.deepEqual(await appTopics(stage), []);
       stage.start("one", rekeyed());
       await stage.outputIs(1, 1);
+    },
+  ),
+
+  streamsScenario(
+    "lost-changelog-and-offsets",
+    "the ledger reveals a lost changelog that no offset names",
+    async (stage) => {
+      await runOnce(stage, summing());
+      await stage.admin.deleteTopics([CHANGELOG]);
+      await stage.admin.deleteGroups(["app"]);
+      await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
+      await stage.stops(stage.start("one"), /changelog was deleted/);
+      assert.equal(await recover(stage, "one"), "recovered");
+      await stage.stops(stage.start("one"), /no committed offset/);
+      await recoverOffsets({ ...stage.options, applicationId: "app" });
+      const one = stage.start("one");
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 3);
+      await stage.admin.deleteTopics([CHANGELOG]);
+      await stage.send("in", "a", 4);
+      await stage.stops(one, /streams recover/);
+    },
+  ),
+
+  streamsScenario(
+    "lost-ledger",
+    "state after a keyBy is guarded without a ledger",
+    async (stage) => {
+      await runOnce(stage, rekeyed());
+      const offsets = await stage.admin.listGroupOffsets("app");
+      await stage.admin.deleteTopics([LEDGER]);
+      await setOffset(stage, "in", 0);
+      await stage.stops(stage.start("two", rekeyed()), /offsets of in were rewound to 0/);
+      await stage.admin.alterGroupOffsets("app", offsets);
+      await stage.admin.deleteTopics([CHANGELOG, REPARTITION]);
+      await stage.stops(stage.start("two", rekeyed()), /lacks its ledger and/);
+    },
+  ),
+
+  streamsScenario(
+    "changed-table-join",
+    "a join that would lack rows is reported",
+    async (stage) => {
+      const joining = (method: "join" | "leftJoin"): Topology => {
+        const topology = new Topology();
+        topology
+          .table(numbers("in"))
+          [method](topology.table(numbers("rates")), () => 1, { name: "sums", value: SUM.value });
+        return topology;
+      };
+      await stage.create(1, "in", "rates");
+      await stage.send("in", "a", 1);
+      await setOffset(stage, "in", 1);
+      const warnings: string[] = [];
+      const one = stage.start("one", joining("join"), collecting(warnings));
+      await stage.until(
+        () => warnings.some((text) => text.includes("lacks the rows before offset 1 of in-0")),
+        true,
+      );
+      await one.app.close();
+      await stage.stops(stage.start("one", joining("leftJoin")), /holds in.join\(rates\)/);
     },
   ),
 ];

@@ -165,4 +165,57 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
       await stage.stops(two, /the dead letter of the record at offset 3 of in-0: dead-0/);
     },
   ),
+
+  streamsScenario(
+    "slow-timestamps",
+    "slow event times are found in slices, and a hanging one is named",
+    async (stage) => {
+      const values = await fill(stage, 200);
+      const value = codecs.of<number>(String, async (bytes) => {
+        await stage.sleep(Number(bytes) < 0 ? 60_000 : 15);
+        return Number(bytes);
+      });
+      const topology = new Topology();
+      topology
+        .stream(topic("in", { key: codecs.string, value }), {
+          timestamp: (_, { timestamp }) => timestamp,
+        })
+        .to(numbers("out"));
+      stage.start("one", topology, SHORT);
+      await stage.until(() => stage.output.length > 50, true);
+      const one = stage.start("one", topology, SHORT);
+      await stage.outputIs(...values);
+      await stage.send("in", "a", -1);
+      await stage.stops(one, /did not decode the record at offset 200 of in-0/);
+    },
+  ),
+
+  streamsScenario(
+    "timer-state",
+    "a timer whose state cannot be stored becomes a dead letter",
+    async (stage) => {
+      await stage.create(1, "in", "dead");
+      const topology = new Topology();
+      topology
+        .stream(numbers("in"))
+        .process("timers", {
+          state: codecs.json(),
+          onRecord: (value, { state = 0, timestamp }) => ({
+            state: value,
+            timerMs: timestamp + 1,
+            emit: [state as number],
+          }),
+          onTimer: () => ({ state: /x/, emit: [-1] }),
+        })
+        .to(numbers("out"));
+      for (const value of [1, 2]) await stage.send("in", "a", value, wallMs(stage) + value * 10);
+      await stage.stops(
+        stage.start("one", topology),
+        /timer of the key "a" with the timestamp \d+, in the step process "timers"/,
+      );
+      const { app } = stage.start("one", topology, DEAD_LETTER);
+      await stage.outputIs(0, 1);
+      await stage.until(() => app.status().records.deadLetters, 1);
+    },
+  ),
 ];

@@ -16,6 +16,7 @@ export type {
   KillBrokerOptions,
   ProcessOptions,
   SimulateOptions,
+  StopOptions,
   UntilOptions,
 } from "./options.ts";
 export { SimulationError } from "./report/simulation-error.ts";

@@ -61,6 +61,11 @@ export interface InstanceOptions {
   readonly instance?: number | undefined;
 }
 
+export interface StopOptions extends InstanceOptions {
+  /** Also calls the process's listeners for this signal, and then waits for `process.exit()`. Default none. */
+  readonly signal?: "SIGTERM" | "SIGINT" | undefined;
+}
+
 export interface KillBrokerOptions {
   /** Also loses unsynced writes, and leaves peers to wait for a timeout. Default false. */
   readonly powerLoss?: boolean | undefined;
@@ -130,6 +135,10 @@ export const parseProcessOptions = parser<ProcessOptions>({
   restartOnError: flag,
 });
 export const parseInstanceOptions = parser<InstanceOptions>({ instance });
+export const parseStopOptions = parser<StopOptions>({
+  instance,
+  signal: optional(oneOf("SIGTERM", "SIGINT")),
+});
 export const parseKillOptions = parser<KillBrokerOptions>({ powerLoss: flag });
 export const parseCrashOptions = parser<CrashOptions>({
   instance,

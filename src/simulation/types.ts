@@ -7,6 +7,7 @@ import type {
   InstanceOptions,
   KillBrokerOptions,
   ProcessOptions,
+  StopOptions,
   UntilOptions,
 } from "./options.ts";
 
@@ -31,6 +32,13 @@ export interface ProcessContext {
    * hook runs as code of the test, and may be async. Returns a function that removes the hook.
    */
   readonly onCrash: (hook: () => unknown) => () => void;
+  /**
+   * Wraps a callback that a shared fake will call, so that it runs as code of this process. Calls
+   * wait while the process is frozen, and do nothing after it has ended.
+   */
+  readonly bind: <Args extends unknown[]>(
+    callback: (...args: Args) => unknown,
+  ) => (...args: Args) => unknown;
   /** Waits for virtual time. */
   readonly sleep: (ms: number) => Promise<void>;
 }
@@ -44,7 +52,7 @@ export interface SimulatedProcess {
   /** Cuts the process off from the brokers, and returns a function that reconnects it. */
   isolate(options?: InstanceOptions): () => void;
   /** Aborts `signal`, and ends the process once its function has returned, or after 30 seconds. */
-  stop(options?: InstanceOptions): Promise<void>;
+  stop(options?: StopOptions): Promise<void>;
   /** Starts the process if it is down. */
   start(options?: InstanceOptions): void;
 }

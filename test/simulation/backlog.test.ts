@@ -90,3 +90,32 @@ test("a short test meets faults in the seeds that have a warm-up", async () => {
   });
   for (const { faults } of results) expect(faults).not.toEqual([]);
 });
+
+test("faults go on until the second group of a pipeline has finished", async () => {
+  const options = {
+    seeds: [2],
+    brokers: 1,
+    topics: ["t", "u"],
+    faults: ["processes"],
+    checkDeterminism: false,
+  } as const;
+  await simulate(options, async (sim) => {
+    await new Producer(sim.clientOptions).sendBatch("t", Array(20).fill({ value: "1" }));
+    const handled = new Set<string>();
+    sim.process("app", async (context) => {
+      const { clientOptions, sleep } = context;
+      const producer = new Producer(clientOptions);
+      void queue(
+        context,
+        async ({ offset }) => void (await producer.send({ topic: "u", value: `${offset}` })),
+      );
+      await new QueueConsumer({ ...clientOptions, ...group, groupId: "second", topics: ["u"] }).run(
+        {
+          eachMessage: ({ value }) => sleep(200).then(() => void handled.add(String(value))),
+        },
+      );
+    });
+    await sim.heal();
+    expect(handled.size).toBe(20);
+  });
+});

@@ -63,3 +63,14 @@ test("the trace is the same beside another simulation and under fake timers", as
   vi.useFakeTimers();
   expect(await Promise.all([run(), run()])).toEqual([alone, alone]);
 });
+
+test("a process that gives up on the cluster is pointed to restartOnError", async () => {
+  const run = simulate({ brokers: 1 }, async (sim) => {
+    await sim.killBroker(1);
+    sim.process("app", ({ clientOptions }) =>
+      new Producer(clientOptions).send({ topic: "t", value: "1" }),
+    );
+    await sim.runFor(200_000);
+  });
+  await expect(run).rejects.toThrow("set restartOnError");
+});

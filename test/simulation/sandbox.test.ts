@@ -16,6 +16,7 @@ import { test } from "vitest";
 const savedSetInterval = setInterval;
 const savedRandom = Math.random;
 const savedNow = Date.now;
+const SavedDate = Date;
 const OWN_LINE = /\nLine: .*sandbox\.test\.\w+:\d+/;
 
 function inProcess(main: () => unknown): Promise<unknown> {
@@ -51,11 +52,14 @@ test("clocks and timers are virtual, and real again afterwards", async () => {
       Date.now(),
       Date.parse(new Date().toISOString()),
       performance.now(),
+      performance.mark("now").startTime,
       Number(process.hrtime.bigint()) / 1e6,
     ];
     const start = clocks();
     assert.match(new Date().toISOString(), /^2026-01-01T00:00/);
     assert.equal(new Date(5).getTime(), 5);
+    assert.equal(Math.round(performance.timeOrigin + performance.now()), Date.now());
+    assert.equal(new Intl.DateTimeFormat("en-US", { timeZone: "UTC" }).format(), "1/1/2026");
     let ticks = 0;
     const interval = setInterval(() => ++ticks === 3 && clearInterval(interval), 10);
     clearTimeout(Number(setTimeout(assert.fail, 10).unref()));
@@ -67,7 +71,7 @@ test("clocks and timers are virtual, and real again afterwards", async () => {
     });
     assert.deepEqual(
       clocks().map((ms, index) => Math.round(ms - start[index]!)),
-      [400, 400, 400, 400],
+      [400, 400, 400, 400, 400],
     );
     assert.equal(ticks, 3);
     const storage = new AsyncLocalStorage();
@@ -87,6 +91,7 @@ test("random values depend only on the seed", async () => {
   await simulate({ brokers: 1, seeds: 2 }, () => {
     runs.push([
       Math.random(),
+      savedRandom(),
       randomUUID(),
       crypto.randomUUID(),
       randomInt(1e9),
@@ -110,6 +115,7 @@ test("printing and synchronous computing are no escapes", async () => {
 
 const ESCAPES: Record<string, [() => unknown, RegExp]> = {
   "a saved timer": [() => savedSetInterval(() => {}, 5), /real timer/],
+  "a saved Date": [() => new SavedDate(), /real clock/],
   "a file": [() => stat("."), /real file system/],
   "a synchronous read, although its error is caught": [
     () => assert.throws(() => readFileSync("package.json")),
@@ -173,9 +179,10 @@ test("a promise that is settled from outside fails the run", async () => {
   );
 });
 
-test("a counter in a module, or saved randomness, makes the runs differ", async () => {
+test("a counter in a module, or a real random pool, makes the runs differ", async () => {
   let counter = 0;
-  for (const next of [() => `${counter++}`, () => savedRandom().toFixed(12)]) {
+  const pool = [Math.random(), Math.random()];
+  for (const next of [() => `${counter++}`, () => pool.pop()!.toFixed(12)]) {
     const run = simulate({ brokers: 1, topics: ["t"] }, (sim) =>
       new Producer(sim.clientOptions).send({ topic: "t", value: next() }),
     );
@@ -207,6 +214,7 @@ test("process.exit ends only the simulated process, and a code other than 0 is a
     const seen: string[] = [];
     const main = (code: number) => () => {
       setTimeout(() => seen.push("timer"), 10);
+      process.nextTick(() => seen.push("tick"));
       seen.push(`start ${code}`);
       process.exit(code);
     };
@@ -237,6 +245,7 @@ test("process.exit ends only the simulated process, and a code other than 0 is a
 test("a shared fake wakes neither a frozen nor a crashed process", async () => {
   await simulate({ brokers: 1 }, async (sim) => {
     const bus = new EventEmitter();
+    const target = new EventTarget();
     const waiting: (() => void)[] = [];
     const answer = () => new Promise<void>((resolve) => waiting.push(resolve));
     let shared = answer();
@@ -244,6 +253,7 @@ test("a shared fake wakes neither a frozen nor a crashed process", async () => {
       for (const resolve of waiting.splice(0)) resolve();
       shared = answer();
       bus.emit("tick");
+      target.dispatchEvent(new Event("tick"));
     }, 10);
     const ran = new Set<string>();
     const ranIn = async (ms: number) => {
@@ -251,7 +261,7 @@ test("a shared fake wakes neither a frozen nor a crashed process", async () => {
       await sim.runFor(ms);
       return [...ran].sort().join();
     };
-    const app = sim.process("app", ({ onCrash }) => {
+    const app = sim.process("app", ({ bind, onCrash }) => {
       const loop = async (name: string, next: () => Promise<unknown>) => {
         for (;;) {
           await next();
@@ -263,6 +273,10 @@ test("a shared fake wakes neither a frozen nor a crashed process", async () => {
       void loop("own", answer);
       void loop("shared", () => shared);
       void loop("once", () => once(bus, "tick"));
+      bus.once("tick", () => loop("emitter", () => sleep(5)));
+      target.addEventListener("tick", () => ran.add("target"));
+      waiting.push(bind(() => loop("bound", () => sleep(5))));
+      bus.once("tick", assert.fail).off("tick", assert.fail);
       bus.on("other", () => ran.add("listener"));
       onCrash(() => sleep(5).then(() => ran.add("hook")));
       onCrash(() => ran.add("removed hook"))();
@@ -270,9 +284,53 @@ test("a shared fake wakes neither a frozen nor a crashed process", async () => {
     await sim.runFor(25);
     app.freeze(100);
     assert.equal(await ranIn(90), "");
-    assert.equal(await ranIn(30), "chain,once,own,shared");
+    assert.equal(await ranIn(30), "bound,chain,emitter,once,own,shared,target");
     app.crash();
     assert.equal(await ranIn(100), "hook");
     assert.equal(bus.emit("other"), false);
   });
+});
+
+test("a thenable that resumes a crashed process fails the run, unless a promise wraps it", async () => {
+  const run = (wrap: (thenable: unknown) => unknown) =>
+    simulate({ brokers: 1 }, async (sim) => {
+      const waiting: (() => void)[] = [];
+      const app = sim.process("app", async () => {
+        // biome-ignore lint/suspicious/noThenProperty: the thenable is what is tested
+        await wrap({ then: (resume: () => void) => waiting.push(resume) });
+      });
+      await sim.runFor(5);
+      app.crash();
+      for (const resume of waiting) resume();
+      await sim.runFor(5);
+    });
+  await assertFails(
+    run((thenable) => thenable),
+    /crashed or frozen/,
+    OWN_LINE,
+  );
+  await run((thenable) => Promise.resolve(thenable));
+});
+
+test("a process has its own signals, exit listeners and exit code", async () => {
+  await simulate({ brokers: 1 }, async (sim) => {
+    const seen: string[] = [];
+    const app = sim.process(
+      "app",
+      ({ instance, name }) => {
+        process.once("SIGTERM", () => sleep(10).then(() => process.exit()));
+        process.on("exit", (code) => seen.push(`${name} ${code}`));
+        if (instance === 1) process.kill(process.pid);
+      },
+      { instances: 2 },
+    );
+    await sim.runFor(50);
+    await app.stop({ signal: "SIGTERM" });
+    assert.equal(seen.join(), "app-1 0,app-0 0");
+  });
+  await assertFails(
+    inProcess(() => Object.assign(process, { exitCode: 7 })),
+    /app-0 failed .*exitCode to 7/,
+  );
+  assert.notEqual(process.exitCode, 7);
 });

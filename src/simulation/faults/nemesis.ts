@@ -11,8 +11,8 @@ export class Nemesis {
   readonly reached: Fault[] = [];
   /** The timeline's lines for the faults that happened. */
   readonly happened: string[] = [];
-  /** When the last fault of a process ends, in `runningMs`. */
-  lastProcessFaultMs = Number.NEGATIVE_INFINITY;
+  /** When a session timeout last began, in `runningMs`. */
+  lastStallMs = Number.NEGATIVE_INFINITY;
   /** See `Outcome`. */
   workloadMs = 0;
   #startMs = 0;
@@ -65,7 +65,7 @@ export class Nemesis {
     const { finishedCount } = workload;
     this.#finishedShare = () => (workload.finishedCount - finishedCount) / recordsCount;
     for (const fault of this.#forBacklog) {
-      this.reached.push(fault);
+      if (!this.reached.includes(fault)) this.reached.push(fault);
       this.#armed.set(
         fault,
         fault.count + Math.floor(recordsCount * (fault.inBacklog?.stepsPerRecord ?? 0)),
@@ -85,11 +85,12 @@ export class Nemesis {
   /** See `SeedResult`. */
   workUnderFaults(): number {
     if (this.happened.length === 0) return 0;
-    if (this.#atStop === undefined) return 1;
     const { workload } = this.#stage;
     const recordsCount = workload.finishedCount + workload.backlog();
-    if (recordsCount > 0) return this.#atStop.finishedCount / recordsCount;
-    return this.#messagesCount > 0 ? this.#atStop.messagesCount / this.#messagesCount : 1;
+    if (recordsCount > 0) return (this.#atStop ?? workload).finishedCount / recordsCount;
+    return this.#atStop && this.#messagesCount > 0
+      ? this.#atStop.messagesCount / this.#messagesCount
+      : 1;
   }
 
   /** Each phase ends with a repair of all faults, so its pending actions are dropped. */
@@ -150,7 +151,7 @@ export class Nemesis {
   }
 
   #hitProcess({ durationMs, kind }: Fault, machine: Machine): string {
-    this.lastProcessFaultMs = this.#stage.runningMs + durationMs;
+    this.lastStallMs = this.#stage.runningMs + durationMs;
     if (kind === "crash process") {
       machine.crash({ downMs: durationMs });
       return "crashes";
@@ -165,6 +166,9 @@ export class Nemesis {
 
   #hitBroker({ durationMs, kind }: Fault, broker: SimBroker): string {
     const stage = this.#stage;
+    // A new coordinator gives a crashed member a whole new session.
+    if (this.lastStallMs >= 0)
+      this.lastStallMs = Math.max(this.lastStallMs, stage.runningMs + durationMs);
     const lasting = `for ${seconds(durationMs)}`;
     if (kind === "isolate broker") {
       this.#later(durationMs, stage.isolate(broker.node));

@@ -1,4 +1,5 @@
 /** How much of a run's work is done, as its traffic shows: the records written, and those finished in groups. */
+import type { AllEvents } from "../../client/observability/events.ts";
 import { readBatchHeader } from "../../core/record/batch.ts";
 import type { Calls } from "../../gen/ottla.api.js";
 import type { CallNames } from "../report/call-text.ts";
@@ -12,7 +13,7 @@ interface Position {
 /** End offsets, by `keyOf`. */
 export type Ends = ReadonlyMap<string, Position>;
 
-/** The instances of one program that joins groups. */
+/** A consumer group or a queue. */
 interface Reader {
   /** Empty until its first assignment. */
   readonly topics: Set<string>;
@@ -31,9 +32,23 @@ export class Workload {
   readonly #ends = new Map<string, Position>();
   readonly #readers = new Map<string, Reader>();
   readonly #active = new Set<string>();
+  /** The machines that have joined a group, and the topics that they write. */
+  readonly #members = new Set<string>();
+  readonly #forwarded = new Set<string>();
+  /** The group of each share session, from its first request. */
+  readonly #queues = new WeakMap<CallNames, string>();
   readonly #settled = new Set<string>();
   /** The sizes of each call's unanswered batches, by `keyOf`. */
   readonly #inFlight = new WeakMap<CallNames, Map<string, number[]>>();
+
+  get groupsCount(): number {
+    return this.#readers.size;
+  }
+
+  /** The ends of the topics that feed a pipeline's later stages. */
+  forwardedEnds(): Ends {
+    return new Map([...this.#ends].filter(([, { topic }]) => this.#forwarded.has(topic)));
+  }
 
   ends(): Ends {
     return new Map(this.#ends);
@@ -56,32 +71,27 @@ export class Workload {
     return this.#ends.size > 0 && !this.#active.has(programOf(machine));
   }
 
-  noteAssignment(machine: string, partitions: readonly { readonly topic: string }[]): void {
-    for (const { topic } of partitions) this.#readerOf(machine)?.topics.add(topic);
+  noteAssignment(machine: string, { groupId, partitions }: AllEvents["rebalance"]): void {
+    for (const { topic } of partitions) this.#readerOf(machine, groupId)?.topics.add(topic);
   }
 
   noteRequest(machine: string, call: CallNames, message: unknown): void {
     this.#active.add(programOf(machine));
     const as = <Name extends keyof Calls>(name: Name): Calls[Name]["request"] | undefined =>
       call.method === name ? (message as Calls[Name]["request"]) : undefined;
-    if (call.method === "ShareSession") this.#readerOf(machine);
-    for (const each of as("Produce")?.partitions ?? [])
+    for (const each of as("Produce")?.partitions ?? []) {
       this.#batchesOf(call, keyOf(each)).push(readBatchHeader(each.batch).recordsCount);
-    for (const each of as("Session")?.calls ?? [])
-      this.#commit(machine, ("commit" in each && each.commit?.offsets) || []);
-    const commit = as("OffsetCommit") ?? as("TransactionOffsetCommit")?.commit;
-    if (commit) this.#commit(machine, commit.offsets);
-    for (const each of as("ShareSession")?.calls ?? []) {
-      for (const { partition, ranges, topicId } of ("acknowledge" in each &&
-        each.acknowledge?.partitions) ||
-        []) {
-        const key = keyOf({ topic: call.topicOf(topicId), partition });
-        for (const { firstOffset, lastOffset } of ranges.filter(({ type }) =>
-          FINAL_OUTCOMES.includes(type),
-        ))
-          this.#settle(machine, key, firstOffset, lastOffset);
-      }
+      if (this.#members.has(machine)) this.#forwarded.add(each.topic);
     }
+    for (const each of as("Session")?.calls ?? []) {
+      for (const part of Object.values(each))
+        if (part?.groupId) this.#readerOf(machine, part.groupId);
+      if ("commit" in each && each.commit) this.#commit(machine, each.commit);
+    }
+    const commit = as("OffsetCommit") ?? as("TransactionOffsetCommit")?.commit;
+    if (commit) this.#commit(machine, commit);
+    const share = as("ShareSession");
+    if (share) this.#settle(machine, call, share);
   }
 
   noteResponse(call: CallNames, message: unknown): void {
@@ -95,19 +105,29 @@ export class Workload {
     }
   }
 
-  #commit(machine: string, offsets: readonly Position[]): void {
-    const reader = this.#readerOf(machine);
+  #commit(machine: string, { groupId, offsets }: Calls["OffsetCommit"]["request"]): void {
+    const reader = this.#readerOf(machine, groupId);
     if (reader !== undefined)
       for (const each of offsets) this.#advance(reader, keyOf(each), each.offset);
   }
 
-  #settle(machine: string, key: string, first: number, last: number): void {
-    const reader = this.#readerOf(machine);
+  #settle(machine: string, call: CallNames, request: Calls["ShareSession"]["request"]): void {
+    const groupId = this.#queues.get(call) ?? request.groupId;
+    this.#queues.set(call, groupId);
+    const reader = this.#readerOf(machine, groupId);
     if (reader === undefined) return;
-    const { size } = this.#settled;
-    for (let offset = first; offset <= last; offset++)
-      this.#settled.add(`${programOf(machine)} ${key} ${offset}`);
-    this.#advance(reader, key, (reader.finished.get(key) ?? 0) + this.#settled.size - size);
+    const partitions = request.calls.flatMap(
+      (each) => ("acknowledge" in each && each.acknowledge?.partitions) || [],
+    );
+    for (const { partition, ranges, topicId } of partitions) {
+      const key = keyOf({ topic: call.topicOf(topicId), partition });
+      const { size } = this.#settled;
+      for (const range of ranges.filter(({ type }) => FINAL_OUTCOMES.includes(type))) {
+        for (let offset = range.firstOffset; offset <= range.lastOffset; offset++)
+          this.#settled.add(`${groupId} ${key} ${offset}`);
+      }
+      this.#advance(reader, key, (reader.finished.get(key) ?? 0) + this.#settled.size - size);
+    }
   }
 
   #advance({ finished }: Reader, key: string, count: number): void {
@@ -118,12 +138,12 @@ export class Workload {
   }
 
   /** The test function's own consumers only check results, so they are no readers. */
-  #readerOf(machine: string): Reader | undefined {
-    const program = programOf(machine);
-    if (program === machine) return undefined;
-    if (!this.#readers.has(program))
-      this.#readers.set(program, { topics: new Set(), finished: new Map() });
-    return this.#readers.get(program);
+  #readerOf(machine: string, groupId: string): Reader | undefined {
+    if (programOf(machine) === machine) return undefined;
+    this.#members.add(machine);
+    if (!this.#readers.has(groupId))
+      this.#readers.set(groupId, { topics: new Set(), finished: new Map() });
+    return this.#readers.get(groupId);
   }
 
   #batchesOf(call: CallNames, key: string): number[] {

@@ -1,4 +1,5 @@
 /** The text of a failed simulation. */
+import { OttlaError } from "../../core/model/errors.ts";
 import { type Failure, messageOf, type Outcome } from "./outcome.ts";
 import { SimulationError } from "./simulation-error.ts";
 import { excerpt, marked, seconds } from "./timeline.ts";
@@ -22,6 +23,14 @@ export function failureError(
       ...(place === undefined ? [] : [`Line: ${place}`]),
     ],
   ];
+  if (
+    who !== "test" &&
+    thrown instanceof OttlaError &&
+    (thrown.retriable || thrown.code === "NO_BROKER_REACHABLE")
+  )
+    paragraphs.push([
+      "The cluster was unavailable. If a supervisor restarts this process in production, set restartOnError.",
+    ]);
   if (faults.length > 0) {
     const title =
       shrunkFrom && shrunkFrom.faults.length > faults.length
@@ -49,9 +58,9 @@ export function divergenceError(first: Outcome, second: Outcome): SimulationErro
       ? ["The timelines agree. A timer, or the bytes of a record or request, differed."]
       : [`First run:  ${one}`, `Second run: ${two}`],
     [
-      "Create all state inside the test function. Look for a counter or cache in a module, and for a",
-      "random function that was saved before simulate(). If a library keeps that state, set",
-      "checkDeterminism: false.",
+      "Create all state inside the test function, including schema serializers and their SchemaRegistry.",
+      "Look for a counter or cache in a module, and for a random function that was saved before",
+      "ottla/simulation was imported. If a library keeps that state, set checkDeterminism: false.",
     ],
   ]);
 }

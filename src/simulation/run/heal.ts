@@ -3,6 +3,7 @@
  * records that wait meanwhile would meet no fault, so random faults go on while groups work them off.
  */
 import type { Nemesis } from "../faults/nemesis.ts";
+import type { Ends } from "../faults/workload.ts";
 import type { HealOptions } from "../options.ts";
 import type { Machine } from "./machine.ts";
 import type { Stage } from "./stage.ts";
@@ -15,7 +16,8 @@ const JOIN_MS_MAX = 5_000;
 const IDLE_MS = 10_000;
 /** The default session timeout. */
 const STALL_MS = 45_000;
-const BACKLOG_MS_MAX = 180_000;
+/** Enough for each fault to stall a group. */
+const BACKLOG_MS_MAX = 420_000;
 
 export async function heal(
   stage: Stage,
@@ -31,7 +33,11 @@ export async function heal(
   if (!immediately && nemesis.endTimedFaults()) {
     repair();
     await waitForFirstJoin(stage, [...machines.keys()]);
-    await workOffBacklog(stage, nemesis);
+    const { workload } = stage;
+    await workOffBacklog(stage, nemesis, workload.ends());
+    // Each stage of a pipeline leaves a backlog for the next.
+    for (let round = 1; round < workload.groupsCount; round++)
+      await workOffBacklog(stage, nemesis, workload.forwardedEnds());
   }
   log("ends all faults");
   nemesis.stop();
@@ -56,20 +62,19 @@ function pause(stage: Stage, ms: number): Promise<void> {
 }
 
 /** Gives up on a group that makes no progress, because a process need not ever commit. */
-async function workOffBacklog(stage: Stage, nemesis: Nemesis): Promise<void> {
+async function workOffBacklog(stage: Stage, nemesis: Nemesis, ends: Ends): Promise<void> {
   const { workload } = stage;
-  const ends = workload.ends();
+  const limitMs = stage.backlogMs + BACKLOG_MS_MAX;
   let progressMs = stage.runningMs;
   let left = workload.backlog(ends);
   if (left === 0) return;
   callerIn(stage).log(`waits for a backlog of ${left}, with further faults`);
   nemesis.aimAtBacklog(left);
-  while (left > 0 && stage.backlogMs < BACKLOG_MS_MAX) {
+  while (left > 0 && stage.backlogMs < limitMs) {
     await pause(stage, POLL_MS);
     const before = left;
     left = workload.backlog(ends);
     if (left < before) progressMs = stage.runningMs;
-    if (stage.runningMs > Math.max(progressMs, nemesis.lastProcessFaultMs + STALL_MS) + IDLE_MS)
-      return;
+    if (stage.runningMs > Math.max(progressMs, nemesis.lastStallMs + STALL_MS) + IDLE_MS) return;
   }
 }

@@ -1,10 +1,17 @@
 /** A machine that runs one instance of a user's program, and restarts it as a supervisor would. */
+import { EventEmitter } from "node:events";
 import { bootstrapServers } from "../cluster/broker-settings.ts";
-import { type CrashOptions, checkFunction, duration, type ProcessOptions } from "../options.ts";
+import {
+  type CrashOptions,
+  checkFunction,
+  duration,
+  type ProcessOptions,
+  type StopOptions,
+} from "../options.ts";
 import { timelineDiagnostics } from "../report/client-events.ts";
 import { messageOf } from "../report/outcome.ts";
 import { seconds } from "../report/timeline.ts";
-import { type Guest, runAs, runOutside } from "../sandbox/guest.ts";
+import { bindTo, type Guest, runAs, runOutside } from "../sandbox/guest.ts";
 import { simEnvironment } from "../transport/sim-environment.ts";
 import type { ProcessContext } from "../types.ts";
 import { SimNode } from "../world/sim-node.ts";
@@ -25,8 +32,21 @@ const STOP_TIMEOUT_MS = 30_000;
 /** Runs each event of its process as the guest's code. */
 class GuestNode extends SimNode {
   guest: Guest | undefined;
+  /** The real process's, before this node's current event. */
+  #before: { readonly exitCode: typeof process.exitCode } | undefined;
+
+  /** Called after each event, because `process.exitCode` cannot be replaced. */
+  checkExitCode(): void {
+    const before = this.#before;
+    this.#before = undefined;
+    if (before === undefined || before.exitCode === process.exitCode) return;
+    const code = Number(process.exitCode ?? 0);
+    process.exitCode = before.exitCode;
+    if (code !== 0) this.guest?.onError(`It set process.exitCode to ${code}.`);
+  }
 
   override take(event: SimEvent): void {
+    this.#before = { exitCode: process.exitCode };
     runAs(this.guest as Guest, () => super.take(event));
   }
 }
@@ -38,7 +58,7 @@ export class Machine {
   readonly #stage: Stage;
   readonly #program: Program;
   /** Asks the current process to end. */
-  #terminate: () => void = () => {};
+  #terminate: (osSignal: StopOptions["signal"]) => void = () => {};
   #isStopped = false;
   readonly #crashHooks = new Set<() => unknown>();
 
@@ -51,6 +71,7 @@ export class Machine {
     this.#stage = stage;
     this.#program = program;
     stage.attach(this.node);
+    world.observers.push(() => this.node.checkExitCode());
     this.node.onEnd.push(() => {
       this.cleanUp();
       for (const hook of this.#crashHooks) stage.runAsTest(hook);
@@ -81,9 +102,13 @@ export class Machine {
       else this.#stage.runAsTest(entry);
       return () => void this.#crashHooks.delete(entry);
     };
+    const bind: ProcessContext["bind"] = (callback) => {
+      checkFunction("callback", callback);
+      return bindTo(guest, callback);
+    };
     const run = async (): Promise<void> => {
       try {
-        await main({ clientOptions, name, instance, onCrash, signal, sleep });
+        await main({ bind, clientOptions, name, instance, onCrash, signal, sleep });
       } catch (thrown) {
         if (!(signal.aborted && isAbort(thrown))) guest.onError(thrown);
       }
@@ -98,10 +123,12 @@ export class Machine {
     incarnation.later(0, "compute", "main", () => {
       returned = run();
     });
-    this.#terminate = () => {
+    this.#terminate = (osSignal) => {
       guest.log("is asked to stop");
       incarnation.later(0, "compute", "stop", () => {
         stopping.abort();
+        // Such a listener ends the process itself.
+        if (osSignal !== undefined && guest.events.emit(osSignal, osSignal)) return;
         void returned?.then(() => exit("has stopped"));
       });
       this.#stage.afterRunning(STOP_TIMEOUT_MS, () => exit("is killed, because it did not stop"));
@@ -113,9 +140,9 @@ export class Machine {
     if (!this.#isStopped) this.start();
   }
 
-  stop(): void {
+  stop(osSignal: StopOptions["signal"]): void {
     this.#isStopped = true;
-    this.#terminate();
+    this.#terminate(osSignal);
   }
 
   crash({ downMs = RESTART_MS, powerLoss, wipe }: CrashOptions): void {
@@ -147,12 +174,14 @@ export class Machine {
       if (incarnation.alive) stage.timeline.add(name, text);
     };
     const isProcess = name !== "test";
-    const diagnostics = timelineDiagnostics(log, ({ partitions }) =>
-      stage.workload.noteAssignment(name, partitions),
+    const diagnostics = timelineDiagnostics(log, (event) =>
+      stage.workload.noteAssignment(name, event),
     );
     const guest: Guest = {
       isProcess,
       cleanups: [],
+      events: new EventEmitter(),
+      ranInEvent: -1,
       incarnation,
       ports,
       clientOptions: {

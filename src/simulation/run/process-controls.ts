@@ -7,6 +7,7 @@ import {
   parseCrashOptions,
   parseInstanceOptions,
   parseProcessOptions,
+  parseStopOptions,
 } from "../options.ts";
 import { seconds } from "../report/timeline.ts";
 import type { SimulatedProcess, Simulation } from "../types.ts";
@@ -70,8 +71,9 @@ function processControls(stage: Stage, instances: readonly Machine[]): Simulated
       };
     },
     async stop(options) {
-      const processes = chosen(options).map((machine) => {
-        machine.stop();
+      const { instance, signal } = parseStopOptions(options);
+      const processes = chosen({ instance }).map((machine) => {
+        machine.stop(signal);
         return machine.node.incarnation;
       });
       await waitUntil(

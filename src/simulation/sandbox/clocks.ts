@@ -1,8 +1,11 @@
 /** Gives guests the clocks of their simulated machines. */
+import { deserialize, serialize } from "node:v8";
 import { currentGuest } from "./guest.ts";
 import { type Call, Patches, REAL_PROCESS } from "./patches.ts";
 
 const NANOS_PER_SECOND = 1_000_000_000n;
+const REAL_DATE: unknown = Date;
+const SERIALIZED_DATE = serialize(new Date(0));
 
 const wallMs = ({ guest }: Call): number => guest.ports.clock.wallMs();
 const monotonicMs = ({ guest }: Call): number => guest.ports.clock.monotonicMs();
@@ -19,14 +22,53 @@ export function replaceClocksForGood(): void {
 /** For each run, because a test runner's fake timers may have replaced the clocks since. */
 export function replaceClocks(patches: Patches): void {
   patches.replace(Date, "now", wallMs);
+  const isReal = Date === REAL_DATE;
   patches.replace(globalThis, "Date", (call) => new Date(wallMs(call)).toString());
   patches.intercept(globalThis, "Date", {
     construct(target, args, subclass) {
       const guest = args.length === 0 ? currentGuest() : undefined;
-      return Reflect.construct(target, guest ? [guest.ports.clock.wallMs()] : args, subclass);
+      const given = guest ? [guest.ports.clock.wallMs()] : args;
+      const ms: unknown = typeof given[0] === "string" ? Date.parse(given[0]) : given[0];
+      if (!isReal || given.length !== 1 || typeof ms !== "number")
+        return Reflect.construct(target, given, subclass);
+      // The probe on the real constructor costs 0.1 ms per call, so the common forms avoid it.
+      const date: Date = deserialize(SERIALIZED_DATE);
+      date.setTime(ms);
+      return Object.setPrototypeOf(date, subclass.prototype);
     },
   });
   replaceMonotonicClocks(patches);
+  replaceImplicitClocks(patches);
+}
+
+/** These read the time without calling any of the clock functions. */
+function replaceImplicitClocks(patches: Patches): void {
+  const { timeOrigin } = performance;
+  patches.define(performance, "timeOrigin", {
+    get() {
+      const clock = currentGuest()?.ports.clock;
+      return clock ? clock.wallMs() - clock.monotonicMs() : timeOrigin;
+    },
+  });
+  patches.replace(performance, "mark", (call, name: string, options?: object) =>
+    call.original([name, { startTime: monotonicMs(call), ...options }]),
+  );
+  patches.replace(performance, "measure", (call, name: string, start: unknown, end: unknown) =>
+    typeof start === "object"
+      ? call.original()
+      : call.original([name, { start, end: end ?? monotonicMs(call) }]),
+  );
+  const { prototype } = Intl.DateTimeFormat;
+  const getFormat = Object.getOwnPropertyDescriptor(prototype, "format")?.get;
+  patches.define(prototype, "format", {
+    get() {
+      const format = getFormat?.call(this);
+      return (date: unknown = currentGuest()?.ports.clock.wallMs()) => format(date);
+    },
+  });
+  patches.replace(prototype, "formatToParts", (call, date: unknown = wallMs(call)) =>
+    call.original([date]),
+  );
 }
 
 function replaceMonotonicClocks(patches: Patches): void {

@@ -2,9 +2,8 @@
  * Keeps a crashed or frozen process from running when other code settles a promise that it awaits.
  * The world withholds only the process's own timers and I/O.
  */
-import { EventEmitter } from "node:events";
 import { runInThisContext } from "node:vm";
-import { currentGuest, type Guest } from "./guest.ts";
+import { canRun, currentGuest, type Guest } from "./guest.ts";
 import type { Patches } from "./patches.ts";
 
 export function guardContinuations(patches: Patches): void {
@@ -19,7 +18,6 @@ export function guardContinuations(patches: Patches): void {
       },
     });
   }
-  removeListenersAtEnd(patches);
 }
 
 /** `await` calls `then` only if the promise's `constructor` is not `Promise` (ECMA-262, PromiseResolve). */
@@ -38,26 +36,10 @@ function routeAwaitThroughThen(patches: Patches, realm: PromiseConstructor): voi
   });
 }
 
-function guarded({ incarnation }: Guest, handler: unknown): unknown {
+function guarded(guest: Guest, handler: unknown): unknown {
   if (typeof handler !== "function") return handler;
   return (value: unknown): unknown =>
-    incarnation.alive && !incarnation.node.paused
+    canRun(guest)
       ? handler(value)
-      : incarnation.promise(0, "compute", "continuation", () => handler(value));
-}
-
-/** A shared emitter, or `process`, would otherwise call into a process that has ended. */
-function removeListenersAtEnd(patches: Patches): void {
-  for (const name of ["on", "addListener", "prependListener"]) {
-    patches.replace(
-      EventEmitter.prototype,
-      name,
-      ({ guest, original, receiver }, event: string, listener: () => void) => {
-        const result = original();
-        if (guest.isProcess)
-          guest.cleanups.push(() => (receiver as EventEmitter).removeListener(event, listener));
-        return result;
-      },
-    );
-  }
+      : guest.incarnation.promise(0, "compute", "continuation", () => handler(value));
 }

@@ -11,9 +11,9 @@ import timers from "node:timers";
 import { MessagePort } from "node:worker_threads";
 import { systemRandom } from "../../adapters/system/system-random.ts";
 import { GrpcTransport } from "../../client/cluster/grpc-transport.ts";
-import { currentGuest, type Guest, runOutside } from "./guest.ts";
+import { canRun, currentGuest, type Guest, runOutside } from "./guest.ts";
 import type { Call, Patches } from "./patches.ts";
-import { errorWithLongStack, isApplication, placesOf } from "./stacks.ts";
+import { errorWithLongStack, isApplication, isApplicationRunning, placesOf } from "./stacks.ts";
 
 const USE_A_FAKE = "Do that before simulate(), or use a fake that works in memory.";
 const TIMER =
@@ -26,6 +26,8 @@ const THREAD = `It used another thread or process. ${USE_A_FAKE}`;
 const CLIENT =
   "It used a client without the simulated environment. Pass all of clientOptions to the client.";
 const PROMISE = `It awaited a promise that was settled from outside, such as that of an import(). ${USE_A_FAKE}`;
+const THENABLE =
+  "It ran on while it was crashed or frozen, because a thenable or callback resumed it. Wrap the thenable in Promise.resolve(), or the callback in the process's bind().";
 
 /** By the type of Node's async resource. */
 const EXPLANATIONS: readonly (readonly [RegExp, string])[] = [
@@ -42,7 +44,11 @@ const SYNCHRONOUS =
   /(Sync|\bsyncBufferWrapper)\b.* \(node:(zlib|internal\/crypto\/(?!random|keygen))/;
 
 export function detectEscapes(patches: Patches): void {
-  const hook = createHook({ init: checkResource, before: checkResumption }).enable();
+  const hook = createHook({
+    init: checkResource,
+    before: checkResumption,
+    promiseResolve: checkCanRun,
+  }).enable();
   patches.onRestore(() => hook.disable());
   forbidUnseenCalls(patches);
   allowOutput(patches);
@@ -54,6 +60,7 @@ function checkResource(_id: number, type: string, _trigger: number, resource: ob
   if (MICROTASKS.has(type) || resource instanceof AsyncResource) {
     // Unlike the `before` hook, this one has the application's code on its stack.
     checkResumption();
+    checkCanRun();
     return;
   }
   // A signal handler is harmless, because the simulation sends no signals.
@@ -72,7 +79,22 @@ function checkResource(_id: number, type: string, _trigger: number, resource: ob
 /** A guest's code may run only within an event of its world. */
 function checkResumption(): void {
   const guest = currentGuest();
-  if (guest?.incarnation.world.isInTurn === false) guest.onEscape(errorWithLongStack(PROMISE));
+  if (guest === undefined) return;
+  const { world } = guest.incarnation;
+  if (!world.isInTurn) guest.onEscape(errorWithLongStack(PROMISE));
+  if (canRun(guest)) guest.ranInEvent = world.eventsCount;
+}
+
+/** `await` gives a thenable a callback that nothing can hold back. A process that ends itself may finish its event. */
+function checkCanRun(): void {
+  const guest = currentGuest();
+  if (
+    !guest?.isProcess ||
+    canRun(guest) ||
+    guest.ranInEvent === guest.incarnation.world.eventsCount
+  )
+    return;
+  if (isApplicationRunning()) guest.onEscape(errorWithLongStack(THENABLE));
 }
 
 /** Calls that create no async resource, or only after the caller has left the stack. */

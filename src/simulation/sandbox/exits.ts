@@ -13,6 +13,9 @@ export function replaceExits(patches: Patches): void {
     const exit = (guest: Guest, given: unknown): never => {
       const code = Number(given ?? (owner.exitCode === exitCode ? 0 : (owner.exitCode ?? 0)));
       owner.exitCode = exitCode;
+      const listeners = guest.events.listeners("exit");
+      guest.events.removeAllListeners("exit");
+      for (const listener of listeners) listener(code);
       return end(guest, code, `process.exit(${code})`);
     };
     for (const name of ["exit", "reallyExit"])
@@ -32,6 +35,12 @@ export function replaceExits(patches: Patches): void {
       ({ guest, original }, pid: unknown, signal: NodeJS.Signals | number = "SIGTERM") => {
         const number = typeof signal === "number" ? signal : constants.signals[signal];
         if (Number(pid) !== owner.pid || !number) return original();
+        if (signal !== "SIGKILL" && guest.events.listenerCount(String(signal)) > 0) {
+          guest.incarnation.later(0, "compute", "signal", () =>
+            guest.events.emit(String(signal), signal, number),
+          );
+          return true;
+        }
         return end(guest, SIGNAL_CODE_BASE + number, `process.kill(process.pid, ${signal})`);
       },
     );

@@ -1,5 +1,6 @@
 /** Which simulated process the running code belongs to. */
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { EventEmitter } from "node:events";
 import type { Prng } from "../../core/base/prng.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { SimulatedClientOptions } from "../types.ts";
@@ -13,6 +14,10 @@ export interface Guest {
   readonly prng: Prng;
   /** False for the test function, which never crashes or freezes. */
   readonly isProcess: boolean;
+  /** Has its listeners for signals and for "exit". */
+  readonly events: EventEmitter;
+  /** The world's last event in which its code was seen to run, while it could. */
+  ranInEvent: number;
   /** Called when the process or the run ends. */
   readonly cleanups: (() => void)[];
   /** Its code called `process.exit`. The error has the line. */
@@ -36,11 +41,38 @@ export function currentGuest(): Guest | undefined {
 
 /** Runs `action`, and all that it goes on to await, as the guest's code. */
 export function runAs(guest: Guest, action: () => void): void {
+  if (canRun(guest)) guest.ranInEvent = guest.incarnation.world.eventsCount;
   try {
     storage.run(guest, action);
   } catch (thrown) {
     guest.onError(thrown);
   }
+}
+
+export function canRun({ incarnation }: Guest): boolean {
+  return incarnation.alive && !incarnation.node.paused;
+}
+
+/** See `ProcessContext.bind`. */
+export function bindTo<Args extends unknown[]>(
+  guest: Guest,
+  callback: (...args: Args) => unknown,
+): (this: unknown, ...args: Args) => unknown {
+  const { incarnation } = guest;
+  return function (...args) {
+    if (!incarnation.alive) return undefined;
+    const call = (): unknown => callback.apply(this, args);
+    const caller = currentGuest();
+    if (caller === guest || caller === undefined) return call();
+    // A module's emitter can outlive the run.
+    if (caller.incarnation.world !== incarnation.world) return undefined;
+    if (!canRun(guest)) return incarnation.promise(0, "compute", "callback", call);
+    let result: unknown;
+    runAs(guest, () => {
+      result = call();
+    });
+    return result;
+  };
 }
 
 /** Runs `action` with the real clock and real I/O. */

@@ -20,32 +20,62 @@ export const ID_LIBRARY_PROBES: readonly SourceProbe[] = [
   {
     file: uuid("v4"),
     statement: /if \((_?native[\w.]*)\.randomUUID/,
-    expression: "$1",
+    expression: "$call($1)",
     onValue: (native) => Object.assign(native, { randomUUID: () => crypto.randomUUID() }),
   },
+  // uuid up to 10
+  perProcess(uuid("v1"), /let i = .*buf && offset/, {
+    _nodeId: undefined,
+    _clockseq: undefined,
+    _lastMSecs: 0,
+    _lastNSecs: 0,
+  }),
+  perProcess(uuid("v7"), /let i = .*buf && offset/, { _seqLow: null, _seqHigh: null, _msecs: 0 }),
   // uuid from 11
-  {
-    file: uuid("v1|v7"),
-    statement: /updateV\dState\(_state/,
-    expression: "_state",
-    onValue: switchState,
-  },
+  perProcess(
+    uuid("v1|v7"),
+    /updateV\dState\(_state/,
+    Object.fromEntries(
+      ["msecs", "nsecs", "seq", "node", "clockseq"].map((name) => [`_state.${name}`, undefined]),
+    ),
+  ),
+  ...[/\(defaultGenerator \|\|.*generate\(/, /\(defaultGenerator \|\|.*generateV4\(/].map(
+    (statement) =>
+      perProcess(/\/node_modules\/uuidv7\/dist\/index\.c?js$/, statement, {
+        defaultGenerator: undefined,
+      }),
+  ),
 ];
 
 interface Copies {
-  /** The guest whose values the object has. The object itself stands for code outside a simulation. */
+  /** The guest whose values the variables have. `OUTSIDE` stands for other code. */
   owner: object;
   readonly byOwner: WeakMap<object, object>;
 }
 
-const states = new WeakMap<object, Copies>();
+const OUTSIDE = {};
+/** By script id. */
+const modules = new Map<unknown, Copies>();
 
-/** Gives each process its own values in a module's object, as if it had loaded the module itself. */
-function switchState(state: object): void {
-  const copies = states.get(state) ?? { owner: state, byOwner: new WeakMap() };
-  states.set(state, copies);
-  copies.byOwner.set(copies.owner, { ...state });
-  copies.owner = currentGuest() ?? state;
-  for (const key of Object.keys(state)) Reflect.deleteProperty(state, key);
-  Object.assign(state, copies.byOwner.get(copies.owner));
+/**
+ * Gives each process its own values of a module's variables, as if it had loaded the module itself.
+ */
+function perProcess(
+  file: RegExp,
+  statement: RegExp,
+  initial: Readonly<Record<string, unknown>>,
+): SourceProbe {
+  const variables = `[${Object.keys(initial).join()}]`;
+  return {
+    file,
+    statement,
+    expression: `${variables} = $call($script, ${variables})`,
+    onValue(module, values) {
+      const copies = modules.get(module) ?? { owner: OUTSIDE, byOwner: new WeakMap() };
+      modules.set(module, copies);
+      copies.byOwner.set(copies.owner, values);
+      copies.owner = currentGuest() ?? OUTSIDE;
+      return copies.byOwner.get(copies.owner) ?? Object.values(initial);
+    },
+  };
 }

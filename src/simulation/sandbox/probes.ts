@@ -11,6 +11,8 @@ import { type Patches, REAL_PROCESS } from "./patches.ts";
 /** Calls `onCall` before each call of `target`. */
 export interface CallProbe {
   readonly target: unknown;
+  /** An expression that selects the calls. Default all. */
+  readonly when?: string | undefined;
   readonly onCall: () => void;
 }
 
@@ -18,10 +20,9 @@ export interface CallProbe {
 export interface SourceProbe {
   readonly file: RegExp;
   readonly statement: RegExp;
-  /** `$1` is the first group of `statement`. */
+  /** `$1` is the first group of `statement`, `$script` is the script's id, and `$call` is `onValue`. */
   readonly expression: string;
-  /** Gets the expression's value. */
-  readonly onValue?: (value: object) => void;
+  readonly onValue?: (...values: [object, object]) => unknown;
 }
 
 /** Connecting takes about 0.3 s and discards optimized code, so consecutive tests share a session. */
@@ -75,7 +76,7 @@ export class Probes {
       this.#post("Debugger.setBreakpointOnFunctionCall", {
         objectId: this.#post<Runtime.EvaluateReturnType>("Runtime.evaluate", { expression })?.result
           .objectId,
-        condition: `void ${this.#nameOf(probe)}.onCall()`,
+        condition: `${probe.when ?? true} && void ${this.#nameOf(probe)}.onCall()`,
       });
     }
   }
@@ -89,14 +90,17 @@ export class Probes {
       const found = probe.statement.exec(script?.scriptSource ?? "");
       if (found === null) continue;
       const before = found.input.slice(0, found.index).split("\n");
-      const expression = probe.expression.replace("$1", found[1] ?? "");
+      const expression = probe.expression
+        .replace("$1", found[1] ?? "")
+        .replace("$script", scriptId)
+        .replace("$call", `${this.#nameOf(probe)}.onValue`);
       this.#post("Debugger.setBreakpoint", {
         location: {
           scriptId,
           lineNumber: startLine + before.length - 1,
           columnNumber: before.at(-1)?.length,
         },
-        condition: `void ${probe.onValue ? `${this.#nameOf(probe)}.onValue` : ""}(${expression})`,
+        condition: `void (${expression})`,
       });
     }
   }

@@ -1,6 +1,16 @@
 /** Gives guests random values that depend only on the seed. */
 import crypto from "node:crypto";
-import type { Call, Patches } from "./patches.ts";
+import nodeModule from "node:module";
+import { type Call, Patches, REAL_PROCESS } from "./patches.ts";
+
+/** As `replaceClocksForGood`, for code such as `const { randomUUID } = require("node:crypto")`. */
+export function replaceRandomnessForGood(): void {
+  if (process !== REAL_PROCESS) new Patches().replace(Math, "random", fraction);
+  else {
+    replaceRandomness(new Patches());
+    nodeModule.syncBuiltinESMExports();
+  }
+}
 
 export function replaceRandomness(patches: Patches): void {
   patches.replace(Math, "random", fraction);

@@ -7,9 +7,10 @@ import { detectEscapes } from "./escapes.ts";
 import { replaceExits } from "./exits.ts";
 import { type Guest, runAs, stopTracking } from "./guest.ts";
 import { ID_LIBRARY_PROBES } from "./id-libraries.ts";
+import { bindListeners } from "./listeners.ts";
 import { Patches, REAL_PROCESS } from "./patches.ts";
 import { Probes } from "./probes.ts";
-import { replaceRandomness } from "./randomness.ts";
+import { replaceRandomness, replaceRandomnessForGood } from "./randomness.ts";
 import { SAVED_CLOCK_PROBES } from "./saved-clocks.ts";
 import { replaceTimers } from "./timers.ts";
 
@@ -18,6 +19,7 @@ const probes = new Probes([...SAVED_CLOCK_PROBES, ...ID_LIBRARY_PROBES]);
 let runsCount = 0;
 
 replaceClocksForGood();
+replaceRandomnessForGood();
 
 export async function withSandbox<Result>(run: () => Promise<Result>): Promise<Result> {
   try {
@@ -38,6 +40,7 @@ function install(): void {
   replaceRandomness(patches);
   replaceExits(patches);
   guardContinuations(patches);
+  bindListeners(patches);
   patches.replace(
     HttpClient.prototype,
     "request",
@@ -58,7 +61,7 @@ function catchErrors(): void {
   const guard = (owner: object, name: string): void =>
     patches.replace(owner, name, ({ guest, original }, callback: unknown, ...args: unknown[]) => {
       if (typeof callback !== "function") return original();
-      return original([() => runAs(guest, () => callback(...args))]);
+      return original([() => runAs(guest, () => guest.incarnation.alive && callback(...args))]);
     });
   guard(globalThis, "queueMicrotask");
   for (const owner of new Set([process, REAL_PROCESS])) guard(owner, "nextTick");

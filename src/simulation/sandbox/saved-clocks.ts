@@ -4,6 +4,7 @@ import type { CallProbe } from "./probes.ts";
 import { isApplication, placesOf } from "./stacks.ts";
 
 const CLOCKS = {
+  Date,
   "Date.now": Date.now,
   "performance.now": performance.now,
   "process.hrtime": process.hrtime,
@@ -15,13 +16,21 @@ const EXEMPT = /^node:|[\\/]node_modules[\\/]@?(vitest|jest|mocha|sinon)/;
 const warnedPlaces = new Set<string>();
 
 export const SAVED_CLOCK_PROBES: readonly CallProbe[] = Object.entries(CLOCKS).map(
-  ([name, target]) => ({ target, onCall: () => report(name, target) }),
+  ([name, target]) => ({
+    target,
+    when: name === "Date" ? "arguments.length === 0" : undefined,
+    onCall: () => report(name, target),
+  }),
 );
 
 function report(name: string, clock: () => unknown): void {
   const guest = currentGuest();
   if (guest === undefined) return;
-  const problem = `read the real clock, through a saved ${name}. Import ottla/simulation before the module that saves it.`;
+  const advice =
+    name === "Date"
+      ? "Pass Date.now() to the constructor."
+      : "Import ottla/simulation before the module that saves it.";
+  const problem = `read the real clock, through a saved ${name}. ${advice}`;
   const error = new Error(`It ${problem}`);
   Error.captureStackTrace(error, clock);
   const [place] = placesOf(error);

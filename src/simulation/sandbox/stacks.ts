@@ -30,3 +30,18 @@ export function placesOf(thrown: unknown): string[] {
 export function isApplication(place: string): boolean {
   return !/^node:|[\\/]node_modules[\\/]/.test(place);
 }
+
+/** Leaves out async frames, which only wait. Test runners drop that mark when they format a stack. */
+export function isApplicationRunning(): boolean {
+  const { prepareStackTrace } = Error;
+  Error.prepareStackTrace = (_error, sites) =>
+    sites
+      .map((site) => `  at ${site}`)
+      .filter((line) => !line.startsWith("  at async "))
+      .join("\n");
+  try {
+    return placesOf(errorWithLongStack("")).some(isApplication);
+  } finally {
+    Error.prepareStackTrace = prepareStackTrace;
+  }
+}

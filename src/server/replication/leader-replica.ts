@@ -41,6 +41,8 @@ export interface LeaderReplicaOptions {
   readonly onIsrDue: (replica: LeaderReplica) => void;
   /** Called when the log refuses an append because the disk is full. */
   readonly onDiskFull: () => void;
+  /** Called after a deletion. By then the replica may be a follower, or lead in a later epoch. */
+  readonly onDeleted: () => void;
 }
 
 /** A follower leaves the ISR if its fetch stream stays broken for this long. */
@@ -60,6 +62,7 @@ export class LeaderReplica implements ReadableReplica {
   readonly #cleaned: FollowersCleaned;
   readonly #onIsrDue: (replica: LeaderReplica) => void;
   readonly #onDiskFull: () => void;
+  readonly #onDeleted: () => void;
   readonly #feeds = new Map<BrokerId, FollowerListener>();
   readonly #readers = new Set<LeaderListener>();
   /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for the disk. */
@@ -91,6 +94,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#state = state;
     this.#onIsrDue = options.onIsrDue;
     this.#onDiskFull = options.onDiskFull;
+    this.#onDeleted = options.onDeleted;
     this.diskMovedMs = ports.clock.monotonicMs();
     this.#cleaned = new FollowersCleaned(options.self, state.replicas, log.compaction);
     this.#core = new PartitionLeader({
@@ -325,7 +329,7 @@ export class LeaderReplica implements ReadableReplica {
       );
     }
     await this.log.raiseLogStart(offset);
-    this.onLogStartRaised();
+    this.#onDeleted();
   }
 
   onLogStartRaised(): void {

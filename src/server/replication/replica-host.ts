@@ -476,6 +476,7 @@ export class ReplicaHost {
       lagTimeMaxMs: this.#owner.lagTimeMaxMs,
       onIsrDue: (replica) => this.#owner.onIsrDue(replica),
       onDiskFull: () => this.#onDiskFull(),
+      onDeleted: () => this.#onLogStartRaised(),
     });
     const leader = this.#leader;
     this.#owner.onLeaderStarted(leader);
@@ -623,10 +624,9 @@ export class ReplicaHost {
       })
       .then(() => {
         this.#raisingStart = undefined;
-        if (this.#log !== log || this.#follower === undefined) return;
-        this.#follower.advance();
-        // A DeleteRecords request on the leader may be waiting for this report.
-        this.#owner.onFollowerDurable(this.#follower);
+        if (this.#log !== log) return;
+        this.#follower?.advance();
+        this.#onLogStartRaised();
       });
   }
 }

@@ -593,6 +593,30 @@ describe("log start", () => {
     await cluster.until(() => cluster.leader(1)?.lowWatermark === 3);
   });
 
+  test.each([
+    { slow: 1, change: "the leader has become a follower" },
+    { slow: 2, change: "a follower has become the leader" },
+  ])("a deletion counts if it ends after $change", async ({ slow }) => {
+    await cluster.begin(image([partition()]));
+    cluster.append(1, "a");
+    await cluster.until(() => cluster.leader(1)?.highWatermark === 1);
+    const log = cluster.log(slow);
+    const raise = log.raiseLogStart.bind(log);
+    let finish = (): void => undefined;
+    const written = new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+    log.raiseLogStart = (offset) => written.then(() => raise(offset));
+    const deleting = cluster.leader(1)?.raiseLogStart(1);
+    await cluster.run(500);
+    cluster.publish(image([partition({ leader: 2, leaderEpoch: 2, partitionEpoch: 2 })]));
+    await cluster.run(500);
+    finish();
+    await deleting;
+    if (slow === 1) await cluster.leader(2)?.raiseLogStart(1);
+    await cluster.until(() => cluster.leader(2)?.lowWatermark === 1);
+  });
+
   test("delete-records that comes to no end in time is refused", async () => {
     await cluster.begin(image([partition()]));
     cluster.append(1, "a");

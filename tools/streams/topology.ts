@@ -75,7 +75,7 @@ export function applicationOf(
       case "stream":
         return withoutEnd(topology.stream(topic(name, numbers), time));
       case "table":
-        return topology.table(topic(name, numbers), time);
+        return topology.table(topic(name, { key: codecs.string, value: number }), time);
       case "filter":
         return stream.filter((value) => keeps(step, value));
       case "map":

@@ -73,6 +73,12 @@ export class BatchMeter implements RowMeter {
     if (this.#keepsUpdates) this.#updateBytes += bytes;
   }
 
+  /** Each result of a join can hold its own copy of the row that it was joined with. */
+  onDecode(bytes: number): void {
+    const label = this.#step?.label;
+    if (label === "join" || label === "leftJoin") this.#updateBytes += bytes;
+  }
+
   /** The `check` of `drive`. */
   check(signal: AbortSignal): Promise<void> | undefined {
     if (this.#isDivisible && this.#updateBytes > MAX_UPDATE_BYTES) throw new OversizedBatch();

@@ -37,6 +37,7 @@ type Serialized = Uint8Array | string;
 export class TopicFormat implements Format {
   /** The codec is known to read whatever it writes. */
   readonly isPlain: boolean;
+  #onDecode: ((bytes: number) => void) | undefined;
   readonly #codec: Codec<unknown>;
   readonly #context: DeserializerContext;
   readonly #parseAscii: ((text: string) => unknown) | undefined;
@@ -46,6 +47,12 @@ export class TopicFormat implements Format {
     this.#codec = codec;
     this.#context = { topic, headers: [] };
     this.#parseAscii = ASCII_PARSERS.get(codec.deserializer);
+  }
+
+  /** Reports the size of everything that `decode` is given. */
+  metered(onDecode: (bytes: number) => void): this {
+    this.#onDecode = onDecode;
+    return this;
   }
 
   serialize(value: unknown): Serialized | PromiseLike<Serialized> {
@@ -64,6 +71,7 @@ export class TopicFormat implements Format {
   }
 
   decode(data: Binary, context = this.#context): unknown {
+    this.#onDecode?.(data.length);
     if (this.#parseAscii !== undefined && !NOT_ASCII.test(data)) return this.#parseAscii(data);
     return this.#codec.deserializer(bytesOf(data), context);
   }

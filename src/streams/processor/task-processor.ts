@@ -251,10 +251,11 @@ export class TaskProcessor implements Processor {
 
   #parts(naming: Naming, timing: Timing): TaskParts {
     const options = this.#options;
+    const onDecode = (bytes: number): void => this.#meter.onDecode(bytes);
     const checked = ({ store }: Step, format: TopicFormat): CheckedState =>
       new CheckedState(
         store!.name,
-        format,
+        format.metered(onDecode),
         options.limitOf?.(naming.changelog(store!)),
         (event, error) => this.#input!.fail(event, error),
         options.alert,
@@ -285,7 +286,8 @@ export class TaskProcessor implements Processor {
           new TopicFormat(internalCodec(codec), `${naming.changelog(step.store!)}-other`),
         ),
       global: (topic) => ({
-        ...naming.topicFormats(topic),
+        key: naming.topicFormats(topic).key,
+        value: naming.topicFormats(topic).value.metered(onDecode),
         *read(ids) {
           if (ids.length === 0) return new Map();
           const read = options.readGlobal(topic.name, ids.map(bytesOf));

@@ -50,6 +50,27 @@ describe("a batch", () => {
     expect(calls).toBeLessThan(1_000);
   });
 
+  it.each(["table", "globalTable"] as const)(
+    "holds few copies of a large row of a %s",
+    async (kind) => {
+      const value = JSON.stringify("x".repeat(1 << 20));
+      const topology = new Topology();
+      const table = topology[kind](topic("rows", JSON_VALUES));
+      topology.stream(topic("in", JSON_VALUES)).join(table as never, (_, row) => row);
+      const task = new StreamTask(topology, {
+        batchSize: new BatchSize(),
+        readGlobal: async () => [Buffer.from(value)],
+      });
+      if (kind === "table")
+        task.add("rows", [
+          { key: "a", value, timestamp: 0 },
+          { key: "b", value: "1", timestamp: 9 },
+        ]);
+      task.add("in", records(Array(200).fill(1)));
+      await expect(task.drain()).rejects.toBeInstanceOf(OversizedBatch);
+    },
+  );
+
   it("holds few copies of a large state", async () => {
     const batchSize = new BatchSize();
     const large = { initial: () => "", add: () => "x".repeat(1 << 20), value: codecs.string };

@@ -182,7 +182,12 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
         })
         .to(numbers("out"));
       stage.start("one", topology, SHORT);
-      await stage.until(() => stage.output.length > 50, true);
+      await stage.until(() => stage.output.length > 0, true);
+      while (stage.output.length < 100) {
+        const [committed] = await stage.admin.listGroupOffsets("app");
+        assert.notEqual(committed?.offset, values.length, "unprocessed records were committed");
+        await stage.sleep(20);
+      }
       const one = stage.start("one", topology, SHORT);
       await stage.outputIs(...values);
       await stage.send("in", "a", -1);

@@ -28,7 +28,7 @@ test("ids of nanoid and uuid depend only on the seed, although they were used be
     app.crash({ downMs: 0 });
     await sim.runFor(10);
     const ordered = Array.from({ length: 10 }, () => v7());
-    expect(ordered.toSorted()).toEqual(ordered);
+    expect(ordered.toSorted((one, other) => (one < other ? -1 : 1))).toEqual(ordered);
     expect(Number.parseInt(v7().replace("-", "").slice(0, 12), 16)).toBe(Date.now());
   };
   draw();

@@ -316,7 +316,12 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.write(TOPIC, 3, "commit");
       await it.until("only the marker is not uploaded", () => it.tieredEnd(TOPIC) === 7);
       await it.rollBack(WHOLE_DISK);
-      it.remove(it.keys(".log").sort().slice(-1));
+      it.remove(
+        it
+          .keys(".log")
+          .sort((one, other) => (one < other ? -1 : 1))
+          .slice(-1),
+      );
       await it.recover();
       await it.write(TOPIC, 1);
       it.expect("the marker has offset 7 again", [...it.ledger.get(TOPIC)!.keys()].at(-1), 8);

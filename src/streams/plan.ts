@@ -5,7 +5,7 @@ import type { Entry } from "../ports/key-value-store.ts";
 import type { Dropped } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
 import type { InputRecord } from "./core/time/input.ts";
-import type { Stamp } from "./core/time/stamps.ts";
+import type { Progress, Stamp } from "./core/time/stamps.ts";
 
 export type { InputRecord };
 
@@ -178,8 +178,8 @@ export interface Inputs {
     seen: ReadonlyMap<string, number>,
     ends: ReadonlyMap<string, number>,
   ): (() => void) | undefined;
-  /** The records to send after all outputs of a transaction. */
-  takeProgress(): readonly OutputRecord[];
+  /** The watermarks to send after all outputs of a transaction. */
+  takeProgress(): readonly Progress[];
   /** The text to commit with a source's offset. */
   note(topic: string, offset: number): string;
 }

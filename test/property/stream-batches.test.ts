@@ -14,6 +14,7 @@ import type {
 import { compile } from "../../src/streams/processor/compile.ts";
 import { MemoryState } from "../../src/streams/processor/memory-state.ts";
 import { copy } from "../../src/streams/processor/memory-task.ts";
+import { progressRecords } from "../../src/streams/processor/progress-records.ts";
 import { type Case, GLOBAL_TOPIC, randomCase } from "../../tools/differential/streams/cases.ts";
 import { topologyOf } from "../../tools/differential/streams/topologies.ts";
 
@@ -106,7 +107,11 @@ function* task(
     if (open === undefined) return isBusy;
     if (prng?.chance(1, 20)) start();
     else if (!prng?.chance(1, 2)) {
-      for (const record of [...open, ...inputs.takeProgress()]) logs.append(record);
+      for (const record of [
+        ...open,
+        ...progressRecords(inputs.takeProgress(), () => PARTITIONS.length, 0),
+      ])
+        logs.append(record);
       for (const topic of topics) {
         const offset = inputs.pendingOffset(topic) ?? positions.get(topic)!;
         committed.set(topic, { offset, note: inputs.note(topic, offset) });

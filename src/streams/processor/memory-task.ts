@@ -1,4 +1,5 @@
 /** A task whose input partitions and state are in memory, for `TestDriver`. */
+
 import type {
   BatchResult,
   InputRecord,
@@ -8,6 +9,7 @@ import type {
   Subtopology,
 } from "../plan.ts";
 import { MemoryState } from "./memory-state.ts";
+import { progressRecords } from "./progress-records.ts";
 
 const READ_RECORDS = 2_000;
 
@@ -22,10 +24,12 @@ export class MemoryTask {
   readonly state = new MemoryState();
   readonly processor: Processor;
   readonly #partition: number;
+  readonly #tasksOf: ProcessorOptions["tasksOf"];
   readonly #logs = new Map<string, Log>();
 
   constructor(subtopology: Subtopology, options: Omit<ProcessorOptions, "state" | "hasUnfetched">) {
     this.#partition = options.partition;
+    this.#tasksOf = options.tasksOf;
     for (const { topic } of subtopology.sources)
       this.#logs.set(topic, { records: [], end: 0, position: 0 });
     const hasUnfetched = (topic: string): boolean =>
@@ -54,7 +58,12 @@ export class MemoryTask {
     const result = await processor.process(signal);
     this.state.apply(processor.takeChanges());
     processor.changesStored();
-    return { ...result, outputs: result.outputs.concat(processor.inputs.takeProgress()) };
+    return {
+      ...result,
+      outputs: result.outputs.concat(
+        progressRecords(processor.inputs.takeProgress(), this.#tasksOf, 0),
+      ),
+    };
   }
 
   /** Declares the inputs idle that are read to their ends. Returns whether anything waited for that. */

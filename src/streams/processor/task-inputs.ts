@@ -3,8 +3,8 @@
 import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/time/input.ts";
 import { InputMerge, type Taken } from "../core/time/input-merge.ts";
 import { keepInPlace } from "../core/time/outliers.ts";
-import { HELD_BYTES, RepartitionInput } from "../core/time/repartition-input.ts";
-import { decodeNumbers, encodeNumbers, progressStamp } from "../core/time/stamps.ts";
+import { heldBytesOf, RepartitionInput } from "../core/time/repartition-input.ts";
+import { decodeNumbers, encodeNumbers, type Progress } from "../core/time/stamps.ts";
 import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
 import { TopicInput } from "../core/time/topic-input.ts";
 import type { AwaitedInput, Inputs, OutputRecord, ProcessorOptions } from "../plan.ts";
@@ -226,23 +226,14 @@ export class TaskInputs implements Inputs {
     }
   }
 
-  takeProgress(): OutputRecord[] {
-    const { partition: writer, tasksOf } = this.#options;
-    return this.#outlets.flatMap((outlet) => {
-      if (!outlet.isUnsent) return [];
-      outlet.isUnsent = false;
-      const { topic, watermark } = outlet;
-      const headers = [progressStamp(writer, watermark)];
-      const timestamp = Math.floor(this.#options.clock.wallMs());
-      return Array.from({ length: tasksOf(topic) }, (_, partition) => ({
-        topic,
-        partition,
-        key: null,
-        value: null,
-        timestamp,
-        headers,
-      }));
-    });
+  takeProgress(): Progress[] {
+    const unsent = this.#outlets.filter(({ isUnsent }) => isUnsent);
+    for (const outlet of unsent) outlet.isUnsent = false;
+    return unsent.map(({ topic, watermark }) => ({
+      topic,
+      writer: this.#options.partition,
+      ...watermark,
+    }));
   }
 
   #nextStage(): InputMerge | undefined {
@@ -288,7 +279,7 @@ export class TaskInputs implements Inputs {
 
   #source(step: Step): TaskSource {
     const timing = this.#timing;
-    const { committed, hasUnfetched, heldBytes = HELD_BYTES, tasksOf } = this.#options;
+    const { committed, hasUnfetched, heldBytes = heldBytesOf(1), tasksOf } = this.#options;
     const topic = this.#naming.topic(step.source!);
     const { note = "", offset = 0 } = committed?.get(topic) ?? {};
     const [clockMs = NO_TIME, seenMs = NO_TIME, ...saved] = decodeNumbers(note);

@@ -37,7 +37,10 @@ export class Timing {
 
   constructor(graph: Graph) {
     this.#steps = [...graph.steps];
-    const sensitive = this.#steps.filter(({ needsOrder }) => needsOrder);
+    // A topic that the topology reads back must be written in order.
+    const sensitive = this.#steps.filter(
+      ({ needsOrder, sink }) => needsOrder || (sink && !sink.isRepartition && graph.reads(sink)),
+    );
     this.#ordered = new Set(this.#upstream(sensitive));
     for (const step of this.#steps) {
       const inputs = step.joinsTable ? step.inputs.slice(0, 1) : this.#feeders(step);
@@ -46,7 +49,7 @@ export class Timing {
     }
     for (const step of this.#ordered) {
       this.#linked.unite([step, ...this.#feeders(step)]);
-      if (!step.needsOrder && !step.source?.isRepartition) continue;
+      if (!sensitive.includes(step) && !step.source?.isRepartition) continue;
       this.#timelines.unite(reachable([step], (each) => this.#timeFeeders(each)));
     }
     const stages = assignStages(this.#stageRules(sensitive));

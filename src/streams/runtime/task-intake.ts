@@ -1,4 +1,5 @@
 /** One transaction of an instance: batches of its tasks, then their changelog records and offsets. */
+
 import type { CommitOffsetMessage } from "../../client/cluster/messages.ts";
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import { deadLetterOf } from "../../client/consumer/dead-letters.ts";
@@ -8,6 +9,7 @@ import type { Timer } from "../../ports/clock.ts";
 import { OversizedBatch } from "../core/batch-size.ts";
 import type { BatchResult, OutputRecord } from "../plan.ts";
 import { explain, recordName } from "../processor/failures.ts";
+import { progressRecords } from "../processor/progress-records.ts";
 import { isTooLargeFor } from "./record-limits.ts";
 import { noCounts, type RecordCounts } from "./status.ts";
 import type { Task, TaskParts } from "./task.ts";
@@ -75,12 +77,12 @@ export class TaskIntake implements Intake<Task> {
   }
 
   async beforeCommit(output: Output): Promise<void> {
-    for (const { processor } of this.#included) {
-      this.#send(
-        { outputs: processor?.inputs.takeProgress() ?? [], processed: 0, failures: [], drops: [] },
-        output,
-      );
-    }
+    const { clients, tasksOf } = this.#parts;
+    const progress = [...this.#included].flatMap(
+      ({ processor }) => processor?.inputs.takeProgress() ?? [],
+    );
+    const outputs = progressRecords(progress, tasksOf, clients.wallMs());
+    this.#send({ outputs, processed: 0, failures: [], drops: [] }, output);
     // Every send must have ended before a task can restart.
     const results = await Promise.allSettled(
       [...this.#included].map((task) =>

@@ -11,6 +11,7 @@ import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
 import { BatchSize } from "../core/batch-size.ts";
+import { heldBytesOf } from "../core/time/repartition-input.ts";
 import type {
   BatchResult,
   InputRecord,
@@ -331,6 +332,9 @@ export class Task {
       tasksOf: this.#parts.tasksOf,
       committed: this.#noted,
       onOutlier: (record, aheadMs) => this.#parts.warnings.onOutlier(record, aheadMs),
+      heldBytes: heldBytesOf(
+        feed.driver.core.states().filter(({ topic }) => topic.endsWith("-repartition")).length,
+      ),
       leadPauseMs: LEAD_PAUSE_MS,
       state: this.#state,
       readGlobal,

@@ -125,6 +125,21 @@ describe("event time", () => {
     expect(await values(driver)).toEqual([1]);
   });
 
+  it("stays in order through a topic that the topology reads back", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .keyBy("k", () => "a", NUMBERS)
+      .to(two);
+    topology.stream(two).to(out);
+    const driver = new TestDriver(topology, { partitions: 2 });
+    await driver.send(
+      one,
+      at(1, 2, 3, 4).map((each) => ({ partition: each.value % 2, ...each })),
+    );
+    expect(await values(driver)).toEqual([1, 2, 3, 4]);
+  });
+
   it.each([Number.NaN, -1, 1.5, "1", undefined, new Date(0)])("cannot be %s", async (time) => {
     const topology = new Topology();
     topology.stream(one, { timestamp: () => time as number }).to(out);

@@ -44,7 +44,12 @@ export class InputMerge {
   get awaited(): Input | undefined {
     const { sources } = this.#options;
     const first = this.#first();
-    if (first >= 0) return this.#blocker(first);
+    if (first >= 0) {
+      if (this.#blocker(first) === undefined) return undefined;
+      // The newest record waits longest, and it also waits for the older ones.
+      const times = this.#lanes.map((lane) => lane?.head?.timeMs ?? -Infinity);
+      return this.#blocker(times.lastIndexOf(Math.max(...times))) ?? sources[first]!.input;
+    }
     return sources.find(({ input }) => input.pendingOffset !== undefined)?.input;
   }
 

@@ -13,9 +13,16 @@ import {
 } from "./input.ts";
 import { decodeNumbers, POSITION_HEADER, PROGRESS_HEADER } from "./stamps.ts";
 
-export const HELD_BYTES = 8 << 20;
+const MIN_HELD_BYTES = 2 << 20;
+const MAX_HELD_BYTES = 8 << 20;
+const SHARED_BYTES = 32 << 20;
 /** The heap that a record takes besides its key and value. */
 const RECORD_BYTES = 600;
+
+/** The memory for each of the partitions that an instance reads. */
+export function heldBytesOf(partitions: number): number {
+  return Math.max(MIN_HELD_BYTES, Math.min(SHARED_BYTES / partitions, MAX_HELD_BYTES));
+}
 
 class WriterLane extends Lane {
   /** The writer's records below this offset are queued or processed. */
@@ -94,19 +101,18 @@ export class RepartitionInput implements Input {
     const detached = new Set(this.#lanes().filter(({ cursor }) => cursor < this.#readOffset));
     for (const record of records) {
       const header = record.headers[0];
-      const isProgress = header?.key === PROGRESS_HEADER;
-      const isStamped = isProgress || header?.key === POSITION_HEADER;
-      const [writer, first = 0, second = 0] = isStamped ? decodeNumbers(String(header.value)) : [];
+      if (header?.key === PROGRESS_HEADER) {
+        this.#advance(decodeNumbers(String(header.value)), record.offset, detached);
+        continue;
+      }
+      const [writer, aheadMs = 0] =
+        header?.key === POSITION_HEADER ? decodeNumbers(String(header.value)) : [];
       const lane = writer === undefined ? this.#unstamped : this.#writer(writer);
       if (record.offset < lane.cursor || detached.has(lane)) continue;
-      if (isProgress) {
-        lane.ownMs = Math.max(lane.ownMs, first);
-        lane.othersMs = Math.max(lane.ownMs, second);
-        this.reachedMs = Math.max(this.reachedMs, first);
-      } else if (this.#isFull(lane)) {
+      if (this.#isFull(lane)) {
         lane.cursor = record.offset;
         detached.add(lane);
-      } else this.#queue(lane, record, record.timestamp + first);
+      } else this.#queue(lane, record, record.timestamp + aheadMs);
     }
     this.#readOffset = records.at(-1)!.offset + 1;
     for (const lane of this.#lanes()) {
@@ -189,6 +195,16 @@ export class RepartitionInput implements Input {
     return (
       head === undefined && ownMs < this.#writers[first]!.head!.timeMs - Number(writer > first)
     );
+  }
+
+  #advance(progress: readonly number[], offset: number, detached: ReadonlySet<Lane>): void {
+    for (let at = 0; at + 2 < progress.length; at += 3) {
+      const lane = this.#writer(progress[at]!);
+      if (offset < lane.cursor || detached.has(lane)) continue;
+      lane.ownMs = Math.max(lane.ownMs, progress[at + 1]!);
+      lane.othersMs = Math.max(lane.ownMs, progress[at + 2]!);
+      this.reachedMs = Math.max(this.reachedMs, progress[at + 1]!);
+    }
   }
 
   #queue(lane: WriterLane, record: InputRecord, timeMs: number): void {

@@ -4,7 +4,7 @@
  * | Place | Numbers |
  * |---|---|
  * | Header `ottla.at` of a repartitioned record | The writing task, and the record's position minus its timestamp |
- * | Header `ottla.through` of a progress record | The writing task, and the two times of its watermark |
+ * | Header `ottla.through` of a progress record | For each task in the transaction, its number and the two times of its watermark |
  * | An input's note in its committed offset | Its clock, its `seenMs`, and the result of `RepartitionInput.save` |
  */
 import type { Watermark } from "./input.ts";
@@ -30,8 +30,15 @@ export function positionStamp(writer: number, aheadMs: number): Stamp {
   return { key: POSITION_HEADER, value: encodeNumbers([writer, aheadMs]) };
 }
 
-export function progressStamp(writer: number, { othersMs, ownMs }: Watermark): Stamp {
-  return { key: PROGRESS_HEADER, value: encodeNumbers([writer, ownMs, othersMs]) };
+/** How far one task has written a repartition topic. */
+export interface Progress extends Watermark {
+  readonly topic: string;
+  readonly writer: number;
+}
+
+export function progressStamp(all: readonly Progress[]): Stamp {
+  const numbers = all.flatMap(({ othersMs, ownMs, writer }) => [writer, ownMs, othersMs]);
+  return { key: PROGRESS_HEADER, value: encodeNumbers(numbers) };
 }
 
 /** The largest time in an input, from its note. */

@@ -131,7 +131,8 @@ export function isTableSource(step: Step): boolean {
   return step.outputs[0]?.label === "table";
 }
 
-export function stepTitle({ label, source, store }: Step): string {
+export function stepTitle({ label, sink, source, store }: Step): string {
+  if (sink?.isRepartition) return `keyBy "${sink.name}"`;
   const name = (store ?? source)?.name;
   return name === undefined ? label : `${label} "${name}"`;
 }

@@ -110,13 +110,9 @@ export class Timing {
 
   /** The steps whose input comes from both ends of a loop, in an order that can change their results. */
   racingSteps(): Step[] {
-    const streamStages = (step: Step): number[] =>
-      reachable([step], ({ inputs, joinsTable }) => (joinsTable ? inputs.slice(0, 1) : inputs)).map(
-        (each) => this.stageOf(each),
-      );
     return this.#steps.filter((step) => {
-      if (!step.needsOrder || step.isCommutative) return false;
-      const earliest = Math.min(...streamStages(step));
+      if (!this.#canRace(step)) return false;
+      const earliest = Math.min(...streamSourcesOf(step).map((each) => this.stageOf(each)));
       return earliest < this.stageOf(step.joinsTable ? step.inputs[1]! : step);
     });
   }
@@ -147,6 +143,10 @@ export class Timing {
   writerOf({ source }: Step): Step | undefined {
     if (!source?.isRepartition) return undefined;
     return this.#steps.find(({ sink }) => sink?.isRepartition && sink.name === source.name);
+  }
+
+  #canRace(step: Step): boolean {
+    return step.sink ? this.isStamped(step) : step.needsOrder === true && !step.isCommutative;
   }
 
   #feeders(step: Step): readonly Step[] {
@@ -181,11 +181,24 @@ export class Timing {
     const lookups = sensitive.flatMap(({ inputs, joinsTable }) =>
       joinsTable ? rules(inputs[1]!, inputs[0]!, 0) : [],
     );
-    return [...loops, ...lookups, ...sensitive.flatMap((step) => rules(step, step, 0))];
+    const merges = this.#steps
+      .filter((step) => this.#canRace(step))
+      .map(streamSourcesOf)
+      .flatMap((sources) =>
+        sources.flatMap((one) => sources.flatMap((other) => rules(one, other, 0))),
+      );
+    return [...loops, ...lookups, ...merges, ...sensitive.flatMap((step) => rules(step, step, 0))];
   }
 }
 
 /** The sources of a step within its subtopology. */
 function sourcesOf(step: Step): Step[] {
   return reachable([step], ({ inputs }) => inputs).filter(({ source }) => source);
+}
+
+/** The same, without the tables that are only looked up. */
+function streamSourcesOf(step: Step): Step[] {
+  return reachable([step], ({ inputs, joinsTable }) =>
+    joinsTable ? inputs.slice(0, 1) : inputs,
+  ).filter(({ source }) => source);
 }

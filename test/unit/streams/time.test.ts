@@ -169,6 +169,14 @@ it("names a step whose order a loop leaves open", () => {
   expect([racing(false), racing(true)]).toEqual([["join"], []]);
 });
 
+it("keeps merged streams in one stage beside a loop", () => {
+  const topology = new Topology();
+  const [left, right] = [topology.stream(one), topology.stream(two)];
+  left.keyBy("loop", String, NUMBERS).join(right.count("n"), Math.max).to(out);
+  left.merge(right).keyBy("on", String, NUMBERS).window({ sizeMs: 1 }).count("w");
+  expect(compile(topology, "app").racingSteps).toEqual([]);
+});
+
 describe("idleness", () => {
   it.each([
     ["advance", [5, 6], 5, true],

@@ -79,10 +79,12 @@ export class EventTime {
     return (positionMs === clock.endMs ? Math.max(positionMs, clock.goalMs) : positionMs) - delayMs;
   }
 
-  /** Moves to the end of the batch. */
-  finish(): void {
+  /** Moves to the end of the batch. The clock is committed anyway, so its advance alone writes no row. */
+  finish(hasDue: boolean): void {
     this.nowMs = this.#endMs;
     const saved = this.#rows.get(TIME_ROW);
+    const isOwnTime = this.nowMs > this.#step.clock.endMs - this.#step.delayMs;
+    if (!hasDue && !isOwnTime && this.#lastRecordMs === Number(saved?.data ?? NO_TIME)) return;
     const data = String(this.#lastRecordMs);
     if (
       Math.max(this.nowMs, this.#lastRecordMs) < 0 ||

@@ -103,7 +103,7 @@ export class Process implements Operator {
       for (const value of result.emit ?? []) batch.emit(event, value);
       yield* this.#fireDue(batch, event);
     }
-    this.#time.finish();
+    this.#time.finish(events.length + due.length > 0);
     yield* this.#fireDue(batch, undefined);
   }
 

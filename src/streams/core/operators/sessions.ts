@@ -92,7 +92,7 @@ export class SessionAggregate implements Operator {
       yield* this.#close(batch);
       yield* this.#add(batch, event, event.id!);
     }
-    this.#time.finish();
+    this.#time.finish(events.length + due.length > 0);
     yield* this.#close(batch);
     this.#spans.save();
   }

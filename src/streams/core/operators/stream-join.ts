@@ -63,7 +63,9 @@ export class StreamJoin implements Operator {
   *run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps {
     const { graceMs, isLeftJoin, joiner } = this.#rule;
     const arrivals = interleave(inputs, batch.step);
-    yield* this.#load(arrivals.filter(({ event }) => event.id !== null && event.value !== null));
+    const hasDue = yield* this.#load(
+      arrivals.filter(({ event }) => event.id !== null && event.value !== null),
+    );
     for (const arrival of arrivals) {
       const { event, isLeft } = arrival;
       this.#time.observe(event);
@@ -80,12 +82,13 @@ export class StreamJoin implements Operator {
         yield* this.#join(batch, arrival);
       }
     }
-    this.#time.finish();
+    this.#time.finish(hasDue || arrivals.length > 0);
     yield* this.#expire(batch);
     this.#timestamps.save();
   }
 
-  *#load(arrivals: readonly Arrival[]): Steps {
+  /** Returns whether any row is due. */
+  *#load(arrivals: readonly Arrival[]): Steps<boolean> {
     const { graceMs, withinMs } = this.#rule;
     const events = arrivals.map(({ event }) => event);
     const endTimeMs = yield* this.#time.load();
@@ -95,6 +98,7 @@ export class StreamJoin implements Operator {
       ...due.map((key) => afterNumbers(key, 2)),
     ]);
     yield* this.#store.rows.load(arrivals.flatMap((arrival) => this.#partnersOf(arrival)));
+    return due.length > 0;
   }
 
   #partnersOf({ event, isLeft }: Arrival): Binary[] {

@@ -78,6 +78,7 @@ export class TimeWindowAggregate implements Operator {
     const { add, initial } = this.#aggregator;
     const endTimeMs = yield* this.#time.load(batch.idleMs);
     if (this.#emitsFinal) yield* this.#loadClosing(endTimeMs);
+    const closesAny = this.#firstOpen(endTimeMs) > this.#firstOpen();
     const keys = this.#rowKeys(events);
     yield* rows.load(keys);
     yield* this.#close(batch);
@@ -110,7 +111,7 @@ export class TimeWindowAggregate implements Operator {
         batch.emit(event, { startMs, endMs: startMs + sizeMs, value }, timestamp);
       }
     }
-    this.#time.finish();
+    this.#time.finish(closesAny);
     yield* this.#close(batch);
     yield* this.#expire();
   }

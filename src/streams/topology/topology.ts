@@ -23,7 +23,7 @@ export class Topology {
 
   stream<Key, Value>(
     topic: Topic<Key, Value>,
-    options: SourceOptions<Key, Value> = {},
+    options: NoInfer<SourceOptions<Key, Value>> = {},
   ): Stream<Key, Value> {
     return new StreamBuilder(this.#source(graphTopic(topic), options)) as unknown as Stream<
       Key,
@@ -34,7 +34,7 @@ export class Topology {
   /** The latest value of each key, in a store with the topic's name. A tombstone deletes its key. */
   table<Key, Value>(
     topic: Topic<Key, Value>,
-    options: SourceOptions<Key, Value | null> = {},
+    options: NoInfer<SourceOptions<Key, Value | null>> = {},
   ): Table<Key, NonNullable<Value>> {
     const source = graphTopic(topic);
     const step = this.#graph.add({ inputs: [this.#source(source, options)], ...tableStep(source) });

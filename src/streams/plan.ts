@@ -6,6 +6,7 @@ import type { Dropped } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
 import type { InputRecord } from "./core/time/input.ts";
 import type { Progress, Stamp } from "./core/time/stamps.ts";
+import type { Concede } from "./core/time/topic-input.ts";
 
 export type { InputRecord };
 
@@ -177,7 +178,7 @@ export interface Inputs {
     topic: string,
     seen: ReadonlyMap<string, number>,
     ends: ReadonlyMap<string, number>,
-  ): (() => void) | undefined;
+  ): Concede | undefined;
   /** The watermarks to send after all outputs of a transaction. */
   takeProgress(): readonly Progress[];
   /** The text to commit with a source's offset. */

@@ -38,8 +38,8 @@ export class TableHistory {
   }
 
   add(update: Event): void {
-    const { id, replaced } = update;
-    const timestamp = Math.max(update.timestamp, update.positionMs - this.#tableDelayMs);
+    const { id, positionMs, replaced } = update;
+    const timestamp = timeOf(update, positionMs - this.#tableDelayMs);
     const { clock, delayMs } = this.#time;
     const { changedMs, end, first } = this.#versions(id!);
     if (timestamp <= Math.max(changedMs, clock.startMs - delayMs)) return;
@@ -93,6 +93,11 @@ export class TableHistory {
     const [first = 0, end = 0] = row?.data.split(",").map(Number) ?? [];
     return { changedMs: row?.timestamp ?? -1, first, end };
   }
+}
+
+/** A row from the future counts from its position, or it would hide all later rows of its key. */
+function timeOf({ positionMs, timestamp }: Event, earliestMs: number): number {
+  return Math.max(Math.min(timestamp, positionMs), earliestMs);
 }
 
 function versionRow(version: number, id: Binary): Binary {

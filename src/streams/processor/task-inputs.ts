@@ -2,11 +2,11 @@
 
 import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/time/input.ts";
 import { InputMerge, type Taken } from "../core/time/input-merge.ts";
-import { keepInPlace } from "../core/time/outliers.ts";
+import { Outliers } from "../core/time/outliers.ts";
 import { heldBytesOf, RepartitionInput } from "../core/time/repartition-input.ts";
 import { decodeNumbers, encodeNumbers, type Progress } from "../core/time/stamps.ts";
 import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
-import { TopicInput } from "../core/time/topic-input.ts";
+import { type Concede, TopicInput } from "../core/time/topic-input.ts";
 import type { AwaitedInput, Inputs, OutputRecord, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
 import { isTableSource, type Step } from "./graph.ts";
@@ -22,8 +22,8 @@ interface TaskSource {
   readonly step: Step;
   readonly input: TopicInput | RepartitionInput;
   readonly clock: TaskClock;
-  /** Whether a record from the future takes the place of the one before it. */
-  readonly keepsPlace: boolean;
+  /** Undefined if a record from the future waits for its time. */
+  readonly outliers: Outliers | undefined;
   /** The topics whose largest times an idle input gives way to. */
   readonly linked: readonly { readonly topic: string; readonly isOwn: boolean }[];
 }
@@ -161,7 +161,7 @@ export class TaskInputs implements Inputs {
     topic: string,
     seen: ReadonlyMap<string, number>,
     ends: ReadonlyMap<string, number>,
-  ): (() => void) | undefined {
+  ): Concede | undefined {
     const { input, linked } = this.#sources.get(topic)!;
     if (!this.#isOrdered || !(input instanceof TopicInput) || input.next() !== undefined)
       return undefined;
@@ -268,9 +268,9 @@ export class TaskInputs implements Inputs {
   }
 
   #placed(topic: string, entries: Entry[], wallMs: number): Entry[] {
-    const { clock, keepsPlace } = this.#sources.get(topic)!;
-    if (!keepsPlace) return entries;
-    const placed = keepInPlace(entries, clock.endMs, wallMs);
+    const { clock, outliers } = this.#sources.get(topic)!;
+    if (outliers === undefined) return entries;
+    const placed = outliers.place(entries, clock.endMs, wallMs);
     const outlier = placed.find(({ timestamp }) => timestamp !== undefined);
     if (outlier !== undefined)
       this.#options.onOutlier?.(outlier.record, outlier.timestamp! - wallMs);
@@ -289,14 +289,19 @@ export class TaskInputs implements Inputs {
     const writers = (): number => (this.#isOrdered ? tasksOf(this.#naming.topic(upstream!)) : 0);
     const input = upstream
       ? new RepartitionInput(topic, { writers, heldBytes, offset, saved })
-      : new TopicInput(topic, () => hasUnfetched(topic), isTableSource(step));
+      : new TopicInput(
+          topic,
+          () => hasUnfetched(topic),
+          isTableSource(step) && !timing.usesTime(step),
+        );
     input.seenMs = seenMs;
     const linked = timing.linkedSources(step).map((each) => ({
       topic: this.#naming.topic(each.source!),
       isOwn: timing.timelineOf(each) === clock.timeline,
     }));
     const keepsPlace = step.time?.maxAheadMs === undefined && timing.onlyOrders(step);
-    return { step, input, clock, keepsPlace, linked };
+    const outliers = keepsPlace ? new Outliers(isTableSource(step)) : undefined;
+    return { step, input, clock, outliers, linked };
   }
 }
 

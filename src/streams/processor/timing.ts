@@ -74,13 +74,17 @@ export class Timing {
     return this.#timelines.of(step).id;
   }
 
+  /** Whether a window, a timer or a join of streams follows this source's time. */
+  usesTime(source: Step): boolean {
+    return this.#steps.some(
+      (each) => each.usesTime && this.timelineOf(each) === this.timelineOf(source),
+    );
+  }
+
   /** Whether a source's time only orders its records among those of other partitions or topics. */
   onlyOrders(source: Step): boolean {
     const steps = this.#steps.filter((each) => this.#linked.of(each) === this.#linked.of(source));
-    const usesTime = steps.some(
-      (each) => each.usesTime && this.timelineOf(each) === this.timelineOf(source),
-    );
-    return !usesTime && steps.filter((each) => each.source).length > 1;
+    return !this.usesTime(source) && steps.filter((each) => each.source).length > 1;
   }
 
   /** The sources whose records keep these steps' windows from closing after `closeAfterIdleMs`. */

@@ -5,6 +5,7 @@
  */
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import { notedSeenMs } from "../core/time/stamps.ts";
+import type { Concede } from "../core/time/topic-input.ts";
 import type { Processor } from "../plan.ts";
 import { timeNoteOf } from "./core/commit-notes.ts";
 import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
@@ -21,7 +22,7 @@ const MAX_OFFERS = 20;
 
 interface Question {
   readonly input: PartitionState;
-  readonly concede: () => void;
+  readonly concede: Concede;
 }
 
 interface Offer extends Question {
@@ -36,6 +37,8 @@ export class Idleness {
   #seen = new Map<string, number>();
   #pauseMs = ROUND_MS;
   readonly #offers = new WeakMap<PartitionState, Offer[]>();
+  /** A ripe offer, and the end that its input had yet to reach. */
+  readonly #deferred = new WeakMap<PartitionState, Offer & { readonly end: number }>();
   /** The end offset at which an input's last records were read ahead. */
   readonly #foreseen = new WeakMap<PartitionState, number>();
   readonly #leaders = new WeakMap<PartitionState, { epoch: number; settledMs: number }>();
@@ -118,12 +121,26 @@ export class Idleness {
       );
       const offer = offers.splice(0, ripe + 1).at(-1);
       // The high watermark is also past the records of open transactions.
-      if ((input.position ?? -1) >= end.offset) offer?.concede();
+      if ((input.position ?? -1) >= end.offset) {
+        this.#deferred.delete(input);
+        offer?.concede();
+      } else if (offer !== undefined) this.#defer(offer, end.offset);
       if (askedMs - (offers.at(-1)?.answeredMs ?? -Infinity) < settings.idleAfterMs / MAX_OFFERS)
         continue;
       offers.push({ input, concede, leaderEpoch: end.leaderEpoch, answeredMs: clients.nowMs() });
     }
     feed.change.notify();
+  }
+
+  /** A table that gets old rows in one transaction after another is never read to its latest end. */
+  #defer(offer: Offer, end: number): void {
+    const { input, leaderEpoch } = offer;
+    const earlier = this.#deferred.get(input);
+    if (earlier?.leaderEpoch === leaderEpoch) {
+      if ((input.position ?? -1) < earlier.end) return;
+      earlier.concede(false);
+    }
+    this.#deferred.set(input, { ...offer, end });
   }
 
   /** `epoch` is undefined if no leader has answered. Returns the time from which the input can be idle. */

@@ -10,6 +10,8 @@ import { Task, type TaskParts } from "./task.ts";
 /** How often idle tasks are asked for work, which `closeAfterIdleMs` creates without any event. */
 const IDLE_POLL_MS = 100;
 const MAX_SKIPPED_TURNS = 16;
+/** The progress records and markers that can follow a waiting record, without being a backlog. */
+const PROGRESS_OFFSETS = 200;
 
 export class Tasks {
   readonly #parts: TaskParts;
@@ -31,9 +33,17 @@ export class Tasks {
     return [...this.#tasks];
   }
 
+  /** The lag that longer transactions would reduce. */
   lag(): number {
-    const inputs = this.all().flatMap((task) => task.status().inputs);
-    return inputs.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+    let sum = 0;
+    for (const task of this.#tasks) {
+      const { isLinked, sources } = task.subtopology;
+      for (const [at, { lag }] of task.status().inputs.entries()) {
+        const usual = isLinked && sources[at]!.isRepartition ? PROGRESS_OFFSETS : 0;
+        sum += Math.max(0, (lag ?? 0) - usual);
+      }
+    }
+    return sum;
   }
 
   find(subtopology: Subtopology, partition: number): Task | undefined {

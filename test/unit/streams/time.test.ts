@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { ClusterClient } from "../../../src/client/cluster/cluster-client.ts";
 import type { InputRecord } from "../../../src/streams/core/time/input.ts";
+import { Outliers } from "../../../src/streams/core/time/outliers.ts";
 import { TopicInput } from "../../../src/streams/core/time/topic-input.ts";
 import { compile } from "../../../src/streams/processor/compile.ts";
 import { isCurrentLeader } from "../../../src/streams/runtime/log-ends.ts";
@@ -93,9 +94,54 @@ describe("event time", () => {
     await driver.resume();
     expect(await driver.read(out)).toMatchObject([
       { value: 5 },
-      { value: 5, timestamp: 9e15 },
+      { value: 25, timestamp: 9e15 },
       { value: 25 },
     ]);
+  });
+
+  it("moves future records to the present, unless their partition is behind", () => {
+    const outliers = new Outliers(false);
+    const places = (wallMs: number, ...times: number[]): number[] =>
+      outliers
+        .place(
+          times.map((timeMs) => ({ record: {} as InputRecord, timeMs })),
+          10,
+          wallMs,
+        )
+        .map(({ timeMs }) => timeMs);
+    expect(places(100_000, 10, 9e15)).toEqual([10, 10]);
+    expect(places(101_000, 9e15)).toEqual([10]);
+    expect(places(110_000, 9e15)).toEqual([110_000]);
+    expect(places(120_000, 119_000, 9e15)).toEqual([119_000, 120_000]);
+  });
+
+  it("does not let a future record overtake the row that was written before it", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .join(topology.table(two), (_, row) => row)
+      .to(out);
+    const driver = new TestDriver(topology);
+    await driver.pause();
+    await driver.send(two, at(5));
+    await driver.send(one, at(9e15));
+    await driver.resume();
+    expect(await values(driver)).toEqual([5]);
+  });
+
+  it("does not let a future row hide later rows from final results", async () => {
+    const topology = new Topology();
+    topology
+      .stream(one)
+      .window({ sizeMs: 10 })
+      .count("n")
+      .final()
+      .join(topology.table(two), (_, row) => row)
+      .to(out);
+    const driver = new TestDriver(topology);
+    await driver.send(two, at(1, 9e15, 3));
+    await driver.send(one, at(5, 20));
+    expect(await values(driver)).toEqual([3]);
   });
 
   it("is too far ahead if it was so when the record was written", async () => {
@@ -178,6 +224,12 @@ it("keeps merged streams in one stage beside a loop", () => {
 });
 
 describe("idleness", () => {
+  it("does not pass an open transaction that follows an aborted one", () => {
+    const input = new TopicInput("one", () => false, true);
+    input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 })(false);
+    expect(input.watermark().ownMs).toBe(-1);
+  });
+
   it.each([
     ["advance", [5, 6], 5, true],
     ["repeat", [5, 5], 5, false],

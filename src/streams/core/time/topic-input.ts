@@ -16,23 +16,28 @@ export interface Demand extends Watermark {
   readonly ends: ReadonlyMap<string, number>;
 }
 
+/** `isAtEnd` is false if the partition has grown since the end that it is read to was confirmed. */
+export type Concede = (isAtEnd?: boolean) => void;
+
 export class TopicInput implements Input {
   readonly topic: string;
   seenMs = NO_TIME;
   reachedMs = NO_TIME;
   readonly #lane = new Lane();
   readonly #hasUnfetched: () => boolean;
-  readonly #isTable: boolean;
+  /** A table whose time no step follows, so that its rows cannot be late. */
+  readonly #isLookup: boolean;
   #newestMs = NO_TIME;
   #lastMs = NO_TIME;
   #additions = 0;
+  #oldRows = 0;
   #read = NO_WATERMARK;
   #conceded: Demand | undefined;
 
-  constructor(topic: string, hasUnfetched: () => boolean, isTable = false) {
+  constructor(topic: string, hasUnfetched: () => boolean, isLookup = false) {
     this.topic = topic;
     this.#hasUnfetched = hasUnfetched;
-    this.#isTable = isTable;
+    this.#isLookup = isLookup;
   }
 
   get pendingOffset(): number | undefined {
@@ -46,7 +51,10 @@ export class TopicInput implements Input {
       if (entry.timeMs === NO_TIME) continue;
       this.#lastMs = entry.timeMs;
       // A table that keeps getting rows with old times must not hold its stream back for good.
-      if (this.#isTable && entry.timeMs <= this.#newestMs) continue;
+      if ((this.#isLookup || entry.timeMs === 0) && entry.timeMs <= this.#newestMs) {
+        this.#oldRows++;
+        continue;
+      }
       this.#newestMs = entry.timeMs;
       this.#additions++;
       this.#conceded = undefined;
@@ -60,10 +68,13 @@ export class TopicInput implements Input {
   }
 
   /** Returns the function to call if the leader later confirms that the partition is read to its end. */
-  offer({ ends, othersMs, ownMs }: Demand): () => void {
+  offer({ ends, othersMs, ownMs }: Demand): Concede {
     const additions = this.#additions;
     const lastMs = this.#lastMs;
-    return () => {
+    const oldRows = this.#oldRows;
+    return (isAtEnd = true) => {
+      // Without committed rows, the open transaction may be repeating an aborted one.
+      if (!isAtEnd && this.#oldRows === oldRows) return;
       if (this.#additions === additions) {
         this.#conceded = {
           ends,

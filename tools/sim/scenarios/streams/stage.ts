@@ -85,7 +85,10 @@ export class Stage {
   }
 
   async watchOutput(): Promise<void> {
-    await this.create(1, "out");
+    // Retention could delete a result with a small timestamp before it is read.
+    await this.admin.createTopics([
+      { name: "out", partitions: 1, configs: { "retention.ms": -1 } },
+    ]);
     const consumer = new Consumer(this.options);
     await consumer.assign([{ topic: "out", partition: 0 }]);
     void consumer.run({

@@ -1,6 +1,6 @@
 /** Watermarks, idle inputs and dropped records. */
 import assert from "node:assert/strict";
-import { Consumer } from "../../../../src/client/index.ts";
+import { Consumer, Producer } from "../../../../src/client/index.ts";
 import { type Stream, type TaskStatus, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
 import { numbers, type Stage, SUM, streamsScenario } from "./stage.ts";
@@ -106,6 +106,89 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
         await write(stage, "rates", 0, [time]);
       }
       await stage.outputIs(0, 100);
+    },
+  ),
+
+  streamsScenario(
+    "time-fast-clock",
+    "a busy partition whose clock is ahead does not stop the others",
+    async (stage) => {
+      await create(stage, 2, "in", "rates");
+      const topology = new Topology();
+      const input = topology.stream(numbers("in"), { timestamp: (time) => time });
+      priced(rekeyed(input.filter((time) => time < 100)), topology).to(numbers("out"));
+      stage.start("one", topology);
+      await write(stage, "in", 0, [10]);
+      for (let round = 0; round < 40; round++) {
+        await stage.producer.send({ topic: "in", partition: 1, key: "a", value: "9e15" });
+        await stage.sleep(200);
+      }
+      assert.deepEqual(stage.output, [0]);
+    },
+  ),
+
+  streamsScenario(
+    "time-windowed-table",
+    "a table that feeds a window is not idle while its timestamp repeats",
+    async (stage) => {
+      await create(stage, 2, "in");
+      const topology = new Topology();
+      counted(rekeyed(topology.table(numbers("in")).toStream().map(Number))).to(numbers("out"));
+      stage.start("one", topology);
+      await write(stage, "in", 0, [500]);
+      for (let round = 0; round < 40; round++) {
+        await write(stage, "in", 1, [10]);
+        await stage.sleep(200);
+      }
+      await stage.outputIs(40);
+    },
+  ),
+
+  streamsScenario(
+    "time-transactional-table",
+    "a table of time 0 that always has an open transaction does not stop its stream",
+    async (stage) => {
+      await create(stage, 1, "in", "rates");
+      const topology = new Topology();
+      const rates = topology.table(numbers("rates"), { timestamp: () => 0 });
+      topology
+        .stream(numbers("in"))
+        .join(rates, (_, rate) => rate)
+        .to(numbers("out"));
+      stage.start("one", topology);
+      await write(stage, "in", 0, [10]);
+      const writers = [0, 1].map(async (number) => {
+        const producer = new Producer({ ...stage.options, transactionalId: `rates-${number}` });
+        await stage.sleep(number * 500);
+        for (let round = 0; round < 10; round++) {
+          await producer.transaction(async (tx) => {
+            await tx.send({ topic: "rates", key: "a", value: "7" });
+            await stage.sleep(1_000);
+          });
+        }
+      });
+      await stage.until(() => stage.output, [7], 9_000);
+      await Promise.all(writers);
+    },
+  ),
+
+  streamsScenario(
+    "time-sparse-input",
+    "progress records are no backlog, so transactions stay short",
+    async (stage) => {
+      await create(stage, 8, "in");
+      stage.start(
+        "one",
+        pipeline((input) =>
+          input.keyBy("k", String, { key, value }).aggregate("sums", SUM).toStream().map(Number),
+        ),
+      );
+      await stage.sleep(5_000);
+      for (let sent = 1; sent <= 40; sent++) {
+        await write(stage, "in", 0, [sent]);
+        await stage.sleep(100);
+        assert.ok(sent - stage.output.length <= 13, `${stage.output.length} results of ${sent}`);
+      }
     },
   ),
 

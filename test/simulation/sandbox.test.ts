@@ -74,6 +74,7 @@ test("clocks and timers are virtual, and real again afterwards", async () => {
       [400, 400, 400, 400, 400],
     );
     assert.equal(ticks, 3);
+    assert.equal(performance.measure("since", { start: "now" }).duration, 0);
     const storage = new AsyncLocalStorage();
     assert.equal(
       await storage.run(
@@ -333,4 +334,41 @@ test("a process has its own signals, exit listeners and exit code", async () => 
     /app-0 failed .*exitCode to 7/,
   );
   assert.notEqual(process.exitCode, 7);
+});
+
+test("a signal can be emitted, or sent by its number", async () => {
+  await simulate({ brokers: 1 }, async (sim) => {
+    const seen: number[] = [];
+    sim.process(
+      "app",
+      ({ instance }) => {
+        process.on("SIGHUP", () => seen.push(instance));
+        assert.equal(process.listenerCount("SIGHUP"), 1);
+        if (instance === 0) process.emit("SIGHUP");
+        if (instance === 1) process.kill(process.pid, 1);
+        process.on("SIGWINCH", () => seen.push(instance));
+      },
+      { instances: 3 },
+    );
+    await sim.runFor(50);
+    assert.equal(seen.splice(0).sort().join(), "0,1");
+    process.emit("SIGWINCH");
+    assert.equal(seen.sort().join(), "0,1,2");
+  });
+});
+
+test("a process removes only its own copy of a shared listener", async () => {
+  await simulate({ brokers: 1 }, async (sim) => {
+    const bus = new EventEmitter();
+    const listener = () => {};
+    const first = sim.process("first", async () => {
+      bus.on("tick", listener);
+      await sleep(20);
+      bus.off("tick", listener);
+    });
+    sim.process("second", () => sleep(10).then(() => bus.on("tick", listener)));
+    await sim.runFor(50);
+    first.crash();
+    assert.equal(bus.listenerCount("tick"), 1);
+  });
 });

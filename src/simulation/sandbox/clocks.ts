@@ -53,11 +53,12 @@ function replaceImplicitClocks(patches: Patches): void {
   patches.replace(performance, "mark", (call, name: string, options?: object) =>
     call.original([name, { startTime: monotonicMs(call), ...options }]),
   );
-  patches.replace(performance, "measure", (call, name: string, start: unknown, end: unknown) =>
-    typeof start === "object"
-      ? call.original()
-      : call.original([name, { start, end: end ?? monotonicMs(call) }]),
-  );
+  patches.replace(performance, "measure", (call, name: string, start: unknown, end: unknown) => {
+    const options: Record<string, unknown> =
+      typeof start === "object" ? { end, ...start } : { start, end };
+    if (options.duration === undefined) options.end ??= monotonicMs(call);
+    return call.original([name, options]);
+  });
   const { prototype } = Intl.DateTimeFormat;
   const getFormat = Object.getOwnPropertyDescriptor(prototype, "format")?.get;
   patches.define(prototype, "format", {

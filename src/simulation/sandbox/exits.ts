@@ -35,9 +35,12 @@ export function replaceExits(patches: Patches): void {
       ({ guest, original }, pid: unknown, signal: NodeJS.Signals | number = "SIGTERM") => {
         const number = typeof signal === "number" ? signal : constants.signals[signal];
         if (Number(pid) !== owner.pid || !number) return original();
-        if (signal !== "SIGKILL" && guest.events.listenerCount(String(signal)) > 0) {
+        const name = String(
+          Object.entries(constants.signals).find(([, each]) => each === signal)?.[0] ?? signal,
+        );
+        if (name !== "SIGKILL" && guest.events.listenerCount(name) > 0) {
           guest.incarnation.later(0, "compute", "signal", () =>
-            guest.events.emit(String(signal), signal, number),
+            guest.events.emit(name, name, number),
           );
           return true;
         }

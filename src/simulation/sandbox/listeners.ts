@@ -18,19 +18,58 @@ const OWN_EVENTS = /^(exit|SIG[A-Z\d]+)$/;
 export function bindListeners(patches: Patches): void {
   bindEmitters(patches);
   bindTargets(patches);
+  bindProcessEvents(patches);
+}
+
+function bindProcessEvents(patches: Patches): void {
+  const listening = new Set<Guest>();
   for (const owner of new Set([process, REAL_PROCESS])) {
-    for (const name of [...Object.keys(ADDERS), "off", "removeListener", "removeAllListeners"]) {
+    for (const name of [
+      ...Object.keys(ADDERS),
+      "off",
+      "removeListener",
+      "removeAllListeners",
+      "listeners",
+      "rawListeners",
+      "listenerCount",
+    ]) {
       patches.replace(owner, name, ({ guest, original }, ...args: unknown[]) => {
         if (!guest.isProcess || !OWN_EVENTS.test(String(args[0]))) return original();
-        Reflect.apply(Reflect.get(guest.events, name), guest.events, args);
-        return owner;
+        if (!listening.has(guest)) guest.cleanups.push(() => listening.delete(guest));
+        listening.add(guest);
+        const result: unknown = Reflect.apply(Reflect.get(guest.events, name), guest.events, args);
+        return result === guest.events ? owner : result;
       });
     }
+    // A signal that the test emits reaches all of its processes.
+    patches.replace(owner, "emit", ({ guest, original }, event: string, ...args: unknown[]) => {
+      if (event === "exit" || !OWN_EVENTS.test(String(event))) return original();
+      if (guest.isProcess) return guest.events.emit(event, ...args);
+      const heard = [...listening].map((each) =>
+        bindTo(each, () => each.events.emit(event, ...args))(),
+      );
+      return original() || heard.some(Boolean);
+    });
   }
 }
 
 function bindEmitters(patches: Patches): void {
-  const wrappers = new WeakSet<Listener>();
+  const wrappers = new WeakMap<object, Guest>();
+  // Several processes can add the same function, and each removes its own.
+  for (const name of ["off", "removeListener"]) {
+    patches.replace(
+      EventEmitter.prototype,
+      name,
+      ({ guest, original, receiver }, event: string, listener: Listener) => {
+        const own = EventEmitter.prototype.rawListeners
+          .call(receiver, event)
+          .findLast(
+            (each) => wrappers.get(each) === guest && Reflect.get(each, "listener") === listener,
+          );
+        return original([event, own ?? listener]);
+      },
+    );
+  }
   for (const [name, add] of Object.entries(ADDERS)) {
     const isOnce = /once/i.test(name);
     patches.replace(
@@ -49,7 +88,7 @@ function bindEmitters(patches: Patches): void {
           return bound.apply(emitter, args);
         };
         // `removeListener` and `listeners` know a wrapper by this property.
-        wrappers.add(Object.assign(wrapper, { listener }));
+        wrappers.set(Object.assign(wrapper, { listener }), guest);
         guest.cleanups.push(remove);
         return isOnce ? emitter[add](event, wrapper) : original([event, wrapper]);
       },

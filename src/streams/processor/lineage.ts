@@ -12,7 +12,12 @@ export function lineageOf(steps: readonly Step[], naming: Naming): Lineage {
   }
   const downstream = (first: Step): Step[] => {
     const found = new Set([first]);
-    for (const { outputs, sink } of found) {
+    for (const step of found) {
+      const { sink } = step;
+      // A join emits nothing for the updates of a table in which it only looks rows up.
+      const outputs = step.outputs.filter(
+        ({ inputs, joinsTable }) => !joinsTable || inputs[0] === step,
+      );
       const reader = sink && sources.get(naming.topic(sink));
       for (const next of reader ? [reader] : outputs) found.add(next);
     }

@@ -13,6 +13,7 @@ import {
   checkNoReset,
   checkRepartitions,
   checkTask,
+  discontinuity,
   type History,
   knownInputs,
   lostChangelog,
@@ -25,6 +26,7 @@ import {
   checkJoins,
   checkWithoutLedger,
   definitionOf,
+  handSetInputs,
   possibleRewind,
   replayedInputs,
   storesOf,
@@ -163,7 +165,11 @@ export class Topics {
       offsets.map((each) => withNotes(this.history, each)),
       signal,
     );
-    for (const topic of checkWithoutLedger(history, this.#plan, offsets, localStores)) {
+    const doubtful = new Set([
+      ...checkWithoutLedger(history, this.#plan, offsets, localStores),
+      ...(await this.#checkHandSet(offsets, signal)),
+    ]);
+    for (const topic of doubtful) {
       clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, possibleRewind(applicationId, topic));
     }
     this.#reportAddedStores(offsets);
@@ -290,6 +296,26 @@ export class Topics {
         );
       }
     }
+  }
+
+  /** Returns the inputs that may have been rewound. */
+  async #checkHandSet(offsets: readonly Committed[], signal: AbortSignal): Promise<string[]> {
+    const doubtful: string[] = [];
+    for (const { changelog, input } of handSetInputs(this.history, this.#plan, offsets)) {
+      const { offset, partition, topic } = input;
+      const [end] = await this.#clients.highWatermarks(changelog, [partition], signal);
+      if (!end?.offset) continue;
+      if (offset === 0) {
+        const problem = `the offset of ${topic}-${partition} was rewound to 0, so records would count twice in ${changelog}`;
+        throw discontinuity(
+          this.#settings.applicationId,
+          problem,
+          "set it back, delete it if the input is new",
+        );
+      }
+      doubtful.push(topic);
+    }
+    return doubtful;
   }
 
   /** A changelog may be deleted if its store is dropped, or if all of its input will be read again. */

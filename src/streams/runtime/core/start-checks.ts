@@ -82,13 +82,41 @@ export function checkWithoutLedger(
   return [...plan.lineage.fed].flatMap(([source, fed]) => {
     const own = offsets.filter(({ topic }) => topic === source);
     const holder = offsets.find(({ offset, topic }) => offset > 0 && fed.includes(topic));
-    if (holder === undefined || own.every(({ metadata }) => hasNotes(metadata))) return [];
+    if (holder === undefined) return [];
+    // It only warns of missing offsets, because the input may be new or re-created.
+    if (!offsets.some(({ topic }) => plan.lineage.fed.get(topic)?.includes(holder.topic)))
+      return [source];
+    if (own.every(({ metadata }) => hasNotes(metadata))) return [];
     if (own.some(({ offset }) => offset > 0)) return [source];
     const problem = `the offsets of ${source} were rewound to 0, so records would count twice after ${holder.topic}`;
     throw discontinuity(applicationId, problem, "set the offsets back");
   });
 }
 
+/**
+ * The offsets that were set by hand, each with a changelog of its own task that it feeds. Once the other
+ * offsets are in a new ledger, a task would take these for new inputs.
+ */
+export function handSetInputs(
+  { applicationId, ids }: History,
+  plan: Plan,
+  offsets: readonly Committed[],
+): { input: Committed; changelog: string }[] {
+  const unnoted = offsets.filter(({ metadata }) => !hasNotes(metadata));
+  if (ids.has(`${applicationId}${LEDGER_SUFFIX}`) || unnoted.length === offsets.length) return [];
+  return unnoted.flatMap((input) => {
+    const reader = plan.subtopologies.find(({ sources }) =>
+      sources.some(({ topic }) => topic === input.topic),
+    );
+    return (reader?.stores ?? [])
+      .map(({ changelogTopic }) => ({ input, changelog: changelogTopic }))
+      .filter(
+        ({ changelog }) =>
+          ids.has(changelog) && plan.lineage.fed.get(input.topic)?.includes(changelog),
+      );
+  });
+}
+
 export function possibleRewind(applicationId: string, input: string): string {
-  return `the offsets of ${input} were set by hand before ${applicationId} had a ledger; if they were rewound, records count twice, so ${startOver(applicationId)}`;
+  return `the offsets of ${input} were set by hand or deleted before ${applicationId} had a ledger; if they were rewound, records count twice, so ${startOver(applicationId)}`;
 }

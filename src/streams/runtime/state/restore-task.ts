@@ -44,8 +44,8 @@ export async function restoreTask(
       topics.originOf(name).type !== "records" && !notes.some(({ store }) => store === name),
   );
   if (added !== undefined) await reportSkippedRows(parts, task, added.name, inputs, signal);
-  if (!inputs.some(({ metadata }) => hasNotes(metadata)) && (await state.hasRows()))
-    checkUnnoted(parts, task, inputs);
+  if (!inputs.some(({ metadata }) => hasNotes(metadata)))
+    checkUnnoted(parts, task, inputs, await state.filledChangelogs());
   return inputs;
 }
 
@@ -87,9 +87,11 @@ async function checkUnread(
 /** Judges state for which neither the offsets nor the ledger say how much input it includes. */
 function checkUnnoted(
   { clients, topics }: Parts,
-  { name }: RestoredTask,
+  { name, subtopology }: RestoredTask,
   inputs: readonly Committed[],
+  filledChangelogs: readonly string[],
 ): void {
+  if (filledChangelogs.length === 0) return;
   const { applicationId, entries } = topics.history;
   if (inputs.every(({ offset }) => offset < 0)) {
     const problem = `${applicationId} has state but no committed offset for ${name}, so records could count twice`;
@@ -99,7 +101,13 @@ function checkUnnoted(
       "set the group's offsets if no new keyBy or input has moved keys to other partitions",
     );
   }
-  if (entries.inputs.length > 0 || inputs.every(({ topic }) => topics.fedBy(topic).length === 0))
+  const own = subtopology.stores.map(({ changelogTopic }) => changelogTopic);
+  const mayHaveState = (fed: string): boolean =>
+    filledChangelogs.includes(fed) || !own.includes(fed);
+  if (
+    entries.inputs.length > 0 ||
+    !inputs.some(({ topic }) => topics.fedBy(topic).some(mayHaveState))
+  )
     return;
   if (inputs.every(({ offset }) => offset <= 0)) {
     const problem = `${applicationId} has state, but the offsets of ${name} were rewound to 0, so records would count twice`;

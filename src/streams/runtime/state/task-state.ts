@@ -65,8 +65,12 @@ export class TaskState implements StateReader {
     return (this.#stores.get(store) as Store).local.scan(range);
   }
 
-  async hasRows(): Promise<boolean> {
-    return (await Promise.all(this.#all().map(({ local }) => local.hasRows()))).includes(true);
+  /** The changelogs of the stores that have rows. */
+  async filledChangelogs(): Promise<string[]> {
+    const filled: string[] = [];
+    for (const { changelogTopic, local } of this.#all())
+      if (await local.hasRows()) filled.push(changelogTopic);
+    return filled;
   }
 
   /** `notes` come from stable offsets, so no earlier owner can still commit to the changelogs. */

@@ -341,4 +341,71 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
       await stage.stops(stage.start("one", joining("leftJoin")), /holds in.join\(rates\)/);
     },
   ),
+
+  streamsScenario(
+    "one-input-rewound",
+    "a join's table may be read again, but not the stream that it sums",
+    async (stage) => {
+      const topology = new Topology();
+      topology
+        .stream(numbers("in"))
+        .join(topology.table(numbers("rates")), (value) => value)
+        .aggregate("sums", SUM)
+        .toStream()
+        .to(numbers("out"));
+      await stage.create(1, "rates");
+      await stage.send("rates", "a", 10);
+      await runOnce(stage, topology);
+      await setOffset(stage, "rates", 0);
+      const one = stage.start("one", topology);
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 3);
+      await one.app.close();
+      // Release 0.3.0 kept no ledger.
+      await stage.admin.deleteTopics([LEDGER]);
+      await setOffset(stage, "in", 0);
+      for (const machine of ["one", "two"])
+        await stage.stops(stage.start(machine, topology), /in-0 was rewound to 0/);
+      await setOffset(stage, "in", 2);
+      const warnings: string[] = [];
+      stage.start("one", topology, collecting(warnings));
+      await stage.send("in", "a", 4);
+      await stage.outputIs(1, 3, 7);
+      assert.match(warnings.join(), /offsets of in were set by hand/);
+    },
+  ),
+
+  streamsScenario(
+    "rewind-for-a-new-store",
+    "without a ledger, a table is read again only while its sum is empty",
+    async (stage) => {
+      const topology = new Topology();
+      const updates = topology.table(numbers("in")).toStream().map(Number);
+      updates.to(numbers("out"));
+      await runOnce(stage, topology);
+      updates.aggregate("sums", SUM);
+      const rewound = async () => {
+        await stage.admin.deleteTopics([LEDGER]);
+        await setOffset(stage, "in", 0);
+        return stage.start("one", topology);
+      };
+      const one = await rewound();
+      await stage.outputIs(1, 1);
+      await one.app.close();
+      await stage.stops(await rewound(), /rewound to 0/);
+    },
+  ),
+
+  streamsScenario(
+    "lost-ledger-and-offsets",
+    "missing offsets before a keyBy are reported without a ledger",
+    async (stage) => {
+      await runOnce(stage, rekeyed());
+      await stage.admin.deleteTopics([LEDGER]);
+      await stage.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 0 }]);
+      const warnings: string[] = [];
+      stage.start("one", rekeyed(), collecting(warnings));
+      await stage.until(() => /offsets of in were .* deleted/.test(warnings.join()), true);
+    },
+  ),
 ];

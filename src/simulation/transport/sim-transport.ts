@@ -6,7 +6,9 @@
  * made refuses calls at once until it is time for the next attempt. What is sent and how an end is
  * told are the code that ships (`src/client/cluster/wire.ts`).
  */
+
 import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import type { BrokerAddress } from "../../client/cluster/core/metadata-cache.ts";
 import { RECONNECT_BACKOFF } from "../../client/cluster/core/retry-delay.ts";
 import type {
@@ -103,7 +105,7 @@ class SimConnection implements Connection {
       const stream = openClientStream(this.#network, this.#to);
       const finish = (): void => {
         timer.cancel();
-        signal?.removeEventListener("abort", abort);
+        forget?.();
         stream.close();
       };
       const fail = (error: ServiceError): void => {
@@ -117,7 +119,7 @@ class SimConnection implements Connection {
       const timer = this.#timers.after(timeoutMs, () =>
         fail(serviceError(status.DEADLINE_EXCEEDED, "the deadline has passed")),
       );
-      signal?.addEventListener("abort", abort, { once: true });
+      const forget = signal && onAbort(signal, abort);
       stream.onMessage = (down) => {
         this.#connected();
         if (down.type === "data") return;

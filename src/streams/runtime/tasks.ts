@@ -155,6 +155,8 @@ export class Tasks {
   /** A task that is ahead gives up its turn, because its results would only wait downstream. */
   #furthestBehind(task: Task): Task {
     if (!task.subtopology.sinks.some(({ isRepartition }) => isRepartition)) return task;
+    // Without a backlog, it has little to send, and its watermark is awaited.
+    if (!task.inputs.some((input) => task.hasUnqueued(input))) return task;
     // A task that is ahead on one timeline may be needed on another, so it cannot wait for good.
     const skipped = this.#skipped.get(task) ?? 0;
     this.#skipped.set(task, (skipped + 1) % MAX_SKIPPED_TURNS);
@@ -177,6 +179,11 @@ export class Tasks {
 
   /** Blocked inputs could use up a broker's credit, so that the awaited records would never come. */
   #freeFetchWindow(): void {
+    // Asking a task is costly, and this runs for each batch.
+    let fetchedBytes = 0;
+    for (const { inputs } of this.#tasks)
+      for (const { readyBytes } of inputs) fetchedBytes += readyBytes;
+    if (fetchedBytes <= FEED_WINDOW_BYTES / 2) return;
     const blocked = this.all().flatMap((task) => task.blockedInputs());
     const bytes = blocked.reduce((sum, { readyBytes }) => sum + readyBytes, 0);
     if (bytes > FEED_WINDOW_BYTES / 2) for (const input of blocked) this.#parts.feed.pause(input);

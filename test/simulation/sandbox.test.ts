@@ -353,7 +353,7 @@ test("a signal can be emitted, or sent by its number", async () => {
     await sim.runFor(50);
     assert.equal(seen.splice(0).sort().join(), "0,1");
     process.emit("SIGWINCH");
-    assert.equal(seen.sort().join(), "0,1,2");
+    assert.equal(seen.splice(0).sort().join(), "0,1,2");
   });
 });
 

@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig } from "vitest/config";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { compiledSource } from "./test/support/compiled-source.ts";
 import { playFlags } from "./tools/sim/runner/node-flags.ts";
 
@@ -139,11 +140,22 @@ const groups = process.argv.some((word) => word.startsWith("--project"))
   ? [standard, ...separate.map((project) => [project])]
   : [standard];
 
+/** Vitest starts small files last. These take minutes, during which the other workers would be idle. */
+const LONGEST = /\/(sim|trust\.slow)\.test\.ts$/;
+
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification) => (LONGEST.test(moduleId) ? 0 : 1);
+    return (await super.sort(files)).toSorted((left, right) => rank(left) - rank(right));
+  }
+}
+
 export default defineConfig({
   test: {
     // One more than the cores, because tests also wait. The cap limits the memory of their clusters.
     maxWorkers: Math.min(availableParallelism() + 1, 8),
     reporters: ["default"],
+    sequence: { sequencer: LongestFirst },
     // The source is compiled once, at the start of a run.
     watch: false,
     // Groups that run together take turns, because each one fills the machine.

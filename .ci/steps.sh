@@ -51,6 +51,12 @@ wait_for_background() {
   cat "$work/background.log"
 }
 
+two_at_a_time() {
+  in_background "$@"
+  steps "$@"
+  wait_for_background
+}
+
 # Prints the times and the summary, and exits with the result.
 finish() {
   cat "$work/times"

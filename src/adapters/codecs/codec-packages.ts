@@ -13,6 +13,9 @@ export const zstdPackage = onFirstUse<typeof import("@bokuweb/zstd-wasm")>(
   "@bokuweb/zstd-wasm",
 );
 
+/** A native call has a fixed cost, because it pins its input and releases it in a later callback. */
+const NATIVE_LEAST_BYTES = 512;
+
 let chosenCrc32c: Crc32c | undefined;
 
 /** Native where `@node-rs/crc32` loads, and portable otherwise. */
@@ -22,11 +25,14 @@ export const crc32c: Crc32c = (bytes, seed = 0) => {
 };
 
 function chooseCrc32c(): Crc32c {
+  const portable = createPortableCrc32c();
   try {
-    if (!canRunNativeCrc()) return createPortableCrc32c();
-    return loadPackage<typeof import("@node-rs/crc32")>("@node-rs/crc32").crc32c;
+    if (!canRunNativeCrc()) return portable;
+    const native = loadPackage<typeof import("@node-rs/crc32")>("@node-rs/crc32").crc32c;
+    return (bytes, seed) =>
+      bytes.length < NATIVE_LEAST_BYTES ? portable(bytes, seed) : native(bytes, seed);
   } catch {
-    return createPortableCrc32c();
+    return portable;
   }
 }
 

@@ -1,9 +1,10 @@
-/** CRC-32C in JavaScript, for processes that cannot load the native one. It uses slicing-by-8. */
+/** CRC-32C in JavaScript, for short inputs and for processes that cannot load the native one. */
 import type { Crc32c } from "../../ports/codecs.ts";
 
 /** Castagnoli's polynomial, with its bits reversed. */
 const POLYNOMIAL = 0x82f63b78;
 
+/** Uses slicing-by-8. */
 export function createPortableCrc32c(): Crc32c {
   // Entry `256 * n + byte` is the remainder of that byte followed by n zero bytes.
   const table = new Int32Array(8 * 256);
@@ -19,12 +20,11 @@ export function createPortableCrc32c(): Crc32c {
   }
 
   return (bytes, seed = 0) => {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let crc = ~seed;
     let at = 0;
     for (const last = bytes.length - 8; at <= last; at += 8) {
-      const low = crc ^ view.getInt32(at, true);
-      const high = view.getInt32(at + 4, true);
+      const low = crc ^ wordAt(bytes, at);
+      const high = wordAt(bytes, at + 4);
       crc =
         entry(7, low) ^
         entry(6, low >>> 8) ^
@@ -38,4 +38,9 @@ export function createPortableCrc32c(): Crc32c {
     for (; at < bytes.length; at++) crc = (crc >>> 8) ^ entry(0, crc ^ (bytes[at] as number));
     return ~crc >>> 0;
   };
+}
+
+/** Little-endian. Creating a `DataView` would take as long as checking a short input. */
+function wordAt(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }

@@ -1,6 +1,8 @@
 /** Byte streams over TCP, with or without TLS. */
+
 import type { Socket } from "node:net";
 import { isBytes, type Piece } from "../../core/base/file-range.ts";
+import { SmallBuffers } from "../../core/base/small-buffers.ts";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import type { ByteListener, ByteStream, ByteStreams } from "../../ports/byte-streams.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -13,6 +15,7 @@ import { listenTcp, plainAddress } from "./tcp-listener.ts";
 
 /** All sockets read into this buffer, unless the receiver has its own. Each read is copied out. */
 const SHARED_BUFFER = new Uint8Array(64 * 1024);
+const COPIES = new SmallBuffers();
 
 export class NodeByteStreams implements ByteStreams {
   readonly #logger: Logger;
@@ -107,7 +110,7 @@ export class SocketStream implements ByteStream {
   /** Returns whether to go on reading. */
   #onRead(bytesCount: number, buffer: Uint8Array): boolean {
     const isShared = buffer === SHARED_BUFFER;
-    const chunk = isShared ? buffer.slice(0, bytesCount) : buffer.subarray(0, bytesCount);
+    const chunk = isShared ? COPIES.copy(buffer, bytesCount) : buffer.subarray(0, bytesCount);
     if (this.#paused || this.#early.length > 0) this.#early.push(chunk);
     else this.onData(chunk);
     return this.#early.length === 0;

@@ -3,7 +3,7 @@
  * custom encoder. The field numbers are those of `internal.proto`.
  */
 import { Buffer } from "node:buffer";
-import { EMPTY_BYTES } from "../../core/base/bytes.ts";
+import { EMPTY_BYTES, partsOf } from "../../core/base/bytes.ts";
 import { bytesTag, uintSize, varintTag, writeUint } from "../../core/base/protobuf.ts";
 import { varlongSize, writeVarlong } from "../../core/base/varint.ts";
 import { type ErrorCode, isErrorCode, OttlaError } from "../../core/model/errors.ts";
@@ -75,13 +75,16 @@ class OutgoingFrame implements OutgoingMessage {
 
   pieces(): readonly Uint8Array[] {
     let copiedBytes = this.length;
-    for (const { batches } of this.#partitions) if (isPiece(batches)) copiedBytes -= batches.length;
+    for (const { batches } of this.#partitions) {
+      for (const part of partsOf(batches)) if (isPiece(part)) copiedBytes -= part.length;
+    }
     const copied = Buffer.allocUnsafe(copiedBytes);
     const pieces: Uint8Array[] = [];
     let from = 0;
     this.#encode(copied, 0, (batches, at) => {
       if (!isPiece(batches)) return false;
-      pieces.push(copied.subarray(from, at), batches);
+      if (at > from) pieces.push(copied.subarray(from, at));
+      pieces.push(batches);
       from = at;
       return true;
     });
@@ -101,9 +104,10 @@ class OutgoingFrame implements OutgoingMessage {
       const { batches, allCleanedOffset } = partition;
       target[at] = bytesTag(PARTITIONS_FIELD);
       at = writeHead(target, writeUint(target, at + 1, this.#sizes[index] as number), partition);
-      if (!omits(batches, at)) {
-        target.set(batches, at);
-        at += batches.length;
+      for (const part of partsOf(batches)) {
+        if (omits(part, at)) continue;
+        target.set(part, at);
+        at += part.length;
       }
       if (allCleanedOffset === undefined) continue;
       target[at] = varintTag(ALL_CLEANED_FIELD);

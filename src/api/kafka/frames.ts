@@ -88,11 +88,11 @@ export class FrameSplitter {
         this.#allocateIfDue();
         break;
       }
-      const last = rest.subarray(0, missing);
-      rest = rest.subarray(missing);
-      const whole = this.#heldBytes === 0 ? last : this.#complete(last);
+      const whole = this.#heldBytes === 0 ? rest : this.#complete(rest.subarray(0, missing));
+      frames.push(whole.subarray(LENGTH_BYTES, this.#sizeBytes));
       this.#sizeBytes = -1;
-      frames.push(whole.subarray(LENGTH_BYTES));
+      if (rest.length === missing) break;
+      rest = rest.subarray(missing);
     }
     return { frames, refusal: undefined };
   }
@@ -124,7 +124,10 @@ export class FrameSplitter {
     const last = this.#parts.at(-1);
     if (last !== undefined && last.length + bytes.length <= PART_BYTES) {
       this.#parts[this.#parts.length - 1] = concatBytes([last, bytes]);
-    } else this.#parts.push(bytes);
+    } else {
+      // A view would retain memory that `allocatedBytes` does not count.
+      this.#parts.push(2 * bytes.length < bytes.buffer.byteLength ? bytes.slice() : bytes);
+    }
   }
 
   #release(): Uint8Array[] {

@@ -196,9 +196,9 @@ export class KafkaRequests implements RequestServer {
     onWaiting: (() => void) | undefined,
   ): Answer | Promise<Answer> {
     const { apiVersion: version, correlationId, clientId } = header;
-    const startedMs = this.#ports.clock.monotonicMs();
+    const startedMs = NOT_TIMED.has(api) ? undefined : this.#ports.clock.monotonicMs();
     const answer = (body: ResponseInputs[Name] | undefined): Answer | Promise<Answer> => {
-      this.#time(api, startedMs);
+      if (startedMs !== undefined) this.#time(api, startedMs);
       const quota = QUOTAS[api];
       const throttleMs = quota === undefined ? 0 : broker.throttleMs(quota);
       if (body === undefined) return { chunks: undefined, throttleMs };
@@ -230,7 +230,6 @@ export class KafkaRequests implements RequestServer {
   }
 
   #time(api: ApiName, startedMs: number): void {
-    if (NOT_TIMED.has(api)) return;
     const { clock, meter } = this.#ports;
     const seconds = (clock.monotonicMs() - startedMs) / 1_000;
     meter.observe("ottla_request_duration_seconds", { request: api }, seconds);

@@ -1,5 +1,7 @@
 /** Encodes responses within a size limit, and long ones over several turns of the event loop. */
+
 import type { Piece } from "../../core/base/file-range.ts";
+import { SmallBuffers } from "../../core/base/small-buffers.ts";
 import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import {
   encodeResponse,
@@ -21,6 +23,7 @@ const LONG_LISTS: Partial<Record<ApiName, string>> = {
   ConsumerGroupDescribe: "groups",
   ShareGroupDescribe: "groups",
 };
+const REUSED_BYTES = 64 * 1024;
 const PIECE_COUNT = 250;
 /** What is encoded in one turn. This takes about 100 ms. */
 const TURN_BYTES = 32 * 1024 * 1024;
@@ -29,6 +32,9 @@ export class ResponseEncoder {
   readonly #turns: Turns;
   /** Encoded Metadata responses, keyed by the response object. */
   readonly #encoded = new WeakMap<object, Chunks>();
+  /** Produce responses are the most frequent, so they are encoded here and copied out. */
+  #reused = new WireWriter(TURN_BYTES);
+  readonly #copies = new SmallBuffers();
 
   constructor(turns: Turns) {
     this.#turns = turns;
@@ -42,6 +48,7 @@ export class ResponseEncoder {
   /** Throws or rejects with `Disconnect` if the response is too large. */
   encode<Name extends ApiName>(response: ResponseFrame<Name>): Chunks | Promise<Chunks> {
     const { api, body, correlationId } = response;
+    if (api === "Produce") return this.#encodeSmall(response);
     // Metadata returns the same object to callers with the same view, and it is encoded once.
     const known = this.#encoded.get(body);
     if (known !== undefined) return readdressResponse(known, correlationId);
@@ -55,6 +62,15 @@ export class ResponseEncoder {
     const chunks = within(response, new WireWriter(isFetch ? Infinity : TURN_BYTES));
     if (api === "Metadata") this.#encoded.set(body, chunks);
     return chunks;
+  }
+
+  #encodeSmall<Name extends ApiName>(response: ResponseFrame<Name>): Chunks {
+    const writer = this.#reused.reset();
+    try {
+      return within(response, writer).map((chunk) => this.#copies.copy(chunk as Uint8Array));
+    } finally {
+      if (writer.position > REUSED_BYTES) this.#reused = new WireWriter(TURN_BYTES);
+    }
   }
 
   /**

@@ -88,6 +88,16 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return out;
 }
 
+/** Bytes that are sent in their parts, without being joined first. */
+export interface ByteParts {
+  readonly length: number;
+  readonly parts: readonly Uint8Array[];
+}
+
+export function partsOf(bytes: Uint8Array | ByteParts): readonly Uint8Array[] {
+  return bytes instanceof Uint8Array ? [bytes] : bytes.parts;
+}
+
 /** URL-safe base64 without padding: how Kafka prints a UUID. */
 export function base64Url(bytes: Uint8Array): string {
   const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";

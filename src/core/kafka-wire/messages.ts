@@ -75,14 +75,11 @@ export function decodeRequestHeader(frame: Uint8Array): Decoded<RequestHeader> {
     const apiVersion = reader.int16();
     const correlationId = reader.int32();
     const api = apiOfKey(apiKey);
-    const known = { apiKey, apiVersion, correlationId, api };
-    if (api === undefined || !hasVersion(api, apiVersion)) {
-      return { supported: false, clientId: null, bodyAt: reader.position, ...known };
-    }
+    const supported = api !== undefined && hasVersion(api, apiVersion);
     // The client id keeps its old form in flexible headers, so that a broker can read it from any.
-    const clientId = reader.nullableString();
-    if (isFlexible(api, apiVersion)) reader.skipTags();
-    return { supported: true, clientId, bodyAt: reader.position, ...known };
+    const clientId = supported ? reader.nullableString() : null;
+    if (supported && isFlexible(api, apiVersion)) reader.skipTags();
+    return { supported, clientId, bodyAt: reader.position, apiKey, apiVersion, correlationId, api };
   });
 }
 

@@ -176,6 +176,7 @@ export function splitBatches(section: Uint8Array): Batch[] {
   const out: Batch[] = [];
   for (let at = 0; at < section.length; ) {
     const header = readBatchHeader(section, at);
+    if (header.sizeBytes === section.length) return [{ header, bytes: section }];
     out.push({ header, bytes: section.subarray(at, at + header.sizeBytes) });
     at += header.sizeBytes;
   }
@@ -202,7 +203,8 @@ export function placeBatch(
 ): Batch {
   writeInt64(batch.bytes, 0, place.baseOffset);
   writeInt32(batch.bytes, 12, place.leaderEpoch);
-  return { bytes: batch.bytes, header: { ...batch.header, ...place } };
+  // Parsing again is faster than a spread, and gives the header the same shape as all others.
+  return { header: readBatchHeader(batch.bytes), bytes: batch.bytes };
 }
 
 /**

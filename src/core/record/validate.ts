@@ -100,6 +100,7 @@ export function checkBatchSize(records: Uint8Array, rules: ProduceRules, codec: 
 function onlyBatch(section: Uint8Array): Batch {
   if (section.length > 0) {
     const header = readBatchHeader(section);
+    if (section.length === header.sizeBytes) return { header, bytes: section };
     if (section.length - header.sizeBytes < BATCH_HEADER_BYTES) {
       return { header, bytes: section.subarray(0, header.sizeBytes) };
     }
@@ -117,7 +118,8 @@ function checkHead(section: Uint8Array, rules: ProduceRules): void {
   if (magic < MAGIC_V2) {
     throw new OttlaError("INVALID_RECORD", `message format ${magic}; expected ${MAGIC_V2}`);
   }
-  if (section.subarray(0, BASE_OFFSET_BYTES).some((byte) => byte !== 0)) {
+  for (let at = 0; at < Math.min(section.length, BASE_OFFSET_BYTES); at++) {
+    if (section[at] === 0) continue;
     throw new OttlaError("INVALID_RECORD", "the base offset of a produced batch must be 0");
   }
   if (rules.allowsTransaction !== true && claimsTransaction(section)) {

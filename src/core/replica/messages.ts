@@ -3,6 +3,7 @@
  * follower chooses a new `handle` each time it starts fetching a partition. Late messages for an
  * earlier start carry an old handle and are dropped.
  */
+import type { ByteParts } from "../base/bytes.ts";
 import type { ErrorCode } from "../model/errors.ts";
 import type {
   BrokerEpoch,
@@ -65,7 +66,7 @@ export interface FetchedPartition {
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
   /** Whole batches, contiguous with what was sent before; may be empty. */
-  readonly batches: Uint8Array;
+  readonly batches: Uint8Array | ByteParts;
   /** The smallest cleaned offset of all replicas. Absent means 0. */
   readonly allCleanedOffset?: Offset | undefined;
 }

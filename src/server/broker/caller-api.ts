@@ -229,7 +229,7 @@ export class CallerApi implements Operations {
 
   produce(one: Args<"produce">[0]): Result<"produce"> {
     this.#quotas?.record(this.caller, "producer_byte_rate", one.batch.length);
-    return this.#broker.produce({ caller: this.caller, ...one });
+    return this.#broker.produce(one.caller === undefined ? { caller: this.caller, ...one } : one);
   }
 
   openFetch(...[sink, memory]: Args<"openFetch">): Result<"openFetch"> {

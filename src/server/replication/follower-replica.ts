@@ -2,6 +2,7 @@
  * A replica that follows one leader in one leader epoch. It builds the fetch request, appends the
  * fetched batches and finds the point where the two logs diverge. The fetcher owns the stream.
  */
+import { concatBytes, partsOf } from "../../core/base/bytes.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, LeaderEpoch, Offset } from "../../core/model/ids.ts";
@@ -155,7 +156,7 @@ export class FollowerReplica implements ReadableReplica {
    */
   receive(fetched: FetchedPartition): LogChange | undefined {
     const { log } = this;
-    const batches = splitBatches(fetched.batches);
+    const batches = splitBatches(concatBytes(partsOf(fetched.batches)));
     const first = batches[0];
     // An empty log was reset to the leader's log start offset, which may lie inside a batch. The
     // log must start at that batch's base offset instead.

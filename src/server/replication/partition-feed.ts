@@ -1,5 +1,5 @@
 /** One partition on one follower's stream. It tracks what was sent and reads what comes next. */
-import { concatBytes, EMPTY_BYTES } from "../../core/base/bytes.ts";
+import { type ByteParts, EMPTY_BYTES } from "../../core/base/bytes.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
@@ -142,7 +142,7 @@ export class PartitionFeed implements FollowerListener {
         handle: this.handle,
         highWatermark,
         logStartOffset,
-        batches: last === undefined ? EMPTY_BYTES : concatBytes(batches.map(({ bytes }) => bytes)),
+        batches: bytesOf(batches),
         // It needs no update of its own: a follower cleans only after it has received more batches.
         allCleanedOffset: this.leader.allCleanedOffset || undefined,
       },
@@ -217,4 +217,10 @@ export class PartitionFeed implements FollowerListener {
         this.#owner.ports.fatal("failed to process a replication read", error),
       );
   }
+}
+
+function bytesOf(batches: readonly Batch[]): Uint8Array | ByteParts {
+  if (batches.length <= 1) return batches[0]?.bytes ?? EMPTY_BYTES;
+  const parts = batches.map(({ bytes }) => bytes);
+  return { length: parts.reduce((sum, { length }) => sum + length, 0), parts };
 }

@@ -24,8 +24,8 @@ export interface ProduceOne {
   /** Dead letters hold jobs that their own topic accepted, so `max.message.bytes` does not apply. */
   readonly isLetters?: boolean | undefined;
   /** Required with a transactional batch, and ignored with any other. */
-  readonly transaction?: ProduceTransaction;
-  /** Set by `CallerApi`. Absent from the batches that brokers write. */
+  readonly transaction?: ProduceTransaction | undefined;
+  /** `CallerApi` sets it if the listener has not. Absent from the batches that brokers write. */
   readonly caller?: Caller;
   /** For `__scheduled`, set by the guard: why the caller may not write to a record's target. */
   readonly writeRefusal?: (topic: string) => ItemError | undefined;

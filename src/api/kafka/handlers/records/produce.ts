@@ -73,12 +73,14 @@ export const produce: Handler<"Produce"> = async (request, context) => {
       }
       const { index: partition, records: batch } = data;
       const timeoutMs = timeoutFor(request, context, name, partition);
-      const one = { topic: name, partition, batch, acks, timeoutMs };
-      pending.push(submit(transaction === undefined ? one : { ...one, transaction }, context));
+      const { caller } = context.broker;
+      pending.push(
+        submit({ topic: name, partition, batch, acks, timeoutMs, transaction, caller }, context),
+      );
     }
   }
   context.onWaiting();
-  const results = await Promise.all(pending);
+  const results = pending.length === 1 ? [await pending[0]!] : await Promise.all(pending);
   if (acks !== 0) return respond(request, results, context);
   const failed = results.find(({ error }) => error !== undefined);
   // With acks=0 there is no response. As in Kafka, a disconnect makes the client refresh its

@@ -8,31 +8,67 @@ import { OttlaError } from "../core/model/errors.ts";
 export const TAG = "~";
 const MAX_DEPTH = 1_000;
 
-type Fields = Record<string, unknown>;
+type Fields = Record<PropertyKey, unknown>;
 
-/** An instance of a class without methods is only its fields. */
-function isRecord(value: object): value is Fields {
+/** Is told of each object that JSON keeps whole, except for its methods. Without it, those are refused. */
+type OnMethods = (instance: object) => void;
+
+/** An instance of a class is only its fields, unless it has getters, private fields or another JSON form. */
+function isRecord(value: object, onMethods?: OnMethods): value is Fields {
+  if (symbolKeys(value).length > 0) return false;
   let prototype: object | null = Object.getPrototypeOf(value);
   if (prototype === Object.prototype) return true;
   if (prototype === null) return false;
+  let hasMethods = false;
   // Another realm, such as Jest's, has its own Object.prototype.
   for (
     let next = Object.getPrototypeOf(prototype);
     next !== null;
     next = Object.getPrototypeOf(next)
   ) {
-    if (Reflect.ownKeys(prototype as object).some((key) => key !== "constructor")) return false;
+    if (Reflect.ownKeys(prototype as object).some((key) => key !== "constructor")) {
+      if (onMethods === undefined || !hasOnlyMethods(prototype as object)) return false;
+      hasMethods = true;
+    }
     prototype = next;
   }
+  if (!hasMethods) return true;
+  const { toJSON } = value as { toJSON?: () => unknown };
+  if (toJSON !== undefined && !isDeepStrictEqual(toJSON.call(value), { ...value })) return false;
+  onMethods?.(value);
   return true;
 }
 
-/** Listing the keys of every array would be slow, and one that serves as an object has no items. */
+/** Only a function's source shows that it uses private fields or internal slots. */
+const HIDDEN_STATE = /\.#|\[native code\]/;
+
+function hasOnlyMethods(prototype: object): boolean {
+  return Reflect.ownKeys(prototype).every((key) => {
+    const member: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
+    return typeof member === "function" && !HIDDEN_STATE.test(String(member));
+  });
+}
+
+function symbolKeys(value: object): symbol[] {
+  const keys = Object.getOwnPropertySymbols(value);
+  return keys.length === 0
+    ? keys
+    : keys.filter((key) => Object.prototype.propertyIsEnumerable.call(value, key));
+}
+
+/** A plain array with items only. Counting its values is much faster than listing its keys. */
 function isList(array: readonly unknown[]): boolean {
   return (
     Array.isArray(Object.getPrototypeOf(array)) &&
-    (array.length > 0 || Object.keys(array).length === 0)
+    Object.values(array).length === array.length &&
+    symbolKeys(array).length === 0
   );
+}
+
+/** The fields beside an array's items, which precede them. `filter` skips holes. */
+function namedFields(array: readonly unknown[]): [string, unknown][] {
+  const items = array.filter(() => true).length;
+  return Object.values(array).length === items ? [] : Object.entries(array).slice(items);
 }
 
 function typeOf(value: unknown): string {
@@ -40,20 +76,20 @@ function typeOf(value: unknown): string {
 }
 
 /** Whether JSON gives the value back. An undefined field reads the same when it is absent. */
-export function isJson(value: unknown, depth = 0): boolean {
+export function isJson(value: unknown, onMethods?: OnMethods, depth = 0): boolean {
   if (typeof value === "number") return Number.isFinite(value);
   if (typeof value !== "object") return typeof value === "string" || typeof value === "boolean";
   if (value === null) return true;
   if (depth > MAX_DEPTH) return false;
   if (Array.isArray(value)) {
     if (!isList(value)) return false;
-    for (const item of value) if (!isJson(item, depth + 1)) return false;
+    for (const item of value) if (!isJson(item, onMethods, depth + 1)) return false;
     return true;
   }
-  if (!isRecord(value)) return false;
+  if (!isRecord(value, onMethods)) return false;
   for (const key in value) {
     const field = value[key];
-    if (field !== undefined && !isJson(field, depth + 1)) return false;
+    if (field !== undefined && !isJson(field, onMethods, depth + 1)) return false;
   }
   return true;
 }
@@ -105,19 +141,23 @@ export function changedPath(value: unknown, read: unknown, depth = 0): string | 
   const hasParts =
     typeof value === "object" && (Array.isArray(value) || typeOf(value) === "Object");
   if (!hasParts || depth > MAX_DEPTH) return isDeepStrictEqual(value, read) ? undefined : "";
-  for (const key of Array.isArray(value) ? value.keys() : Object.keys(value as Fields)) {
+  const keys =
+    Array.isArray(value) && isList(value)
+      ? value.keys()
+      : [...Object.keys(value as Fields), ...symbolKeys(value as Fields)];
+  for (const key of keys) {
     const path = changedPath(
       (value as Fields)[key],
       (read as Fields | undefined)?.[key],
       depth + 1,
     );
-    if (path !== undefined) return `.${key}${path}`;
+    if (path !== undefined) return `.${String(key)}${path}`;
   }
   return undefined;
 }
 
-export function taggedJson(value: unknown): string {
-  return TAG + JSON.stringify(tagged(value, "", 0));
+export function taggedJson(value: unknown, onMethods?: OnMethods): string {
+  return TAG + JSON.stringify(tagged(value, "", 0, onMethods));
 }
 
 /** Reads both forms. */
@@ -125,21 +165,28 @@ export function parseJson(text: string): unknown {
   return text[0] === TAG ? untagged(JSON.parse(text.slice(1))) : JSON.parse(text);
 }
 
-function tagged(value: unknown, key: string, depth: number): unknown {
+function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethods): unknown {
   if (value === undefined) return ["undefined"];
   if (typeof value === "bigint") return ["BigInt", String(value)];
   if (typeof value === "number") return Number.isFinite(value) ? value : ["Number", String(value)];
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (depth > MAX_DEPTH) throw refusal(key, value, `no cycle, and at most ${MAX_DEPTH} levels`);
-  const inner = (part: unknown, name = key): unknown => tagged(part, name, depth + 1);
-  if (Array.isArray(value) && !isList(value))
-    throw refusal(key, value, "a plain array, or an object for named fields");
-  if (Array.isArray(value)) return ["Array", Array.from(value, (item) => inner(item))];
+  const inner = (part: unknown, name = key): unknown => tagged(part, name, depth + 1, onMethods);
   if (typeof value === "object") {
-    if (isRecord(value)) return mapFields(value, inner);
+    const [symbol] = symbolKeys(value);
+    if (symbol !== undefined) throw refusal(key, value, `string keys, not ${String(symbol)}`);
+    if (Array.isArray(value)) {
+      if (!Array.isArray(Object.getPrototypeOf(value))) throw refusal(key, value, "a plain array");
+      const form = ["Array", Array.from(value, (item) => inner(item))];
+      const named = namedFields(value);
+      return named.length === 0 ? form : [...form, mapFields(Object.fromEntries(named), inner)];
+    }
+    if (isRecord(value, onMethods)) return mapFields(value, inner);
     if (Object.getPrototypeOf(value) === null)
       return ["Dictionary", mapFields(value as Fields, inner)];
     const type = Buffer.isBuffer(value) ? "Buffer" : typeOf(value);
+    if (["Date", "Set", "Map"].includes(type) && Object.keys(value).length > 0)
+      throw refusal(key, value, `a ${type} without named fields`);
     // Fake timers replace Date with a subclass. Any other subclass would lose its own members.
     if (type === "Date") return [type, String((value as Date).getTime())];
     if (value.constructor.name === type) {
@@ -163,7 +210,7 @@ function tagged(value: unknown, key: string, depth: number): unknown {
 function untagged(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (!Array.isArray(value)) return mapFields(value as Fields, untagged);
-  const [type, content] = value;
+  const [type, content, named] = value;
   switch (type) {
     case "undefined":
       return undefined;
@@ -174,7 +221,7 @@ function untagged(value: unknown): unknown {
     case "Date":
       return new Date(Number(content));
     case "Array":
-      return content.map(untagged);
+      return Object.assign(content.map(untagged), untagged(named));
     case "Set":
       return new Set(content.map(untagged));
     case "Map":

@@ -20,10 +20,23 @@ function parse(bytes: Buffer): unknown {
   return bytes[0] === TAG.charCodeAt(0) ? parseJson(bytes.toString()) : deserializers.json(bytes);
 }
 
+const warnedClasses = new Set<string>();
+
+/** It only warns, because no data is lost, and a step may rebuild the instance from its fields. */
+function warnOfMethods({ constructor: { name } }: object): void {
+  if (warnedClasses.has(name)) return;
+  warnedClasses.add(name);
+  process.emitWarning(
+    `codecs.json reads an instance of ${name} back as a plain object, without its methods; store plain data, or give the codec a schema that rebuilds the instance`,
+    { type: "OttlaWarning", code: "OTTLA_STREAMS_CHANGED_STATE" },
+  );
+}
+
 /** Each reads whatever it writes. */
 export const INTERNAL_CODECS: Readonly<Record<"json" | "string" | "bytes", Codec<unknown>>> = {
   json: {
-    serializer: (value) => (isJson(value) ? JSON.stringify(value) : taggedJson(value)),
+    serializer: (value) =>
+      isJson(value, warnOfMethods) ? JSON.stringify(value) : taggedJson(value, warnOfMethods),
     deserializer: parse,
   },
   string: {
@@ -75,7 +88,8 @@ async function chooseForm(value: unknown, validate: (value: unknown) => unknown)
   } catch {
     // The tagged form either works, or reports the problem.
   }
-  const tagged = taggedJson(value);
+  if (isJson(value, warnOfMethods)) return JSON.stringify(value);
+  const tagged = taggedJson(value, warnOfMethods);
   try {
     const read = await validate(parseJson(tagged));
     if (isRevived(value, read)) return tagged;

@@ -34,6 +34,13 @@ class Money {
   }
 }
 
+class Secret {
+  readonly #cents = 5;
+  cents(): number {
+    return this.#cents;
+  }
+}
+
 describe("state", () => {
   it.each([
     [Infinity],
@@ -44,6 +51,8 @@ describe("state", () => {
     [[1, undefined]],
     [Buffer.from("ab")],
     ["~[]"],
+    [Object.assign([], { alice: 1 })],
+    [Object.assign([1], { at, "-1": 2 })],
     [{ ["__proto__"]: at }],
   ])("keeps %o", async (value) => {
     expect(await stored(value)).toStrictEqual(value);
@@ -74,7 +83,10 @@ describe("state", () => {
   it.each([
     [new Money()],
     [/a/],
-    [Object.assign([], { alice: 1 })],
+    [{ [Symbol("a")]: 1 }],
+    [Object.assign([1], { [Symbol("a")]: 1 })],
+    [Object.assign(new Map(), { alice: 1 })],
+    [new Secret()],
     [() => 1],
     [Symbol("a")],
     [new URL("http://a")],
@@ -101,6 +113,25 @@ describe("state", () => {
     await expect(
       stored({ n: Infinity }, codecs.json(z.object({ n: z.number().catch(0) }))),
     ).rejects.toThrow("the schema changes value.n");
+  });
+
+  it("keeps the fields of an instance with methods, and warns once", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    class Tally {
+      n = 1;
+      add(): void {
+        this.n++;
+      }
+    }
+    expect(await stored(new Tally())).toStrictEqual({ n: 1 });
+    expect(await stored([at, new Tally()])).toStrictEqual([at, { n: 1 }]);
+    expect(await stored(new Tally(), codecs.json(z.object({ n: z.number() })))).toEqual({ n: 1 });
+    expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining("Tally")]);
+    Object.assign(Tally.prototype, { toJSON: () => "1" });
+    await expect(stored(new Tally())).rejects.toThrow("an instance of Tally");
+    const lossy = codecs.of((value) => JSON.stringify(value), deserializers.json);
+    expect(await stored(new Tally(), lossy)).toBe("1");
   });
 
   it("follows the schema", async () => {

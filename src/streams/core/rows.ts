@@ -31,6 +31,10 @@ export const EMITTED_ROW: Binary = "memitted";
 const NUMBER_BYTES = 8;
 const TWO_32 = 0x1_0000_0000;
 
+export function isStoreFact(key: Binary): boolean {
+  return key[0] === "m";
+}
+
 export function keyedRow(id: Binary): Binary {
   return `k${id}`;
 }

@@ -5,6 +5,7 @@ import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
 import type { InputRecord, Plan, StoreOrigin, Subtopology } from "../plan.ts";
+import { countInstances } from "./admin/application.ts";
 import type { Clients } from "./clients.ts";
 import type { CopiedTopic } from "./core/checkpoint.ts";
 import { decodeStoreNotes, hasNotes } from "./core/commit-notes.ts";
@@ -24,9 +25,11 @@ import {
 import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entries.ts";
 import {
   checkJoins,
+  checkMissingOffsets,
   checkWithoutLedger,
   definitionOf,
   handSetInputs,
+  type MissingOffsets,
   possibleRewind,
   replayedInputs,
   storesOf,
@@ -35,6 +38,7 @@ import { internalTopics, taskCounts } from "./core/task-counts.ts";
 import { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
 import { Ledger } from "./state/ledger.ts";
+import { findMissingOffsets } from "./state/missing-offsets.ts";
 
 export const CHANGELOG = { "cleanup.policy": "compact" };
 /** Records keep their event time, so retention could delete them before they are processed. */
@@ -130,7 +134,7 @@ export class Topics {
     const ledger = this.#ledger;
     const { hasLedger } = this;
     // Another instance may be starting too. It writes topics, ledger and offsets in the opposite order.
-    const ledgerTopic = hasLedger ? await clients.find(ledger.name, signal) : undefined;
+    const ledgerTopic = await this.#findLedger(signal);
     let offsets = await clients.groupOffsets(applicationId, { requireStable: false, signal });
     if (ledgerTopic !== undefined) await ledger.read(ledgerTopic, signal);
     const found = await Promise.all(
@@ -140,7 +144,8 @@ export class Topics {
           : clients.describe(name, signal),
       ),
     );
-    const counts = countsOf(found.filter((topic) => topic !== undefined));
+    const existing = found.filter((topic) => topic !== undefined);
+    const counts = countsOf(existing);
     const tasks = taskCounts(subtopologies, counts);
     const missing = [...tasks].flatMap(([subtopology, partitions]) =>
       internalTopics(subtopology)
@@ -168,12 +173,14 @@ export class Topics {
     const doubtful = new Set([
       ...checkWithoutLedger(history, this.#plan, offsets, localStores),
       ...(await this.#checkHandSet(offsets, signal)),
+      ...(await this.#checkMissing(existing, offsets, signal)),
     ]);
     for (const topic of doubtful) {
       clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, possibleRewind(applicationId, topic));
     }
     this.#reportAddedStores(offsets);
-    if (ledgerTopic !== undefined) await ledger.write(discarded, signal);
+    if (ledgerTopic !== undefined)
+      await ledger.write([...discarded, ...(await this.#dropped(signal))], signal);
     if (hasLedger && ledgerTopic === undefined)
       missing.push(ledger.newTopic(this.#settings.replicationFactor));
     if (missing.length > 0)
@@ -256,6 +263,15 @@ export class Topics {
     }
   }
 
+  /** A version without internal topics records which ones were dropped, but needs no ACL for a ledger. */
+  #findLedger(signal: AbortSignal): Promise<TopicDescription | undefined> {
+    return this.#clients.find(this.#ledger.name, signal).catch((thrown: unknown) => {
+      if (this.hasLedger || toOttlaError(thrown).code !== "TOPIC_AUTHORIZATION_FAILED")
+        throw thrown;
+      return undefined;
+    });
+  }
+
   #findInternal(name: string, signal: AbortSignal): Promise<TopicDescription | undefined> {
     const isExpected = this.#ledger.entries.topic(name) !== undefined;
     return isExpected ? this.#clients.findExpected(name, signal) : this.#clients.find(name, signal);
@@ -318,10 +334,52 @@ export class Topics {
     return doubtful;
   }
 
-  /** A changelog may be deleted if its store is dropped, or if all of its input will be read again. */
+  /** Returns the inputs whose offsets may have been deleted. */
+  async #checkMissing(
+    topics: readonly TopicDescription[],
+    offsets: readonly Committed[],
+    signal: AbortSignal,
+  ): Promise<string[]> {
+    if (this.#ids.has(this.#ledger.name)) return [];
+    const find = (known: readonly Committed[]): Promise<MissingOffsets[]> =>
+      findMissingOffsets(this.#clients, this.#plan, topics, known, signal);
+    if ((await find(offsets)).length === 0) return [];
+    // Another instance may have made its first commit meanwhile.
+    const stable = await this.#clients.groupOffsets(this.#settings.applicationId, {
+      requireStable: true,
+      signal,
+    });
+    const missing = await find(stable);
+    for (const each of missing) checkMissingOffsets(this.history, this.#plan, stable, each);
+    return missing.map(({ input }) => input);
+  }
+
+  async #dropped(signal: AbortSignal): Promise<LedgerRow[]> {
+    const rows: LedgerRow[] = [];
+    for (const name of this.#ledger.entries.topics) {
+      const isDropped = !this.#internal.includes(name) && !(await this.#clients.find(name, signal));
+      if (isDropped) rows.push(ledgerRows.topic(name, null));
+    }
+    return rows;
+  }
+
+  /** Deleting the group and all changelogs and repartition topics is a reset by hand. */
+  async #wasResetByHand(signal: AbortSignal): Promise<boolean> {
+    if (this.#internal.some((name) => this.#ids.has(name))) return false;
+    return (
+      (await countInstances(this.#clients, this.#settings.applicationId, signal)) === undefined
+    );
+  }
+
+  /** A changelog may be deleted in a reset, if its store is dropped, or if all of its input will be read again. */
   async #discarded(offsets: readonly Committed[], signal: AbortSignal): Promise<LedgerRow[]> {
     const { history } = this;
     const notes = knownInputs(history, offsets).flatMap((input) => storeNotesOf(history, input));
+    if (notes.length > 0 && offsets.length === 0 && (await this.#wasResetByHand(signal))) {
+      const message = `the group and the internal topics of ${history.applicationId} were deleted, so it starts over with empty state`;
+      this.#clients.alert("OTTLA_STREAMS_STARTED_OVER", {}, message);
+      return [...new Set(notes.map(({ topicId }) => topicId))].map(ledgerRows.discarded);
+    }
     const rows: LedgerRow[] = [];
     for (const [topicId, name] of new Map(notes.map((note) => [note.topicId, note.store]))) {
       const topic = `${history.applicationId}-${name}-changelog`;
@@ -371,10 +429,6 @@ export class Topics {
         this.#sources.filter((name) => sinks.includes(name) && !this.#internal.includes(name)),
       ),
     ];
-    for (const name of entries.topics) {
-      const isDropped = !this.#internal.includes(name) && !(await this.#clients.find(name, signal));
-      if (isDropped) rows.push(ledgerRows.topic(name, null));
-    }
     await this.#ledger.write(rows, signal);
   }
 

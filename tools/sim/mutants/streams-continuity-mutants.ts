@@ -138,4 +138,28 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
     scenario: "streams-lost-ledger-and-offsets",
     seeds: "cluster",
   },
+  {
+    name: "streams-accepts-deleted-offsets",
+    file: "src/streams/runtime/core/start-checks.ts",
+    find: "if (isAccountedFor)",
+    replace: "if (true)",
+    scenario: "streams-lost-ledger-and-offsets",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-refuses-a-reset-by-hand",
+    file: "src/streams/runtime/topics.ts",
+    find: "await this.#wasResetByHand(signal)",
+    replace: "false",
+    scenario: "streams-reset-by-hand",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-stateless-ignores-the-ledger",
+    file: "src/streams/runtime/topics.ts",
+    find: "await this.#findLedger(signal)",
+    replace: "hasLedger ? await this.#findLedger(signal) : undefined",
+    scenario: "streams-stateless-version",
+    seeds: "cluster",
+  },
 ];

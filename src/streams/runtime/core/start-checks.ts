@@ -83,7 +83,7 @@ export function checkWithoutLedger(
     const own = offsets.filter(({ topic }) => topic === source);
     const holder = offsets.find(({ offset, topic }) => offset > 0 && fed.includes(topic));
     if (holder === undefined) return [];
-    // It only warns of missing offsets, because the input may be new or re-created.
+    // The input may be new or re-created. `checkMissingOffsets` refuses it if its records are old.
     if (!offsets.some(({ topic }) => plan.lineage.fed.get(topic)?.includes(holder.topic)))
       return [source];
     if (own.every(({ metadata }) => hasNotes(metadata))) return [];
@@ -117,6 +117,30 @@ export function handSetInputs(
   });
 }
 
+/** A partition of `input` has no offset, but has a record from before the last change of `changelog`. */
+export interface MissingOffsets {
+  readonly input: string;
+  readonly changelog: string;
+}
+
+/** Throws unless another partition, another input or a former input can account for the state. */
+export function checkMissingOffsets(
+  { applicationId }: History,
+  plan: Plan,
+  offsets: readonly Committed[],
+  { changelog, input }: MissingOffsets,
+): void {
+  const internal = plan.subtopologies.flatMap(internalTopics);
+  const isAccountedFor = offsets.some(
+    ({ topic }) =>
+      !internal.includes(topic) && (plan.lineage.fed.get(topic)?.includes(changelog) ?? true),
+  );
+  if (isAccountedFor) return;
+  const problem = `${applicationId} has state but no committed offset for ${input}, so records would count twice in ${changelog}`;
+  const remedy = `set the offsets to the first unprocessed records with "ottla group reset-offsets ${applicationId} --topic ${input}"`;
+  throw discontinuity(applicationId, problem, remedy);
+}
+
 export function possibleRewind(applicationId: string, input: string): string {
-  return `the offsets of ${input} were set by hand or deleted before ${applicationId} had a ledger; if they were rewound, records count twice, so ${startOver(applicationId)}`;
+  return `the offsets of ${input} were set by hand or missing before ${applicationId} had a ledger; if they were rewound or deleted, records count twice, so ${startOver(applicationId)}`;
 }

@@ -171,7 +171,7 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
       // A reset by hand may leave the ledger.
       await stage.admin.deleteGroups(["app"]);
       await stage.admin.deleteTopics([CHANGELOG, REPARTITION]);
-      stage.start("two", rekeyed());
+      stage.start("two", rekeyed(), collecting([]));
       await stage.outputIs(1, 5, 1, 3, 7);
     },
   ),
@@ -287,11 +287,11 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       await runOnce(stage, summing());
       await stage.admin.deleteTopics([CHANGELOG]);
-      await stage.admin.deleteGroups(["app"]);
+      await setOffset(stage, "in", 0);
       await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
       await stage.stops(stage.start("one"), /changelog was deleted/);
       assert.equal(await recover(stage, "one"), "recovered");
-      await stage.stops(stage.start("one"), /no committed offset/);
+      await stage.stops(stage.start("one"), /was rewound/);
       await recoverOffsets({ ...stage.options, applicationId: "app" });
       const one = stage.start("one");
       await stage.send("in", "a", 2);
@@ -398,14 +398,55 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "lost-ledger-and-offsets",
-    "missing offsets before a keyBy are reported without a ledger",
+    "without a ledger, missing offsets before a keyBy are refused unless the records are new",
     async (stage) => {
       await runOnce(stage, rekeyed());
       await stage.admin.deleteTopics([LEDGER]);
       await stage.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 0 }]);
+      await stage.stops(stage.start("one", rekeyed()), /no committed offset for in, so/);
+      await stage.sleep(5_000);
+      await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
+      await stage.send("in", "a", 2);
       const warnings: string[] = [];
       stage.start("one", rekeyed(), collecting(warnings));
       await stage.until(() => /offsets of in were .* deleted/.test(warnings.join()), true);
+      await stage.outputIs(1, 3);
+    },
+  ),
+
+  streamsScenario(
+    "reset-by-hand",
+    "deleting the group and all internal topics starts over, although input has expired",
+    async (stage) => {
+      await runOnce(stage, rekeyed());
+      await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
+      await stage.admin.deleteGroups(["app"]);
+      await stage.admin.deleteTopics([CHANGELOG]);
+      await stage.stops(stage.start("one", rekeyed()), /streams recover/);
+      await stage.admin.deleteTopics([REPARTITION]);
+      const warnings: string[] = [];
+      stage.start("one", rekeyed(), collecting(warnings));
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 2);
+      assert.match(warnings.join(), /starts over/);
+    },
+  ),
+
+  streamsScenario(
+    "stateless-version",
+    "a keyBy and its store may return after a version without internal topics",
+    async (stage) => {
+      await runOnce(stage, rekeyed());
+      await stage.admin.deleteTopics([CHANGELOG, REPARTITION]);
+      const stateless = new Topology();
+      stateless.stream(numbers("in")).to(numbers("out"));
+      const one = stage.start("one", stateless);
+      await stage.send("in", "a", 2);
+      await stage.outputIs(1, 2);
+      await one.app.close();
+      stage.start("one", rekeyed(), collecting([]));
+      await stage.send("in", "a", 4);
+      await stage.outputIs(1, 2, 4);
     },
   ),
 ];

@@ -37,9 +37,9 @@ export interface Dropped {
 
 export interface Culprit
   extends Pick<Event, "input" | "isTimed">,
-    Partial<Pick<Event, "id" | "timestamp">> {
-  /** A timer whose key keeps its former state, so that a dead letter can report it without a value. */
-  readonly keepsState?: boolean;
+    Partial<Pick<Event, "id" | "timestamp" | "value">> {
+  /** The stored value of a row that is due. */
+  readonly data?: Binary | undefined;
 }
 
 export const FAILED = Symbol("failed");

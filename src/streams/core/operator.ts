@@ -2,7 +2,7 @@
  * The contract of an operator. It gets a whole batch, loads the rows of the batch's keys in one read,
  * and then works through the events in order.
  */
-import type { Batch, Event } from "./batch.ts";
+import { type Batch, type Culprit, type Event, FAILED } from "./batch.ts";
 import type { Binary, Row } from "./rows.ts";
 
 /**
@@ -43,9 +43,27 @@ export interface StateFormat {
 
 export type Owner = Pick<Event, "id" | "input" | "isTimed">;
 
-/** No record is to blame for a row that is due, so a failure throws. */
-export function dueOwner(id: Binary): Owner {
-  return { id, input: -1, isTimed: true };
+/** No record is to blame for a row that is due, so its dead letter holds the row's `data`. */
+export function dueOwner(id: Binary, timestamp: number, data: Binary | undefined): Owner & Culprit {
+  return { id, input: -1, isTimed: true, timestamp, data };
+}
+
+/** Decodes the key and the value of a row that is due. */
+export function* readDue(
+  batch: Batch,
+  keys: Format,
+  values: StateFormat,
+  owner: Owner & Culprit,
+): Steps<Pick<Event, "id" | "key" | "value"> | typeof FAILED> {
+  const { data, id } = owner;
+  const value = data === undefined ? undefined : yield values.read(data, owner);
+  if (value === FAILED) return FAILED;
+  try {
+    return { id, key: yield keys.decode(id!), value };
+  } catch (error) {
+    batch.fail(owner, error);
+    return FAILED;
+  }
 }
 
 /** One store, including its uncommitted changes. */

@@ -1,8 +1,10 @@
 /** Tells the errors of a record from those of the setup, and says what they are about. */
 
+import { inspect } from "node:util";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Culprit } from "../core/batch.ts";
 import type { Binary } from "../core/rows.ts";
+import { standardJson } from "../json-values.ts";
 import type { InputRecord } from "../plan.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
 import type { Step } from "./graph.ts";
@@ -25,7 +27,8 @@ export function explain(context: string, cause: unknown): OttlaError {
   return new OttlaError("INVALID_RECORD", `${context}: ${toOttlaError(cause).message}`, { cause });
 }
 
-export function recordName({ offset, partition, topic }: InputRecord): string {
+export function recordName({ key, offset, partition, topic }: InputRecord): string {
+  if (topic === "") return `a closed window or a timer of the key ${keyName(binaryOf(key ?? ""))}`;
   return `the record at offset ${offset} of ${topic}-${partition}`;
 }
 
@@ -36,17 +39,32 @@ export function timedName({ id, timestamp }: Culprit, { label, sink, store }: St
   return `a result of a closed window or a timer${key}${time}, in the step ${label}${name === undefined ? "" : ` "${name}"`}`;
 }
 
-/** Stands for a timer in a dead letter. It names no topic, so that no replay can take it for input. */
-export function timerRecord({ id, timestamp = -1 }: Culprit, partition: number): InputRecord {
+/** Stands for a timer or a timed result in a dead letter. It names no topic, so that no replay can take it for input. */
+export function timedRecord(
+  { data, id, timestamp = -1, value }: Culprit,
+  partition: number,
+): InputRecord {
   return {
     topic: "",
     partition,
     offset: -1,
     timestamp,
-    key: bytesOf(id ?? ""),
-    value: null,
+    key: typeof id === "string" ? bytesOf(id) : null,
+    value: data === undefined ? readable(value) : bytesOf(data),
     headers: [],
   };
+}
+
+/** A value between two steps has no codec, and may be one that JSON cannot represent. */
+function readable(value: unknown): Buffer | null {
+  if (value === undefined || value === null) return null;
+  try {
+    return Buffer.from(standardJson(value));
+  } catch {
+    return Buffer.from(
+      inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null }),
+    );
+  }
 }
 
 /** A key that is not UTF-8 is shown in hexadecimal. */

@@ -2,7 +2,7 @@
 
 import { abortedError } from "../../client/errors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { Batch, compareEvents, type Event } from "../core/batch.ts";
+import { Batch, type Culprit, compareEvents, type Event } from "../core/batch.ts";
 import { BatchSize } from "../core/batch-size.ts";
 import type { Operator, Steps } from "../core/operator.ts";
 import { LAYOUT_ROW } from "../core/rows.ts";
@@ -22,7 +22,7 @@ import { CheckedState } from "./checked-state.ts";
 import { drive } from "./drive.ts";
 import { dropOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
-import { explain, isSetupError, recordName, timedName, timerRecord } from "./failures.ts";
+import { explain, isSetupError, recordName, timedName, timedRecord } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import type { Step, TaskParts } from "./graph.ts";
 import { internalCodec } from "./internal-codec.ts";
@@ -136,17 +136,21 @@ export class TaskProcessor implements Processor {
     const records = taken.map(({ entry }) => entry.record);
     this.#size.started(records);
     const errors = new Map<number, unknown>();
-    const failedTimers: BatchResult["failures"][number][] = [];
+    const timedErrors = new Map<Culprit, BatchResult["failures"][number]>();
     const { steps } = [...this.#operators.keys()][0]!.graph;
     const batch: Batch = new Batch(idleMs, (culprit, error) => {
-      const { input, isTimed, keepsState } = culprit;
+      const { input, isTimed } = culprit;
       if (signal.aborted) throw abortedError(signal);
-      if (keepsState && collectsFailures) {
-        failedTimers.push({ record: timerRecord(culprit, this.#options.partition), error });
+      if (isSetupError(error)) throw error;
+      if (isTimed) {
+        const named = explain(`cannot process ${timedName(culprit, steps[batch.step]!)}`, error);
+        if (!collectsFailures) throw named;
+        timedErrors.set(culprit, {
+          record: timedRecord(culprit, this.#options.partition),
+          error: named,
+        });
         return;
       }
-      if (isTimed) throw explain(`cannot process ${timedName(culprit, steps[batch.step]!)}`, error);
-      if (isSetupError(error)) throw error;
       if (!collectsFailures) throw explain(`cannot process ${recordName(records[input]!)}`, error);
       if (!errors.has(input)) errors.set(input, error);
     });
@@ -168,7 +172,7 @@ export class TaskProcessor implements Processor {
     const failures = [...errors]
       .sort(([one], [other]) => one - other)
       .map(([input, error]) => ({ record: records[input]!, error }))
-      .concat(failedTimers);
+      .concat([...timedErrors.values()]);
     return { processed: records.length, outputs, failures, drops };
   }
 

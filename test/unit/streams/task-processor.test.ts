@@ -152,17 +152,81 @@ describe("failures", () => {
     expect([outputs.map(({ value }) => value), processed]).toEqual([["0.25"], 5]);
   });
 
+  const finals = (input: Parameters<Build>[0]) => input.window({ sizeMs: 1 }).count("s").final();
+  const outage = fails(new OttlaError("SCHEMA_REGISTRY_UNAVAILABLE", "outage"));
+  const json = codecs.json();
+
+  it.each<Build>([(input) => input.map(outage), (input) => finals(input).map(outage)])(
+    "does not blame a record or a result for an outage",
+    async (build) => {
+      const task = new StreamTask(pipeline(build), { collectsFailures: true });
+      task.add("in", [record("a"), record("b", "1", 5)]);
+      await expect(task.drain()).rejects.toThrow("outage");
+    },
+  );
+
   it.each<[string, Build]>([
-    ["closed window", (input) => input.window({ sizeMs: 1 }).count("s").final().map(fails("bug"))],
+    ['{"startMs":0,"endMs":1,"value":1}', (input) => finals(input).map(fails("bug"))],
+    ["{ low: Infinity }", (input) => finals(input).map(() => ({ low: Infinity }))],
     [
-      "outage",
-      (input) => input.map(fails(new OttlaError("SCHEMA_REGISTRY_UNAVAILABLE", "outage"))),
+      "7",
+      (input) =>
+        input.leftJoin(
+          input.filter(() => false),
+          fails("bug"),
+          { name: "s", withinMs: 1, graceMs: 0, left: json, right: json },
+        ),
     ],
-  ])("does not blame a record for the error of a %s", async (message, build) => {
-    const task = new StreamTask(pipeline(build), { collectsFailures: true });
-    task.add("in", [record("a"), record("b", "1", 5)]);
-    await expect(task.drain()).rejects.toThrow(message);
+    [
+      "8",
+      (input) =>
+        input.process("s", {
+          state: json,
+          onRecord: (_, { timestamp }) => ({ state: 8, timerMs: timestamp + 1 }),
+          onTimer: fails("bug"),
+        }),
+    ],
+  ])("sets aside %s when it fails at its due time, or stops", async (value, build) => {
+    const run = (collectsFailures: boolean) => {
+      const task = new StreamTask(pipeline(build), { collectsFailures });
+      task.add("in", [record("a", "7", 0), record("a", "1", 5)]);
+      return task.drain();
+    };
+    await expect(run(false)).rejects.toThrow('closed window or a timer of the key "a"');
+    const batches = await run(true);
+    expect(outputsOf(batches)).toEqual([]);
+    expect(batches.flatMap(({ failures }) => failures)).toMatchObject([
+      { record: { topic: "", key: Buffer.from("a"), value: Buffer.from(value) } },
+    ]);
   });
+
+  it.each([{ sizeMs: 1 }, { gapMs: 1 }])(
+    "sets aside a window of %o that a new codec cannot read",
+    async (window) => {
+      const version = (value: typeof json) =>
+        pipeline((input) => {
+          const rule = { initial: () => 0, add: (_: unknown, each: unknown) => each, value };
+          return window.gapMs === undefined
+            ? input.window({ sizeMs: 1 }).aggregate("s", rule).final()
+            : input
+                .window({ gapMs: 1 })
+                .aggregate("s", { ...rule, merge: rule.add })
+                .final();
+        });
+      const task = new StreamTask(version(json), { collectsFailures: true });
+      task.add("in", [record("a", "7", 0)]);
+      await task.drain();
+      task.restart(
+        version({ ...json, deserializer: (bytes) => (`${bytes}` === "7" ? fails("old")() : 1) }),
+      );
+      task.add("in", [record("b", "1", 5)], 1);
+      const batches = await task.drain();
+      expect(outputsOf(batches)).toEqual([]);
+      expect(batches.flatMap(({ failures }) => failures)).toMatchObject([
+        { record: { value: Buffer.from("7") } },
+      ]);
+    },
+  );
 });
 
 describe("mapAsync", () => {

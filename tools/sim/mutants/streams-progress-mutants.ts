@@ -60,9 +60,9 @@ export const STREAMS_PROGRESS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "streams-stops-at-timer-state",
-    file: "src/streams/core/operators/process.ts",
-    find: "keepsState: true",
-    replace: "keepsState: false",
+    file: "src/streams/processor/task-processor.ts",
+    find: "if (!collectsFailures) throw named",
+    replace: "throw named",
     scenario: "streams-timer-state",
     seeds: "cluster",
   },

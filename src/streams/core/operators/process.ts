@@ -11,6 +11,7 @@ import {
   type Operator,
   type Owner,
   type RecordInfo,
+  readDue,
   type Steps,
   type Store,
 } from "../operator.ts";
@@ -117,14 +118,13 @@ export class Process implements Operator {
 
   *#fire(batch: Batch, cause: Event | undefined, id: Binary): Steps {
     const timestamp = this.#timerOf(id)!;
-    const key = yield this.#store.key.decode(id);
-    const owner = { timestamp, ...dueOwner(id) };
-    const context = { key, timestamp, state: yield this.#stateOf(owner), timerMs: undefined };
-    const {
-      emit = [],
-      state,
-      timerMs = null,
-    } = batch.call(owner, () => this.#handlers.onTimer(context)) as Result;
+    const owner = dueOwner(id, timestamp, this.#dataOf(id));
+    const row = yield* readDue(batch, this.#store.key, this.#store.value, owner);
+    if (row === FAILED) return this.#write(id, null);
+    const context = { key: row.key, timestamp, state: row.value, timerMs: undefined };
+    const result = batch.call(owner, () => this.#handlers.onTimer(context));
+    if (result === FAILED) return this.#write(id, null);
+    const { emit = [], state, timerMs = null } = result;
     const jumpEndMs = cause
       ? Math.max(this.#time.nowMs, cause.timestamp)
       : this.#time.jumpEnd(timestamp);
@@ -132,13 +132,9 @@ export class Process implements Operator {
     const skips = periodMs <= 0 || jumpEndMs - timestamp > periodMs * this.#maxPeriods;
     const nextMs = skips ? Math.max(jumpEndMs, timestamp) + 1 : timerMs;
     this.#periodMs = Math.min(this.#periodMs ?? Infinity, skips ? Infinity : periodMs);
-    const writer = { keepsState: true, ...owner };
-    if (!(yield* this.#save(writer, { state, timerMs: nextMs }))) {
-      yield* this.#save(owner, { timerMs: nextMs });
-      return;
-    }
+    if (!(yield* this.#save(owner, { state, timerMs: nextMs }))) return this.#write(id, nextMs);
     for (const value of emit)
-      batch.emitTimed(cause ?? this.#time.momentOf(timestamp), value, timestamp, { id, key });
+      batch.emitTimed(cause ?? this.#time.momentOf(timestamp), value, timestamp, row);
   }
 
   #timerOf(id: Binary): number | undefined {
@@ -146,18 +142,21 @@ export class Process implements Operator {
     return timerMs === NO_TIMER ? undefined : timerMs;
   }
 
+  #dataOf(id: Binary): Binary | undefined {
+    const data = this.#store.rows.get(keyedRow(id))?.data;
+    return data ? data.slice(HAS_STATE.length) : undefined;
+  }
+
   #stateOf(owner: Owner): unknown {
-    const data = this.#store.rows.get(keyedRow(owner.id!))?.data;
-    return data ? this.#store.value.read(data.slice(HAS_STATE.length), owner) : undefined;
+    const data = this.#dataOf(owner.id!);
+    return data === undefined ? undefined : this.#store.value.read(data, owner);
   }
 
   /** Returns false, and changes nothing, if the state cannot be stored. */
   *#save(owner: Owner, { state, timerMs }: Result): Steps<boolean> {
     const id = owner.id!;
     const { rows, value: format } = this.#store;
-    const before = rows.get(keyedRow(id)) ?? { timestamp: NO_TIMER, data: "" };
-    const timestamp = timerMs === undefined ? before.timestamp : (timerMs ?? NO_TIMER);
-    let { data } = before;
+    let data = rows.get(keyedRow(id))?.data ?? "";
     if (state === null) data = "";
     else if (state !== undefined) {
       const encoded = yield format.write(state, owner);
@@ -165,13 +164,21 @@ export class Process implements Operator {
       data = HAS_STATE + (encoded as Binary);
     }
     if (data === "" && (yield format.admit(data, owner)) === FAILED) return false;
-    if (timestamp === before.timestamp && data === before.data) return true;
+    this.#write(id, timerMs, data);
+    return true;
+  }
+
+  #write(id: Binary, timerMs: Result["timerMs"], newData?: Binary): void {
+    const { rows } = this.#store;
+    const before = rows.get(keyedRow(id)) ?? { timestamp: NO_TIMER, data: "" };
+    const timestamp = timerMs === undefined ? before.timestamp : (timerMs ?? NO_TIMER);
+    const data = newData ?? before.data;
+    if (timestamp === before.timestamp && data === before.data) return;
     rows.set(keyedRow(id), timestamp === NO_TIMER && data === "" ? undefined : { timestamp, data });
-    if (timestamp === before.timestamp) return true;
+    if (timestamp === before.timestamp) return;
     if (before.timestamp !== NO_TIMER) rows.set(timedRow(before.timestamp, id), undefined);
-    if (timestamp === NO_TIMER) return true;
+    if (timestamp === NO_TIMER) return;
     rows.set(timedRow(timestamp, id), { timestamp, data: "" });
     this.#timers.add(timedRow(timestamp, id));
-    return true;
   }
 }

@@ -14,6 +14,7 @@ import {
   type Joiner,
   type Operator,
   type Rows,
+  readDue,
   type Steps,
   type Store,
   type Windowed,
@@ -148,15 +149,10 @@ export class SessionAggregate implements Operator {
       const id = afterNumbers(due, 2);
       store.rows.set(due, undefined);
       this.#spans.of(id).shift();
-      const result = {
-        startMs: numberOf(due, 1),
-        endMs,
-        value: yield store.value.read(data, dueOwner(id)),
-      };
-      batch.emitTimed(this.#time.momentOf(endMs + this.#openForMs + 1), new Final(result), endMs, {
-        id,
-        key: yield store.key.decode(id),
-      });
+      const row = yield* readDue(batch, store.key, store.value, dueOwner(id, endMs, data));
+      if (row === FAILED) continue;
+      const result = new Final({ startMs: numberOf(due, 1), endMs, value: row.value });
+      batch.emitTimed(this.#time.momentOf(endMs + this.#openForMs + 1), result, endMs, row);
     }
   }
 }

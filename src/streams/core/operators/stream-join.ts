@@ -12,6 +12,7 @@ import {
   type Format,
   type Operator,
   type Rows,
+  readDue,
   type StateFormat,
   type Steps,
 } from "../operator.ts";
@@ -159,14 +160,17 @@ export class StreamJoin implements Operator {
       store.rows.set(due, undefined);
       this.#timestamps.of(side).shift();
       if (data[0] !== UNMATCHED) continue;
-      const id = side.slice(1);
-      const owner = { timestamp, ...dueOwner(id) };
-      const left = yield store.left.read(data.slice(1), owner);
-      const value = batch.call(owner, () => joiner(left, null));
-      batch.emitTimed(this.#time.momentOf(timestamp + withinMs + graceMs + 1), value, timestamp, {
-        id,
-        key: yield store.key.decode(id),
-      });
+      const owner = dueOwner(side.slice(1), timestamp, data.slice(1));
+      const left = yield* readDue(batch, store.key, store.left, owner);
+      if (left === FAILED) continue;
+      const value = batch.call(owner, () => joiner(left.value, null));
+      if (value === FAILED) continue;
+      batch.emitTimed(
+        this.#time.momentOf(timestamp + withinMs + graceMs + 1),
+        value,
+        timestamp,
+        left,
+      );
     }
   }
 }

@@ -13,6 +13,7 @@ import {
   infoOf,
   type Operator,
   type Rows,
+  readDue,
   type Steps,
   type Store,
   type Windowed,
@@ -159,12 +160,14 @@ export class TimeWindowAggregate implements Operator {
       const { data, timestamp } = store.rows.get(due)!;
       const startMs = numberOf(due, 0);
       const id = afterNumbers(due, 1);
-      const value = yield store.value.read(data, dueOwner(id));
-      const result = new Final({ startMs, endMs: startMs + this.#windows.sizeMs, value });
-      batch.emitTimed(this.#time.momentOf(this.#closesAt(startMs)), result, timestamp, {
-        id,
-        key: yield store.key.decode(id),
+      const row = yield* readDue(batch, store.key, store.value, dueOwner(id, timestamp, data));
+      if (row === FAILED) continue;
+      const result = new Final({
+        startMs,
+        endMs: startMs + this.#windows.sizeMs,
+        value: row.value,
       });
+      batch.emitTimed(this.#time.momentOf(this.#closesAt(startMs)), result, timestamp, row);
     }
   }
 

@@ -117,6 +117,11 @@ export class ClusterClient {
     return address === undefined ? undefined : this.#connectionTo(address);
   }
 
+  /** Whether a broker has ever sent metadata. That lists no broker while all of them are fenced. */
+  get wasReached(): boolean {
+    return this.#known;
+  }
+
   /** Resolves when metadata or a leader hint next brings broker addresses, or the client closes. */
   nextAddresses(): Promise<void> {
     return new Promise((resolve) => this.#addressWaiters.push(resolve));

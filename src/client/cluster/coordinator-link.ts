@@ -61,7 +61,7 @@ export class CoordinatorLink {
           cluster.rotateBroker();
         }
         const waitMs = retryDelayMs(cluster.nowMs() - startMs, RETRY_LIMITS);
-        const wasReached = cluster.cache.brokers().length > 0;
+        const { wasReached } = cluster;
         if (leftMs() <= waitMs || !wasReached) throw error;
         await cluster.environment.timers.sleep(waitMs, signal);
       }

@@ -240,7 +240,7 @@ export class ConsumerDriver {
       } catch (thrown) {
         // Once the cluster has been reached, the consumer retries without a time limit.
         const error = toOttlaError(thrown);
-        if (isDenied(error) || this.#cluster.cache.brokers().length === 0) this.core.failAll(error);
+        if (isDenied(error) || !this.#cluster.wasReached) this.core.failAll(error);
         this.touch();
       }
       // Send the next request to another broker, in case this one has stale metadata.

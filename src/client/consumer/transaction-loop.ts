@@ -93,7 +93,7 @@ export class TransactionLoop<Item> {
         return true;
       } catch (thrown) {
         if (stop.aborted) break;
-        const wasReached = cluster.cache.brokers().length > 0;
+        const { wasReached } = cluster;
         if (!isTransient(toOttlaError(thrown)) || !wasReached) throw thrown;
         await this.#backOff(sinceMs);
       }

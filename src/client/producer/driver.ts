@@ -378,7 +378,7 @@ export class ProducerDriver {
     for (const name of this.jobs.topics()) {
       this.#missing.set(name, error);
       // The cluster was never reached, and `find` has used up its timeout.
-      if (this.#cluster.cache.brokers().length === 0) this.jobs.failTopic(name, error);
+      if (!this.#cluster.wasReached) this.jobs.failTopic(name, error);
     }
     this.touch();
   }

@@ -124,7 +124,7 @@ export class Membership {
   }
 
   #isTransient(error: OttlaError): boolean {
-    if (error.code === "NO_BROKER_REACHABLE") return this.#cluster.cache.brokers().length > 0;
+    if (error.code === "NO_BROKER_REACHABLE") return this.#cluster.wasReached;
     return error.retriable || isUnreachable(error);
   }
 }

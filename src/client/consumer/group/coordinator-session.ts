@@ -49,7 +49,7 @@ export class CoordinatorSession {
       (thrown: unknown) => {
         const error = toOttlaError(thrown);
         // Once the cluster has been reached, the consumer retries without a time limit.
-        const final = !error.retriable || this.#cluster.cache.brokers().length === 0;
+        const final = !error.retriable || !this.#cluster.wasReached;
         this.#core.onLookupFailed(error, { final }, this.#cluster.nowMs());
         this.#parts.touch();
       },

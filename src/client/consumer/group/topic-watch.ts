@@ -107,7 +107,7 @@ export class TopicWatch {
       } catch (thrown) {
         this.#wanted = true;
         const error = toOttlaError(thrown);
-        if (isDenied(error) || this.#cluster.cache.brokers().length === 0) {
+        if (isDenied(error) || !this.#cluster.wasReached) {
           this.#options.onUnreachable(error);
         }
         const waitMs = retryDelayMs(this.#cluster.nowMs() - sinceMs, RETRY_LIMITS);

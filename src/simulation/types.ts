@@ -11,10 +11,12 @@ import type {
   UntilOptions,
 } from "./options.ts";
 
-/** Options for any client of the SDK. Pass both on, as in `{ ...clientOptions, groupId }`. */
+/** Options for any client of the SDK. Pass all of them on, as in `{ ...clientOptions, groupId }`. */
 export interface SimulatedClientOptions {
   readonly bootstrapServers: readonly string[];
   readonly environment: ClientEnvironment;
+  /** 30,000 if the test has random faults, so that a new client outlasts them. */
+  readonly connectTimeoutMs?: number;
 }
 
 /** What a process's function gets each time that the process starts. */

@@ -38,6 +38,41 @@ test("ids of nanoid and uuid depend only on the seed, although they were used be
   expect(new Set(runs.flat()).size).toBe(2 * 8 * makers.length);
 });
 
+test("ids of cuid2 and bson are the same in every Node process", async () => {
+  const script = `import { createId, init } from "@paralleldrive/cuid2";
+    import { ObjectId } from "bson";
+    const makers = [createId, init({ length: 20 }), () => String(new ObjectId())];
+    const { simulate } = await import("ottla/simulation");
+    await simulate({ brokers: 1 }, async (sim) => {
+      sim.process("app", () => [...makers, ...makers].forEach((make) => console.log(make())), { instances: 2 });
+      await sim.runFor(10);
+    });`;
+  const run = () =>
+    promisify(execFile)(process.execPath, ["--input-type=module", "--eval", script]);
+  const ids = (await Promise.all([run(), run()])).flatMap(({ stdout }) =>
+    stdout.trim().split("\n"),
+  );
+  expect([ids.length, new Set(ids).size]).toEqual([48, 12]);
+});
+
+test("serializers of a module start with empty caches in each process", async () => {
+  const registry = new SchemaRegistry({ url });
+  const write = avroSerializer(registry, { schema: '"string"' });
+  const read = schemaDeserializer(registry);
+  const context = { topic: "t", headers: [] };
+  await simulate({ brokers: 1, seeds: 2 }, async (sim) => {
+    const values: unknown[] = [];
+    const app = sim.process("app", async () => {
+      values.push(await read((await write("a", context)) as Buffer, context));
+    });
+    // The first lookup is in flight.
+    await sim.runFor(1);
+    app.crash({ downMs: 0 });
+    await sim.runFor(100);
+    expect([values, await registry.subjects()]).toEqual([["a"], ["t-value"]]);
+  });
+});
+
 test("other state in a module needs checkDeterminism: false", async () => {
   let count = 0;
   const play = (sim: Simulation) => sim.log(`${count++}`);

@@ -243,6 +243,38 @@ test("process.exit ends only the simulated process, and a code other than 0 is a
   );
 });
 
+test("a process that catches its exit and runs on fails the seed", async () => {
+  const catching = (onCaught: (thrown: unknown) => unknown) => async () => {
+    await sleep(1);
+    try {
+      process.exit(0);
+    } catch (thrown) {
+      onCaught(thrown);
+    }
+  };
+  await assertFails(
+    inProcess(catching(() => undefined)),
+    /ran on after process.exit\(0\)/,
+    OWN_LINE,
+  );
+  await simulate({ brokers: 1, topics: ["t"] }, async (sim) => {
+    const exit = () => process.exit(0);
+    sim.process(
+      "exits-again",
+      catching(() => process.exit(1)),
+    );
+    sim.process("rethrows", catching(assert.ifError));
+    sim.process("unawaited", () => void catching(assert.ifError)());
+    sim.process("chain", () => sleep(1).then(exit).catch(assert.fail));
+    sim.process("timer", () => setTimeout(exit, 1));
+    sim.process("listener", () => AbortSignal.timeout(1).addEventListener("abort", exit));
+    sim.process("callback", ({ clientOptions }) =>
+      new Producer({ ...clientOptions, valueSerializer: exit }).send({ topic: "t", value: "" }),
+    );
+    await sim.runFor(100);
+  });
+});
+
 test("a shared fake wakes neither a frozen nor a crashed process", async () => {
   await simulate({ brokers: 1 }, async (sim) => {
     const bus = new EventEmitter();

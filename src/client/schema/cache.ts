@@ -1,11 +1,11 @@
 /** The results of asynchronous lookups. A hit is synchronous, and concurrent misses share a lookup. */
 export class LookupCache<Key, Value extends object> {
+  readonly capacity: number;
   readonly #entries = new Map<Key, Value | Promise<Value>>();
-  readonly #capacity: number;
   #newest: Key | undefined;
 
   constructor(capacity: number) {
-    this.#capacity = capacity;
+    this.capacity = capacity;
   }
 
   /** A failed lookup is not kept. The least recently used entry is dropped first. */
@@ -28,7 +28,7 @@ export class LookupCache<Key, Value extends object> {
     this.#entries.delete(key);
     this.#entries.set(key, value);
     this.#newest = key;
-    if (this.#entries.size > this.#capacity) {
+    if (this.#entries.size > this.capacity) {
       this.#entries.delete(this.#entries.keys().next().value as Key);
     }
   }

@@ -114,7 +114,7 @@ class Writers {
   readonly #given: Schema | undefined;
   readonly #byTopic: LookupCache<string, Writer>;
   /** The given schema by context, in which its references are resolved. */
-  readonly #parsed = new Map<string, ParsedSchema>();
+  readonly #parsed: LookupCache<string, ParsedSchema>;
 
   constructor(registry: SchemaRegistry, schemaType: SchemaType, options: Options) {
     this.#schemas = schemasOf(registry);
@@ -123,6 +123,7 @@ class Writers {
     this.#type = schemaType;
     this.#options = { ...options };
     this.#byTopic = new LookupCache(registry.cacheCapacity);
+    this.#parsed = new LookupCache(registry.cacheCapacity);
     const { references, schema } = options;
     if (schemaType === "PROTOBUF" && schema !== undefined) checkString("schema", schema);
     const text = typeof schema === "object" ? JSON.stringify(schema) : schema;
@@ -187,11 +188,9 @@ class Writers {
 
   async #parse(given: Schema, subject = ""): Promise<ParsedSchema> {
     const context = (given.references ?? []).length > 0 ? contextPrefix(subject) : "";
-    const parsed =
-      this.#parsed.get(context) ??
-      (await this.#schemas.parse(given, "the serializer's schema", context));
-    this.#parsed.set(context, parsed);
-    return parsed;
+    return await this.#parsed.get(context, () =>
+      this.#schemas.parse(given, "the serializer's schema", context),
+    );
   }
 
   async #registered(id: number, subject: string | undefined): Promise<Writer> {

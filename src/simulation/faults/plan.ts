@@ -47,7 +47,6 @@ const STEPS: readonly (readonly Step[])[] = [
 const LONGEST_MS: Partial<Record<Fault["kind"], number>> = {
   // Can outlast the default session of a group member, and the lock on a queue's record.
   "freeze process": 60_000,
-  // Stays below the default `connectTimeoutMs`, after which a new client gives up.
   "isolate process": 4_000,
   "crash process": 3_000,
 };

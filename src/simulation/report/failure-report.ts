@@ -58,7 +58,7 @@ export function divergenceError(first: Outcome, second: Outcome): SimulationErro
       ? ["The timelines agree. A timer, or the bytes of a record or request, differed."]
       : [`First run:  ${one}`, `Second run: ${two}`],
     [
-      "Create all state inside the test function, including schema serializers and their SchemaRegistry.",
+      "Create all state inside the test function.",
       "Look for a counter or cache in a module, and for a random function that was saved before",
       "ottla/simulation was imported. If a library keeps that state, set checkDeterminism: false.",
     ],

@@ -26,6 +26,8 @@ export interface Program extends ProcessOptions {
 }
 
 const REGISTRY_LATENCY_MS = 2;
+/** Random faults can follow each other, and together outlast the default of 5 s. */
+const CONNECT_TIMEOUT_MS = 30_000;
 const RESTART_MS = 1_000;
 const STOP_TIMEOUT_MS = 30_000;
 
@@ -71,7 +73,11 @@ export class Machine {
     this.#stage = stage;
     this.#program = program;
     stage.attach(this.node);
-    world.observers.push(() => this.node.checkExitCode());
+    world.observers.push(() => {
+      this.node.checkExitCode();
+      const { guest } = this.node;
+      if (guest?.pendingExit) guest.onEscape(guest.pendingExit);
+    });
     this.node.onEnd.push(() => {
       this.cleanUp();
       for (const hook of this.#crashHooks) stage.runAsTest(hook);
@@ -187,6 +193,7 @@ export class Machine {
       clientOptions: {
         bootstrapServers: bootstrapServers({ brokersCount: stage.cluster.brokers.length }),
         environment: { ...simEnvironment(ports), diagnostics },
+        ...(stage.hasOutages && { connectTimeoutMs: CONNECT_TIMEOUT_MS }),
       },
       prng: node.prng.fork("guest"),
       log,
@@ -209,6 +216,7 @@ export class Machine {
       },
       onEscape: (error) => stage.fail(name, error, true),
       onError: (thrown) => {
+        guest.pendingExit = undefined;
         if (!incarnation.alive) return;
         if (this.#program.restartOnError) {
           stage.timeline.add(name, `exits with an error: ${messageOf(thrown)}`);

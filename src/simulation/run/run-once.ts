@@ -32,9 +32,10 @@ const SMALL_INTERNAL_TOPICS = {
 export async function runOnce({ faults, options, seed, test }: Run): Promise<Outcome> {
   const { maxVirtualMs = MAX_VIRTUAL_MS } = options;
   const stage = await startBrokers(seed, options);
+  stage.hasOutages = (options.faults ?? []).length > 0;
   const { timeline, world } = stage;
   const machines = new Map<string, Machine>();
-  const nemesis = new Nemesis(stage, machines, (options.faults ?? []).length > 0);
+  const nemesis = new Nemesis(stage, machines, stage.hasOutages);
   let hasBegun = false;
   let hasReturned = false;
 

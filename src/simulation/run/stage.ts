@@ -44,6 +44,8 @@ export class Stage {
   test: Guest | undefined;
   /** How long `heal` has waited for a backlog. */
   backlogMs = 0;
+  /** Whether random faults may keep a new client from reaching any broker. */
+  hasOutages = false;
   #registry: SimRegistry | undefined;
   readonly #nodes: SimNode[] = [];
   readonly #cuts = new Map<SimNode, Cut>();

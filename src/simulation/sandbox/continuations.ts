@@ -13,7 +13,9 @@ export function guardContinuations(patches: Patches): void {
     patches.intercept(realm.prototype, "then", {
       apply(then, promise, handlers) {
         const guest = currentGuest();
-        const given = guest?.isProcess ? handlers.map((each) => guarded(guest, each)) : handlers;
+        const given = guest?.isProcess
+          ? handlers.map((each, at) => guarded(guest, each, at === 1))
+          : handlers;
         return Reflect.apply(then, promise, given);
       },
     });
@@ -36,10 +38,12 @@ function routeAwaitThroughThen(patches: Patches, realm: PromiseConstructor): voi
   });
 }
 
-function guarded(guest: Guest, handler: unknown): unknown {
+function guarded(guest: Guest, handler: unknown, isRejection: boolean): unknown {
   if (typeof handler !== "function") return handler;
-  return (value: unknown): unknown =>
-    canRun(guest)
+  return (value: unknown): unknown => {
+    if (isRejection) guest.pendingExit = undefined;
+    return canRun(guest)
       ? handler(value)
       : guest.incarnation.promise(0, "compute", "continuation", () => handler(value));
+  };
 }

@@ -2,7 +2,7 @@
 import { constants } from "node:os";
 import type { Guest } from "./guest.ts";
 import { type Patches, REAL_PROCESS } from "./patches.ts";
-import { errorWithLongStack } from "./stacks.ts";
+import { errorWithLongStack, hasCatchingCaller } from "./stacks.ts";
 
 /** As a shell reports the end by a signal. */
 const SIGNAL_CODE_BASE = 128;
@@ -53,6 +53,14 @@ export function replaceExits(patches: Patches): void {
 /** Only an exception can keep the caller's next statement from running. */
 function end(guest: Guest, code: number, call: string): never {
   const error = errorWithLongStack(`It called ${call}.`);
+  const isFirst = guest.incarnation.alive;
   guest.onExit(code, error);
+  // A second exit comes from a `catch` that means to end the process too.
+  guest.pendingExit =
+    isFirst && !guest.incarnation.alive && !hasCatchingCaller()
+      ? errorWithLongStack(
+          `It ran on after ${call}, because it caught the exception that stands for the exit. Move the call out of the try block, or rethrow.`,
+        )
+      : undefined;
   throw error;
 }

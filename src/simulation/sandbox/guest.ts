@@ -18,6 +18,8 @@ export interface Guest {
   readonly events: EventEmitter;
   /** The world's last event in which its code was seen to run, while it could. */
   ranInEvent: number;
+  /** The failure to report, unless the exception of its exit unwinds its code within the event. */
+  pendingExit?: Error | undefined;
   /** Called when the process or the run ends. */
   readonly cleanups: (() => void)[];
   /** Its code called `process.exit`. The error has the line. */

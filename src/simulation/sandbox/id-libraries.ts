@@ -1,8 +1,10 @@
-/** nanoid and uuid keep random bytes and the last timestamp in their modules, which outlive a run. */
+/** Id libraries keep random bytes, counters and the last timestamp in their modules, which outlive a run. */
 import { currentGuest } from "./guest.ts";
 import type { SourceProbe } from "./probes.ts";
 
 const NANOID = /\/node_modules\/nanoid[^/]*\/index\.c?js$/;
+const CUID2 = /\/node_modules\/@paralleldrive\/cuid2\/src\/index\.js$/;
+const BSON = /\/node_modules\/bson[^/]*\/lib\/bson[\w.]*js$/;
 const uuid = (names: string): RegExp => new RegExp(`/node_modules/uuid[^/]*/.*/(${names})\\.js$`);
 
 /** Each pool is emptied before it is used, so every id takes new bytes from its own process. */
@@ -44,6 +46,30 @@ export const ID_LIBRARY_PROBES: readonly SourceProbe[] = [
       perProcess(/\/node_modules\/uuidv7\/dist\/index\.c?js$/, statement, {
         defaultGenerator: undefined,
       }),
+  ),
+  // cuid2 hashes a counter and a fingerprint that each generator drew when it was created.
+  {
+    file: CUID2,
+    statement: /return bufToBigInt\(sha3\(/,
+    expression: "input = crypto.randomUUID()",
+  },
+  // cuid2 2 saves Math.random when it loads.
+  { file: CUID2, statement: /alphabet\[Math.floor\(random\(/, expression: "random = Math.random" },
+  // cuid2 3
+  perProcess(CUID2, /if \(!initialized\)/, { initialized: undefined }),
+  // bson 5 and 6 have a variable, and bson 7 has a static field.
+  ...Object.entries({ let: "PROCESS_UNIQUE", static: "ObjectId.PROCESS_UNIQUE" }).map(
+    ([keyword, name]) =>
+      perProcess(
+        BSON,
+        new RegExp(`return \\(ObjectId.index =(?<=${keyword} PROCESS_UNIQUE.*)`, "s"),
+        {
+          "ObjectId.index": 0,
+          get [name](): Uint8Array {
+            return crypto.getRandomValues(new Uint8Array(5));
+          },
+        },
+      ),
   ),
 ];
 

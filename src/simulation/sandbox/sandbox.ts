@@ -1,17 +1,17 @@
 /** Installs the replaced globals and the search for escapes, for as long as any run is in progress. */
 import nodeModule from "node:module";
-import { HttpClient } from "../../client/schema/http-client.ts";
 import { replaceClocks, replaceClocksForGood } from "./clocks.ts";
 import { guardContinuations } from "./continuations.ts";
 import { detectEscapes } from "./escapes.ts";
 import { replaceExits } from "./exits.ts";
-import { type Guest, runAs, stopTracking } from "./guest.ts";
+import { runAs, stopTracking } from "./guest.ts";
 import { ID_LIBRARY_PROBES } from "./id-libraries.ts";
 import { bindListeners } from "./listeners.ts";
 import { Patches, REAL_PROCESS } from "./patches.ts";
 import { Probes } from "./probes.ts";
 import { replaceRandomness, replaceRandomnessForGood } from "./randomness.ts";
 import { SAVED_CLOCK_PROBES } from "./saved-clocks.ts";
+import { replaceSchemaClients } from "./schema-clients.ts";
 import { replaceTimers } from "./timers.ts";
 
 const patches = new Patches();
@@ -41,11 +41,7 @@ function install(): void {
   replaceExits(patches);
   guardContinuations(patches);
   bindListeners(patches);
-  patches.replace(
-    HttpClient.prototype,
-    "request",
-    ({ guest }, ...request: Parameters<Guest["askRegistry"]>) => guest.askRegistry(...request),
-  );
+  replaceSchemaClients(patches);
   detectEscapes(patches);
   catchErrors();
   nodeModule.syncBuiltinESMExports();

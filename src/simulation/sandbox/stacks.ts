@@ -31,8 +31,19 @@ export function isApplication(place: string): boolean {
   return !/^node:|[\\/]node_modules[\\/]/.test(place);
 }
 
-/** Leaves out async frames, which only wait. Test runners drop that mark when they format a stack. */
 export function isApplicationRunning(): boolean {
+  return placesOf({ stack: runningStack() }).some(isApplication);
+}
+
+/** Whether the SDK or an EventTarget has called the running code. Both catch what it throws. */
+export function hasCatchingCaller(): boolean {
+  const stack = runningStack();
+  const clients = OWN_FOLDERS.flatMap((folder) => [`${folder}client`, `${folder}streams`]);
+  return ["node:internal/event_target", ...clients].some((caller) => stack.includes(caller));
+}
+
+/** Leaves out async frames, which only wait. Test runners drop that mark when they format a stack. */
+function runningStack(): string {
   const { prepareStackTrace } = Error;
   Error.prepareStackTrace = (_error, sites) =>
     sites
@@ -40,7 +51,7 @@ export function isApplicationRunning(): boolean {
       .filter((line) => !line.startsWith("  at async "))
       .join("\n");
   try {
-    return placesOf(errorWithLongStack("")).some(isApplication);
+    return runOutside(() => String(errorWithLongStack("").stack));
   } finally {
     Error.prepareStackTrace = prepareStackTrace;
   }

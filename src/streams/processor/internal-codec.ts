@@ -35,8 +35,12 @@ function warnOfMethods({ constructor: { name } }: object): void {
 /** Each reads whatever it writes. */
 export const INTERNAL_CODECS: Readonly<Record<"json" | "string" | "bytes", Codec<unknown>>> = {
   json: {
-    serializer: (value) =>
-      isJson(value, warnOfMethods) ? JSON.stringify(value) : taggedJson(value, warnOfMethods),
+    serializer: (value) => {
+      if (Number.isFinite(value)) return String(value);
+      return isJson(value, warnOfMethods)
+        ? JSON.stringify(value)
+        : taggedJson(value, warnOfMethods);
+    },
     deserializer: parse,
   },
   string: {

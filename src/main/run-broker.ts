@@ -8,7 +8,6 @@ import { probeFastPaths } from "../adapters/grpc/fast-paths-probe.ts";
 import { auditFile } from "../adapters/logging/audit-file.ts";
 import { registerProcessMetrics } from "../adapters/metrics/process-metrics.ts";
 import { NodeByteStreams } from "../adapters/network/node-byte-streams.ts";
-import { optionalSendfile } from "../adapters/network/sendfile.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
@@ -21,7 +20,7 @@ import type { BrokerConfig, Listener } from "../config/broker-config.ts";
 import { httpApisOf } from "../config/http-config.ts";
 import { auditSettingsOf } from "../config/security/access-config.ts";
 import { aclBypassOf, checkPeerAuthentication } from "../config/security/peer-authentication.ts";
-import { configBoolean, configNumber } from "../config/values.ts";
+import { configNumber } from "../config/values.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
@@ -136,10 +135,7 @@ class RunningBroker {
     try {
       const sources = { properties: config.properties };
       const backlogCount = configNumber("broker", "socket.listen.backlog.size", sources);
-      const sendfile = configBoolean("broker", "socket.sendfile.enable", sources)
-        ? optionalSendfile(ports.logger)
-        : undefined;
-      const streams = new NodeByteStreams(ports.logger, { backlogCount, acceptors, sendfile });
+      const streams = new NodeByteStreams(ports.logger, { backlogCount, acceptors });
       leaveFilesToLogs(ports, config);
       const authenticator = await openAuthenticator(
         config,

@@ -2,7 +2,6 @@
  * Client connections as the Kafka listener sees them: ordered, bidirectional byte streams that end
  * once. Implemented by TCP and by the simulator's network.
  */
-import type { Piece } from "../core/base/file-range.ts";
 import type { VerifiedCertificate } from "../core/model/certificate.ts";
 import type { PeerAddress } from "./peer-network.ts";
 
@@ -12,15 +11,13 @@ export interface ByteStream {
   readonly remotePort: number;
   /** Set if the client has proved its identity in a TLS handshake. */
   readonly certificate?: VerifiedCertificate | undefined;
-  /** Whether `write` takes file ranges. */
-  readonly sendsFiles?: boolean;
   /** Bytes written that the network has not taken yet. */
   readonly queuedBytes: number;
   /**
    * Queues chunks, which the caller must not change afterwards. Writes from one turn of the event
    * loop are sent together. Does nothing after the stream has ended.
    */
-  write(chunks: readonly Piece[]): void;
+  write(chunks: readonly Uint8Array[]): void;
   /**
    * Stops `onData` until `resume`, except for data already in flight. Both calls are idempotent.
    */

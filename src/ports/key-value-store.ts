@@ -14,7 +14,13 @@
  * - Once `close` has begun, every call rejects with CLOSED.
  */
 export type WriteOperation =
-  | { readonly type: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
+  | {
+      readonly type: "put";
+      readonly key: Uint8Array;
+      readonly value: Uint8Array;
+      /** Further parts of the value, which the caller need not copy together. */
+      readonly rest?: readonly Uint8Array[];
+    }
   | { readonly type: "delete"; readonly key: Uint8Array };
 
 export interface KeyRange {
@@ -57,10 +63,7 @@ export interface StoreIndex {
   readonly lastKey: Uint8Array;
   readonly memoryBytes: number;
   iterate(range: { readonly gte: Uint8Array }): EntryIterator;
-  /**
-   * Where the wanted values after the key `after` lie, as far as they fit `maxBytes` and follow that
-   * key's value in one file without a gap. A gap may be a lost entry.
-   */
+  /** @deprecated Never called. It remains because the types of release 0.3.0 expose it. */
   locate?(
     keys: { readonly after: Uint8Array; readonly lt: Uint8Array },
     maxBytes: number,

@@ -48,6 +48,18 @@ async function keys(store: KeyValueStore, range: KeyRange): Promise<readonly str
 
 export function keyValueStoreSuite(name: string, make: () => KeyValueStoresSubject): void {
   describe(`${name} as KeyValueStores`, () => {
+    test.each([10, 50_000])("joins a value from parts of %i bytes", async (size) => {
+      const { stores, fresh } = make();
+      const store = await stores.open(fresh(), { appendOnly: true });
+      const parts = ["b".repeat(size), "c".repeat(size)];
+      const key = utf8("k");
+      await store.write([{ type: "put", key, value: utf8("a"), rest: parts.map(utf8) }], {
+        sync: true,
+      });
+      expect(new TextDecoder().decode(await store.get(key))).toBe(`a${parts.join("")}`);
+      await store.close();
+    });
+
     test("gives back what was written, and undefined for what was not", async () => {
       const { stores, fresh } = make();
       const store = await stores.open(fresh());

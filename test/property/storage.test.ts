@@ -3,6 +3,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Offset } from "../../src/core/model/ids.ts";
+import { RUNS_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
 import { type Batch, lastOffset } from "../../src/core/record/batch.ts";
 import { LeaderEpochs } from "../../src/core/replica/leader-epochs.ts";
 import { type ProducerState, ProducerStates } from "../../src/core/replica/producer-states.ts";
@@ -212,7 +213,14 @@ class Life {
   }
 
   async start(): Promise<void> {
-    this.logs = await LevelLogs.open(this.memory.ports, { brokerId: 1, logDirs: ["/data"] });
+    const isRestart = this.logs !== undefined;
+    this.logs = await LevelLogs.open(this.memory.ports, {
+      brokerId: 1,
+      logDirs: ["/data"],
+      journalMaxBytes: 0,
+    });
+    // The first life writes single batches, so that later ones mix them with runs.
+    if (isRestart) await this.logs.raiseFormat(RUNS_METADATA_VERSION);
     const report = await this.logs.recover();
     expect(report.damaged).toEqual([]);
     expect(this.logs.lostReplicas).toEqual([]);

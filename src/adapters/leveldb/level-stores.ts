@@ -34,13 +34,7 @@ import { openAppender } from "./level-appender.ts";
 import { levelError } from "./level-errors.ts";
 import { fileName } from "./level-format.ts";
 import { LevelRecovery, numbersOf } from "./level-recovery.ts";
-import {
-  EXTERNAL_VALUE_BYTES,
-  isPointer,
-  pointedBytes,
-  VALUES_NAME,
-  ValueFile,
-} from "./value-file.ts";
+import { EXTERNAL_VALUE_BYTES, isPointer, pointedBytes, ValueFile } from "./value-file.ts";
 import { indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -238,7 +232,7 @@ class LevelStore implements KeyValueStore {
       const entries = await this.#run(iterator.indexable());
       return entries.length === 0
         ? undefined
-        : new ValueIndex(entries, this.#values.detachedReader(), `${this.#path}/${VALUES_NAME}`);
+        : new ValueIndex(entries, this.#values.detachedReader());
     } finally {
       await iterator.close();
     }

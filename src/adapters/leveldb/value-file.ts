@@ -45,7 +45,7 @@ export function isPointer(value: Uint8Array): boolean {
 }
 
 /** The position of the value that `pointer` refers to. */
-export function pointedAt(pointer: Uint8Array): number {
+function pointedAt(pointer: Uint8Array): number {
   return readInt64(pointer, OFFSET_AT);
 }
 
@@ -54,7 +54,10 @@ export function pointedBytes(pointer: Uint8Array): number {
   return readUint32(pointer, LENGTH_AT);
 }
 
-/** Picks the values that go to the file, from `endBytes` on. `placed` has pointers instead of them. */
+/**
+ * Picks the values that go to the file, from `endBytes` on. `placed` has pointers instead of them, and
+ * every other value in one part.
+ */
 export function placeValues(
   operations: readonly WriteOperation[],
   appendOnly: boolean,
@@ -62,25 +65,32 @@ export function placeValues(
 ): { readonly placed: readonly WriteOperation[]; readonly values: readonly Uint8Array[] } {
   let largeBytes = 0;
   for (const each of operations) {
-    if (each.type === "put" && isLarge(each.value)) largeBytes += each.value.length;
+    const size = valueBytes(each);
+    if (size >= EXTERNAL_VALUE_BYTES) largeBytes += size;
   }
   const takesLarge = appendOnly && largeBytes >= EXTERNAL_WRITE_BYTES;
   const values: Uint8Array[] = [];
   let at = endBytes;
   const placed = operations.map((each): WriteOperation => {
     if (each.type !== "put") return each;
-    const { key, value } = each;
-    if (!(takesLarge && isLarge(value)) && !isPointer(value)) return each;
-    const pointer = pointerOf(at, value.length);
-    values.push(value);
-    at += value.length;
+    const { key, rest } = each;
+    const size = valueBytes(each);
+    const parts = [each.value, ...(rest ?? [])];
+    if (!takesLarge || size < EXTERNAL_VALUE_BYTES) {
+      const value = rest === undefined ? each.value : Buffer.concat(parts);
+      if (!isPointer(value)) return { type: "put", key, value };
+    }
+    const pointer = pointerOf(at, size);
+    values.push(...parts);
+    at += size;
     return { type: "put", key, value: pointer };
   });
   return { placed, values };
 }
 
-function isLarge(value: Uint8Array): boolean {
-  return value.length >= EXTERNAL_VALUE_BYTES;
+function valueBytes(operation: WriteOperation): number {
+  if (operation.type !== "put") return 0;
+  return (operation.rest ?? []).reduce((sum, { length }) => sum + length, operation.value.length);
 }
 
 interface Place {
@@ -124,7 +134,7 @@ export class ValueFile {
     appendOnly: boolean,
   ): Promise<readonly WriteOperation[]> {
     const { placed, values } = placeValues(operations, appendOnly, this.#endBytes);
-    if (values.length === 0) return operations;
+    if (values.length === 0) return placed;
     if (this.#file === undefined) {
       this.#file = await open(this.#path, constants.O_RDWR | constants.O_CREAT);
       await syncDirectory(dirname(this.#path));

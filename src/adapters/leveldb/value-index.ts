@@ -2,14 +2,12 @@
 import { Buffer } from "node:buffer";
 import { concatBytes } from "../../core/base/bytes.ts";
 import type { Entry, EntryIterator, StoreIndex } from "../../ports/key-value-store.ts";
-import { isPointer, pointedAt, pointedBytes, type ValueReader } from "./value-file.ts";
+import { isPointer, pointedBytes, type ValueReader } from "./value-file.ts";
 
 /** The index holds values up to this size itself: pointers, time entries and transaction markers. */
 const HELD_VALUE_BYTES = 128;
 /** The memory of an index's objects. */
 const OVERHEAD_BYTES = 1_024;
-
-type Locate = NonNullable<StoreIndex["locate"]>;
 
 export type StoredEntry = readonly [key: Uint8Array, stored: Uint8Array];
 
@@ -27,10 +25,9 @@ export class ValueIndex implements StoreIndex {
   readonly #ends: Uint32Array;
   readonly #count: number;
   readonly #read: ValueReader;
-  readonly #path: string;
 
-  /** `entries` is not empty. `path` names the value file. */
-  constructor(entries: readonly StoredEntry[], read: ValueReader, path: string) {
+  /** `entries` is not empty. */
+  constructor(entries: readonly StoredEntry[], read: ValueReader) {
     const parts = entries.flat();
     let end = 0;
     this.#ends = Uint32Array.from(parts, ({ length }) => {
@@ -40,7 +37,6 @@ export class ValueIndex implements StoreIndex {
     this.#bytes = concatBytes(parts);
     this.#count = entries.length;
     this.#read = read;
-    this.#path = path;
     this.lastKey = this.#part(parts.length - 2);
     this.memoryBytes = OVERHEAD_BYTES + end + this.#ends.byteLength;
   }
@@ -60,23 +56,6 @@ export class ValueIndex implements StoreIndex {
       },
       close: () => Promise.resolve(),
     };
-  }
-
-  locate(...[{ after, lt }, maxBytes, isWanted]: Parameters<Locate>): ReturnType<Locate> {
-    const [first, end] = [this.#find(after), this.#find(lt)];
-    if (first >= end || Buffer.compare(this.#part(2 * first), after) !== 0) return undefined;
-    const before = this.#part(2 * first + 1);
-    if (!isPointer(before)) return undefined;
-    const at = pointedAt(before) + pointedBytes(before);
-    let length = 0;
-    for (let index = first + 1; index < end; index++) {
-      if (!isWanted(this.#part(2 * index))) continue;
-      const value = this.#part(2 * index + 1);
-      if (!isPointer(value) || pointedAt(value) !== at + length) break;
-      if (length + pointedBytes(value) > maxBytes) break;
-      length += pointedBytes(value);
-    }
-    return length === 0 ? undefined : { path: this.#path, at, length };
   }
 
   async #withValues(entries: readonly Entry[]): Promise<readonly Entry[]> {

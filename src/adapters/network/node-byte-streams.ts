@@ -1,7 +1,6 @@
 /** Byte streams over TCP, with or without TLS. */
 
 import type { Socket } from "node:net";
-import { isBytes, type Piece } from "../../core/base/file-range.ts";
 import { SmallBuffers } from "../../core/base/small-buffers.ts";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import type { ByteListener, ByteStream, ByteStreams } from "../../ports/byte-streams.ts";
@@ -9,8 +8,6 @@ import type { Logger } from "../../ports/logger.ts";
 import type { PeerAddress } from "../../ports/peer-network.ts";
 import { useReadBuffers } from "../grpc/read-buffers.ts";
 import type { TlsAcceptor } from "../tls/acceptor.ts";
-import { RangeWriter } from "./range-writer.ts";
-import type { Sendfile } from "./sendfile.ts";
 import { listenTcp, plainAddress } from "./tcp-listener.ts";
 
 /** All sockets read into this buffer, unless the receiver has its own. Each read is copied out. */
@@ -21,7 +18,6 @@ export class NodeByteStreams implements ByteStreams {
   readonly #logger: Logger;
   readonly #backlogCount: number;
   readonly #acceptors: ReadonlyMap<string, TlsAcceptor> | undefined;
-  readonly #sendfile: Sendfile | undefined;
 
   /**
    * `backlogCount` is how many connections the kernel queues until the event loop accepts them. The
@@ -32,20 +28,18 @@ export class NodeByteStreams implements ByteStreams {
     options: {
       readonly backlogCount: number;
       readonly acceptors?: ReadonlyMap<string, TlsAcceptor>;
-      readonly sendfile?: Sendfile | undefined;
     },
   ) {
     this.#logger = logger;
     this.#backlogCount = options.backlogCount;
     this.#acceptors = options.acceptors;
-    this.#sendfile = options.sendfile;
   }
 
   async listen(
     { host, port, name = "" }: PeerAddress & { readonly name?: string },
     onStream: (stream: ByteStream) => void,
   ): Promise<ByteListener> {
-    const onSocket = (socket: Socket): void => onStream(new SocketStream(socket, this.#sendfile));
+    const onSocket = (socket: Socket): void => onStream(new SocketStream(socket));
     const backlogCount = this.#backlogCount;
     const listener = await (this.#acceptors
       ?.get(name)
@@ -66,8 +60,6 @@ export class SocketStream implements ByteStream {
   readonly #socket: Socket;
   /** False if the socket emits `data` events, in buffers that Node allocates. */
   readonly #hasReadBuffers: boolean;
-  readonly #ranges: RangeWriter | undefined;
-  #isEnding = false;
   #corked = false;
   #reason = "closed";
   #paused = false;
@@ -76,15 +68,11 @@ export class SocketStream implements ByteStream {
   /** A paused socket reads until data arrives, so that it notices a disconnect. This is that data. */
   readonly #early: Uint8Array[] = [];
 
-  constructor(socket: Socket, sendfile?: Sendfile) {
+  constructor(socket: Socket) {
     this.remoteHost = plainAddress(socket.remoteAddress ?? "");
     this.remotePort = socket.remotePort ?? 0;
     this.certificate = certificateOf(socket);
     this.#socket = socket;
-    if (sendfile !== undefined && !("encrypted" in socket)) {
-      const onIdle = (): void => (this.#isEnding ? this.end() : this.onDrain());
-      this.#ranges = new RangeWriter(socket, sendfile, onIdle);
-    }
     this.#hasReadBuffers = useReadBuffers(socket, {
       buffer: () => (this.#early.length === 0 && this.nextBuffer()) || SHARED_BUFFER,
       callback: (bytesCount, buffer) => this.#onRead(bytesCount, buffer),
@@ -116,21 +104,13 @@ export class SocketStream implements ByteStream {
     return this.#early.length === 0;
   }
 
-  get sendsFiles(): boolean {
-    return this.#ranges !== undefined;
-  }
-
   get queuedBytes(): number {
-    return this.#socket.writableLength + (this.#ranges?.queuedBytes ?? 0);
+    return this.#socket.writableLength;
   }
 
-  write(chunks: readonly Piece[]): void {
+  write(chunks: readonly Uint8Array[]): void {
     const socket = this.#socket;
-    if (socket.destroyed || socket.writableEnded || this.#isEnding) return;
-    if (this.#ranges !== undefined && (this.#ranges.isBusy || !chunks.every(isBytes))) {
-      this.#ranges.write(chunks);
-      return;
-    }
+    if (socket.destroyed || socket.writableEnded) return;
     if (!this.#corked) {
       this.#corked = true;
       socket.cork();
@@ -139,7 +119,7 @@ export class SocketStream implements ByteStream {
       process.nextTick(this.#uncork);
     }
     // An empty write would make a TLS socket read, possibly into a buffer that it has just passed on.
-    for (const chunk of chunks) if (chunk.length > 0) socket.write(chunk as Uint8Array);
+    for (const chunk of chunks) if (chunk.length > 0) socket.write(chunk);
   }
 
   readonly #uncork = (): void => {
@@ -171,8 +151,7 @@ export class SocketStream implements ByteStream {
   };
 
   end(): void {
-    this.#isEnding = true;
-    if (this.#ranges?.isBusy !== true) this.#socket.end();
+    this.#socket.end();
     // Keep reading, so that data from the peer does not delay the end of its stream.
     this.resume();
   }

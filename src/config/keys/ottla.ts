@@ -13,5 +13,5 @@ log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Interval be
 log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | Read limit of the background check; 0 turns it off.
 remote.log.object.bytes | int | 67108864 | 1..268435456 | read-only | yes | A leader uploads once this many bytes of a partition are waiting, and holds them in memory meanwhile.
 remote.log.storage.url | string | ~ | * | read-only | yes | The object store for backups and tiered storage: s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or file:///DIRECTORY for a directory that all nodes share. Set the same store on every node.
-socket.sendfile.enable | boolean | false | * | read-only | yes | Whether Kafka listeners without TLS send backlogs with sendfile, on Linux. The broker then does not check those batches' CRCs, so consumers should.
+socket.sendfile.enable | boolean | false | * | read-only | no | Has no effect: the broker checks every batch that it sends.
 `;

@@ -40,6 +40,9 @@ export const SCHEDULES_METADATA_VERSION = 10;
 /** Owners and deduplication in `__scheduled`, and locks and lost jobs in the state of share groups. */
 export const JOBS_METADATA_VERSION = 11;
 
+/** Runs of batches as one entry of a segment. */
+export const RUNS_METADATA_VERSION = 11;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

@@ -8,7 +8,6 @@
  */
 
 import type { TopicConfig } from "../../config/topic-config.ts";
-import type { FileRange } from "../../core/base/file-range.ts";
 import type { OttlaError } from "../../core/model/errors.ts";
 import type {
   BrokerEpoch,
@@ -166,11 +165,6 @@ export interface PartitionLog {
    */
   read(from: Offset, limits: ReadLimits): readonly Batch[] | Promise<readonly Batch[]>;
   /**
-   * The place of large batches that begin exactly at `from`, fill at least half of `maxBytes`, and
-   * leave a backlog below `upTo`. Undefined unless an earlier read has indexed them. Throws as `read`.
-   */
-  locate?(from: Offset, limits: ReadLimits): FileRange | undefined;
-  /**
    * The first offset of the oldest transaction whose marker is not below `highWatermark`, kept
    * between the log start and `highWatermark`.
    */
@@ -245,6 +239,8 @@ export interface ReadLimits {
   readonly upTo: Offset;
   /** See `PartitionLog.keepFrom`. */
   readonly includesKept?: boolean;
+  /** The reader only passes the bytes on, so the result may have runs (record/runs.ts). */
+  readonly takesRuns?: boolean;
 }
 
 export interface TimestampedOffset {

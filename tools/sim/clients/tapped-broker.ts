@@ -8,6 +8,7 @@ import { minIsrOf } from "../../../src/core/metadata/image-configs.ts";
 import { NONE, type Offset } from "../../../src/core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import { type BatchHeader, readBatchHeader } from "../../../src/core/record/batch.ts";
+import { splitRuns } from "../../../src/core/record/runs.ts";
 import type { BrokerApi, ListenerApi } from "../../../src/server/broker/broker-api.ts";
 import type {
   FetchStreamControl,
@@ -282,5 +283,9 @@ function reportServed(
   // A handle outlives its leader if the next one is elected here too. What was read from the first
   // may leave after the metadata has changed, and an answer does not say which one it is from.
   if (epochOf(api, key) === leaderEpoch) reportWatermark(tap, started, fetched.highWatermark);
-  cluster.emit("onServed", { node, key, fetched });
+  cluster.emit("onServed", {
+    node,
+    key,
+    fetched: { ...fetched, batches: splitRuns(fetched.batches) },
+  });
 }

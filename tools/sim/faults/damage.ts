@@ -4,10 +4,11 @@
  */
 import { utf8 } from "../../../src/core/base/bytes.ts";
 import { type Offset, partitionKey } from "../../../src/core/model/ids.ts";
-import { placeBatch, readBatchHeader } from "../../../src/core/record/batch.ts";
+import { type Batch, lastOffset, placeBatch } from "../../../src/core/record/batch.ts";
 import type { Entry } from "../../../src/ports/key-value-store.ts";
 import { decodeMarks } from "../../../src/server/storage/directory/durable-marks.ts";
 import { parseDirectoryName } from "../../../src/server/storage/directory/replica-names.ts";
+import { readStoredBatches } from "../../../src/server/storage/segments/entries.ts";
 import {
   batchKey,
   isBatchKey,
@@ -17,6 +18,7 @@ import {
 import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
 import type { StoreState } from "../../../src/simulation/world/disk/store-state.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
+import { loseBatchesFrom } from "../observers/logs/stored-runs.ts";
 
 const LOGS = "/data/logs";
 const METADATA_LOG = "/data/raft";
@@ -28,18 +30,17 @@ export function flipRecord(broker: SimBroker, offset: Offset): void {
   const { store, entries } = lastSegment(broker, offset);
   const entry = entries.find(({ key }) => keyOffset(key) >= offset);
   if (entry === undefined) throw new Error(`there is no record at ${offset}`);
+  const laterBytes = readStoredBatches(entry)
+    .filter(({ header }) => lastOffset(header) >= offset)
+    .slice(1)
+    .reduce((sum, { bytes }) => sum + bytes.length, 0);
   // The last bytes of a batch are those of a value, before the count of no headers.
-  put(broker, store, entry.key, flipped(entry.value, entry.value.length - 2));
+  put(broker, store, entry.key, flipped(entry.value, entry.value.length - laterBytes - 2));
 }
 
 /** What was fsynced is gone from `offset` on: a disk that lied. */
 export function loseTail(broker: SimBroker, offset: Offset): void {
-  const { store, entries } = lastSegment(broker);
-  const lost = entries.filter(({ key }) => keyOffset(key) >= offset);
-  store.perform(
-    lost.map(({ key }) => ({ type: "delete", key })),
-    true,
-  );
+  loseBatchesFrom(lastSegment(broker).store, offset);
   broker.node.disk.faultsCount++;
 }
 
@@ -48,10 +49,10 @@ export function tearTail(broker: SimBroker, hole: number): void {
   const { store, entries } = lastSegment(broker);
   const last = entries.at(-1);
   if (last === undefined) throw new Error("there is no batch");
-  const header = readBatchHeader(last.value);
+  const { header, bytes } = readStoredBatches(last).at(-1) as Batch;
   const baseOffset = keyOffset(last.key) + 1 + hole;
   const { leaderEpoch } = header;
-  const torn = placeBatch({ bytes: last.value.slice(), header }, { baseOffset, leaderEpoch });
+  const torn = placeBatch({ bytes: bytes.slice(), header }, { baseOffset, leaderEpoch });
   put(broker, store, batchKey(baseOffset + header.lastOffsetDelta), torn.bytes);
 }
 

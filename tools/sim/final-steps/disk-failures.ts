@@ -5,11 +5,11 @@
 
 import { utf8 } from "../../../src/core/base/bytes.ts";
 import { encodeChecked } from "../../../src/server/storage/directory/checked-value.ts";
-import { batchKey } from "../../../src/server/storage/segments/keys.ts";
 import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { loseJournaled } from "../faults/journal-damage.ts";
 import { isInJournalOnly, STATES_PATH } from "../observers/logs/observed-journal.ts";
+import { loseBatchesFrom } from "../observers/logs/stored-runs.ts";
 import { logEnd, partitionByKey } from "../observers/run-context.ts";
 import { askController } from "./controller-request.ts";
 import { type FinalStep, FirstPartition } from "./final-step.ts";
@@ -148,7 +148,7 @@ function loseLastBatches(step: FinalStep, broker: SimBroker, key: string, from =
   const stored = lost.filter((batch) => !isInJournalOnly(batch));
   loseJournaled(disk, key, lost[0]?.baseOffset ?? end);
   for (const { endOffset, store } of stored.reverse()) {
-    disk.store(store, false).perform([{ type: "delete", key: batchKey(endOffset - 1) }], true);
+    loseBatchesFrom(disk.store(store, false), endOffset - 1);
   }
 }
 

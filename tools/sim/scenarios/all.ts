@@ -79,6 +79,7 @@ import { lostTail } from "./storage/lost-tail.ts";
 import { powerLossEverywhere } from "./storage/power-loss-everywhere.ts";
 import { replacedFailedDisk } from "./storage/replaced-failed-disk.ts";
 import { retentionBelowHighWatermark } from "./storage/retention-below-high-watermark.ts";
+import { RUN_SCENARIOS } from "./storage/runs.ts";
 import { scrubbedDamage } from "./storage/scrubbed-damage.ts";
 import { slowDisks } from "./storage/slow-disks.ts";
 import { TIERED_READ_SCENARIOS } from "./storage/tiered-reads.ts";
@@ -166,6 +167,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...TRANSACTION_SCENARIOS,
   ...JOURNAL_SCENARIOS,
   ...CLOSED_SEGMENT_SCENARIOS,
+  ...RUN_SCENARIOS,
   ...REAL_STORE_SCENARIOS,
   ...UPLOAD_SCENARIOS,
   ...OLDER_METADATA_SCENARIOS,

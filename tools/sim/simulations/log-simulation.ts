@@ -31,6 +31,7 @@ import { SimNode } from "../../../src/simulation/world/sim-node.ts";
 import { createIncarnation } from "../../../src/simulation/world/sim-ports.ts";
 import { WALL_EPOCH_MS } from "../../../src/simulation/world/sim-timers.ts";
 import { describe, type TimelineLine, type World } from "../../../src/simulation/world/world.ts";
+import { firstKeyed } from "../observers/logs/stored-runs.ts";
 import { type Play, runWorld, type SimulationResult } from "./run-world.ts";
 
 export interface LogSimulationOptions {
@@ -177,9 +178,8 @@ class LogRun implements Play {
       node.type === "store" ? [node.state] : [],
     );
     for (const store of stores.reverse()) {
-      const keys = [...store.entries()].map(({ key }) => key).filter(isBatchKey);
-      const loose = keys.filter((key) => keyOffset(key) >= end);
-      const torn = loose.at(-2);
+      const entries = [...store.entries()].filter(({ key }) => isBatchKey(key));
+      const torn = entries.filter((entry) => firstKeyed(entry) >= end).at(-2)?.key;
       if (torn === undefined) continue;
       store.perform([{ type: "delete", key: torn }], true);
       this.#world.note(`torn at ${keyOffset(torn)}`);

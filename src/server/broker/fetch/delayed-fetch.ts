@@ -2,7 +2,6 @@
  * A Fetch request of the Kafka protocol. It gets one response: when `minBytes` are available, when a
  * partition has an error, or when `maxWaitMs` has passed. A rising high watermark wakes it.
  */
-import type { FileRange } from "../../../core/base/file-range.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import type { AbortedIndex } from "../../../core/replica/transaction-index.ts";
@@ -62,7 +61,6 @@ class Part {
   /** The fetch offset is remote, and the check for divergence waits for the first download. */
   isUnchecked = false;
   batches: readonly Batch[] = NO_BATCHES;
-  range: FileRange | undefined;
   aborted: AbortedList | undefined;
   /** An error, a divergence or a redirect. It stops reads of this partition and ends the wait. */
   ended: PartitionFetchResult | undefined;
@@ -278,9 +276,8 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     try {
       const log = this.#logAt(part, reader);
       if (log === undefined) return undefined;
-      const limits = { maxBytes, upTo: endOffset, aborted: reader.abortedIn(log) };
-      if (this.#options.takesRanges === true && this.#takeRange(part, log, limits))
-        return undefined;
+      const aborted = reader.abortedIn(log);
+      const limits = { maxBytes, upTo: endOffset, aborted, takesRuns: aborted === undefined };
       const read = readRecords(log, part.offset, limits);
       if (!(read instanceof Promise)) {
         if (isFirst || this.#fits(read)) this.#take(part, read, limits);
@@ -325,17 +322,6 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     const { topic, partition } = part.one;
     const leader = this.#options.partitions.hint(topic, partition);
     this.#end(part, { error: partitionError(topic, partition, thrown), leader });
-  }
-
-  /** A range is all that its partition gets. Listing aborted transactions would need its headers. */
-  #takeRange(part: Part, log: LogPart, limits: PartRead): boolean {
-    if (limits.aborted !== undefined || part.batches.length > 0) return false;
-    part.range = log.locate?.(part.offset, limits);
-    if (part.range === undefined) return false;
-    part.hasBacklog = true;
-    part.bytesCount = part.range.length;
-    this.#bytesCount += part.range.length;
-    return true;
   }
 
   #take(part: Part, batches: readonly Batch[], limits: PartRead): void {
@@ -468,7 +454,6 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
           diverging: undefined,
           preferredReadReplica: NONE,
         };
-        if (part.range !== undefined) return { ...result, range: part.range };
         return part.aborted ? { ...result, abortedTransactions: part.aborted.entries } : result;
       }),
     );

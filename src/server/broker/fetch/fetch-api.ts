@@ -1,5 +1,4 @@
 /** Requests and results of streaming (gRPC) and one-shot (Kafka) fetches. */
-import type { FileRange } from "../../../core/base/file-range.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type {
   BrokerId,
@@ -42,6 +41,7 @@ export interface StreamedPartition {
   readonly highWatermark: Offset;
   readonly lastStableOffset: Offset;
   readonly logStartOffset: Offset;
+  /** Whole batches, or runs of them (record/runs.ts). */
   readonly batches: readonly Batch[];
   readonly leader: LeaderHint | undefined;
   /**
@@ -95,8 +95,6 @@ export interface FetchOptions {
    * rack. Default: only the leader is read.
    */
   readonly clientRack?: string | undefined;
-  /** The caller accepts a result with a `range`. Default false. */
-  readonly takesRanges?: boolean | undefined;
   /** Shared with other fetches. Default: no shared limit. */
   readonly memory?: FetchMemory | undefined;
 }
@@ -127,10 +125,8 @@ export interface PartitionFetchResult {
   readonly highWatermark: Offset;
   readonly lastStableOffset: Offset;
   readonly logStartOffset: Offset;
-  /** Whole batches. The first may begin before the requested offset. */
+  /** Whole batches, or runs of them. The first may begin before the requested offset. */
   readonly batches: readonly Batch[];
-  /** In place of `batches`: whole batches that the broker has not read or checked. */
-  readonly range?: FileRange | undefined;
   /** With `read_committed`: the aborted transactions in `batches`. Default: none. */
   readonly abortedTransactions?: readonly ListedAbort[] | undefined;
   readonly leader: LeaderHint | undefined;

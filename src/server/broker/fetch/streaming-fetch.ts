@@ -309,7 +309,8 @@ export class StreamingFetch implements FetchStreamControl {
       }
       if (cursor.isUnchecked && this.#hasDiverged(cursor, true)) return undefined;
       const aborted = reader.abortedIn(log);
-      const read = log.read(offset, { maxBytes: Math.max(1, maxBytes), upTo: endOffset });
+      const limits = { maxBytes: Math.max(1, maxBytes), upTo: endOffset, takesRuns: !aborted };
+      const read = log.read(offset, limits);
       const { crc32c } = this.#ports.codecs;
       if (!(read instanceof Promise))
         return this.#answer(cursor, watermarks, withoutAborted(aborted, read, crc32c));

@@ -172,10 +172,9 @@ export class QuotaMeter {
   }
 }
 
-function bytesOf(results: readonly Pick<PartitionFetchResult, "batches" | "range">[]): number {
+function bytesOf(results: readonly Pick<PartitionFetchResult, "batches">[]): number {
   let bytes = 0;
-  for (const { batches, range } of results) {
-    bytes += range?.length ?? 0;
+  for (const { batches } of results) {
     for (const batch of batches) bytes += batch.bytes.length;
   }
   return bytes;

@@ -6,7 +6,6 @@
 
 import type { TopicConfig } from "../../../config/topic-config.ts";
 import { assert } from "../../../core/base/assert.ts";
-import type { FileRange } from "../../../core/base/file-range.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
 import type { JobHold } from "../../../core/queue/holds.ts";
@@ -173,12 +172,6 @@ export class LevelPartitionLog implements PartitionLog {
       );
     };
     return cached() ?? this.#reads.retrying(async () => cached() ?? this.#reads.read(from, limits));
-  }
-
-  locate(from: Offset, limits: ReadLimits): FileRange | undefined {
-    this.#health.assertUsable();
-    this.#state.assertInRange(from);
-    return this.#truncation.isRunning ? undefined : this.#reads.locate(from, limits);
   }
 
   lastStableOffset(highWatermark: Offset): Offset {

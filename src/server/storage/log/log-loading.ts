@@ -33,12 +33,13 @@ import type {
 } from "../directory/replica-states.ts";
 import type { JournaledBatch } from "../journal/journal.ts";
 import { continuation } from "../journal/replay.ts";
-import { batchKey, isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
+import { parseStoredBatches, writeOf } from "../segments/entries.ts";
+import { isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
 import {
   barrier,
   deleteEntriesFrom,
   endOfStore,
-  parseStoredBatch,
+  hasBatchBefore,
   Segment,
   visitEntries,
 } from "../segments/segment.ts";
@@ -46,7 +47,6 @@ import { recoverSwap } from "../segments/swap.ts";
 import { type Checkpoint, emptySegmentSummary, type SegmentSummary } from "./checkpoint.ts";
 import type { LogContext } from "./log-context.ts";
 import { abortedFloor, checkpointOf, linkedAborts, storingAborts } from "./stored-aborts.ts";
-import { writeOf } from "./write/append-queue.ts";
 
 /**
  * - `trust`: do not read a log that was closed cleanly.
@@ -224,7 +224,13 @@ class LogLoader {
     if (this.#state.head === undefined && first !== undefined) {
       this.#head = { ...this.#head, logStartOffset: first };
     }
-    await this.#finishCut();
+    try {
+      await this.#finishCut();
+    } catch (error) {
+      const { code, message } = toOttlaError(error);
+      if (code === "CORRUPT_MESSAGE") return { type: "damaged", reason: message };
+      throw error;
+    }
     await this.#finishRetention();
     if (mode === "trust") {
       const log = await this.#loadClean();
@@ -288,7 +294,7 @@ class LogLoader {
     const last = kept.at(-1);
     if (last === undefined) return;
     await this.#context.pool.use(this.#segmentPath(last), { active: true, create: true }, (store) =>
-      deleteEntriesFrom(store, offset),
+      deleteEntriesFrom(store, offset, this.#context.ports.codecs.crc32c),
     );
   }
 
@@ -377,10 +383,9 @@ class LogLoader {
     const path = this.#segmentPath(base);
     const active = base === this.#bases.at(-1);
     try {
-      const batch = await this.#context.pool.use(path, { active, create: false }, (store) =>
-        store.get(batchKey(offset - 1)),
+      return await this.#context.pool.use(path, { active, create: false }, (store) =>
+        hasBatchBefore(store, offset, this.#context.ports.codecs.crc32c),
       );
-      return batch !== undefined;
     } catch (error) {
       // Leave the damage to the scan, which compares its position with the mark.
       if (toOttlaError(error).code === "DIRECTORY_DAMAGED") return false;
@@ -479,7 +484,7 @@ class LogLoader {
       await directory.states.commit([{ type: "head", replica: key, head: this.#head }]);
     }
     await pool.use(segment.path, { active: true, create: true }, (store) =>
-      store.write(writeOf(batches).operations, { sync: true }),
+      store.write(writeOf(batches, this.#context).operations, { sync: true }),
     );
     if (!this.#bases.includes(segment.baseOffset)) this.#bases.push(segment.baseOffset);
   }
@@ -540,14 +545,14 @@ class LogLoader {
     await visitEntries(store, fold.end, (entry) => {
       progressed();
       if (!isBatchKey(entry.key)) return true;
-      let batch: Batch;
+      let batches: readonly Batch[];
       try {
-        batch = parseStoredBatch(entry, this.#context.ports.codecs.crc32c);
+        batches = parseStoredBatches(entry, fold.start, this.#context.ports.codecs.crc32c);
       } catch (error) {
         this.#hasLostSynced ||= isSynced;
         throw error;
       }
-      fold.add(batch);
+      for (const batch of batches) fold.add(batch);
       return true;
     });
   }

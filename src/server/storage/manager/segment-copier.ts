@@ -5,13 +5,14 @@
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Files } from "../../../ports/files.ts";
 import type { Entry, KeyValueStore } from "../../../ports/key-value-store.ts";
+import { storedBytes } from "../segments/entries.ts";
 import { isBatchKey } from "../segments/keys.ts";
 import type { Segment } from "../segments/segment.ts";
 import type { StorePool, StoreUse } from "../segments/store-pool.ts";
 
 const CHUNK_ENTRIES_COUNT = 4_096;
 const CHUNK_BYTES = 1024 * 1024;
-/** A batch's header, which holds its offset, its leader epoch and the CRC of the rest. */
+/** The start of a batch or run, which holds its offset, its leader epoch and the CRC of the rest. */
 const HEADER_BYTES = 61;
 
 export interface SourceSegment {
@@ -97,7 +98,7 @@ export class SegmentCopier {
       await write(entries);
       after = entries.at(-1)?.key;
       const batches = entries.filter(({ key }) => isBatchKey(key));
-      const bytes = batches.reduce((sum, { value }) => sum + value.length, 0);
+      const bytes = batches.reduce((sum, { value }) => sum + storedBytes(value).length, 0);
       const batch = batches.at(-1);
       if (batch !== undefined) {
         const header = Uint8Array.from(batch.value.subarray(0, HEADER_BYTES));

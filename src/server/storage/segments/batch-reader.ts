@@ -1,11 +1,12 @@
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../core/record/batch.ts";
+import { cutRun, firstBatchBytes, isRun, splitRuns } from "../../../core/record/runs.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
 import type { StoreIndex } from "../../../ports/key-value-store.ts";
 import type { ReadLimits } from "../log-api.ts";
+import { parseEntryFrom } from "./entries.ts";
 import { batchKey, isBatchKey } from "./keys.ts";
-import { parseStoredBatch } from "./segment.ts";
 
 const READ_ENTRIES_COUNT = 2_048;
 /**
@@ -14,9 +15,10 @@ const READ_ENTRIES_COUNT = 2_048;
  */
 const BATCH_MEMORY_BYTES = 512;
 const LEAST_BATCHES_COUNT = 64;
+const PINNED_RATIO = 8;
 
 /**
- * Reads the batches that `PartitionLog.read` would return, up to the end of the segment. One more
+ * Reads the batches and runs that `PartitionLog.read` would return, up to the end of the segment. One more
  * may follow that exceeds the limits. `known` are the first batches, if they were read before.
  * Throws CORRUPT_MESSAGE for a batch that fails its CRC, and for a hole.
  */
@@ -31,7 +33,7 @@ export async function readSegment(
   let bytes = known.reduce((sum, batch) => sum + batch.bytes.length, 0);
   const last = known.at(-1);
   let expected = last === undefined ? from : lastOffset(last.header) + 1;
-  const mostCount = Math.max(LEAST_BATCHES_COUNT, limits.maxBytes / BATCH_MEMORY_BYTES);
+  const mostCount = mostBatchesCount(limits);
   if (out.length >= mostCount) return out;
   const iterator = store.iterate({ gte: batchKey(expected) });
   try {
@@ -42,7 +44,7 @@ export async function readSegment(
       if (entries.length === 0) break;
       for (const entry of entries) {
         if (!isBatchKey(entry.key)) continue;
-        const batch = parseStoredBatch(entry, crc32c);
+        const batch = parseEntryFrom(entry, expected, crc32c);
         const { baseOffset } = batch.header;
         const follows = out.length === 0 ? baseOffset <= from : baseOffset === expected;
         if (!follows) throw missing(expected);
@@ -58,6 +60,38 @@ export async function readSegment(
   }
   if (expected === from) throw missing(from);
   return out;
+}
+
+/** Divides what `readSegment` has read into the result of `PartitionLog.read` and the rest. */
+export function takeWithin(
+  read: readonly Batch[],
+  limits: ReadLimits,
+): { readonly taken: readonly Batch[]; readonly rest: readonly Batch[] } {
+  const taken: Batch[] = [];
+  let freeBytes = Math.max(limits.maxBytes, read[0] === undefined ? 0 : firstBatchBytes(read[0]));
+  for (const [index, run] of read.entries()) {
+    const [head, rest] = cutRun(run, limits.upTo, freeBytes);
+    if (head !== undefined) {
+      const own = isRun(run.header) ? unpinned(head) : head;
+      if (limits.takesRuns === true) taken.push(own);
+      else taken.push(...splitRuns([own]));
+      freeBytes -= head.bytes.length;
+    }
+    if (rest !== undefined) return { taken, rest: [rest, ...read.slice(index + 1)] };
+    if (taken.length >= mostBatchesCount(limits)) return { taken, rest: read.slice(index + 1) };
+  }
+  return { taken, rest: [] };
+}
+
+/** Copies a small part of a run. A response counts only that part against its memory. */
+function unpinned(part: Batch): Batch {
+  const { header, bytes } = part;
+  const isSmall = bytes.length * PINNED_RATIO < bytes.buffer.byteLength;
+  return isSmall ? { header, bytes: new Uint8Array(bytes) } : part;
+}
+
+function mostBatchesCount({ maxBytes }: ReadLimits): number {
+  return Math.max(LEAST_BATCHES_COUNT, maxBytes / BATCH_MEMORY_BYTES);
 }
 
 function missing(offset: Offset): OttlaError {

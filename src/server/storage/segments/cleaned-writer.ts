@@ -1,15 +1,15 @@
-import { type Batch, lastOffset } from "../../../core/record/batch.ts";
+import type { Batch } from "../../../core/record/batch.ts";
 import type { WriteOperation } from "../../../ports/key-value-store.ts";
 import type { LogContext } from "../log/log-context.ts";
-import { batchKey } from "./keys.ts";
-import { barrier, type Segment, timeIndexEntry } from "./segment.ts";
+import { type BatchToStore, writeOf } from "./entries.ts";
+import { barrier, type Segment } from "./segment.ts";
 
 /** Fills the database of a cleaned segment. */
 export class CleanedWriter {
   readonly #context: LogContext;
   readonly #segment: Segment;
   readonly #path: string;
-  #operations: WriteOperation[] = [];
+  #pending: BatchToStore[] = [];
   #pendingBytes = 0;
 
   constructor(context: LogContext, segment: Segment, path: string) {
@@ -28,17 +28,15 @@ export class CleanedWriter {
   }
 
   add(batch: Batch): void {
-    const offset = lastOffset(batch.header);
     const timeIndex = this.#segment.add(batch, this.#segment.createdMs);
-    this.#operations.push({ type: "put", key: batchKey(offset), value: batch.bytes });
-    if (timeIndex !== undefined) this.#operations.push(timeIndexEntry(offset, timeIndex));
+    this.#pending.push({ batch, timeIndex });
     this.#pendingBytes += batch.bytes.length;
   }
 
   async write(): Promise<void> {
-    const operations = this.#operations;
+    const { operations } = writeOf(this.#pending, this.#context);
     if (operations.length === 0) return;
-    this.#operations = [];
+    this.#pending = [];
     this.#context.directory.noteWritten(this.#pendingBytes);
     this.#pendingBytes = 0;
     await this.#use(operations, false);

@@ -3,26 +3,14 @@ import { assert } from "../../../core/base/assert.ts";
 import { EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import {
-  type Batch,
-  hasValidCrc,
-  lastOffset,
-  readBatchHeader,
-} from "../../../core/record/batch.ts";
+import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
 import type { Entry, KeyValueStore, WriteOperation } from "../../../ports/key-value-store.ts";
 import type { SegmentSummary } from "../log/checkpoint.ts";
-import {
-  barrierKey,
-  batchKey,
-  isBatchKey,
-  keyOffset,
-  segmentName,
-  timeKey,
-  timeValue,
-} from "./keys.ts";
+import { entryBelow } from "./entries.ts";
+import { barrierKey, batchKey, isBatchKey, keyOffset, segmentName } from "./keys.ts";
 
-/** The time index gets an entry at least once in this many bytes. */
+/** The time index gets an entry at least once in this many bytes, or once for a longer run. */
 export const TIME_INDEX_INTERVAL_BYTES = 32 * 1024;
 const SCAN_ENTRIES_COUNT = 4_096;
 export const SCAN_BYTES = 1024 * 1024;
@@ -121,40 +109,6 @@ export function barrier(end: Offset): WriteOperation {
   return { type: "put", key: barrierKey(end - 1), value: EMPTY_BYTES };
 }
 
-export function timeIndexEntry(offset: Offset, maxTimestamp: number): WriteOperation {
-  return { type: "put", key: timeKey(offset), value: timeValue(maxTimestamp) };
-}
-
-/** Reads a stored batch and checks it against its key, but not its CRC. Throws CORRUPT_MESSAGE. */
-export function readStoredBatch({ key, value }: Entry): Batch {
-  const offset = keyOffset(key);
-  let batch: Batch;
-  try {
-    batch = { header: readBatchHeader(value), bytes: value };
-  } catch (error) {
-    throw new OttlaError("CORRUPT_MESSAGE", `stored batch up to offset ${offset} is malformed`, {
-      cause: error,
-    });
-  }
-  if (batch.header.sizeBytes !== value.length || lastOffset(batch.header) !== offset) {
-    throw new OttlaError(
-      "CORRUPT_MESSAGE",
-      `stored batch of ${value.length} bytes under offset ${offset} says it has ${batch.header.sizeBytes} bytes and ends at ${lastOffset(batch.header)}`,
-    );
-  }
-  return batch;
-}
-
-/** A stored batch, checked against its key and its CRC. Throws CORRUPT_MESSAGE. */
-export function parseStoredBatch(entry: Entry, crc32c: Crc32c): Batch {
-  const batch = readStoredBatch(entry);
-  if (hasValidCrc(batch, crc32c)) return batch;
-  throw new OttlaError(
-    "CORRUPT_MESSAGE",
-    `stored batch up to offset ${keyOffset(entry.key)} fails its CRC`,
-  );
-}
-
 /** Calls `visit` with each entry from the batch that holds `from` on, until it returns false. */
 export async function visitEntries(
   store: KeyValueStore,
@@ -175,11 +129,51 @@ export async function visitEntries(
   }
 }
 
-/** Deletes every batch that reaches `offset` or lies above it, durably. */
-export async function deleteEntriesFrom(store: KeyValueStore, offset: Offset): Promise<void> {
-  for (;;) {
+/** The first entry that reaches `offset` or lies above it. */
+async function entryFrom(store: KeyValueStore, offset: Offset): Promise<Entry | undefined> {
+  let found: Entry | undefined;
+  await visitEntries(store, offset, (entry) => {
+    if (isBatchKey(entry.key)) found = entry;
+    return found === undefined;
+  });
+  return found;
+}
+
+/** Whether a stored batch ends just below `end`. Inside a damaged run, none does. */
+export async function hasBatchBefore(
+  store: KeyValueStore,
+  end: Offset,
+  crc32c: Crc32c,
+): Promise<boolean> {
+  if ((await store.get(batchKey(end - 1))) !== undefined) return true;
+  const entry = await entryFrom(store, end);
+  try {
+    const below = entry && entryBelow(entry, end, crc32c);
+    return below !== undefined && keyOffset(below.key) === end - 1;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Deletes every batch that reaches `offset` or lies above it, durably. One write replaces a run with
+ * its batches below `offset`, so no crash loses them. Throws CORRUPT_MESSAGE if that run is damaged.
+ */
+export async function deleteEntriesFrom(
+  store: KeyValueStore,
+  offset: Offset,
+  crc32c: Crc32c,
+): Promise<void> {
+  const isBetweenEntries = (await store.get(batchKey(offset - 1))) !== undefined;
+  for (let mayCut = !isBetweenEntries; ; ) {
     const operations: WriteOperation[] = [];
-    await visitEntries(store, offset, ({ key }) => {
+    await visitEntries(store, offset, (entry) => {
+      const { key } = entry;
+      if (mayCut && isBatchKey(key)) {
+        mayCut = false;
+        const kept = entryBelow(entry, offset, crc32c);
+        if (kept !== undefined) operations.push(kept);
+      }
       operations.push({ type: "delete", key });
       return operations.length < SCAN_ENTRIES_COUNT;
     });

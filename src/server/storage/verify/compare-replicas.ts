@@ -25,8 +25,8 @@ import { RecordCursor } from "../../../core/record/record-cursor.ts";
 import { decodeRecords, type StoredRecord } from "../../../core/record/records.ts";
 import type { Entry, EntryIterator, KeyValueStore } from "../../../ports/key-value-store.ts";
 import { openBatch } from "../open-batch.ts";
+import { parseStoredBatches } from "../segments/entries.ts";
 import { batchKey, isBatchKey } from "../segments/keys.ts";
-import { parseStoredBatch } from "../segments/segment.ts";
 import {
   CHUNK_BYTES,
   CHUNK_ENTRIES_COUNT,
@@ -347,6 +347,8 @@ class BatchCursor {
   #entries: readonly Entry[] = [];
   #at = 0;
   #journaledAt = 0;
+  /** The rest of the current entry, last batch first. */
+  #batches: Batch[] = [];
   /** One past the last batch that was returned. */
   #end: Offset = 0;
 
@@ -358,12 +360,16 @@ class BatchCursor {
 
   async next(): Promise<Batch | undefined> {
     for (;;) {
+      const batch = this.#batches.pop();
+      if (batch !== undefined) {
+        this.#end = lastOffset(batch.header) + 1;
+        return lastOffset(batch.header) < this.#replica.cutOffset ? batch : undefined;
+      }
       const entry = this.#entries[this.#at++];
       if (entry !== undefined) {
         if (!isBatchKey(entry.key)) continue;
-        const batch = parseStoredBatch(entry, this.#ports.codecs.crc32c);
-        this.#end = lastOffset(batch.header) + 1;
-        return lastOffset(batch.header) < this.#replica.cutOffset ? batch : undefined;
+        this.#batches = parseStoredBatches(entry, this.#from, this.#ports.codecs.crc32c).reverse();
+        continue;
       }
       this.#at = 0;
       this.#entries = (await this.#iterator?.next(CHUNK_ENTRIES_COUNT, CHUNK_BYTES)) ?? [];

@@ -14,8 +14,8 @@ import { ReplicaStates, type SegmentSwap } from "../directory/replica-states.ts"
 import { JournalReader } from "../journal/replay.ts";
 import type { ReplicaName } from "../log-api.ts";
 import { PendingOperations } from "../pending-operations.ts";
-import { isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
-import { readStoredBatch } from "../segments/segment.ts";
+import { isDamagedRun, readStoredBatches } from "../segments/entries.ts";
+import { isBatchKey, keyOffset, segmentBase, segmentName } from "../segments/keys.ts";
 import { CLEANED_SUFFIX } from "../segments/swap.ts";
 import { compareTwo, type ReplicaComparison } from "./compare-replicas.ts";
 import {
@@ -324,14 +324,18 @@ class ReplicaCheck {
   }
 
   #entry(entry: Entry): void {
-    let batch: Batch;
+    let batches: readonly Batch[];
     try {
-      batch = readStoredBatch(entry);
+      batches = readStoredBatches(entry);
     } catch (error) {
       this.#defect("malformed", toOttlaError(error).message);
       return;
     }
-    this.#batch(batch);
+    const { crc32c } = this.#ports.codecs;
+    if (isDamagedRun(entry, crc32c) && batches.every((batch) => hasValidCrc(batch, crc32c))) {
+      this.#defect("crc", `the run of batches up to offset ${keyOffset(entry.key)} fails its CRC`);
+    }
+    for (const batch of batches) this.#batch(batch);
   }
 
   #batch(batch: Batch): void {

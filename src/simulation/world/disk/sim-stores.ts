@@ -1,5 +1,5 @@
 /** The key-value stores of one incarnation, on its machine's disk. */
-import { equalBytes } from "../../../core/base/bytes.ts";
+import { concatBytes, equalBytes } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type {
   Entry,
@@ -307,13 +307,20 @@ function bytesOf(operations: readonly WriteOperation[]): number {
   return bytes;
 }
 
-function copyOf(operation: WriteOperation): WriteOperation {
-  return operation.type === "put"
-    ? { type: "put", key: operation.key.slice(), value: copyBytes(operation.value) }
-    : { type: "delete", key: operation.key.slice() };
+/** The copy has its value in one part. */
+export function copyOf(operation: WriteOperation): WriteOperation {
+  const key = operation.key.slice();
+  if (operation.type === "delete") return { type: "delete", key };
+  const { value, rest = [] } = operation;
+  return {
+    type: "put",
+    key,
+    value: rest.length === 0 ? copyBytes(value) : concatBytes([value, ...rest]),
+  };
 }
 
 function sameOperation(left: WriteOperation, right: WriteOperation): boolean {
+  if (left.type === "put" && left.rest !== undefined) return sameOperation(copyOf(left), right);
   if (left.type !== right.type || !equalBytes(left.key, right.key)) return false;
   return left.type === "delete" || Buffer.compare(left.value, (right as typeof left).value) === 0;
 }

@@ -107,6 +107,10 @@ export class StoreState {
     return true;
   }
 
+  get unsyncedWrites(): readonly JournalRecord[] {
+    return this.#journal.slice(this.#claimedCount);
+  }
+
   /** Writes that no sync has covered. */
   get unsyncedCount(): number {
     return this.#journal.length - this.#claimedCount;

@@ -1,7 +1,9 @@
 // Damage in sealed segments that no client reads.
 import { expect, test } from "vitest";
 import { repairObstacle } from "../../../../src/server/broker/scrub/repair-policy.ts";
-import { batchKey } from "../../../../src/server/storage/segments/keys.ts";
+import { readStoredBatches } from "../../../../src/server/storage/segments/entries.ts";
+import { batchKey, isBatchKey } from "../../../../src/server/storage/segments/keys.ts";
+import { loseBatchesFrom } from "../../../../tools/sim/observers/logs/stored-runs.ts";
 import type { Settings } from "../../../support/memory-brokers.ts";
 import { PARTITION, TwoDrives } from "../../../support/two-drives.ts";
 
@@ -30,10 +32,17 @@ function segmentOf(cluster: TwoDrives, id: number) {
 /** Changes one byte of the batch at `offset`. */
 function flip(cluster: TwoDrives, id: number, offset: number, at = -2): void {
   const { store } = segmentOf(cluster, id);
-  const key = batchKey(offset);
-  const entry = [...store.entries()].find((each) => each.key.join() === key.join());
-  if (entry === undefined) throw new Error(`no batch ends at offset ${offset}`);
-  store.perform([{ type: "put", key, value: entry.value.with(at, 77) }], true);
+  const [entry] = store.snapshot({ gte: batchKey(offset) });
+  if (entry === undefined) throw new Error(`no entry holds offset ${offset}`);
+  const changed = { key: entry.key, value: entry.value.slice() };
+  const { bytes } = readStoredBatches(changed).find(({ header }) => header.baseOffset === offset)!;
+  bytes.set(bytes.with(at, 77));
+  store.perform([{ type: "put", ...changed }], true);
+}
+
+function batchesOf(cluster: TwoDrives, id: number) {
+  const entries = [...segmentOf(cluster, id).store.entries()];
+  return entries.filter(({ key }) => isBatchKey(key)).flatMap(readStoredBatches);
 }
 
 const saidCount = (cluster: TwoDrives, id: number, words: string): number =>
@@ -42,20 +51,19 @@ const saidCount = (cluster: TwoDrives, id: number, words: string): number =>
 const DAMAGE: Record<string, (cluster: TwoDrives, id: number) => void> = {
   "a changed record": (cluster, id) => flip(cluster, id, 7),
   "a changed leader epoch": (cluster, id) => flip(cluster, id, 7, 15),
-  "a missing last batch": (cluster, id) =>
-    segmentOf(cluster, id).store.perform([{ type: "delete", key: batchKey(19) }], true),
+  "a missing last batch": (cluster, id) => loseBatchesFrom(segmentOf(cluster, id).store, 19),
 };
 
 test.each(Object.keys(DAMAGE))("a follower with %s is copied again", async (kind) => {
   const cluster = await withSealed(IDS);
   const id = IDS.find((each) => each !== cluster.state()?.leader) as number;
-  const before = [...segmentOf(cluster, id).store.entries()].filter(({ key }) => key.length === 8);
+  const before = batchesOf(cluster, id);
   DAMAGE[kind]?.(cluster, id);
   await cluster.until(() => saidCount(cluster, id, "replica quarantined") === 1);
   await cluster.produce(1);
   await cluster.inSync();
   await cluster.world.runFor(4_000);
-  expect([...segmentOf(cluster, id).store.entries()]).toEqual(expect.arrayContaining(before));
+  expect(batchesOf(cluster, id)).toEqual(expect.arrayContaining(before));
   expect(saidCount(cluster, id, "scrubber found")).toBe(1);
 });
 

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { describeProducersOf } from "../../../../src/server/broker/admin/descriptions.ts";
 import type {
   FetchOptions,
@@ -129,6 +129,25 @@ test.each([false, true])(
     expect(counts()).toEqual([1]);
     await append("a1");
     expect(counts()).toEqual([1, 0, 1, 1, 1]);
+  },
+);
+
+test.each([
+  ["1 c1", "read_committed", true],
+  ["1 a1", "read_uncommitted", true],
+  ["1 a1", "read_committed", false],
+] as const)(
+  "both fetches of %j with %s take runs: %s",
+  async (script, isolationLevel, takesRuns) => {
+    await append(script);
+    const read = vi.spyOn(fixture.cluster.log(1), "read");
+    await fetchFrom(0, { isolationLevel });
+    const stream = fixture.openFetch(() => undefined);
+    stream.start({ ...POSITION, isolationLevel, handle: 1, offset: 0 });
+    stream.credit(1_000_000);
+    await fixture.cluster.run(50);
+    const limits = read.mock.calls.filter(([from]) => from === 0).map(([, each]) => each);
+    expect(limits).toMatchObject([{ takesRuns }, { takesRuns }]);
   },
 );
 

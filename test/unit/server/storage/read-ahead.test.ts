@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { type Batch, lastOffset } from "../../../../src/core/record/batch.ts";
-import { ReadAhead, type RunSource } from "../../../../src/server/storage/log/read/read-ahead.ts";
+import { type ChunkSource, ReadAhead } from "../../../../src/server/storage/log/read/read-ahead.ts";
 import type { PartitionLog, ReadLimits } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { Segment } from "../../../../src/server/storage/segments/segment.ts";
@@ -22,7 +22,7 @@ function stored(sizes: readonly number[]) {
   const summary = { baseOffset: 0, endOffset: all.length, sizeBytes: 0 };
   const segment = new Segment("/log", { ...summary, maxTimestamp: 0, createdMs: 0 }, true);
   const counts = { reads: 0, runs: 0 };
-  const source: RunSource = {
+  const source: ChunkSource = {
     async read(from, limits) {
       counts.reads++;
       return expected(all, from, limits);

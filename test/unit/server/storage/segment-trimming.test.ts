@@ -1,6 +1,7 @@
 // Deleted and expired records free their space even if they share a segment with others.
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import { RUNS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { verifyDirectory } from "../../../../src/server/storage/verify/verify.ts";
@@ -17,7 +18,12 @@ let logs: LevelLogs;
 let log: PartitionLog;
 
 async function start(): Promise<void> {
-  logs = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
+  logs = await LevelLogs.open(memory.ports, {
+    brokerId: 1,
+    logDirs: ["/data"],
+    journalMaxBytes: 0,
+  });
+  await logs.raiseFormat(RUNS_METADATA_VERSION);
   expect(await logs.recover()).toMatchObject({ damaged: [], truncated: [] });
   expect(logs.lostReplicas).toEqual([]);
   log = await logs.open(REPLICA, CONFIG);

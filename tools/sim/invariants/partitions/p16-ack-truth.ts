@@ -4,16 +4,13 @@
  * Sources: KIP-98; design goal 1 in ARCHITECTURE.md.
  */
 import { isStrict } from "../../../../src/core/metadata/image-configs.ts";
-import {
-  batchKey,
-  segmentBase,
-  segmentName,
-} from "../../../../src/server/storage/segments/keys.ts";
+import { segmentBase, segmentName } from "../../../../src/server/storage/segments/keys.ts";
 import { CLEANED_SUFFIX } from "../../../../src/server/storage/segments/swap.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import { swapOf } from "../../observers/logs/observed-compaction.ts";
 import { isInJournalOnly } from "../../observers/logs/observed-journal.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
+import { isBatchSynced } from "../../observers/logs/stored-runs.ts";
 import {
   type Invariant,
   logStart,
@@ -34,7 +31,7 @@ export function isSynced(
   const disk = context.diskOf(node);
   const store = disk.node(batch.store);
   if (store?.type === "store") {
-    return store.state.isSynced(batchKey((batch.compacted ?? batch).endOffset - 1));
+    return isBatchSynced(store.state, (batch.compacted ?? batch).endOffset);
   }
   if (isInJournalOnly(batch)) return false;
   const slash = batch.store.lastIndexOf("/");

@@ -30,8 +30,11 @@ import {
   deleteHorizonOf,
   isControl,
   readBatchHeader,
+  splitBatches,
 } from "../../../../src/core/record/batch.ts";
 import { decodeRecords } from "../../../../src/core/record/records.ts";
+import type { Entry } from "../../../../src/ports/key-value-store.ts";
+import { isDamagedRun, storedBytes } from "../../../../src/server/storage/segments/entries.ts";
 import {
   isBatchKey,
   segmentBase,
@@ -45,6 +48,7 @@ import { saysItsProducer, swapOf } from "../../observers/logs/observed-compactio
 import { isInJournalOnly } from "../../observers/logs/observed-journal.ts";
 import type { CompactedWrite, ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { kindOf, ObservedOutcomes } from "../../observers/logs/observed-outcomes.ts";
+import { isRunValue } from "../../observers/logs/stored-runs.ts";
 import {
   type Invariant,
   logEnd,
@@ -323,11 +327,17 @@ export function compaction(context: RunContext): Invariant {
     for (const base of [...names.keys()].sort((left, right) => left - right)) {
       const store = node.disk.node(`${replica}/${names.get(base)}`);
       if (store?.type !== "store") return undefined;
-      for (const { key, value: bytes } of store.state.entries()) {
-        if (!isBatchKey(key)) continue;
-        if (isDamaged(bytes)) return undefined;
-        const { lastOffsetDelta, ...header } = readBatchHeader(bytes);
-        batches.push({ ...header, endOffset: header.baseOffset + lastOffsetDelta + 1, bytes });
+      const entries = [...store.state.entries()].filter(({ key }) => isBatchKey(key));
+      const isBad = (entry: Entry): boolean =>
+        isRunValue(entry.value) ? isDamagedRun(entry, crc32c) : isDamaged(entry.value);
+      if (entries.some(isBad)) return undefined;
+      for (const batch of entries.flatMap(({ value }) => splitBatches(storedBytes(value)))) {
+        const { lastOffsetDelta, ...header } = batch.header;
+        batches.push({
+          ...header,
+          endOffset: header.baseOffset + lastOffsetDelta + 1,
+          bytes: batch.bytes,
+        });
       }
     }
     return batches;

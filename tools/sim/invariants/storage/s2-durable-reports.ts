@@ -5,9 +5,9 @@
  */
 import { isStrict } from "../../../../src/core/metadata/image-configs.ts";
 import type { Offset } from "../../../../src/core/model/ids.ts";
-import { batchKey } from "../../../../src/server/storage/segments/keys.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
+import { isBatchSynced } from "../../observers/logs/stored-runs.ts";
 import { type Invariant, type RunContext, topicOfKey } from "../../observers/run-context.ts";
 import { isSynced } from "../partitions/p16-ack-truth.ts";
 
@@ -27,7 +27,7 @@ export function durableReports(context: RunContext): Invariant {
 
   function returns(log: ObservedLog, batch: ObservedBatch): boolean {
     const store = context.diskOf(log.node).node(batch.store);
-    return store?.type === "store" && !store.state.isSynced(batchKey(batch.endOffset - 1));
+    return store?.type === "store" && !isBatchSynced(store.state, batch.endOffset);
   }
 
   return {

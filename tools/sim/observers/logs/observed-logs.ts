@@ -6,11 +6,7 @@
 import type { Offset, PartitionIndex, TopicId } from "../../../../src/core/model/ids.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
 import { lastOffset, readBatchHeader } from "../../../../src/core/record/batch.ts";
-import {
-  isBatchKey,
-  keyOffset,
-  segmentBase,
-} from "../../../../src/server/storage/segments/keys.ts";
+import { isBatchKey, segmentBase } from "../../../../src/server/storage/segments/keys.ts";
 import { CLEANED_SUFFIX } from "../../../../src/server/storage/segments/swap.ts";
 import { parentOf } from "../../../../src/simulation/world/disk/disk-tree.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
@@ -24,6 +20,7 @@ import {
   ObservedJournal,
   STATES_PATH,
 } from "./observed-journal.ts";
+import { type BatchChange, StoredRuns } from "./stored-runs.ts";
 
 /** By its process, entry by entry or with a whole segment's directory; or by a loss of power. */
 export type Removal = "truncated" | "directory" | "lost";
@@ -119,6 +116,7 @@ export class ObservedLogs {
   attach(node: SimNode): void {
     const journal = this.#attachJournal(node);
     const byPath = new Map<string, ObservedLog | undefined>();
+    const runsByPath = new Map<string, StoredRuns>();
     const logOf = (path: string): ObservedLog | undefined => {
       if (!byPath.has(path)) byPath.set(path, this.#logOfPath(node.name, path));
       return byPath.get(path);
@@ -133,16 +131,14 @@ export class ObservedLogs {
       if (!isBatchKey(key)) return;
       const log = logOf(path);
       if (log === undefined) return;
-      const alive = node.incarnation !== undefined;
-      const end = keyOffset(key) + 1;
-      if (this.#moveJournaled(journal, log, end, after === undefined ? undefined : path)) return;
-      if (log.originals !== undefined && before === undefined && after !== undefined) {
-        if (this.#place(log, log.originals, { path, bytes: after, restored: !alive })) return;
+      const runs = runsByPath.get(path) ?? new StoredRuns();
+      runsByPath.set(path, runs);
+      for (const change of runs.changed(key, after)) {
+        this.#changeBatch(node, log, { ...change, path, isNew: before === undefined });
       }
-      this.#remove(log, this.#firstEnd(log, end), end, alive ? "truncated" : "lost");
-      if (after !== undefined) this.#insert(log, path, after, !alive);
     };
     node.disk.onStoreGone = (path) => {
+      runsByPath.delete(path);
       if (path.endsWith(CLEANED_SUFFIX) && node.disk.node(parentOf(path)) === undefined) {
         // The whole replica goes amid a swap: segments that had made room already go with this one.
         const log = logOf(path.slice(0, -CLEANED_SUFFIX.length));
@@ -183,6 +179,21 @@ export class ObservedLogs {
   /** Whether the machine's journal would hold the batch after a power loss. */
   isSyncedInJournal(node: string, key: string, batch: ObservedBatch): boolean {
     return this.#journals.get(node)?.hasSynced(key, batch) === true;
+  }
+
+  #changeBatch(
+    node: SimNode,
+    log: ObservedLog,
+    { end, bytes, path, isNew }: BatchChange & { readonly path: string; readonly isNew: boolean },
+  ): void {
+    const journal = this.#journals.get(node.name) as ObservedJournal;
+    const alive = node.incarnation !== undefined;
+    if (this.#moveJournaled(journal, log, end, bytes === undefined ? undefined : path)) return;
+    if (log.originals !== undefined && isNew && bytes !== undefined) {
+      if (this.#place(log, log.originals, { path, bytes, restored: !alive })) return;
+    }
+    this.#remove(log, this.#firstEnd(log, end), end, alive ? "truncated" : "lost");
+    if (bytes !== undefined) this.#insert(log, path, bytes, !alive);
   }
 
   #attachJournal(node: SimNode): ObservedJournal {

@@ -12,6 +12,7 @@ import {
   readBatchHeader,
   splitBatches,
 } from "../../../../src/core/record/batch.ts";
+import { splitRuns } from "../../../../src/core/record/runs.ts";
 import type { BrokerApi, ListenerApi } from "../../../../src/server/broker/broker-api.ts";
 import type {
   FetchStreamControl,
@@ -152,7 +153,8 @@ function reportFetched(
   one: StreamedPartition,
 ): void {
   const start = started.get(one.handle);
-  if (start !== undefined) told.emit("onFetched", start, one);
+  if (start !== undefined)
+    told.emit("onFetched", start, { ...one, batches: splitRuns(one.batches) });
 }
 
 function observedSession(

@@ -17,6 +17,7 @@ import {
   recordsSection,
 } from "../../../../src/core/record/batch.ts";
 import { BatchBuilder, decodeRecords } from "../../../../src/core/record/records.ts";
+import { splitRuns } from "../../../../src/core/record/runs.ts";
 import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
 import type { FetchStreamControl } from "../../../../src/server/broker/fetch/fetch-api.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
@@ -235,9 +236,9 @@ export class ScriptedClients {
             end(session, one.error.code);
             return;
           }
-          this.#onServed(from, one);
+          this.#onServed(from, { ...one, batches: splitRuns(one.batches) });
           read.highWatermark = one.highWatermark;
-          for (const batch of one.batches) {
+          for (const batch of splitRuns(one.batches)) {
             for (const record of decodeRecords(batch.header, recordsSection(batch))) {
               if (record.offset < position || isControl(batch.header)) continue;
               read.values.push(new TextDecoder().decode(record.value ?? new Uint8Array(0)));

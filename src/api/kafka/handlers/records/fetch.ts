@@ -148,7 +148,6 @@ async function read(
     minBytes: request.minBytes,
     maxBytes: Math.min(request.maxBytes, server.config.fetchMaxBytes),
     memory: server.answerMemory,
-    takesRanges: context.connection.stream.sendsFiles,
     // An unknown topic id is reported without waiting.
     maxWaitMs: ones.length < targets.length || isWasteful(request, targets) ? 0 : request.maxWaitMs,
     clientRack: version >= KNOWS_NEAREST ? rackOf(request, ones) : undefined,
@@ -260,7 +259,7 @@ function changesOf(session: FetchSession, served: readonly Served[]): readonly S
       highWatermark !== partition.highWatermark || logStartOffset !== partition.logStartOffset;
     partition.highWatermark = highWatermark;
     partition.logStartOffset = logStartOffset;
-    const hasRecords = batches.length > 0 || result.range !== undefined;
+    const hasRecords = batches.length > 0;
     if (hasRecords) moveBehind(session, partition);
     const hasVerdict = redirected || error !== undefined || diverging !== undefined;
     return moved || hasRecords || hasVerdict;
@@ -322,8 +321,7 @@ function partitionResponse(
 }
 
 /** Never null, which old clients treat differently from empty. */
-function recordsOf({ batches, range }: PartitionFetchResult): WireRecords {
-  if (range !== undefined) return [range];
+function recordsOf({ batches }: PartitionFetchResult): WireRecords {
   return batches.length === 0 ? EMPTY_BYTES : visibleBatches(batches).map(({ bytes }) => bytes);
 }
 

@@ -1,6 +1,6 @@
 /**
  * Reads ahead of consumers and followers that work through a backlog. A read that begins where an
- * earlier one ended is sequential. The next batches are then loaded in a long run while the reader
+ * earlier one ended is sequential. The next batches are then loaded in a long chunk while the reader
  * handles the response.
  *
  * Nothing here needs invalidation. The batches of a `Segment` never change: truncation and the log
@@ -10,19 +10,20 @@ import type { Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
 import { Semaphore } from "../../../scheduling/semaphore.ts";
 import type { ReadLimits } from "../../log-api.ts";
+import { takeWithin } from "../../segments/batch-reader.ts";
 import type { Segment } from "../../segments/segment.ts";
 import { cost } from "./tail-cache.ts";
 
 /** For all logs of a broker. A reader that finds it used up reads without read-ahead. */
 const BUDGET_BYTES = 24 * 1024 * 1024;
-/** A run holds this many reads, up to `RUN_BYTES_MAX`. */
-const RUN_READS_COUNT = 3;
-const RUN_BYTES_MAX = 4 * 1024 * 1024;
+/** A chunk holds this many reads, up to `CHUNK_BYTES_MAX`. */
+const CHUNK_READS_COUNT = 3;
+const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
 /**
- * Each run costs an iterator and several calls to the thread pool, so runs are this much longer
+ * Each chunk costs an iterator and several calls to the thread pool, so chunks are this much longer
  * while less than half of the budget is in use.
  */
-const LONG_RUN_FACTOR = 2;
+const LONG_CHUNK_FACTOR = 2;
 /** What a cursor without batches counts against the budget. */
 const CURSOR_BYTES = 1_024;
 /**
@@ -35,7 +36,7 @@ const LARGE_READS_COUNT = 6;
 const LARGE_BATCH_BYTES = 4 * 1024 * 1024;
 
 /** Both functions behave like `readSegment`. */
-export interface RunSource {
+export interface ChunkSource {
   /** The topic's `max.message.bytes`. */
   readonly maxBatchBytes?: number;
   /** For a reader that waits. */
@@ -48,9 +49,9 @@ export interface RunSource {
 interface Cursor {
   /** Contiguous from the reader's next offset. */
   ready: readonly Batch[];
-  /** Adds a run to `ready`. Never rejects. */
+  /** Adds a chunk to `ready`. Never rejects. */
   loading: Promise<void> | undefined;
-  /** Reserved for that run. */
+  /** Reserved for that chunk. */
   loadingBytes: number;
   /** What the cursor counts against the budget while it is parked. */
   heldBytes: number;
@@ -78,7 +79,7 @@ export class ReadAhead {
     segment: Segment,
     from: Offset,
     limits: ReadLimits,
-    source: RunSource,
+    source: ChunkSource,
   ): Promise<readonly Batch[]> {
     const found = this.#take(segment, from);
     const cursor = found ?? newCursor();
@@ -91,8 +92,8 @@ export class ReadAhead {
         (source.maxBatchBytes ?? 0) > LARGE_BATCH_BYTES ? this.#largeReads : this.#reads;
       cursor.ready = await reads.run(() => source.read(from, limits, cursor.ready));
     }
-    const batches = cursor.ready.slice(0, countWithin(cursor.ready, limits));
-    cursor.ready = cursor.ready.slice(batches.length);
+    const { taken: batches, rest } = takeWithin(cursor.ready, limits);
+    cursor.ready = rest;
     const next = endOf(batches);
     if (next === undefined || next >= end || !this.#park(segment, next, cursor)) return batches;
     const isLow = !suffices(cursor.ready, 2 * limits.maxBytes, end);
@@ -132,21 +133,22 @@ export class ReadAhead {
     return true;
   }
 
-  #load(cursor: Cursor, from: Offset, limits: ReadLimits, source: RunSource): void {
-    const runBytes = Math.min(RUN_READS_COUNT * limits.maxBytes, RUN_BYTES_MAX);
-    const maxBytes = 2 * this.#bytes < this.#limitBytes ? LONG_RUN_FACTOR * runBytes : runBytes;
-    // A run has at least one batch, which may be larger than the limit.
+  #load(cursor: Cursor, from: Offset, limits: ReadLimits, source: ChunkSource): void {
+    const chunkBytes = Math.min(CHUNK_READS_COUNT * limits.maxBytes, CHUNK_BYTES_MAX);
+    const maxBytes =
+      2 * this.#bytes < this.#limitBytes ? LONG_CHUNK_FACTOR * chunkBytes : chunkBytes;
+    // A chunk has at least one batch, which may be larger than the limit.
     const reserved = Math.max(maxBytes, cursor.ready.at(-1)?.bytes.length ?? 0);
     if (cursor.loading !== undefined || this.#bytes + reserved > this.#limitBytes) return;
     cursor.loadingBytes = reserved;
     this.#hold(cursor, sizeOf(cursor));
-    const loaded = (run: readonly Batch[]): void => {
+    const loaded = (chunk: readonly Batch[]): void => {
       cursor.loading = undefined;
       cursor.loadingBytes = 0;
       const isParked = cursor.heldBytes > 0;
-      const fits = this.#bytes - reserved + costOf(run) <= this.#limitBytes;
-      if (run[0]?.header.baseOffset === from && (fits || !isParked)) {
-        cursor.ready = [...cursor.ready, ...run];
+      const fits = this.#bytes - reserved + costOf(chunk) <= this.#limitBytes;
+      if (chunk[0]?.header.baseOffset === from && (fits || !isParked)) {
+        cursor.ready = [...cursor.ready, ...chunk];
       }
       if (isParked) this.#hold(cursor, sizeOf(cursor));
     };
@@ -184,14 +186,4 @@ function suffices(batches: readonly Batch[], maxBytes: number, end: Offset): boo
   const reached = endOf(batches);
   if (reached === undefined) return false;
   return reached >= end || batches.reduce((sum, { bytes }) => sum + bytes.length, 0) >= maxBytes;
-}
-
-/** The first batch is exempt from `maxBytes`. */
-function countWithin(batches: readonly Batch[], { maxBytes, upTo }: ReadLimits): number {
-  let bytes = 0;
-  const beyond = batches.findIndex((batch, index) => {
-    bytes += batch.bytes.length;
-    return lastOffset(batch.header) >= upTo || (index > 0 && bytes > maxBytes);
-  });
-  return beyond < 0 ? batches.length : beyond;
 }

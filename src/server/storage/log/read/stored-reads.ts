@@ -5,15 +5,16 @@
  */
 
 import { assert } from "../../../../core/base/assert.ts";
-import type { FileRange } from "../../../../core/base/file-range.ts";
 import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
+import { splitRuns } from "../../../../core/record/runs.ts";
 import type { KeyValueStore } from "../../../../ports/key-value-store.ts";
 import type { ReadLimits } from "../../log-api.ts";
 import { readSegment } from "../../segments/batch-reader.ts";
+import { parseStoredBatches } from "../../segments/entries.ts";
 import { batchKey, isBatchKey } from "../../segments/keys.ts";
-import { parseStoredBatch, type Segment, SegmentGone } from "../../segments/segment.ts";
+import { type Segment, SegmentGone } from "../../segments/segment.ts";
 import type { StoreUse } from "../../segments/store-pool.ts";
 import type { LogContext } from "../log-context.ts";
 import { endOf, type ReadAhead } from "./read-ahead.ts";
@@ -59,22 +60,6 @@ export class StoredReads {
     const segment = this.#source.segments().findLast(({ baseOffset }) => baseOffset <= from);
     assert(segment !== undefined, `a segment holds offset ${from}`);
     return this.#checkEpochs(this.#readFrom(segment, from, limits));
-  }
-
-  /** See `PartitionLog.locate`. */
-  locate(from: Offset, { maxBytes, upTo }: ReadLimits): FileRange | undefined {
-    const { indexes, segments } = this.#source;
-    const segment = segments().findLast(({ baseOffset }) => baseOffset <= from);
-    if (segment === undefined) return undefined;
-    const keys = { after: batchKey(from - 1), lt: batchKey(upTo - 1) };
-    const place = indexes.find(segment, from)?.locate?.(keys, maxBytes, isBatchKey);
-    if (place === undefined || 2 * place.length < maxBytes) return undefined;
-    return {
-      ...place,
-      isCurrent: () => !segment.isGone,
-      // The client's retry then reads through the database, which decides what is wrong.
-      onUnreadable: () => indexes.drop(segment),
-    };
   }
 
   async #readFrom(segment: Segment, offset: Offset, wanted: ReadLimits): Promise<readonly Batch[]> {
@@ -125,9 +110,8 @@ export class StoredReads {
     // An index costs as much as a read, so it must serve more than one.
     const hasBacklog = Math.min(segment.endOffset, limits.upTo) - next > next - from;
     if (!isLarge || !hasBacklog) return batches;
-    // These batches may never be needed, so an error must not affect the log. The index begins with
-    // the last batch read, which `locate` needs.
-    const index = await store.index?.(batchKey(next - 1)).catch(() => undefined);
+    // These batches may never be needed, so an error must not affect the log.
+    const index = await store.index?.(batchKey(next)).catch(() => undefined);
     if (index !== undefined) indexes.add(segment, next, index);
     return batches;
   }
@@ -191,7 +175,7 @@ export class StoredReads {
           const entries = await iterator.next(CHUNK_ENTRIES_COUNT, maxBytes);
           const batches = entries
             .filter(({ key }) => isBatchKey(key))
-            .map((entry) => parseStoredBatch(entry, crc32c));
+            .flatMap((entry) => parseStoredBatches(entry, from, crc32c));
           if (batches.length > 0 || entries.length === 0) return batches;
         }
       } finally {
@@ -214,7 +198,7 @@ export class StoredReads {
       );
       const error = this.#epochError(batches);
       if (error !== undefined) throw error;
-      return batches;
+      return splitRuns(batches);
     } finally {
       segment.assertPresent();
     }

@@ -4,10 +4,8 @@
  */
 import { OttlaError } from "../../../../core/model/errors.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
-import type { WriteOperation } from "../../../../ports/key-value-store.ts";
-import { batchKey } from "../../segments/keys.ts";
-import { type Segment, timeIndexEntry } from "../../segments/segment.ts";
+import type { Batch } from "../../../../core/record/batch.ts";
+import type { Segment } from "../../segments/segment.ts";
 import type { Checkpoint } from "../checkpoint.ts";
 import type { LogContext } from "../log-context.ts";
 
@@ -87,30 +85,6 @@ export class AppendQueue {
     this.#items.splice(0, this.#first);
     this.#first = 0;
   }
-}
-
-/**
- * Builds one write for a run of batches and their time index entries. The small entries go first:
- * LevelDB collects a write in one string, and a few bytes after a batch that just fits would make
- * it copy everything into a string of twice the size, on the event loop.
- */
-export function writeOf(run: readonly Pick<QueuedBatch, "batch" | "timeIndex">[]): {
-  readonly operations: readonly WriteOperation[];
-  readonly bytes: number;
-  readonly messages: number;
-} {
-  const entries: WriteOperation[] = [];
-  const batches: WriteOperation[] = [];
-  let bytes = 0;
-  let messages = 0;
-  for (const { batch, timeIndex } of run) {
-    const offset = lastOffset(batch.header);
-    batches.push({ type: "put", key: batchKey(offset), value: batch.bytes });
-    if (timeIndex !== undefined) entries.push(timeIndexEntry(offset, timeIndex));
-    bytes += batch.bytes.length;
-    messages += batch.header.recordsCount;
-  }
-  return { operations: [...entries, ...batches], bytes, messages };
 }
 
 /** The error for an append while the log's directory is full. */

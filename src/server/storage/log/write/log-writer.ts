@@ -23,6 +23,7 @@ import { type Batch, isTransactional, lastOffset } from "../../../../core/record
 import { rollAfterMs } from "../../cleaner/cleanable.ts";
 import type { ReplicaHead } from "../../directory/replica-states.ts";
 import type { JournaledBatch } from "../../journal/journal.ts";
+import { writeOf } from "../../segments/entries.ts";
 import { barrier, type Segment } from "../../segments/segment.ts";
 import { Serial } from "../../serial.ts";
 import type { Checkpoint } from "../checkpoint.ts";
@@ -31,7 +32,7 @@ import type { LogHealth } from "../log-health.ts";
 import type { LogState } from "../log-state.ts";
 import type { StoredReads } from "../read/stored-reads.ts";
 import { unpinned } from "../read/tail-cache.ts";
-import { AppendQueue, assertCapacity, type QueuedBatch, writeOf } from "./append-queue.ts";
+import { AppendQueue, assertCapacity, type QueuedBatch } from "./append-queue.ts";
 import { FlushPolicy, isStrict } from "./flush-policy.ts";
 import { observeWrite } from "./write-times.ts";
 
@@ -399,7 +400,7 @@ export class LogWriter {
       segment.onDisk = true;
     }
     const stored = [...journaled, ...run];
-    const { operations, bytes, messages } = writeOf(stored);
+    const { operations, bytes, messages } = writeOf(stored, this.#context);
     const end = lastOffset((stored.at(-1) as JournaledBatch).batch.header) + 1;
     const sync =
       syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;

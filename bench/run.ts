@@ -122,7 +122,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "streams-rate": () =>
     options.baseline === undefined
       ? streamsRate(Number(options.scale))
-      : streamsAgainst(options.baseline, runs, Number(options.scale)),
+      : streamsAgainst(options.baseline, Number(options.scale)),
   "streams-keyby": () => streamsKeyBy(Number(options.scale)),
   "streams-backlog": () => streamsBacklog(Number(options.scale)),
   "streams-restart": () => streamsRestart(Number(options.scale)),

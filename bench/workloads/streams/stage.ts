@@ -32,7 +32,7 @@ const QUIET_MS = 3_000;
 const HEAP_MB = 512;
 const VALUE = "v".repeat(20);
 const CHUNK_COUNT = 10_000;
-const POLL_MS = 100;
+const POLL_MS = 40;
 const STALL_MS = 90_000;
 
 /** The application has its own process group, and only the exit handlers end it. */
@@ -53,7 +53,7 @@ export class Stage implements AsyncDisposable {
   readonly #producer: Producer;
   readonly #directory = mkdtempSync(join(tmpdir(), "ottla-bench-streams-"));
   readonly #firstMs = Date.now() - 86_400_000;
-  #program: LongRun | undefined;
+  readonly #programs: LongRun[] = [];
   #sent = 0;
 
   static async open(brokers = 3): Promise<Stage> {
@@ -133,12 +133,15 @@ export class Stage implements AsyncDisposable {
     ];
   }
 
-  start(command: readonly string[]): void {
-    this.#program = new LongRun(command, () => undefined);
+  /** Returns the process id. */
+  start(command: readonly string[]): number {
+    const program = new LongRun(command, () => undefined);
+    this.#programs.push(program);
+    return program.pid!;
   }
 
   async kill(): Promise<void> {
-    await this.#program?.kill();
+    await Promise.all(this.#programs.splice(0).map((program) => program.kill()));
   }
 
   /** Waits until the committed offsets in `topic`, or in all topics, add up to `count`. */
@@ -153,7 +156,9 @@ export class Stage implements AsyncDisposable {
       const total = sumOf(offsets.filter((each) => each.topic === (topic ?? each.topic)));
       if (total > last.count) last = { count: total, atMs: performance.now() };
       if (performance.now() > last.atMs + STALL_MS) {
-        throw new Error(`${name} stalled after ${total} records:\n${this.#program?.stderr}`);
+        throw new Error(
+          `${name} stalled after ${total} records:\n${this.#programs.map(({ stderr }) => stderr).join("")}`,
+        );
       }
     }
     return last;
@@ -188,7 +193,7 @@ export class Stage implements AsyncDisposable {
 
   /** The application's peak resident memory, in MB. */
   peakMemory(): number {
-    const status = readFileSync(`/proc/${this.#program?.pid}/status`, "utf8");
+    const status = readFileSync(`/proc/${this.#programs[0]?.pid}/status`, "utf8");
     return Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]) / 1_000;
   }
 

@@ -6,7 +6,9 @@ import { type Figure, numberText } from "../../report.ts";
 import { LIBRARIES, type Library, type Progress, partitionsOf, Stage } from "./stage.ts";
 
 const WINDOWED_RECORDS = 1_800_000;
-const TURN_RECORDS = 600_000;
+const PAIRED_RECORDS = 3_000_000;
+/** Far below the timeouts of the application that is frozen meanwhile. */
+const TURN_MS = 1_500;
 const KEY_BY_RECORDS = 900_000;
 const BACKLOG_RECORDS = 200_000;
 const WINDOWED_KEYS = 10_000;
@@ -34,28 +36,39 @@ export async function streamsRate(scale: number): Promise<Figure[]> {
   ];
 }
 
-/** The builds take turns in the order A B B A. Each turn is a new application, timed after a third. */
-export async function streamsAgainst(
-  baseline: string,
-  runs: number,
-  scale: number,
-): Promise<Figure[]> {
+/** The builds take turns on one backlog, each frozen while the other runs. Their first turns are not timed. */
+export async function streamsAgainst(baseline: string, scale: number): Promise<Figure[]> {
   const root = resolve(baseline);
   if (!existsSync(join(root, "dist/streams/index.js"))) {
     throw new Error(`--baseline is ${baseline}; it must be a built copy of Ottla 0.3.0 or later`);
   }
   await using stage = await Stage.open();
-  const count = Math.ceil(TURN_RECORDS * scale);
+  const count = Math.ceil(PAIRED_RECORDS * scale);
   await stage.send(count, (index) => index % WINDOWED_KEYS);
   const rates: Record<"ours" | "baseline", number[]> = { ours: [], baseline: [] };
-  for (let turn = 0; turn < 4 * runs; turn++) {
-    const isOurs = turn % 4 === 0 || turn % 4 === 3;
-    const name = `turn${turn}`;
-    stage.start(await stage.command("ottla", "windows", isOurs ? { name } : { name, root }));
-    const warm = await stage.committed(name, count / 3);
-    rates[isOurs ? "ours" : "baseline"].push(rateOf(warm, await stage.committed(name)));
-    await stage.kill();
+  const turnsOf = async function* (name: string, build = {}): AsyncGenerator<number, undefined> {
+    const pid = stage.start(await stage.command("ottla", "windows", { name, ...build }));
+    for (let last: Progress = { count: 0, atMs: 0 }; ; ) {
+      // The transaction that was frozen does not count.
+      const first = await stage.committed(name, last.count + 1);
+      for (last = first; last.count < count && last.atMs < first.atMs + TURN_MS; )
+        last = await stage.committed(name, last.count + 1);
+      if (last.count >= count) return;
+      process.kill(pid, "SIGSTOP");
+      yield rateOf(first, last);
+      process.kill(pid, "SIGCONT");
+    }
+  };
+  const [ours, theirs] = [turnsOf("ours"), turnsOf("baseline", { root })];
+  for (let turn = 0; ; turn++) {
+    const [one, other] = [await ours.next(), await theirs.next()];
+    if (one.done || other.done) break;
+    if (turn === 0) continue;
+    rates.ours.push(one.value);
+    rates.baseline.push(other.value);
   }
+  if (rates.ours.length === 0)
+    throw new Error(`--scale is ${scale}, which is too little input for a timed turn`);
   const values = rates.ours.map((rate, pair) => rate / rates.baseline[pair]!);
   return [
     { name: "windowed count, against the baseline", unit: "x", values },

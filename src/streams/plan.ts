@@ -4,8 +4,8 @@ import type { Clock, Timers } from "../ports/clock.ts";
 import type { Entry } from "../ports/key-value-store.ts";
 import type { Dropped } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
-import type { InputRecord } from "./core/time/input.ts";
-import type { Progress, Stamp } from "./core/time/stamps.ts";
+import type { InputRecord, Watermark } from "./core/time/input.ts";
+import type { Stamp } from "./core/time/stamps.ts";
 import type { Concede } from "./core/time/topic-input.ts";
 
 export type { InputRecord };
@@ -46,8 +46,10 @@ export interface Subtopology {
   readonly sources: readonly PlannedTopic[];
   readonly sinks: readonly PlannedTopic[];
   readonly stores: readonly PlannedStore[];
-  /** Whether it writes or reads progress records. */
+  /** Whether it passes on or follows watermarks. */
   readonly isLinked: boolean;
+  /** For each source that needs watermarks, the upstream source whose offsets' notes carry them. */
+  readonly writers: ReadonlyMap<string, string>;
   /** The sources from which records reach it through repartition topics. */
   readonly upstreamTopics: readonly string[];
   /** Those of its own and upstream sources that count as input for `closeAfterIdleMs`. */
@@ -89,6 +91,8 @@ export interface ProcessorOptions {
   readonly committed?: ReadonlyMap<string, { readonly offset: number; readonly note: string }>;
   /** The memory for one repartition topic's records that wait for other upstream tasks. */
   readonly heldBytes?: number;
+  /** While true, repartitioned records are taken as they were written, so an offset alone says which are processed. */
+  readonly keepsOffsetOrder?: () => boolean;
   /** The longest that a task which reads its own `keyBy` pauses to let those records return. Default 0. */
   readonly leadPauseMs?: number;
   /** A record from the future was not made to wait for its time. */
@@ -179,8 +183,10 @@ export interface Inputs {
     seen: ReadonlyMap<string, number>,
     ends: ReadonlyMap<string, number>,
   ): Concede | undefined;
-  /** The watermarks to send after all outputs of a transaction. */
-  takeProgress(): readonly Progress[];
+  /** How far the batches so far have written each repartition topic. */
+  readonly outlets: readonly { readonly topic: string; readonly watermark: Watermark }[];
+  /** Passes each upstream task's watermark, between batches, after all records that preceded it. */
+  advance(topic: string, watermarks: readonly Watermark[]): void;
   /** The text to commit with a source's offset. */
   note(topic: string, offset: number): string;
 }

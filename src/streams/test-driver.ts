@@ -5,6 +5,7 @@ import { invalidArgument } from "../client/arguments.ts";
 import { integer, optional } from "../client/shapes.ts";
 import { partitionOfKey } from "../core/base/murmur2.ts";
 import type { Topic } from "./codecs.ts";
+import type { Watermark } from "./core/time/input.ts";
 import type { OutputRecord, Plan } from "./plan.ts";
 import { compile } from "./processor/compile.ts";
 import { binaryOf } from "./processor/formats.ts";
@@ -58,6 +59,7 @@ export class TestDriver {
   readonly #globals = new MemoryState();
   readonly #readers = new Map<string, readonly MemoryTask[]>();
   readonly #unread = new Map<string, OutputRecord[]>();
+  readonly #watermarks = new Map<string, Watermark[]>();
   readonly #signal = new AbortController().signal;
   #lastCall: Promise<unknown> = Promise.resolve();
   #lastRun: Promise<void> = Promise.resolve();
@@ -192,7 +194,7 @@ export class TestDriver {
     for (let isBusy = true; isBusy; ) {
       isBusy = false;
       for (const task of this.#tasks) {
-        const result = await task.step(this.#signal);
+        const result = await task.step(this.#watermarks, this.#signal);
         if (result === undefined) continue;
         isBusy = true;
         for (const { reason } of result.drops)

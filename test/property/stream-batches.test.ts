@@ -4,6 +4,8 @@ import { systemTimers } from "../../src/adapters/system/system-timers.ts";
 import { partitionOfKey } from "../../src/core/base/murmur2.ts";
 import { Prng } from "../../src/core/base/prng.ts";
 import { BatchSize } from "../../src/streams/core/batch-size.ts";
+import { NO_WATERMARK } from "../../src/streams/core/time/input.ts";
+import { decodeNote, outletId } from "../../src/streams/core/time/stamps.ts";
 import type {
   InputRecord,
   OutputRecord,
@@ -14,7 +16,6 @@ import type {
 import { compile } from "../../src/streams/processor/compile.ts";
 import { MemoryState } from "../../src/streams/processor/memory-state.ts";
 import { copy } from "../../src/streams/processor/memory-task.ts";
-import { progressRecords } from "../../src/streams/processor/progress-records.ts";
 import { type Case, GLOBAL_TOPIC, randomCase } from "../../tools/differential/streams/cases.ts";
 import { topologyOf } from "../../tools/differential/streams/topologies.ts";
 
@@ -23,6 +24,7 @@ const { signal } = new AbortController();
 
 class Logs {
   readonly all = new Map<string, InputRecord[]>();
+  readonly notes = new Map<string, string>();
 
   of(topic: string, partition: number): InputRecord[] {
     const name = `${topic}-${partition}`;
@@ -99,6 +101,15 @@ function* task(
         .slice(at, at + (prng?.pick([0, 1, 3, 10, 30]) ?? Infinity));
       positions.set(topic, at + records.length);
       await inputs.add(topic, records);
+      const upstream = subtopology.writers.get(topic);
+      if (upstream === undefined || hasUnfetched(topic)) continue;
+      const notes = PARTITIONS.map((each) =>
+        decodeNote(logs.notes.get(`${upstream}-${each}`) ?? ""),
+      );
+      inputs.advance(
+        topic,
+        notes.map(({ outlets }) => outlets.get(outletId(topic)) ?? NO_WATERMARK),
+      );
     }
     if (processor.hasWork) open = [...(open ?? []), ...(await processor.process(signal)).outputs];
     state.apply(unstored);
@@ -107,14 +118,11 @@ function* task(
     if (open === undefined) return isBusy;
     if (prng?.chance(1, 20)) start();
     else if (!prng?.chance(1, 2)) {
-      for (const record of [
-        ...open,
-        ...progressRecords(inputs.takeProgress(), () => PARTITIONS.length, 0),
-      ])
-        logs.append(record);
+      for (const record of open) logs.append(record);
       for (const topic of topics) {
         const offset = inputs.pendingOffset(topic) ?? positions.get(topic)!;
         committed.set(topic, { offset, note: inputs.note(topic, offset) });
+        logs.notes.set(`${topic}-${partition}`, committed.get(topic)!.note);
         seen.set(topic, Math.max(seen.get(topic) ?? -1, inputs.seenMs(topic)));
       }
       unstored = processor.takeChanges();

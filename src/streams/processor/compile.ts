@@ -60,6 +60,11 @@ function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): 
     sinks: planned(steps.flatMap((step) => step.sink ?? [])),
     stores,
     isLinked: timing.linkedSources(steps[0]!).length > 0,
+    writers: new Map(
+      steps
+        .filter((step) => timing.writerOf(step) && timing.isOrdered(step))
+        .map((step) => [naming.topic(step.source!), naming.topic(timing.writerOf(step)!.keyTopic)]),
+    ),
     wakingTopics: timing.wakingSources(steps).map((step) => naming.topic(step.source!)),
     upstreamTopics: timing.upstreamSources(steps).map((step) => naming.topic(step.source!)),
     createProcessor: (options) => new TaskProcessor(steps, naming, timing, options),

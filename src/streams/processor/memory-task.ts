@@ -1,5 +1,6 @@
 /** A task whose input partitions and state are in memory, for `TestDriver`. */
 
+import { NO_WATERMARK, type Watermark } from "../core/time/input.ts";
 import type {
   BatchResult,
   InputRecord,
@@ -9,7 +10,6 @@ import type {
   Subtopology,
 } from "../plan.ts";
 import { MemoryState } from "./memory-state.ts";
-import { progressRecords } from "./progress-records.ts";
 
 const READ_RECORDS = 2_000;
 
@@ -50,20 +50,26 @@ export class MemoryTask {
     });
   }
 
-  /** Runs and commits one batch, if there is one. Its outputs end with its progress records. */
-  async step(signal: AbortSignal): Promise<BatchResult | undefined> {
+  /** Runs and commits one batch, if there is one. All tasks share `watermarks`, by repartition topic. */
+  async step(
+    watermarks: Map<string, Watermark[]>,
+    signal: AbortSignal,
+  ): Promise<BatchResult | undefined> {
     const { processor } = this;
-    for (const [topic, log] of this.#logs) await this.#fill(topic, log);
+    for (const [topic, log] of this.#logs) {
+      await this.#fill(topic, log);
+      if (log.position === log.end && watermarks.has(topic))
+        processor.inputs.advance(topic, watermarks.get(topic)!);
+    }
     if (!processor.hasWork) return undefined;
     const result = await processor.process(signal);
     this.state.apply(processor.takeChanges());
     processor.changesStored();
-    return {
-      ...result,
-      outputs: result.outputs.concat(
-        progressRecords(processor.inputs.takeProgress(), this.#tasksOf, 0),
-      ),
-    };
+    for (const { topic, watermark } of processor.inputs.outlets) {
+      const all = watermarks.get(topic) ?? Array(this.#tasksOf(topic)).fill(NO_WATERMARK);
+      watermarks.set(topic, all.with(this.#partition, watermark));
+    }
+    return result;
   }
 
   /** Declares the inputs idle that are read to their ends. Returns whether anything waited for that. */

@@ -4,10 +4,10 @@ import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/t
 import { InputMerge, type Taken } from "../core/time/input-merge.ts";
 import { Outliers } from "../core/time/outliers.ts";
 import { heldBytesOf, RepartitionInput } from "../core/time/repartition-input.ts";
-import { decodeNumbers, encodeNumbers, type Progress } from "../core/time/stamps.ts";
+import { decodeNote, encodeNote, outletId } from "../core/time/stamps.ts";
 import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
 import { type Concede, TopicInput } from "../core/time/topic-input.ts";
-import type { AwaitedInput, Inputs, OutputRecord, ProcessorOptions } from "../plan.ts";
+import type { AwaitedInput, Inputs, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
 import { isTableSource, type Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
@@ -30,10 +30,11 @@ interface TaskSource {
 
 interface Outlet {
   readonly topic: string;
+  /** The source whose note carries the watermark. */
+  readonly carrier: string;
   readonly stage: InputMerge;
   readonly clock: TaskClock;
   watermark: Watermark;
-  isUnsent: boolean;
 }
 
 export class TaskInputs implements Inputs {
@@ -60,6 +61,7 @@ export class TaskInputs implements Inputs {
     for (const number of [...numbers].sort((one, other) => one - other)) {
       const stage = new InputMerge({
         sources: all.filter(({ step }) => timing.stageOf(step) === number),
+        apart: timing.apartTimelines,
         earlier: this.#stages.slice(-1),
         isAwaited: (topic) => this.#isOrdered || options.hasUnfetched(topic),
       });
@@ -70,10 +72,10 @@ export class TaskInputs implements Inputs {
         const watermark = { ownMs: NO_TIME, othersMs: NO_TIME };
         this.#outlets.push({
           topic: naming.topic(step.sink),
+          carrier: naming.topic(step.keyTopic),
           stage,
           clock,
           watermark,
-          isUnsent: false,
         });
       }
     }
@@ -150,11 +152,13 @@ export class TaskInputs implements Inputs {
 
   note(topic: string, offset: number): string {
     const { clock, input } = this.#sources.get(topic)!;
-    return encodeNumbers([
-      clock.endMs,
-      input.seenMs,
-      ...(input instanceof RepartitionInput ? input.save(offset) : []),
-    ]);
+    const carried = this.#outlets.filter(({ carrier }) => carrier === topic);
+    return encodeNote({
+      clockMs: clock.endMs,
+      seenMs: input.seenMs,
+      outlets: new Map(carried.map((outlet) => [outletId(outlet.topic), outlet.watermark])),
+      saved: input instanceof RepartitionInput ? input.save(offset) : [],
+    });
   }
 
   demand(
@@ -202,16 +206,10 @@ export class TaskInputs implements Inputs {
   }
 
   /** Ends a batch. With `hasBacklog`, results at the clocks' positions are still to come. */
-  finish(hasBacklog: boolean, outputs: readonly OutputRecord[]): void {
+  finish(hasBacklog: boolean): void {
     this.#hasNews = false;
     for (const { input } of this.#sources.values()) input.compact();
-    for (const outlet of this.#outlets) {
-      const watermark = watermarkOf(outlet, hasBacklog);
-      // A record takes back its writer's `othersMs`.
-      outlet.isUnsent ||=
-        exceeds(watermark, outlet.watermark) || outputs.some(({ topic }) => topic === outlet.topic);
-      outlet.watermark = watermark;
-    }
+    for (const outlet of this.#outlets) outlet.watermark = watermarkOf(outlet, hasBacklog);
     if (this.#stages.length > 1 && this.#lead.records >= LEAD_RECORDS) {
       const { clock, leadPauseMs = 0 } = this.#options;
       this.#lead = {
@@ -226,14 +224,12 @@ export class TaskInputs implements Inputs {
     }
   }
 
-  takeProgress(): Progress[] {
-    const unsent = this.#outlets.filter(({ isUnsent }) => isUnsent);
-    for (const outlet of unsent) outlet.isUnsent = false;
-    return unsent.map(({ topic, watermark }) => ({
-      topic,
-      writer: this.#options.partition,
-      ...watermark,
-    }));
+  get outlets(): Inputs["outlets"] {
+    return this.#outlets;
+  }
+
+  advance(topic: string, watermarks: readonly Watermark[]): void {
+    (this.#sources.get(topic)!.input as RepartitionInput).advance(watermarks);
   }
 
   #nextStage(): InputMerge | undefined {
@@ -282,13 +278,14 @@ export class TaskInputs implements Inputs {
     const { committed, hasUnfetched, heldBytes = heldBytesOf(1), tasksOf } = this.#options;
     const topic = this.#naming.topic(step.source!);
     const { note = "", offset = 0 } = committed?.get(topic) ?? {};
-    const [clockMs = NO_TIME, seenMs = NO_TIME, ...saved] = decodeNumbers(note);
+    const { clockMs, saved, seenMs } = decodeNote(note);
     const { clock } = this.timeOf(step);
     clock.advance(0, clockMs);
     const upstream = timing.writerOf(step)?.keyTopic;
     const writers = (): number => (this.#isOrdered ? tasksOf(this.#naming.topic(upstream!)) : 0);
+    const { keepsOffsetOrder } = this.#options;
     const input = upstream
-      ? new RepartitionInput(topic, { writers, heldBytes, offset, saved })
+      ? new RepartitionInput(topic, { writers, keepsOffsetOrder, heldBytes, offset, saved })
       : new TopicInput(
           topic,
           () => hasUnfetched(topic),

@@ -166,7 +166,7 @@ export class TaskProcessor implements Processor {
       records.some(({ topic }) => this.#waking.includes(topic));
     this.#usedIdleMs = isAwake ? 0 : Math.max(idleMs, this.#usedIdleMs);
     if (isAwake) this.#lastInputMs = clock.monotonicMs();
-    this.inputs.finish(this.#hasBacklog(), outputs);
+    this.inputs.finish(this.#hasBacklog());
     this.#size.finished(this.#meter.cost(), this.#concurrency);
     const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken));
     const failures = [...errors]

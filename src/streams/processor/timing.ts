@@ -27,6 +27,8 @@ function reachable(from: readonly Step[], next: (step: Step) => readonly Step[])
 }
 
 export class Timing {
+  /** For each timeline, those whose records never meet its own, such as another stream that looks up its table. */
+  readonly apartTimelines: ReadonlyMap<number, ReadonlySet<number>>;
   readonly #steps: readonly Step[];
   readonly #ordered: ReadonlySet<Step>;
   readonly #timelines = new Groups();
@@ -52,6 +54,7 @@ export class Timing {
       if (!sensitive.includes(step) && !step.source?.isRepartition) continue;
       this.#timelines.unite(reachable([step], (each) => this.#timeFeeders(each)));
     }
+    this.apartTimelines = this.#findApart();
     const stages = assignStages(this.#stageRules(sensitive));
     for (const step of this.#steps) {
       const before = step.source ? [] : this.#timeFeeders(step).map((each) => this.stageOf(each));
@@ -147,6 +150,20 @@ export class Timing {
   writerOf({ source }: Step): Step | undefined {
     if (!source?.isRepartition) return undefined;
     return this.#steps.find(({ sink }) => sink?.isRepartition && sink.name === source.name);
+  }
+
+  #findApart(): Map<number, Set<number>> {
+    const sources = this.#steps.filter(({ source }) => source);
+    const timelines = sources.map((step) => this.timelineOf(step));
+    const apart = new Map(timelines.map((timeline) => [timeline, new Set(timelines)]));
+    // Records also meet in a topic that the topology reads back.
+    const before = ({ inputs, source }: Step): readonly Step[] =>
+      source ? this.#steps.filter(({ sink }) => sink?.name === source.name) : inputs;
+    for (const last of this.#steps.filter(({ outputs }) => outputs.length === 0)) {
+      const meeting = reachable([last], before).map((step) => this.timelineOf(step));
+      for (const one of meeting) for (const other of meeting) apart.get(one)?.delete(other);
+    }
+    return apart;
   }
 
   #canRace(step: Step): boolean {

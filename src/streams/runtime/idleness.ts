@@ -4,17 +4,12 @@
  * waiting before the first question.
  */
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
-import { notedSeenMs } from "../core/time/stamps.ts";
 import type { Concede } from "../core/time/topic-input.ts";
 import type { Processor } from "../plan.ts";
-import { timeNoteOf } from "./core/commit-notes.ts";
 import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Task, TaskParts } from "./task.ts";
 
 const ROUND_MS = 100;
-/** The group's offsets are read less often while their times stay the same. */
-const MAX_PAUSE_MS = 600;
-const PAUSE_STEP_MS = 10;
 /** After a leader change or an outage, producers may be backing off with records that they could not write. */
 const RECOVERY_MS = 10_000;
 /** Bounds the offers that an input keeps during a long `idleAfterMs`. */
@@ -34,8 +29,7 @@ export class Idleness {
   readonly #parts: TaskParts;
   readonly #tasks: () => readonly Task[];
   /** The largest time of each topic, according to the group's committed offsets. */
-  #seen = new Map<string, number>();
-  #pauseMs = ROUND_MS;
+  readonly #seen: ReadonlyMap<string, number>;
   readonly #offers = new WeakMap<PartitionState, Offer[]>();
   /** A ripe offer, and the end that its input had yet to reach. */
   readonly #deferred = new WeakMap<PartitionState, Offer & { readonly end: number }>();
@@ -44,7 +38,8 @@ export class Idleness {
   readonly #leaders = new WeakMap<PartitionState, { epoch: number; settledMs: number }>();
   readonly #inFlight = new Set<unknown>();
 
-  constructor(parts: TaskParts, tasks: () => readonly Task[]) {
+  constructor(parts: TaskParts, tasks: () => readonly Task[], seen: ReadonlyMap<string, number>) {
+    this.#seen = seen;
     this.#parts = parts;
     this.#tasks = tasks;
   }
@@ -81,7 +76,6 @@ export class Idleness {
           }
           continue;
         }
-        if (subtopology.isLinked) this.#once("group", () => this.#readSeen(signal));
         const concede = processor.inputs.demand(input.topic, seen, ends);
         if (concede === undefined) this.#offers.delete(input);
         else
@@ -154,21 +148,6 @@ export class Idleness {
     return known.settledMs;
   }
 
-  async #readSeen(signal: AbortSignal): Promise<void> {
-    const { clients, settings } = this.#parts;
-    const offsets = await clients.admin.listGroupOffsets(settings.applicationId, {
-      signal,
-      timeoutMs: QUESTION_TIMEOUT_MS,
-    });
-    const before = this.#seen;
-    this.#seen = new Map();
-    for (const { metadata, topic } of offsets)
-      raise(this.#seen, topic, notedSeenMs(timeNoteOf(metadata)));
-    const isSame = [...this.#seen].every(([topic, timeMs]) => before.get(topic) === timeMs);
-    this.#pauseMs = isSame ? Math.min(this.#pauseMs + PAUSE_STEP_MS, MAX_PAUSE_MS) : ROUND_MS;
-    await clients.environment.timers.sleep(this.#pauseMs, signal);
-  }
-
   /** Idle upstream tasks would otherwise give way to a backlog one queue at a time. */
   async #foresee(input: PartitionState, { inputs }: Processor, signal: AbortSignal): Promise<void> {
     const { lastStableOffset: end, position = 0, topic } = input;
@@ -208,6 +187,6 @@ export class Idleness {
   }
 }
 
-function raise(times: Map<string, number>, topic: string, timeMs = -1): void {
+function raise(times: Map<string, number>, topic: string, timeMs: number): void {
   times.set(topic, Math.max(times.get(topic) ?? -1, timeMs));
 }

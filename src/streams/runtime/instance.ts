@@ -9,7 +9,8 @@ import { LIMITS } from "../../core/model/limits.ts";
 import type { Plan } from "../plan.ts";
 import { CHECK_INTERVAL_MS } from "./clients.ts";
 import { CommitInterval } from "./core/commit-interval.ts";
-import { TaskAssignor } from "./core/task-assignor.ts";
+import { TaskAssignor, TIME_STORE } from "./core/task-assignor.ts";
+import { GroupProgress } from "./group-progress.ts";
 import { Idleness } from "./idleness.ts";
 import { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
@@ -24,6 +25,7 @@ export class Instance {
   readonly parts: TaskParts;
   readonly tasks: Tasks;
   readonly assignor: TaskAssignor;
+  readonly #progress: GroupProgress;
   readonly #producer: Producer;
   readonly #globals = new Map<string, GlobalCopy>();
   readonly #counts = noCounts();
@@ -31,7 +33,14 @@ export class Instance {
   constructor(
     parts: Omit<
       TaskParts,
-      "batchSizes" | "limits" | "feed" | "readGlobal" | "tasksOf" | "warnings"
+      | "batchSizes"
+      | "hasOldPeer"
+      | "onProgress"
+      | "limits"
+      | "feed"
+      | "readGlobal"
+      | "tasksOf"
+      | "warnings"
     >,
     plan: Plan,
     id: string,
@@ -40,10 +49,10 @@ export class Instance {
     const { advertisedUrl: url, applicationId, sessionTimeoutMs } = settings;
     const outlines = plan.subtopologies.map(({ isLinked, sources, stores }) => ({
       sources: sources.map(({ topic }) => topic).sort(),
-      // 0.3.0 would take a progress record for data. With one more store, this version gets the tasks.
+      // 0.3.0 passes on no watermarks. With one more store, this version gets the tasks.
       stores: [
         ...stores.map(({ name }) => name),
-        ...(isLinked ? [`time of ${sources.map(({ topic }) => topic).sort()[0]}`] : []),
+        ...(isLinked ? [`${TIME_STORE}${sources.map(({ topic }) => topic).sort()[0]}`] : []),
       ].sort(),
     }));
     this.assignor = new TaskAssignor(id, () => ({ url, outlines, local: directory.names() }));
@@ -67,6 +76,8 @@ export class Instance {
     this.parts = {
       ...parts,
       feed,
+      hasOldPeer: () => this.assignor.hasOldPeer,
+      onProgress: () => this.#progress.hurry(),
       batchSizes: new Map(),
       limits: new RecordLimits(clients.environment, settings.compressionType),
       warnings: new TimeWarnings(clients),
@@ -77,6 +88,7 @@ export class Instance {
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
     for (const step of plan.racingSteps) this.parts.warnings.onRacing(step);
+    this.#progress = new GroupProgress(this.parts, () => this.tasks.all());
     this.tasks = new Tasks(
       this.parts,
       plan.subtopologies,
@@ -91,7 +103,8 @@ export class Instance {
     const jobs = [
       ...[...this.#globals.values()].map((copy) => copy.run(done.signal)),
       this.#maintain(done.signal),
-      new Idleness(this.parts, () => this.tasks.all()).run(done.signal),
+      this.#progress.run(done.signal),
+      new Idleness(this.parts, () => this.tasks.all(), this.#progress.seen).run(done.signal),
     ].map((job) => job.catch((thrown: unknown) => done.signal.aborted || fail(thrown)));
     const processing = this.#process(stop).catch((thrown: unknown) => fail(explained(thrown)));
     await abortable(processing, stop).catch(() => undefined);
@@ -177,6 +190,6 @@ function explained(cause: unknown): unknown {
   const error = toOttlaError(cause);
   const code = "OFFSET_METADATA_TOO_LARGE";
   if (error.code !== code && toOttlaError(error.cause).code !== code) return cause;
-  const message = `cannot commit a task's offsets: ${error.message}; each store takes about 40 bytes, and each partition before a keyBy about 10, so raise the brokers' offset.metadata.max.bytes`;
+  const message = `cannot commit a task's offsets: ${error.message}; each store or keyBy takes about 40 bytes, so raise the brokers' offset.metadata.max.bytes`;
   return new OttlaError(code, message, { cause });
 }

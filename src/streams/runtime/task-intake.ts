@@ -9,7 +9,6 @@ import type { Timer } from "../../ports/clock.ts";
 import { OversizedBatch } from "../core/batch-size.ts";
 import type { BatchResult, OutputRecord } from "../plan.ts";
 import { explain, recordName } from "../processor/failures.ts";
-import { progressRecords } from "../processor/progress-records.ts";
 import { isTooLargeFor } from "./record-limits.ts";
 import { noCounts, type RecordCounts } from "./status.ts";
 import type { Task, TaskParts } from "./task.ts";
@@ -77,12 +76,6 @@ export class TaskIntake implements Intake<Task> {
   }
 
   async beforeCommit(output: Output): Promise<void> {
-    const { clients, tasksOf } = this.#parts;
-    const progress = [...this.#included].flatMap(
-      ({ processor }) => processor?.inputs.takeProgress() ?? [],
-    );
-    const outputs = progressRecords(progress, tasksOf, clients.wallMs());
-    this.#send({ outputs, processed: 0, failures: [], drops: [] }, output);
     // Every send must have ended before a task can restart.
     const results = await Promise.allSettled(
       [...this.#included].map((task) =>
@@ -102,6 +95,7 @@ export class TaskIntake implements Intake<Task> {
 
   onCommitted(): void {
     this.#parts.limits.forgetOld();
+    this.#parts.onProgress();
     for (const task of this.#included) {
       task.batchSize.committed(this.#elapsedMs());
       task.onCommitted();

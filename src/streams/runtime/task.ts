@@ -21,6 +21,7 @@ import type {
   Subtopology,
 } from "../plan.ts";
 import { timeNoteOf, withTimeNote } from "./core/commit-notes.ts";
+import { UpstreamMarks } from "./core/upstream-marks.ts";
 import type { Settings } from "./options.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
@@ -43,6 +44,10 @@ export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGloba
   readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
   readonly batchSizes: Map<string, BatchSize>;
+  /** Whether an instance of 0.3.0 could get the tasks back. */
+  readonly hasOldPeer: () => boolean;
+  /** A task has started, or a transaction has committed. */
+  readonly onProgress: () => void;
   /** Stops the application. */
   readonly fail: (error: unknown) => void;
 }
@@ -52,6 +57,8 @@ export class Task {
   readonly partition: number;
   readonly inputs: readonly PartitionState[];
   readonly batchSize: BatchSize;
+  /** For each topic in `Subtopology.writers`. */
+  readonly marks = new Map<string, UpstreamMarks>();
   readonly #parts: TaskParts;
   readonly #state: TaskState;
   readonly #closing = sharedController();
@@ -59,7 +66,7 @@ export class Task {
   readonly #offsets = new Map<string, number>();
   /** What `#offsets` and the inputs' notes were after the last batch, or at the start. */
   readonly #noted = new Map<string, { offset: number; note: string }>();
-  /** Records that were taken from the feed, and that a slow `timestamp` has yet to see. */
+  /** Records that were taken from the feed, and wait for a slow `timestamp` or for a mark. */
   readonly #untimed = new Map<string, readonly InputRecord[]>();
   /** Since when each input's first unprocessed record has been the same. */
   readonly #waits = new Map<string, { offset: number; sinceMs: number }>();
@@ -133,7 +140,14 @@ export class Task {
   async fill(): Promise<boolean> {
     const processor = this.#processor;
     if (processor === undefined) return false;
-    for (const input of this.inputs) await this.#fillInput(input, processor);
+    for (const input of this.inputs) {
+      await this.#fillInput(input, processor);
+      const { position = -1, topic } = input;
+      const watermarks = this.marks
+        .get(topic)
+        ?.take(this.#untimed.get(topic)?.[0]?.offset ?? position);
+      if (watermarks !== undefined) processor.inputs.advance(topic, watermarks);
+    }
     this.#watchWait(processor);
     if (!this.isRunning || this.inputs.some(({ failed, held }) => failed || held)) return false;
     if (this.inputs.every(({ lastStableOffset }) => lastStableOffset >= 0)) this.#doubts = 0;
@@ -264,16 +278,27 @@ export class Task {
       if (from !== "next") {
         feed.seek(input, from);
         inputs.seek(topic, from);
+        this.#untimed.delete(topic);
       }
       if (input.paused) feed.resume(input);
       const untimed = this.#untimed.get(topic);
-      if (untimed !== undefined) return await this.#add(processor, topic, untimed);
+      const marks = this.marks.get(topic);
+      if (untimed !== undefined) {
+        if (marks === undefined) return await this.#add(processor, topic, untimed);
+        const count = untimed.findLastIndex(({ offset }) => offset < (marks.latest?.end ?? 0)) + 1;
+        if (count === 0) return;
+        if (count === untimed.length) this.#untimed.delete(topic);
+        else this.#untimed.set(topic, untimed.slice(count));
+        await inputs.add(topic, untimed.slice(0, count));
+        continue;
+      }
       if (input.readyBytes === 0) return;
       const records = await feed.take(input, QUEUE_RECORDS);
       if (records[0] === undefined) continue;
       if (!this.#offsets.has(topic)) this.#offsets.set(topic, records[0].offset);
       topics.checkKeys(this.subtopology, records);
-      await this.#add(processor, topic, records);
+      if (marks === undefined) await this.#add(processor, topic, records);
+      else if (this.#processor === processor) this.#untimed.set(topic, records);
     }
   }
 
@@ -327,9 +352,11 @@ export class Task {
       }
     }
     if (signal.aborted) return;
+    for (const topic of this.subtopology.writers.keys()) this.marks.set(topic, new UpstreamMarks());
     this.#processor = this.subtopology.createProcessor({
       partition: this.partition,
-      tasksOf: this.#parts.tasksOf,
+      tasksOf: (topic) => this.#tasksOf(topic),
+      keepsOffsetOrder: this.#parts.hasOldPeer,
       committed: this.#noted,
       onOutlier: (record, aheadMs) => this.#parts.warnings.onOutlier(record, aheadMs),
       heldBytes: heldBytesOf(
@@ -348,7 +375,16 @@ export class Task {
       clock: clients.environment.clock,
       timers: clients.environment.timers,
     });
+    this.#parts.onProgress();
     feed.change.notify();
+  }
+
+  /** Marks show added partitions before the periodic check does. */
+  #tasksOf(source: string): number {
+    const counts = [...this.marks]
+      .filter(([topic]) => this.subtopology.writers.get(topic) === source)
+      .map(([, { latest }]) => latest?.watermarks.length ?? 0);
+    return Math.max(this.#parts.tasksOf(source), ...counts);
   }
 
   /** Waits before another attempt, or throws the error if it is final. */

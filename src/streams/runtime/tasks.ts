@@ -10,8 +10,8 @@ import { Task, type TaskParts } from "./task.ts";
 /** How often idle tasks are asked for work, which `closeAfterIdleMs` creates without any event. */
 const IDLE_POLL_MS = 100;
 const MAX_SKIPPED_TURNS = 16;
-/** The progress records and markers that can follow a waiting record, without being a backlog. */
-const PROGRESS_OFFSETS = 200;
+/** The records and markers that can wait for a watermark, without being a backlog. */
+const WAITING_OFFSETS = 200;
 
 export class Tasks {
   readonly #parts: TaskParts;
@@ -39,7 +39,7 @@ export class Tasks {
     for (const task of this.#tasks) {
       const { isLinked, sources } = task.subtopology;
       for (const [at, { lag }] of task.status().inputs.entries()) {
-        const usual = isLinked && sources[at]!.isRepartition ? PROGRESS_OFFSETS : 0;
+        const usual = isLinked && sources[at]!.isRepartition ? WAITING_OFFSETS : 0;
         sum += Math.max(0, (lag ?? 0) - usual);
       }
     }

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { utf8 } from "../../../src/core/base/bytes.ts";
 import type { AssignorMember } from "../../../src/core/group/assignors/assignor.ts";
-import { TaskAssignor } from "../../../src/streams/runtime/core/task-assignor.ts";
+import { TaskAssignor, TIME_STORE } from "../../../src/streams/runtime/core/task-assignor.ts";
 
 const sources = ["orders", "rates"];
 
@@ -84,4 +84,14 @@ it("tells members each other's URLs, and notices its own outdated one", () => {
   expect(own.onShared(shared)).toBe(true);
   expect([own.urlOf("orders", 0), own.urlOf("orders", 1)]).toEqual([undefined, "http://b"]);
   expect(assignorOf("a", [], "http://moved").onShared(shared)).toBe(false);
+});
+
+it("notices a member that runs its topology without watermarks", () => {
+  const outlines = [{ sources, stores: ["sums", `${TIME_STORE}orders`] }];
+  const own = new TaskAssignor("a", () => ({ url: "", local: [], outlines }));
+  const isOld = (other: AssignorMember): boolean => {
+    own.onShared(own.share([member("a", [], own.userData()), other], new Map()));
+    return own.hasOldPeer;
+  };
+  expect([member("b", []), member("b", [], own.userData())].map(isOld)).toEqual([true, false]);
 });

@@ -130,4 +130,28 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     scenario: "streams-time-sparse-input",
     seeds: "cluster",
   },
+  {
+    name: "streams-time-reads-past-the-mark",
+    file: "src/streams/runtime/task.ts",
+    find: "offset < (marks.latest?.end ?? 0)",
+    replace: "true",
+    scenario: "streams-time-added-partition",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-waits-for-unrelated-streams",
+    file: "src/streams/core/time/input-merge.ts",
+    find: "this.#options.apart.get(timeline)?.has(clock.timeline) === true",
+    replace: "false",
+    scenario: "streams-time-shared-table",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-overtakes-a-waiting-row",
+    file: "src/streams/core/time/input-merge.ts",
+    find: "this.#hasOlder(at)",
+    replace: "false",
+    scenario: "streams-time-shared-table",
+    seeds: "cluster",
+  },
 ];

@@ -45,7 +45,7 @@ export interface Handlers {
 const NO_TIMER = -1;
 /** A periodic timer skips a jump in time over more periods than this, which could be billions. */
 const MAX_PERIODS = 1_000;
-/** One progress record of a backlog can span days. */
+/** One watermark of a backlog can span days. */
 const MAX_LINKED_PERIODS = 1_000_000;
 /** Precedes a state's bytes, which may be empty. */
 const HAS_STATE = "s";

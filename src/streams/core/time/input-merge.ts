@@ -16,6 +16,8 @@ export interface Taken {
 export interface MergeOptions {
   /** On a tie, the first wins. */
   readonly sources: readonly Source[];
+  /** For each timeline, those that it need not wait for. */
+  readonly apart: ReadonlyMap<number, ReadonlySet<number>>;
   /** The stages that feed this one. It never overtakes them. */
   readonly earlier: readonly InputMerge[];
   /** Whether an input without a next record can hold the others back. */
@@ -77,6 +79,7 @@ export class InputMerge {
     let throughMs = Infinity;
     for (const stage of earlier) throughMs = Math.min(throughMs, stage.throughMs(timeline));
     for (const source of sources) {
+      if (timeline !== undefined && this.#isApart(source, timeline)) continue;
       const head = source.input.next()?.head;
       throughMs = Math.min(throughMs, head ? head.timeMs - 1 : watermarkOf(source, timeline));
     }
@@ -99,13 +102,35 @@ export class InputMerge {
   /** The index of the source whose record may pass, or -1. */
   #next(): number {
     const first = this.#first();
-    if (first < 0 || this.#blocker(first) !== undefined) return -1;
+    if (first < 0 || this.#mayPass(first)) return first;
+    return this.#lanes.findIndex(
+      (lane, at) => lane !== undefined && at !== first && this.#mayPass(at),
+    );
+  }
+
+  #mayPass(at: number): boolean {
+    if (this.#blocker(at) !== undefined || this.#hasOlder(at)) return false;
     const { earlier, sources } = this.#options;
-    const { head, movesTime } = this.#lanes[first]!;
+    const { head, movesTime } = this.#lanes[at]!;
     for (const stage of earlier) {
-      if (movesTime && stage.throughMs(sources[first]!.clock.timeline) < head!.timeMs) return -1;
+      if (movesTime && stage.throughMs(sources[at]!.clock.timeline) < head!.timeMs) return false;
     }
-    return first;
+    return true;
+  }
+
+  /** Whether a queued record must come before the next one of this source. */
+  #hasOlder(own: number): boolean {
+    const { sources } = this.#options;
+    const { timeMs } = this.#lanes[own]!.head!;
+    for (let at = 0; at < sources.length; at++) {
+      const isOlder = (this.#lanes[at]?.head?.timeMs ?? Infinity) < timeMs + Number(at < own);
+      if (isOlder && !this.#isApart(sources[at]!, sources[own]!.clock.timeline)) return true;
+    }
+    return false;
+  }
+
+  #isApart({ clock }: Source, timeline: number): boolean {
+    return this.#options.apart.get(timeline)?.has(clock.timeline) === true;
   }
 
   #first(): number {
@@ -130,6 +155,7 @@ export class InputMerge {
     for (let at = 0; at < sources.length; at++) {
       const { input } = sources[at]!;
       if (this.#lanes[at] !== undefined || !isAwaited(input.topic)) continue;
+      if (this.#isApart(sources[at]!, sources[first]!.clock.timeline)) continue;
       const throughMs = watermarkOf(sources[at]!, sources[first]!.clock.timeline);
       if (throughMs < timeMs - Number(at > first) && !input.isIdleSince(record)) return input;
     }

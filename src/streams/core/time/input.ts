@@ -40,7 +40,7 @@ export function watermarkAt(timeMs: number): Watermark {
 /** A queue whose latest removals can be undone until the next `compact`. */
 export class Lane {
   /** False for records whose order is unknown. */
-  readonly movesTime: boolean;
+  movesTime: boolean;
   #entries: Entry[] = [];
   #head = 0;
 

@@ -10,8 +10,10 @@ import {
   NO_TIME,
   NO_WATERMARK,
   type Watermark,
+  watermarkAt,
 } from "./input.ts";
-import { decodeNumbers, POSITION_HEADER, PROGRESS_HEADER } from "./stamps.ts";
+import { describeProcessed, ProcessedRecords } from "./processed-records.ts";
+import { decodeNumbers, POSITION_HEADER } from "./stamps.ts";
 
 const MIN_HELD_BYTES = 2 << 20;
 const MAX_HELD_BYTES = 8 << 20;
@@ -25,26 +27,40 @@ export function heldBytesOf(partitions: number): number {
 }
 
 class WriterLane extends Lane {
-  /** The writer's records below this offset are queued or processed. */
-  cursor = 0;
-  /** The writer's watermark at the cursor. */
+  /** The range of offsets in which records of the writer were left in the topic. */
+  left: { from: number; last: number } | undefined;
+  /** The writer's watermark after all records that were read. */
   ownMs = NO_TIME;
   othersMs = NO_TIME;
+  queuedMs = NO_TIME;
+  doneMs = NO_TIME;
+  doneEnd = 0;
   bytes = 0;
 
   get offset(): number {
-    return this.head?.record.offset ?? this.cursor;
+    return this.head?.record.offset ?? this.left?.from ?? Infinity;
+  }
+
+  /** Whether its next record has to be read again. */
+  get isStarved(): boolean {
+    return this.left !== undefined && this.head === undefined;
   }
 
   get watermark(): Watermark {
-    const { head } = this;
-    return head === undefined ? this : { ownMs: head.timeMs - 1, othersMs: head.timeMs - 1 };
+    const { head, left, queuedMs } = this;
+    return head || left ? watermarkAt((head?.timeMs ?? queuedMs) - 1) : this;
+  }
+
+  onProcessed(offset: number, timeMs: number): void {
+    this.doneEnd = offset + 1;
+    this.doneMs = Math.max(this.doneMs, timeMs);
   }
 }
 
 export interface RepartitionOptions {
   /** The number of upstream tasks to wait for. */
   readonly writers: () => number;
+  readonly keepsOffsetOrder?: (() => boolean) | undefined;
   readonly heldBytes: number;
   /** The committed offset, and what was saved with it. */
   readonly offset: number;
@@ -59,64 +75,75 @@ export class RepartitionInput implements Input {
   /** Records without a position: those of 0.3.0, or of a topology that needs no order. */
   readonly #unstamped = new WriterLane(false);
   readonly #writers: WriterLane[] = [];
+  /** By the task's earlier owners. */
+  readonly #processed: ProcessedRecords;
   /** The offset from which `add` gets records. */
   #readOffset: number;
+  /** Every record below this offset was read at least once. */
+  #end: number;
   #bytes = 0;
   #awaited = 0;
 
   constructor(topic: string, options: RepartitionOptions) {
     const { offset } = options;
     // An operator may have moved the offset forward since.
-    const [base = offset, ...saved] = options.saved;
+    const [base = offset, unstamped = 0, ...described] = options.saved;
     this.topic = topic;
     this.#options = options;
-    this.#readOffset = offset;
-    this.#unstamped.cursor = Math.max(offset, base + (saved[0] ?? 0));
-    let before = NO_WATERMARK;
-    for (let at = 1; at + 2 < saved.length; at += 3) {
-      const lane = this.#writer(this.#writers.length);
-      lane.cursor = Math.max(offset, base + saved[at]!);
-      lane.ownMs = before.ownMs + saved[at + 1]!;
-      lane.othersMs = lane.ownMs + (before.othersMs - before.ownMs) + saved[at + 2]!;
-      this.reachedMs = Math.max(this.reachedMs, lane.ownMs);
-      before = lane;
-    }
+    this.#readOffset = this.#end = offset;
+    this.#unstamped.doneEnd = base + unstamped;
+    this.#processed = new ProcessedRecords(described, base);
     this.#countWriters();
   }
 
   get pendingOffset(): number | undefined {
-    const offset = Math.min(...this.#lanes().map((lane) => lane.offset));
-    return offset < this.#end() ? offset : undefined;
+    if (this.#isResuming()) return this.#options.offset;
+    const { offset } = this.#oldest();
+    return offset < Infinity ? offset : undefined;
   }
 
   /** The upstream task whose watermark is lowest. */
   get slowestWriter(): number {
-    const times = this.#writers.map(({ head, ownMs }) => (head === undefined ? ownMs : Infinity));
+    const times = this.#writers.map(({ head, watermark }) => (head ? Infinity : watermark.ownMs));
     return times.indexOf(Math.min(...times));
   }
 
   add(records: readonly InputRecord[]): void {
     if (records.length === 0) return;
     this.#countWriters();
-    const detached = new Set(this.#lanes().filter(({ cursor }) => cursor < this.#readOffset));
+    const detached = new Set(
+      this.#writers.filter(({ left }) => left && left.from < this.#readOffset),
+    );
     for (const record of records) {
       const header = record.headers[0];
-      if (header?.key === PROGRESS_HEADER) {
-        this.#advance(decodeNumbers(String(header.value)), record.offset, detached);
-        continue;
-      }
       const [writer, aheadMs = 0] =
         header?.key === POSITION_HEADER ? decodeNumbers(String(header.value)) : [];
-      const lane = writer === undefined ? this.#unstamped : this.#writer(writer);
-      if (record.offset < lane.cursor || detached.has(lane)) continue;
-      if (this.#isFull(lane)) {
-        lane.cursor = record.offset;
-        detached.add(lane);
-      } else this.#queue(lane, record, record.timestamp + aheadMs);
+      const { offset } = record;
+      const timeMs = record.timestamp + aheadMs;
+      if (writer === undefined) {
+        if (offset >= Math.max(this.#end, this.#unstamped.doneEnd))
+          this.#queue(this.#unstamped, record, timeMs);
+      } else if (offset >= this.#end && this.#processed.includes(writer, offset, timeMs)) {
+        this.#writer(writer).onProcessed(offset, timeMs);
+      } else this.#offer(this.#writer(writer), record, timeMs, detached);
     }
     this.#readOffset = records.at(-1)!.offset + 1;
-    for (const lane of this.#lanes()) {
-      if (!detached.has(lane)) lane.cursor = Math.max(lane.cursor, this.#readOffset);
+    this.#end = Math.max(this.#end, this.#readOffset);
+    for (const lane of this.#writers) {
+      if (lane.left && !detached.has(lane))
+        lane.left.from = Math.max(lane.left.from, this.#readOffset);
+    }
+  }
+
+  /** All records that the writers wrote before these watermarks must have been added. */
+  advance(watermarks: readonly Watermark[]): void {
+    this.#countWriters();
+    for (let at = 0; at < watermarks.length; at++) {
+      const { othersMs, ownMs } = watermarks[at]!;
+      const lane = this.#writer(at);
+      lane.ownMs = Math.max(lane.ownMs, ownMs);
+      lane.othersMs = Math.max(lane.ownMs, othersMs);
+      this.reachedMs = Math.max(this.reachedMs, ownMs);
     }
   }
 
@@ -126,14 +153,16 @@ export class RepartitionInput implements Input {
   }
 
   next(): Lane | undefined {
-    if (this.#unstamped.head !== undefined) return this.#unstamped;
-    const first = this.#first();
-    if (first < 0) return undefined;
-    for (let at = 0; at < this.#awaited; at++) if (this.#mayPrecede(at, first)) return undefined;
-    return this.#writers[first];
+    if (this.#isResuming()) return undefined;
+    const isByOffset = this.#options.keepsOffsetOrder?.() === true;
+    const lane = isByOffset ? this.#oldest() : this.#earliest();
+    if (lane?.head === undefined) return undefined;
+    lane.movesTime = !isByOffset && lane !== this.#unstamped;
+    return lane;
   }
 
   watermark(): Watermark {
+    if (this.#isResuming()) return NO_WATERMARK;
     let ownMs = Infinity;
     let othersMs = Infinity;
     for (const { watermark } of this.#writers) {
@@ -149,68 +178,80 @@ export class RepartitionInput implements Input {
 
   wanted(): number | "next" | undefined {
     if (this.next() !== undefined) return undefined;
-    const first = this.#first();
-    const needed = this.#writers.filter((_, at) => first < 0 || this.#mayPrecede(at, first));
-    const offset = Math.min(this.#unstamped.cursor, ...needed.map(({ cursor }) => cursor));
+    let offset = this.#end;
+    for (const lane of this.#writers) if (lane.isStarved) offset = Math.min(offset, lane.offset);
     return offset === this.#readOffset ? "next" : offset;
   }
 
   compact(): void {
-    for (const lane of this.#lanes()) {
-      for (const { record } of lane.compact()) this.#count(lane, -sizeOf(record));
+    for (const lane of [this.#unstamped, ...this.#writers]) {
+      if (lane.bytes === 0) continue;
+      for (const { record, timeMs } of lane.compact()) {
+        lane.onProcessed(record.offset, timeMs);
+        this.#count(lane, -sizeOf(record));
+      }
     }
   }
 
-  /** What a successor needs besides `offset`. Each time is relative to the writer before, because an offset's metadata is small. */
-  save(offset: number): number[] {
-    const saved = [offset, Math.max(0, this.#unstamped.offset - offset)];
-    let before = NO_WATERMARK;
-    for (const lane of this.#writers) {
-      const { othersMs, ownMs } = lane.watermark;
-      saved.push(
-        Math.max(0, lane.offset - offset),
-        ownMs - before.ownMs,
-        othersMs - ownMs - (before.othersMs - before.ownMs),
-      );
-      before = lane.watermark;
-    }
-    return saved;
+  /** What a successor needs besides `offset`. Call it after `compact`. */
+  save(offset: number): readonly number[] {
+    if (this.#isResuming()) return this.#options.saved;
+    const unstamped = Math.max(0, this.#unstamped.doneEnd - offset);
+    return [offset, unstamped, ...describeProcessed(this.#writers, offset)];
   }
 
-  /** The writer with the oldest queued record, or -1. */
-  #first(): number {
+  /** Until then, it is unknown where each lane continues. */
+  #isResuming(): boolean {
+    return this.#end < this.#processed.end;
+  }
+
+  /** The lane with the lowest unprocessed offset. */
+  #oldest(): WriterLane {
+    let oldest = this.#unstamped;
+    for (const lane of this.#writers) if (lane.offset < oldest.offset) oldest = lane;
+    return oldest;
+  }
+
+  /** The lane with the lowest position, unless another writer may still precede it. */
+  #earliest(): WriterLane | undefined {
+    if (this.#unstamped.head !== undefined) return this.#unstamped;
     let first = -1;
     let firstMs = Infinity;
     for (let at = 0; at < this.#writers.length; at++) {
-      const timeMs = this.#writers[at]!.head?.timeMs ?? Infinity;
+      const lane = this.#writers[at]!;
+      if (lane.isStarved) return undefined;
+      const timeMs = lane.head?.timeMs ?? Infinity;
       if (timeMs >= firstMs) continue;
       first = at;
       firstMs = timeMs;
     }
-    return first;
+    if (first < 0) return undefined;
+    for (let at = 0; at < this.#awaited; at++) {
+      const { head, ownMs } = this.#writers[at]!;
+      if (head === undefined && ownMs < firstMs - Number(at > first)) return undefined;
+    }
+    return this.#writers[first];
   }
 
-  #mayPrecede(writer: number, first: number): boolean {
-    const { head, ownMs } = this.#writers[writer]!;
-    return (
-      head === undefined && ownMs < this.#writers[first]!.head!.timeMs - Number(writer > first)
-    );
-  }
-
-  #advance(progress: readonly number[], offset: number, detached: ReadonlySet<Lane>): void {
-    for (let at = 0; at + 2 < progress.length; at += 3) {
-      const lane = this.#writer(progress[at]!);
-      if (offset < lane.cursor || detached.has(lane)) continue;
-      lane.ownMs = Math.max(lane.ownMs, progress[at + 1]!);
-      lane.othersMs = Math.max(lane.ownMs, progress[at + 2]!);
-      this.reachedMs = Math.max(this.reachedMs, progress[at + 1]!);
+  /** Queues a record or leaves it in the topic, unless it was queued before. */
+  #offer(lane: WriterLane, record: InputRecord, timeMs: number, detached: Set<Lane>): void {
+    const { offset } = record;
+    if (offset < (lane.left?.from ?? this.#end)) return;
+    if (offset >= this.#end) lane.ownMs = lane.othersMs = Math.max(lane.ownMs, timeMs - 1);
+    if (detached.has(lane)) lane.left!.last = Math.max(lane.left!.last, offset);
+    else if (this.#isFull(lane)) {
+      lane.left = { from: offset, last: lane.left?.last ?? offset };
+      detached.add(lane);
+    } else {
+      this.#queue(lane, record, timeMs);
+      if (offset === lane.left?.last) lane.left = undefined;
     }
   }
 
   #queue(lane: WriterLane, record: InputRecord, timeMs: number): void {
     lane.push({ record, timeMs });
+    lane.queuedMs = timeMs;
     if (timeMs > this.seenMs) this.seenMs = timeMs;
-    lane.ownMs = lane.othersMs = Math.max(lane.ownMs, timeMs - 1);
     this.#count(lane, sizeOf(record));
   }
 
@@ -220,9 +261,9 @@ export class RepartitionInput implements Input {
   }
 
   /** Every lane can have its share, so all together hold at most twice the limit. */
-  #isFull({ bytes, movesTime }: WriterLane): boolean {
+  #isFull({ bytes }: WriterLane): boolean {
     const { heldBytes } = this.#options;
-    return movesTime && this.#bytes > heldBytes && bytes > heldBytes / this.#writers.length;
+    return this.#bytes > heldBytes && bytes > heldBytes / this.#writers.length;
   }
 
   /** An upstream subtopology without stores can gain partitions. */
@@ -234,20 +275,8 @@ export class RepartitionInput implements Input {
   }
 
   #writer(index: number): WriterLane {
-    while (this.#writers.length <= index) {
-      const lane = new WriterLane();
-      lane.cursor = this.#end();
-      this.#writers.push(lane);
-    }
+    while (this.#writers.length <= index) this.#writers.push(new WriterLane());
     return this.#writers[index]!;
-  }
-
-  #end(): number {
-    return Math.max(...this.#lanes().map(({ cursor }) => cursor));
-  }
-
-  #lanes(): WriterLane[] {
-    return [this.#unstamped, ...this.#writers];
   }
 }
 

@@ -4,13 +4,13 @@
  * | Place | Numbers |
  * |---|---|
  * | Header `ottla.at` of a repartitioned record | The writing task, and the record's position minus its timestamp |
- * | Header `ottla.through` of a progress record | For each task in the transaction, its number and the two times of its watermark |
- * | An input's note in its committed offset | Its clock, its `seenMs`, and the result of `RepartitionInput.save` |
+ * | An input's note in its committed offset | The fields of `TimeNote`. The outlets are a count, then an id and two times each |
  */
-import type { Watermark } from "./input.ts";
+import { utf8 } from "../../../core/base/bytes.ts";
+import { murmur2 } from "../../../core/base/murmur2.ts";
+import { NO_TIME, type Watermark } from "./input.ts";
 
 export const POSITION_HEADER = "ottla.at";
-export const PROGRESS_HEADER = "ottla.through";
 const RADIX = 36;
 
 export interface Stamp {
@@ -18,7 +18,7 @@ export interface Stamp {
   readonly value: string;
 }
 
-export function encodeNumbers(numbers: readonly number[]): string {
+function encodeNumbers(numbers: readonly number[]): string {
   return numbers.map((each) => (each === 0 ? "" : each.toString(RADIX))).join();
 }
 
@@ -30,18 +30,31 @@ export function positionStamp(writer: number, aheadMs: number): Stamp {
   return { key: POSITION_HEADER, value: encodeNumbers([writer, aheadMs]) };
 }
 
-/** How far one task has written a repartition topic. */
-export interface Progress extends Watermark {
-  readonly topic: string;
-  readonly writer: number;
+export interface TimeNote {
+  readonly clockMs: number;
+  /** The largest time in the input. */
+  readonly seenMs: number;
+  /** How far the task has written its repartition topics, by `outletId`. */
+  readonly outlets: ReadonlyMap<number, Watermark>;
+  /** The result of `RepartitionInput.save`. */
+  readonly saved: readonly number[];
 }
 
-export function progressStamp(all: readonly Progress[]): Stamp {
-  const numbers = all.flatMap(({ othersMs, ownMs, writer }) => [writer, ownMs, othersMs]);
-  return { key: PROGRESS_HEADER, value: encodeNumbers(numbers) };
+/** Shorter than the name, and the same in every version of a topology. */
+export function outletId(topic: string): number {
+  return murmur2(utf8(topic)) >>> 0;
 }
 
-/** The largest time in an input, from its note. */
-export function notedSeenMs(note: string): number | undefined {
-  return decodeNumbers(note)[1];
+export function encodeNote({ clockMs, outlets, saved, seenMs }: TimeNote): string {
+  const times = [...outlets].flatMap(([id, { othersMs, ownMs }]) => [id, ownMs, othersMs]);
+  return encodeNumbers([clockMs, seenMs, outlets.size, ...times, ...saved]);
+}
+
+export function decodeNote(text: string): TimeNote {
+  const [clockMs = NO_TIME, seenMs = NO_TIME, count = 0, ...saved] = decodeNumbers(text);
+  const times = saved.splice(0, 3 * count);
+  const outlets = new Map<number, Watermark>();
+  for (let at = 0; at + 2 < times.length; at += 3)
+    outlets.set(times[at]!, { ownMs: times[at + 1]!, othersMs: times[at + 2]! });
+  return { clockMs, seenMs, outlets, saved };
 }

@@ -41,6 +41,9 @@ interface Peer {
   readonly partitions: readonly TopicPartitions[];
 }
 
+/** Starts the name of a store that an outline lists only to outrank the same outline of 0.3.0. */
+export const TIME_STORE = "time of ";
+
 const NO_REPORT: Report = { url: "", outlines: [], local: [] };
 const names = arrayOf(string);
 const parseReport = object<Report>({
@@ -66,6 +69,8 @@ export class TaskAssignor implements SharingAssignor {
   readonly protocol = "cooperative";
   /** False while a restarted member has the assignment of its earlier topology. */
   isCurrent = true;
+  /** Whether a member runs this topology without watermarks, as 0.3.0 does. */
+  hasOldPeer = false;
   readonly #instanceId: string;
   readonly #report: () => Report;
   #peers: readonly Peer[] = [];
@@ -158,6 +163,14 @@ export class TaskAssignor implements SharingAssignor {
     const { outlines, url } = this.#report();
     const own = this.#peers.find(({ instanceId }) => instanceId === this.#instanceId);
     this.isCurrent = own === undefined || own.version === versionOf(outlines);
+    const old = versionOf(
+      outlines.map(({ sources, stores }) => ({
+        sources,
+        stores: stores.filter((name) => !name.startsWith(TIME_STORE)),
+      })),
+    );
+    this.hasOldPeer =
+      old !== versionOf(outlines) && this.#peers.some(({ version }) => version === old);
     return own?.url === url && this.isCurrent;
   }
 }

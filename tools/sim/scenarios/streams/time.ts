@@ -174,7 +174,7 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "time-sparse-input",
-    "progress records are no backlog, so transactions stay short",
+    "records that wait for a watermark are no backlog, so transactions stay short",
     async (stage) => {
       await create(stage, 8, "in");
       stage.start(
@@ -189,6 +189,49 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
         await stage.sleep(100);
         assert.ok(sent - stage.output.length <= 13, `${stage.output.length} results of ${sent}`);
       }
+    },
+  ),
+
+  streamsScenario(
+    "time-added-partition",
+    "the first records of a partition that is added before a keyBy are not late",
+    async (stage) => {
+      await create(stage, 1, "in");
+      stage.start(
+        "one",
+        pipeline((input) => counted(rekeyed(input))),
+      );
+      await write(stage, "in", 0, [10, 110]);
+      await stage.outputIs(1);
+      await stage.admin.createPartitions({ topic: "in", partitions: 2 });
+      await write(stage, "in", 1, [120]);
+      await write(stage, "in", 0, [210]);
+      await stage.until(() => stage.output, [1, 2], 5_000);
+    },
+  ),
+
+  streamsScenario(
+    "time-shared-table",
+    "a stream waits for another that looks up its table only if a row lies between them",
+    async (stage) => {
+      await create(stage, 1, "in", "slow", "rates");
+      const topology = new Topology();
+      const rates = topology.table(numbers("rates"));
+      for (const name of ["in", "slow"])
+        topology
+          .stream(numbers(name))
+          .join(rates, (time, rate) => time + rate)
+          .to(numbers("out"));
+      await write(stage, "rates", 0, [1, 2_000]);
+      await write(stage, "in", 0, [1_000, 3_000]);
+      stage.start("one", topology);
+      for (let time = 10; time < 40; time++) {
+        await write(stage, "slow", 0, [time]);
+        await stage.sleep(200);
+      }
+      const ahead = (): unknown[] => stage.output.filter((sum) => Number(sum) > 100);
+      assert.deepEqual(ahead(), [1_001]);
+      await stage.until(ahead, [1_001, 5_000]);
     },
   ),
 

@@ -1,0 +1,134 @@
+/**
+ * Follows the other tasks' times, which they commit with their offsets. The order of the questions
+ * matters: first the watermarks, then the ends of the repartition partitions, then the number of writers.
+ */
+import { abortable } from "../../client/abort.ts";
+import { ChangeSignal } from "../../client/change-signal.ts";
+import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
+import { NO_TIME, NO_WATERMARK, type Watermark } from "../core/time/input.ts";
+import { decodeNote, outletId, type TimeNote } from "../core/time/stamps.ts";
+import { timeNoteOf } from "./core/commit-notes.ts";
+import type { UpstreamMarks } from "./core/upstream-marks.ts";
+import { confirmedEnds, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
+import type { Task, TaskParts } from "./task.ts";
+
+/** The offsets are read at once after an own commit, and less often while they stay the same. */
+const PAUSE_STEP_MS = 15;
+const BUSY_PAUSE_MS = 75;
+const MAX_PAUSE_MS = 600;
+
+/** The commits of one topic. The object is replaced when any of them changes. */
+interface Commits {
+  readonly text: string;
+  readonly notes: ReadonlyMap<number, TimeNote>;
+}
+
+interface Reader {
+  readonly input: PartitionState;
+  readonly marks: UpstreamMarks;
+  readonly upstream: string;
+  readonly commits: Commits | undefined;
+}
+
+export class GroupProgress {
+  /** The largest time in each topic. */
+  readonly seen = new Map<string, number>();
+  readonly #parts: TaskParts;
+  readonly #tasks: () => readonly Task[];
+  readonly #due = new ChangeSignal();
+  readonly #commits = new Map<string, Commits>();
+  readonly #told = new WeakMap<UpstreamMarks, Commits | undefined>();
+  readonly #askedLeaders = new Set<number>();
+  #pauseMs = 0;
+
+  constructor(parts: TaskParts, tasks: () => readonly Task[]) {
+    this.#parts = parts;
+    this.#tasks = tasks;
+  }
+
+  hurry(): void {
+    this.#pauseMs = 0;
+    this.#due.notify();
+  }
+
+  /** A failure only delays progress. A task that keeps waiting says so itself. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { timers } = this.#parts.clients.environment;
+    for (;;) {
+      const due = this.#due.next;
+      this.#pauseMs = Math.min(this.#pauseMs + PAUSE_STEP_MS, MAX_PAUSE_MS);
+      if (this.#tasks().some(({ isRunning, subtopology }) => isRunning && subtopology.isLinked)) {
+        await this.#read(signal).catch(() => undefined);
+        this.#tellAll(signal);
+      }
+      const timer = timers.after(this.#pauseMs, () => this.#due.notify());
+      await abortable(due, signal).finally(() => timer.cancel());
+    }
+  }
+
+  async #read(signal: AbortSignal): Promise<void> {
+    const { clients, settings } = this.#parts;
+    const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS };
+    const all = await clients.admin.listGroupOffsets(settings.applicationId, call);
+    for (const topic of new Set(all.map((each) => each.topic))) {
+      const offsets = all.filter((each) => each.topic === topic);
+      const text = offsets.map(({ metadata, offset }) => `${offset} ${metadata}`).join();
+      if (text === this.#commits.get(topic)?.text) continue;
+      const notes = new Map(
+        offsets.map(({ metadata, partition }) => [partition, decodeNote(timeNoteOf(metadata))]),
+      );
+      this.#commits.set(topic, { text, notes });
+      this.seen.set(topic, Math.max(NO_TIME, ...[...notes.values()].map(({ seenMs }) => seenMs)));
+      this.#pauseMs = BUSY_PAUSE_MS;
+    }
+  }
+
+  /** An unreachable leader holds up only its own partitions. */
+  #tellAll(signal: AbortSignal): void {
+    const readers = this.#tasks().flatMap((task) => (task.isRunning ? this.#outdated(task) : []));
+    for (const leader of new Set(readers.map(({ input }) => input.leader))) {
+      if (this.#askedLeaders.has(leader)) continue;
+      this.#askedLeaders.add(leader);
+      const done = (): void => void this.#askedLeaders.delete(leader);
+      const led = readers.filter(({ input }) => input.leader === leader);
+      this.#tell(led, signal).then(done, done);
+    }
+  }
+
+  #outdated(task: Task): Reader[] {
+    return task.inputs.flatMap((input) => {
+      const marks = task.marks.get(input.topic);
+      if (marks === undefined) return [];
+      const upstream = task.subtopology.writers.get(input.topic)!;
+      const commits = this.#commits.get(upstream);
+      const hasGrown = input.lastStableOffset > (marks.latest?.end ?? -Infinity);
+      return hasGrown || commits !== this.#told.get(marks)
+        ? [{ input, marks, upstream, commits }]
+        : [];
+    });
+  }
+
+  async #tell(readers: readonly Reader[], signal: AbortSignal): Promise<void> {
+    const { change, cluster, group } = this.#parts.feed;
+    const inputs = readers.map(({ input }) => input);
+    const ends = await confirmedEnds(cluster, inputs, signal);
+    const topics = [...new Set(readers.map(({ upstream }) => upstream))];
+    const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS, allowAutoTopicCreation: false };
+    const described = (await cluster.refresh(topics, call)).topics;
+    const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
+    const watermarks = new Map<string, Watermark[]>();
+    for (const [at, { commits, input, marks, upstream }] of readers.entries()) {
+      const [end, length] = [ends[at]?.offset, counts.get(upstream)];
+      if (end === undefined || !length) continue;
+      const id = outletId(input.topic);
+      const ofWriter = (_: unknown, writer: number): Watermark =>
+        commits?.notes.get(writer)?.outlets.get(id) ?? NO_WATERMARK;
+      if (!watermarks.has(input.topic))
+        watermarks.set(input.topic, Array.from({ length }, ofWriter));
+      if (length > (marks.latest?.watermarks.length ?? length)) group.refreshTopics();
+      marks.add({ end, watermarks: watermarks.get(input.topic)! });
+      this.#told.set(marks, commits);
+    }
+    change.notify();
+  }
+}

@@ -1,0 +1,100 @@
+import { expect, it } from "vitest";
+import { Prng } from "../../../src/core/base/prng.ts";
+import { type InputRecord, watermarkAt } from "../../../src/streams/core/time/input.ts";
+import {
+  RepartitionInput,
+  type RepartitionOptions,
+} from "../../../src/streams/core/time/repartition-input.ts";
+import { positionStamp } from "../../../src/streams/core/time/stamps.ts";
+import { UpstreamMarks } from "../../../src/streams/runtime/core/upstream-marks.ts";
+
+function logOf(
+  length: number,
+  draw: (offset: number) => [writer: number, timeMs: number],
+): InputRecord[] {
+  return Array.from({ length }, (_, offset) => {
+    const [writer, timestamp] = draw(offset);
+    const { key, value } = positionStamp(writer, 0);
+    const headers = [{ key, value: Buffer.from(value) }];
+    return { topic: "t", partition: 0, offset, timestamp, key: null, value: null, headers };
+  });
+}
+
+/** Reads the log in twentieths, and restarts from what it has saved at random. */
+function read(
+  log: readonly InputRecord[],
+  prng: Prng,
+  options: Omit<RepartitionOptions, "offset" | "saved">,
+) {
+  const step = log.length / 20;
+  const taken: number[] = [];
+  let longest = 0;
+  let position = 0;
+  let input = new RepartitionInput("t", { ...options, offset: 0, saved: [] });
+  while (position < log.length || input.pendingOffset !== undefined) {
+    const from = input.wanted();
+    if (from !== undefined) {
+      if (from !== "next") position = from;
+      input.seek(position);
+      input.add(log.slice(position, position + step));
+      position = Math.min(log.length, position + step);
+    }
+    if (position === log.length) input.advance(Array(options.writers()).fill(watermarkAt(1e9)));
+    for (let count = 0, lane = input.next(); lane && count < step; count++, lane = input.next()) {
+      taken.push(lane.head!.record.offset);
+      lane.shift();
+    }
+    input.compact();
+    const offset = input.pendingOffset ?? position;
+    const saved = input.save(offset);
+    longest = Math.max(longest, saved.length);
+    if (!prng.chance(1, 15)) continue;
+    input = new RepartitionInput("t", { ...options, offset, saved });
+    position = offset;
+  }
+  return { taken, longest };
+}
+
+it.each([1, Infinity])(
+  "saves a few numbers for 100 writers, with %d bytes of memory",
+  (heldBytes) => {
+    const log = logOf(400, (offset) => [
+      offset % 100,
+      Math.floor(offset / 100) * 9 + ((offset % 100) % 17),
+    ]);
+    const { longest, taken } = read(log, new Prng(1), { writers: () => 100, heldBytes });
+    const sorted = log.toSorted(
+      (one, other) => one.timestamp - other.timestamp || (one.offset % 100) - (other.offset % 100),
+    );
+    expect(taken).toEqual(sorted.map(({ offset }) => offset));
+    expect(longest).toBeLessThan(12);
+  },
+);
+
+it("takes each record once, even if positions go back or the order changes", () => {
+  for (let seed = 0; seed < 100; seed++) {
+    const prng = new Prng(seed);
+    const log = logOf(60, (offset) => [prng.below(4), (offset >> 2) + prng.below(5)]);
+    const keepsOffsetOrder = (): boolean => prng.chance(seed % 2, 3);
+    const { taken } = read(log, prng, {
+      writers: () => 4,
+      heldBytes: prng.pick([1, 5_000]),
+      keepsOffsetOrder,
+    });
+    expect(taken.sort((one, other) => one - other)).toEqual([...log.keys()]);
+  }
+});
+
+it("processes nothing beyond its offset while 0.3.0 could take over", () => {
+  const log = logOf(60, (offset) => [offset % 2, offset + 100 * (offset % 2)]);
+  const options = { writers: () => 2, heldBytes: 1, keepsOffsetOrder: () => true };
+  expect(read(log, new Prng(1), options)).toEqual({ taken: [...log.keys()], longest: 2 });
+});
+
+it("releases no watermark before its records are read, and keeps the newest", () => {
+  const marks = new UpstreamMarks();
+  for (let end = 1; end <= 200; end++) marks.add({ end, watermarks: [watermarkAt(end)] });
+  for (let offset = 0; offset < 200; offset++)
+    expect(marks.take(offset)?.[0]?.ownMs ?? 0).toBeLessThanOrEqual(offset);
+  expect(marks.take(200)).toEqual([watermarkAt(200)]);
+});

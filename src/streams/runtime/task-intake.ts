@@ -52,7 +52,12 @@ export class TaskIntake implements Intake<Task> {
     if ([...this.#included].some(({ batchSize }) => batchSize.isSpent)) return undefined;
     if (this.#sends.length > IN_FLIGHT_BATCHES) await this.#sends.shift();
     const bytes = [...this.#included].reduce((sum, task) => sum + task.changedBytes, 0);
-    return bytes >= CHANGED_BYTES ? undefined : await this.#tasks.next(this.#end);
+    if (bytes >= CHANGED_BYTES) return undefined;
+    const task = await this.#tasks.next(this.#end);
+    if (task !== undefined || this.#included.size === 0) return task;
+    // A watermark needs a turn of every task. With many tasks, that would take many commits.
+    const hasTime = this.#elapsedMs() < this.#parts.settings.maxCommitIntervalMs;
+    return hasTime ? await this.#tasks.linkedBesides(this.#included) : undefined;
   }
 
   async handle(task: Task, output: Output): Promise<void> {

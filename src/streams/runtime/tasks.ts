@@ -119,6 +119,14 @@ export class Tasks {
     }
   }
 
+  /** Another task around a `keyBy` that has work now. */
+  async linkedBesides(served: ReadonlySet<Task>): Promise<Task | undefined> {
+    for (const task of this.#mayRun() ? this.all() : []) {
+      if (task.subtopology.isLinked && !served.has(task) && (await task.fill())) return task;
+    }
+    return undefined;
+  }
+
   /** Deletes the processed records of repartition topics, which have no retention. */
   async purge(signal: AbortSignal): Promise<void> {
     const due = this.all()

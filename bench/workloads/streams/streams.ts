@@ -6,7 +6,7 @@ import { type Figure, numberText } from "../../report.ts";
 import { LIBRARIES, type Library, type Progress, partitionsOf, Stage } from "./stage.ts";
 
 const WINDOWED_RECORDS = 1_800_000;
-const PAIRED_RECORDS = 3_000_000;
+const TIMED_TURNS = 10;
 /** Far below the timeouts of the application that is frozen meanwhile. */
 const TURN_MS = 1_500;
 const KEY_BY_RECORDS = 900_000;
@@ -43,7 +43,7 @@ export async function streamsAgainst(baseline: string, scale: number): Promise<F
     throw new Error(`--baseline is ${baseline}; it must be a built copy of Ottla 0.3.0 or later`);
   }
   await using stage = await Stage.open();
-  const count = Math.ceil(PAIRED_RECORDS * scale);
+  const count = Math.ceil(WINDOWED_RECORDS * scale);
   await stage.send(count, (index) => index % WINDOWED_KEYS);
   const rates: Record<"ours" | "baseline", number[]> = { ours: [], baseline: [] };
   const turnsOf = async function* (name: string, build = {}): AsyncGenerator<number, undefined> {
@@ -60,7 +60,7 @@ export async function streamsAgainst(baseline: string, scale: number): Promise<F
     }
   };
   const [ours, theirs] = [turnsOf("ours"), turnsOf("baseline", { root })];
-  for (let turn = 0; ; turn++) {
+  for (let turn = 0; turn <= TIMED_TURNS; turn++) {
     const [one, other] = [await ours.next(), await theirs.next()];
     if (one.done || other.done) break;
     if (turn === 0) continue;

@@ -56,7 +56,8 @@ export class TaskIntake implements Intake<Task> {
     const task = await this.#tasks.next(this.#end);
     if (task !== undefined || this.#included.size === 0) return task;
     // A watermark needs a turn of every task. With many tasks, that would take many commits.
-    const hasTime = this.#elapsedMs() < this.#parts.settings.maxCommitIntervalMs;
+    const { maxCommitIntervalMs, transactionTimeoutMs } = this.#parts.settings;
+    const hasTime = this.#elapsedMs() < Math.min(maxCommitIntervalMs, transactionTimeoutMs / 4);
     return hasTime ? await this.#tasks.linkedBesides(this.#included) : undefined;
   }
 

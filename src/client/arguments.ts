@@ -26,7 +26,8 @@ export function isObject(value: unknown): value is object {
 }
 
 export function isPromiseLike(value: unknown): value is PromiseLike<unknown> {
-  return typeof (value as { readonly then?: unknown } | null | undefined)?.then === "function";
+  if (typeof value !== "object" && typeof value !== "function") return false;
+  return typeof (value as { readonly then?: unknown } | null)?.then === "function";
 }
 
 export function checkObject(field: string, value: unknown, allowed = "an object"): void {

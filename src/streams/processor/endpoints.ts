@@ -1,5 +1,6 @@
 /** The first and last steps of a task, which decode and encode records. */
 
+import { isPromiseLike } from "../../client/arguments.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Event } from "../core/batch.ts";
 import type { Operator, Steps } from "../core/operator.ts";
@@ -42,7 +43,9 @@ export function source(step: Step, naming: Naming, input: () => BatchInput): Ope
           if (refusal !== undefined) throw refusal.error;
           const context = { topic, headers, signal };
           const id = record.key === null ? null : binaryOf(record.key);
-          const key = id === null ? null : yield formats.key.decode(id, context);
+          let key = id === null ? null : formats.key.decode(id, context);
+          // One yield for each record lets a long batch pause. More would only cost time.
+          if (isPromiseLike(key) || bytes === null) key = yield key;
           const value = bytes && ((yield formats.value.deserialize(bytes, context)) ?? null);
           if (value === null && !allowsNull) {
             throw invalidRecord("the value is null; use codecs.nullable() to accept that");
@@ -70,7 +73,8 @@ export function sink(
     *run(batch, [events = []]): Steps {
       for (const event of events) {
         try {
-          const key = event.key === null ? null : yield formats.key.serialize(event.key);
+          let key: unknown = event.key === null ? null : formats.key.serialize(event.key);
+          if (isPromiseLike(key) || event.value === null) key = yield key;
           const value = event.value === null ? null : yield formats.value.serialize(event.value);
           const headers = stamp && [stamp(event)];
           const record = { topic, key, value, timestamp: event.timestamp, headers } as OutputRecord;

@@ -109,8 +109,8 @@ export class InputMerge {
   }
 
   #mayPass(at: number): boolean {
-    if (this.#blocker(at) !== undefined || this.#hasOlder(at)) return false;
     const { earlier, sources } = this.#options;
+    if (sources.length > 1 && (this.#blocker(at) !== undefined || this.#hasOlder(at))) return false;
     const { head, movesTime } = this.#lanes[at]!;
     for (const stage of earlier) {
       if (movesTime && stage.throughMs(sources[at]!.clock.timeline) < head!.timeMs) return false;

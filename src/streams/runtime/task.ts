@@ -142,10 +142,8 @@ export class Task {
     if (processor === undefined) return false;
     for (const input of this.inputs) {
       await this.#fillInput(input, processor);
-      const { position = -1, topic } = input;
-      const watermarks = this.marks
-        .get(topic)
-        ?.take(this.#untimed.get(topic)?.[0]?.offset ?? position);
+      const { topic } = input;
+      const watermarks = this.marks.get(topic)?.take(this.#unqueuedOffset(input) ?? -1);
       if (watermarks !== undefined) processor.inputs.advance(topic, watermarks);
     }
     this.#watchWait(processor);
@@ -260,12 +258,12 @@ export class Task {
     await this.#state.close();
   }
 
-  #offsetOf({ position, topic }: PartitionState): number | undefined {
-    return (
-      this.#processor?.inputs.pendingOffset(topic) ??
-      this.#untimed.get(topic)?.[0]?.offset ??
-      position
-    );
+  #offsetOf(input: PartitionState): number | undefined {
+    return this.#processor?.inputs.pendingOffset(input.topic) ?? this.#unqueuedOffset(input);
+  }
+
+  #unqueuedOffset({ position, topic }: PartitionState): number | undefined {
+    return this.#untimed.get(topic)?.[0]?.offset ?? position;
   }
 
   async #fillInput(input: PartitionState, processor: Processor): Promise<void> {

@@ -141,7 +141,7 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-commits-the-position",
     file: "src/streams/runtime/task.ts",
-    find: "this.#processor?.inputs.pendingOffset(topic) ??",
+    find: "this.#processor?.inputs.pendingOffset(input.topic) ??",
     replace: "",
     scenario: "streams-queued-records",
     seeds: "cluster",

@@ -35,11 +35,14 @@ export interface Files {
   /** Locks the directory for this process. Rejects with DIRECTORY_LOCKED. */
   lock(path: string): Promise<FileLock>;
   openSlotFile(path: string): Promise<SlotFile>;
-  /** Creates an empty journal file with `sizeBytes` allocated. Its name is durable once settled. */
-  createJournalFile(path: string, sizeBytes: number): Promise<JournalFile>;
+  /**
+   * Creates a journal file with `sizeBytes` allocated. Its name is durable once settled. With
+   * `usedPath`, it is that file, renamed and cut to the size, and appends overwrite it from its start.
+   */
+  createJournalFile(path: string, sizeBytes: number, usedPath?: string): Promise<JournalFile>;
 }
 
-/** A file for synced appends. `Files.read` returns what was appended, possibly followed by zeros. */
+/** A file for synced appends. `Files.read` returns what was appended, and then any zeros or old bytes. */
 export interface JournalFile {
   /**
    * Resolves when `bytes` survive a power loss, also beyond the allocated size. After a crash or a

@@ -10,8 +10,12 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { crc32c } from "../../src/adapters/codecs/codec-packages.ts";
+import { fileName } from "../../src/server/storage/journal/file-names.ts";
+import { encodeFrame } from "../../src/server/storage/journal/frames.ts";
 import { damageJournal } from "../../tools/chaos/faults/storage-faults.ts";
 import { losePower, ShimControl } from "../../tools/chaos/shim-control.ts";
+import { makeBatch } from "../support/storage.ts";
 
 const CREATED = 1;
 const SYNCED = 2;
@@ -83,15 +87,19 @@ describe("a loss of power", () => {
 describe("a damaged journal", () => {
   it("has one inverted byte in the written part of its newest used file", () => {
     mkdirSync(join(root, "data", "journal"));
-    const paths = ["older", "newer\0\0\0", "\0\0\0"].map((text, index) =>
-      file(`journal/0${index}`, text),
-    );
+    const entry = { replica: "a-0", journalId: 1, batch: makeBatch({ baseOffset: 0 }) };
+    const frames = (...generations: number[]): number[] =>
+      generations.flatMap((generation) => [...encodeFrame([entry], crc32c, generation)]);
+    // The second file ends with a stale frame, and the third has nothing else.
+    const contents = [frames(5), frames(6, 1), frames(2)];
+    const paths = contents.map((content, number) => {
+      const path = join(root, "data", "journal", fileName({ number, generation: 5 + number }));
+      writeFileSync(path, Uint8Array.from(content));
+      return path;
+    });
     damageJournal(join(root, "data"), 1);
-    expect(paths.map((path) => readFileSync(path, "latin1"))).toEqual([
-      "older",
-      "new\x9ar\0\0\0",
-      "\0\0\0",
-    ]);
+    contents[1]![frames(6).length - 2]! ^= 0xff;
+    expect(paths.map((path) => [...readFileSync(path)])).toEqual(contents);
   });
 });
 

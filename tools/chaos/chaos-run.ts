@@ -77,7 +77,8 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     brokers: BROKERS,
     site: options.site,
     small: prng.between(1, BROKERS),
-    properties: TIERING_SETTINGS,
+    // A small journal reuses its files within seconds of a start, so that faults meet stale frames.
+    properties: { ...TIERING_SETTINGS, "log.journal.max.bytes": String(2 * 1024 * 1024) },
   });
   options.onCluster(cluster);
   mkdirSync(options.directory, { recursive: true });

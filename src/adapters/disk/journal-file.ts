@@ -1,22 +1,33 @@
 /**
- * A journal file on the operating system's disk. It is filled with zeros first, so that an append
+ * A journal file on the operating system's disk. A new one is filled with zeros, so that an append
  * changes no metadata, and it is opened with O_DSYNC, so that an append is one system call.
  */
 import { constants, write } from "node:fs";
-import { type FileHandle, open, rm } from "node:fs/promises";
+import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { JournalFile } from "../../ports/files.ts";
 import { storageError, syncDirectory } from "./durable-directory.ts";
 
 /** On macOS O_DSYNC leaves the data in the drive's cache, and Windows has no such flag. */
 const WRITES_SYNC = process.platform === "linux";
+/**
+ * Linux caches a file in pieces as large as the writes that made it, and each sync walks the whole
+ * piece that changed. After one large write, small appends take about twice the CPU time.
+ */
+const ZEROS_BYTES = 16 * 1024;
 
-export async function createJournalFile(path: string, sizeBytes: number): Promise<JournalFile> {
-  const { O_CREAT, O_DSYNC, O_TRUNC, O_WRONLY } = constants;
+export async function createJournalFile(
+  path: string,
+  sizeBytes: number,
+  usedPath?: string,
+): Promise<JournalFile> {
+  const { O_DSYNC, O_WRONLY } = constants;
   let handle: FileHandle | undefined;
   try {
-    handle = await open(path, O_WRONLY | O_CREAT | O_TRUNC | (WRITES_SYNC ? O_DSYNC : 0));
-    await writeAll(handle, new Uint8Array(sizeBytes), 0);
+    await (usedPath === undefined ? writeZeros(path, sizeBytes) : rename(usedPath, path));
+    handle = await open(path, O_WRONLY | (WRITES_SYNC ? O_DSYNC : 0));
+    // Records beyond the size might never be overwritten.
+    if (usedPath !== undefined) await handle.truncate(sizeBytes);
     await handle.sync();
     await syncDirectory(dirname(path));
     return new NodeJournalFile(path, handle);
@@ -26,6 +37,18 @@ export async function createJournalFile(path: string, sizeBytes: number): Promis
     await rm(path, { force: true }).catch(() => undefined);
     throw storageError(thrown, `cannot create ${path}`);
   }
+}
+
+async function writeZeros(path: string, sizeBytes: number): Promise<void> {
+  const zeros = new Uint8Array(ZEROS_BYTES);
+  const handle = await open(path, "w");
+  const writes: Promise<void>[] = [];
+  for (let at = 0; at < sizeBytes; at += ZEROS_BYTES) {
+    writes.push(writeAll(handle, zeros.subarray(0, sizeBytes - at), at));
+  }
+  await Promise.allSettled(writes);
+  await handle.close();
+  await Promise.all(writes);
 }
 
 class NodeJournalFile implements JournalFile {

@@ -129,8 +129,8 @@ class NodeFiles implements Files {
     return openSlotFile(path);
   }
 
-  createJournalFile(path: string, sizeBytes: number): Promise<JournalFile> {
-    return createJournalFile(path, sizeBytes);
+  createJournalFile(path: string, sizeBytes: number, usedPath?: string): Promise<JournalFile> {
+    return createJournalFile(path, sizeBytes, usedPath);
   }
 }
 

@@ -43,6 +43,9 @@ export const JOBS_METADATA_VERSION = 11;
 /** Runs of batches as one entry of a segment. */
 export const RUNS_METADATA_VERSION = 11;
 
+/** Journal files that are reused, with a generation in their names and frames. */
+export const REUSED_JOURNAL_METADATA_VERSION = 11;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

@@ -42,6 +42,7 @@ export function createIncarnation(
     stores: new SimStores(incarnation),
     files: new SimFiles(incarnation),
     codecs: new SimCodecs(incarnation),
+    poison: (bytes) => bytes.fill(0xdb),
     cleaners: new SimBatchCleaners(incarnation),
     hashes,
     patterns,

@@ -14,7 +14,10 @@ import {
   writeSync,
 } from "node:fs";
 import { join, relative } from "node:path";
+import { crc32c } from "../../../src/adapters/codecs/codec-packages.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
+import { parseFileName } from "../../../src/server/storage/journal/file-names.ts";
+import { decodeFrames } from "../../../src/server/storage/journal/frames.ts";
 import { emptyDirectory, filesBelow, losePower } from "../shim-control.ts";
 import type { FaultStage } from "../stage.ts";
 import { someBroker, someVictim } from "../stage.ts";
@@ -78,8 +81,9 @@ function slowSyncs(
 export function damageJournal(data: string, backBytes: number): string {
   for (const path of filesBelow(join(data, "journal")).toReversed()) {
     const bytes = readFileSync(path);
-    // A journal file is filled with zeros before its first use.
-    const last = bytes.findLastIndex((byte) => byte !== 0);
+    const name = parseFileName(path);
+    if (name === undefined) continue;
+    const last = decodeFrames(bytes, crc32c, name.generation).intactBytes - 1;
     if (last < 0) continue;
     const at = Math.max(0, last - backBytes);
     bytes[at] = (bytes[at] as number) ^ 0xff;

@@ -1,22 +1,25 @@
 /** Damage to the journal of a machine that is down. */
 import type { Offset } from "../../../src/core/model/ids.ts";
+import { parseFileName } from "../../../src/server/storage/journal/file-names.ts";
 import { decodeFrames, encodeFrame } from "../../../src/server/storage/journal/frames.ts";
 import type { PlainFileNode } from "../../../src/simulation/world/disk/disk-tree.ts";
 import type { SimDisk } from "../../../src/simulation/world/disk/sim-disk.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import { JOURNAL_PATH } from "../observers/logs/observed-journal.ts";
 
-function filesOf(disk: SimDisk): readonly PlainFileNode[] {
+export function journalFiles(disk: SimDisk): readonly PlainFileNode[] {
   return [...disk.below(JOURNAL_PATH)].flatMap(([, node]) => (node.type === "file" ? [node] : []));
 }
 
 /** The journal loses one replica's batches from `offset` on, although they were synced. */
 export function loseJournaled(disk: SimDisk, replica: string, offset: Offset): void {
-  for (const file of filesOf(disk)) {
-    const kept = decodeFrames(file.content, crc32c).entries.filter(
+  for (const [path, file] of disk.below(JOURNAL_PATH)) {
+    if (file.type !== "file") continue;
+    const generation = parseFileName(path)?.generation;
+    const kept = decodeFrames(file.content, crc32c, generation).entries.filter(
       (entry) => entry.replica !== replica || entry.batch.header.baseOffset < offset,
     );
-    file.content = encodeFrame(kept, crc32c);
+    file.content = encodeFrame(kept, crc32c, generation);
     file.syncedBytes = undefined;
     file.honestBytes = undefined;
   }
@@ -25,7 +28,7 @@ export function loseJournaled(disk: SimDisk, replica: string, offset: Offset): v
 
 /** Flips a bit in the last frame of the newest file. */
 export function flipLastFrame(disk: SimDisk): void {
-  const file = filesOf(disk).findLast(({ content }) => content.length > 0);
+  const file = journalFiles(disk).findLast(({ content }) => content.length > 0);
   if (file === undefined) throw new Error("the journal is empty");
   const content = file.content.slice();
   content[content.length - 2] = (content.at(-2) as number) ^ 1;

@@ -74,7 +74,7 @@ function withoutMarks(ports: Ports): Ports {
       lock: (path) => files.lock(path),
       holdSpace: (path, sizeBytes) => files.holdSpace(path, sizeBytes),
       openSlotFile,
-      createJournalFile: (path, sizeBytes) => files.createJournalFile(path, sizeBytes),
+      createJournalFile: (...given) => files.createJournalFile(...given),
     },
   };
 }

@@ -133,8 +133,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "journal-not-replayed",
     file: "src/server/storage/log/log-loading.ts",
-    find: "    for (const entry of journaled.entries) entry.timeIndex = fold.add(entry.batch);\n",
-    replace: "",
+    find: "journaled.entries.map(({ batch }) => fold.add(batch));",
+    replace: "[];",
     scenario: "journal-power-loss",
     seeds: "log",
   },
@@ -173,9 +173,26 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "journal-file-removed-early",
     file: "src/server/storage/journal/journal.ts",
-    find: "if (use.counts.size > 0 || use === this.#current?.use) return;",
+    find: "if (use.replicas.size > 0 || use === this.#current?.use) return;",
     replace: "if (use === this.#current?.use) return;",
     scenario: "journal-fills-up",
+    seeds: "log",
+  },
+  {
+    name: "journal-generation-repeats",
+    file: "src/server/storage/journal/spare-files.ts",
+    find: "(this.#generation % GENERATIONS_COUNT) + 1;",
+    replace: "1;",
+    scenario: "journal-reuse",
+    seeds: "log",
+  },
+  {
+    name: "journal-reader-gets-reused-memory",
+    file: "src/server/storage/journal/held-batches.ts",
+    find: "const copy = new Uint8Array(size);",
+    replace:
+      "if (size > 0 && end === first + 1) return this.#view(first);\nconst copy = new Uint8Array(size);",
+    scenario: "journal-reuse",
     seeds: "log",
   },
   {

@@ -85,6 +85,7 @@ export class DataDirectory implements LogDirectory {
     this.#states = parts.states;
     this.marks = parts.marks;
     this.journal = parts.journal;
+    this.journal.setFormat(parts.meta.version);
     this.drive = new DriveHealth(ports, options.path);
   }
 
@@ -228,6 +229,7 @@ export class DataDirectory implements LogDirectory {
       const meta = { ...this.#meta, ...change };
       await writeMeta(this.#ports, this.path, meta);
       this.#meta = meta;
+      this.journal.setFormat(meta.version);
     });
   }
 

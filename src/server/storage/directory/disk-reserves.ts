@@ -117,7 +117,7 @@ export class DiskReserves {
       totalBytes: (path) => files.totalBytes(path),
       holdSpace: (path, sizeBytes) => files.holdSpace(path, sizeBytes),
       openSlotFile: (path) => files.openSlotFile(path),
-      createJournalFile: (path, sizeBytes) => files.createJournalFile(path, sizeBytes),
+      createJournalFile: (...given) => files.createJournalFile(...given),
     };
   }
 }

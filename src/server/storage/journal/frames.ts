@@ -1,10 +1,14 @@
 /**
- * The format of the journal's files. Each write appends one frame, and zeros follow the last one.
+ * The format of the journal's files. Each write appends one frame. Zeros follow the last one, or
+ * stale frames from an earlier use of the file.
  *
  *   frame:  crc u32 · length of its entries i32 · entries
- *   entry:  journal id i64 · length of the key i16 · replica's key · batch
+ *   entry:  journal id + generation i64 · length of the key i16 · replica's key · batch
  *
  * The CRC-32C covers the length and the entries, and so also each batch's offset and leader epoch.
+ * It starts from the file's generation, and the same bytes never have the same CRC from two starts,
+ * so no stale frame is intact. A stale entry also decodes to a wrong journal id, so it names no
+ * replica when it shows through a damaged frame. Before format 11, the generation is always 0.
  */
 import {
   readInt16,
@@ -25,7 +29,7 @@ import {
 } from "../../../core/record/batch.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
 
-const FRAME_HEADER_BYTES = 8;
+export const FRAME_HEADER_BYTES = 8;
 const ENTRY_HEADER_BYTES = 10;
 /** A key has at most 33 bytes. */
 const KEY_BYTES_MAX = 255;
@@ -41,23 +45,33 @@ export interface JournalEntry {
   readonly batch: Batch;
 }
 
-export function encodeFrame(entries: readonly JournalEntry[], crc32c: Crc32c): Uint8Array {
-  let size = FRAME_HEADER_BYTES;
-  for (const { replica, batch } of entries) {
-    size += ENTRY_HEADER_BYTES + replica.length + batch.bytes.length;
-  }
-  const frame = new Uint8Array(size);
-  writeInt32(frame, 4, size - FRAME_HEADER_BYTES);
+export function frameBytes(entries: readonly JournalEntry[]): number {
+  return entries.reduce((size, entry) => size + entryBytes(entry), FRAME_HEADER_BYTES);
+}
+
+/** An entry ends with its batch. */
+export function entryBytes({ replica, batch }: JournalEntry): number {
+  return ENTRY_HEADER_BYTES + replica.length + batch.bytes.length;
+}
+
+/** Fills and returns `frame`, which has exactly `frameBytes`. */
+export function encodeFrame(
+  entries: readonly JournalEntry[],
+  crc32c: Crc32c,
+  generation = 0,
+  frame: Uint8Array = new Uint8Array(frameBytes(entries)),
+): Uint8Array {
+  writeInt32(frame, 4, frame.length - FRAME_HEADER_BYTES);
   let at = FRAME_HEADER_BYTES;
   for (const { replica, journalId, batch } of entries) {
-    writeInt64(frame, at, journalId);
+    writeInt64(frame, at, journalId + generation);
     writeInt16(frame, at + 8, replica.length);
     at += ENTRY_HEADER_BYTES;
     for (let index = 0; index < replica.length; index++) frame[at++] = replica.charCodeAt(index);
     frame.set(batch.bytes, at);
     at += batch.bytes.length;
   }
-  writeInt32(frame, 0, crc32c(frame.subarray(4)));
+  writeInt32(frame, 0, crc32c(frame.subarray(4), generation));
   return frame;
 }
 
@@ -69,13 +83,14 @@ export interface DecodedFrames {
 }
 
 /** Decodes frames up to the first one that is missing, torn or damaged. */
-export function decodeFrames(bytes: Uint8Array, crc32c: Crc32c): DecodedFrames {
+export function decodeFrames(bytes: Uint8Array, crc32c: Crc32c, generation = 0): DecodedFrames {
   const entries: JournalEntry[] = [];
   let start = 0;
-  for (let end = frameEnd(bytes, start, crc32c); end !== undefined; ) {
-    for (const entry of entriesOf(bytes.subarray(start, end)) ?? []) entries.push(entry);
+  for (let end = frameEnd(bytes, start, crc32c, generation); end !== undefined; ) {
+    for (const entry of entriesOf(bytes.subarray(start, end), generation) ?? [])
+      entries.push(entry);
     start = end;
-    end = frameEnd(bytes, start, crc32c);
+    end = frameEnd(bytes, start, crc32c, generation);
   }
   return { entries, intactBytes: start };
 }
@@ -87,23 +102,29 @@ export function decodeFrames(bytes: Uint8Array, crc32c: Crc32c): DecodedFrames {
 export function findFrame(
   bytes: Uint8Array,
   crc32c: Crc32c,
+  generation: number,
   accepts: (first: JournalEntry) => boolean,
 ): number | undefined {
   // Every batch contains its magic byte, so this skips the zeros at the end of the file.
   const limit = bytes.lastIndexOf(MAGIC_V2);
   for (let start = 0; start < limit; start++) {
-    const first = entryAt(bytes, start + FRAME_HEADER_BYTES);
+    // A journal id begins with a zero.
+    if (bytes[start + FRAME_HEADER_BYTES] !== 0) continue;
+    const first = entryAt(bytes, start + FRAME_HEADER_BYTES, generation);
     if (first === undefined || !accepts(first)) continue;
-    if (frameEnd(bytes, start, crc32c) !== undefined) return start;
+    if (frameEnd(bytes, start, crc32c, generation) !== undefined) return start;
   }
   return undefined;
 }
 
 /** The entries of one frame, without a check of its CRC. Undefined unless they fill it exactly. */
-export function entriesOf(frame: Uint8Array): readonly JournalEntry[] | undefined {
+export function entriesOf(
+  frame: Uint8Array,
+  generation: number,
+): readonly JournalEntry[] | undefined {
   const entries: JournalEntry[] = [];
   for (let at = FRAME_HEADER_BYTES; at !== frame.length; ) {
-    const entry = entryAt(frame, at);
+    const entry = entryAt(frame, at, generation);
     if (entry === undefined) return undefined;
     entries.push(entry);
     at += ENTRY_HEADER_BYTES + readInt16(frame, at + 8) + entry.batch.bytes.length;
@@ -112,17 +133,23 @@ export function entriesOf(frame: Uint8Array): readonly JournalEntry[] | undefine
 }
 
 /** Undefined if no intact frame begins at `start`. */
-function frameEnd(bytes: Uint8Array, start: number, crc32c: Crc32c): number | undefined {
+function frameEnd(
+  bytes: Uint8Array,
+  start: number,
+  crc32c: Crc32c,
+  generation: number,
+): number | undefined {
   if (start + FRAME_HEADER_BYTES > bytes.length) return undefined;
   const length = readInt32(bytes, start + 4);
   const end = start + FRAME_HEADER_BYTES + length;
   if (length <= 0 || end > bytes.length) return undefined;
-  const isIntact = crc32c(bytes.subarray(start + 4, end)) >>> 0 === readUint32(bytes, start);
+  const isIntact =
+    crc32c(bytes.subarray(start + 4, end), generation) >>> 0 === readUint32(bytes, start);
   return isIntact ? end : undefined;
 }
 
 /** Undefined if the bytes at `at` do not have the shape of an entry. */
-function entryAt(bytes: Uint8Array, at: number): JournalEntry | undefined {
+function entryAt(bytes: Uint8Array, at: number, generation: number): JournalEntry | undefined {
   const keyAt = at + ENTRY_HEADER_BYTES;
   if (keyAt > bytes.length) return undefined;
   const keyBytes = readInt16(bytes, at + 8);
@@ -134,7 +161,7 @@ function entryAt(bytes: Uint8Array, at: number): JournalEntry | undefined {
   const batch = bytes.subarray(batchAt, batchAt + sizeBytes);
   return {
     replica: text(bytes.subarray(keyAt, batchAt)),
-    journalId: readInt64(bytes, at),
+    journalId: readInt64(bytes, at) - generation,
     batch: { header: readBatchHeader(batch), bytes: batch },
   };
 }

@@ -1,32 +1,46 @@
 /**
  * `<log.dir>/journal`: the write-ahead journal that the replicas of one directory share. Each round
- * makes the small batches of all replicas durable with one synced write. A batch then stays in
- * memory until its log has written it to a segment and released it. A file is removed once all of
- * its batches are released.
+ * makes the small batches of all replicas durable with one synced write. A frame is built in its
+ * file's image in memory, where its batches stay until their logs have written them to segments and
+ * released them. The file and its image are then reused, so readers get copies.
  *
  * The journal holds only batches. To void a replica's entries, its log changes the journal id in its
  * head, so truncation and deletion need no order with the journal's writes.
  */
-import { toOttlaError } from "../../../core/model/errors.ts";
+
+import { EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import type { Batch } from "../../../core/record/batch.ts";
+import { REUSED_JOURNAL_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import { type Batch, splitBatches } from "../../../core/record/batch.ts";
+import { runsOf } from "../../../core/record/runs.ts";
 import type { JournalFile } from "../../../ports/files.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { DurableMarks } from "../directory/durable-marks.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
-import { cost } from "../log/read/tail-cache.ts";
 import { observeWrite } from "../log/write/write-times.ts";
+import type { ReadLimits } from "../log-api.ts";
 import type { PendingOperations } from "../pending-operations.ts";
-import { segmentName } from "../segments/keys.ts";
-import { encodeFrame, type JournalEntry } from "./frames.ts";
-import { PackedBatches } from "./packed-batches.ts";
+import type { BatchToStore } from "../segments/entries.ts";
+import {
+  encodeFrame,
+  entryBytes,
+  FRAME_HEADER_BYTES,
+  frameBytes,
+  type JournalEntry,
+} from "./frames.ts";
+import { ENTRY_BYTES, HeldBatches } from "./held-batches.ts";
 import { type FoundFile, JournalReader } from "./replay.ts";
+import { SpareFiles } from "./spare-files.ts";
 
 /** The journal's limit is divided into this many files. */
 const FILES_COUNT = 16;
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** A file is emptied at this age, so that it does not keep deleted records for long. */
 const FILE_AGE_MS = 30 * 60_000;
+/** The first image of a file. A journal that is hardly used needs no more. */
+const SMALL_IMAGE_BYTES = 64 * 1024;
+/** A file's last frame ends beyond its size. */
+const IMAGE_FACTOR = 1.25;
 const ID_BYTES = 6;
 /** The broker neither reads nor removes such a copy. */
 const KEPT_SUFFIX = ".kept";
@@ -39,13 +53,6 @@ export interface JournalOptions {
   readonly pending: PendingOperations;
 }
 
-/** A durable batch that is not in its segment yet. */
-export interface JournaledBatch {
-  readonly batch: Batch;
-  /** The batch's time index entry, if it gets one. Not stored: loading the log derives it again. */
-  timeIndex: number | undefined;
-}
-
 interface StoredReplicas {
   readonly states: ReplicaStates;
   readonly marks: DurableMarks;
@@ -54,32 +61,42 @@ interface StoredReplicas {
 interface FileUse {
   readonly path: string;
   readonly sinceMs: number;
-  /** By replica: how many of its batches in this file are not released. */
-  readonly counts: Map<string, number>;
+  /** Earlier than `sinceMs` while the file has stale frames. */
+  oldestMs: number;
+  /** Those with batches in this file that are not released. */
+  readonly replicas: Set<string>;
+  /** Begins with the file's frames. */
+  image: Uint8Array;
+  /** This process has filled the file, under a generation. */
+  isReusable: boolean;
   bytes: number;
 }
 
+interface OpenFile {
+  readonly use: FileUse;
+  readonly file: JournalFile;
+  readonly generation: number;
+}
+
 interface Round {
-  readonly entries: (JournalEntry & JournaledBatch)[];
+  readonly entries: (JournalEntry & BatchToStore)[];
   readonly written: Promise<void>;
 }
 
-const NO_BATCHES: readonly JournaledBatch[] = [];
-
 export class Journal {
+  /** Called when a file has filled up and the journal is more than half full. */
+  onCrowded: () => void = () => undefined;
   readonly #ports: Ports;
   readonly #options: JournalOptions;
   readonly #fileBytes: number;
-  readonly #replicas = new Map<string, PackedBatches<FileUse>>();
+  readonly #replicas = new Map<string, HeldBatches<FileUse>>();
   /** See `JournalReader.doubted`. A replica stays here until its log has been verified. */
   readonly #doubted: Set<string>;
   /** Oldest first. */
   readonly #files = new Set<FileUse>();
-  readonly #background = new Set<Promise<void>>();
-  #current: { readonly use: FileUse; readonly file: JournalFile } | undefined;
-  /** The next file, which is allocated ahead so that no round waits for that. */
-  #spare: { readonly path: string; readonly file: Promise<JournalFile> } | undefined;
-  #nextNumber = 0;
+  readonly #spares: SpareFiles;
+  #current: OpenFile | undefined;
+  #keepsFiles = true;
   /** The round that still takes batches. */
   #gathering: Round | undefined;
   /** Resolves when the latest round has ended, even if it failed. */
@@ -95,6 +112,7 @@ export class Journal {
     this.#options = options;
     this.#maxBytes = options.maxBytes;
     this.#fileBytes = Math.min(FILE_BYTES_MAX, Math.ceil(options.maxBytes / FILES_COUNT));
+    this.#spares = new SpareFiles(ports, options.path, this.#fileBytes);
   }
 
   /**
@@ -111,9 +129,12 @@ export class Journal {
     const suspect: FoundFile[] = [];
     for await (const file of reader.read(options.path)) {
       const { path, number, intact, entries } = file;
-      journal.#nextNumber = number + 1;
+      journal.#spares.nextNumber = number + 1;
       const use = journal.#addFile(path, intact.length);
-      for (const entry of entries) journal.#hold({ ...entry, timeIndex: undefined }, use);
+      if (entries[0] !== undefined) use.image = new Uint8Array(entries[0].batch.bytes.buffer);
+      for (const entry of entries) {
+        journal.#hold({ ...entry, timeIndex: undefined }, use, entry.batch.bytes.byteOffset);
+      }
       if (file.damagedBytes > 0 || file.unaccounted !== undefined) suspect.push(file);
       // After a crash or a failed sync, a frame may be readable although it is not on disk.
       else if (entries.length > 0) await ports.files.replace(path, intact);
@@ -155,10 +176,21 @@ export class Journal {
     this.#maxBytes = maxBytes;
   }
 
+  /** Takes the directory's format, once that is durable. */
+  setFormat(version: number): void {
+    if (version >= REUSED_JOURNAL_METADATA_VERSION) this.#spares.useGenerations();
+  }
+
+  /** Removes the files that wait for reuse if they are old, or if the disk needs their space. */
+  trim(isDiskShort: boolean): void {
+    this.#keepsFiles = !isDiskShort;
+    this.#spares.trim(({ staleMs }) => staleMs !== undefined && !this.#mayKeep(staleMs, 0));
+  }
+
   /** The age of the oldest file with a batch that is not in its segment yet, or 0. */
   lagMs(): number {
-    for (const { counts, sinceMs } of this.#files) {
-      if (counts.size > 0) return this.#ports.clock.monotonicMs() - sinceMs;
+    for (const { replicas, sinceMs } of this.#files) {
+      if (replicas.size > 0) return this.#ports.clock.monotonicMs() - sinceMs;
     }
     return 0;
   }
@@ -168,18 +200,19 @@ export class Journal {
     return this.#ports.random.bytes(ID_BYTES).reduce((id, byte) => id * 256 + byte, 0);
   }
 
-  /** The replica's durable batches that are not released, in offset order. */
-  batchesOf(replica: string): readonly JournaledBatch[] {
-    return this.#replicas.get(replica)?.entries ?? NO_BATCHES;
+  /** The replica's durable batches, in offset order. Their bytes change once they are released. */
+  batchesOf(replica: string): readonly BatchToStore[] {
+    return this.#replicas.get(replica)?.views() ?? [];
+  }
+
+  /** The same without an object for each. Undefined if the replica has none. */
+  heldBy(replica: string): Omit<HeldBatches<FileUse>, "add" | "removeBelow"> | undefined {
+    return this.#replicas.get(replica);
   }
 
   /** The base offset of the replica's first batch that is not released. */
   startOf(replica: string): Offset | undefined {
-    return this.#replicas.get(replica)?.entries[0]?.baseOffset;
-  }
-
-  memoryBytesOf(replica: string): number {
-    return this.#replicas.get(replica)?.memoryBytes ?? 0;
+    return this.#replicas.get(replica)?.start;
   }
 
   replicas(): readonly string[] {
@@ -187,29 +220,22 @@ export class Journal {
   }
 
   /** As `PartitionLog.read`; undefined if `from` lies before the replica's journaled batches. */
-  read(replica: string, from: Offset, maxBytes: number, upTo: Offset): Batch[] | undefined {
-    const held = this.#replicas.get(replica)?.entries;
-    if (held?.[0] === undefined || from < held[0].baseOffset) return undefined;
-    const out: Batch[] = [];
-    let bytes = 0;
-    for (const entry of held) {
-      if (entry.lastOffset < from) continue;
-      if (entry.lastOffset >= upTo || (out.length > 0 && bytes + entry.sizeBytes > maxBytes)) break;
-      out.push(entry.batch);
-      bytes += entry.sizeBytes;
-    }
-    return out;
+  read(replica: string, from: Offset, limits: ReadLimits): Batch[] | undefined {
+    const held = this.#replicas.get(replica);
+    if (held === undefined || from < held.start) return undefined;
+    const bytes = held.read(from, limits.maxBytes, limits.upTo);
+    return limits.takesRuns === true ? runsOf(bytes) : splitBatches(bytes);
   }
 
   /**
    * Resolves when the batches survive a power loss. If it rejects, they may or may not be found
    * after a restart, and the log must get a new journal id before it appends again.
    */
-  append(replica: string, journalId: number, batches: readonly JournaledBatch[]): Promise<void> {
+  append(replica: string, journalId: number, batches: readonly BatchToStore[]): Promise<void> {
     this.#gathering ??= this.#startRound();
     for (const { batch, timeIndex } of batches) {
       this.#gathering.entries.push({ replica, journalId, batch, timeIndex });
-      this.#memoryBytes += cost(batch);
+      this.#memoryBytes += batch.bytes.length + ENTRY_BYTES;
     }
     return this.#gathering.written;
   }
@@ -220,16 +246,12 @@ export class Journal {
     const held = this.#replicas.get(replica);
     if (held === undefined) return;
     this.#memoryBytes -= held.memoryBytes;
-    for (const { file } of held.removeBelow(end)) {
-      const count = (file.counts.get(replica) as number) - 1;
-      if (count > 0) file.counts.set(replica, count);
-      else {
-        file.counts.delete(replica);
-        this.#removeIfUnused(file);
-      }
+    for (const file of held.removeBelow(end)) {
+      file.replicas.delete(replica);
+      this.#removeIfUnused(file);
     }
     this.#memoryBytes += held.memoryBytes;
-    if (held.entries.length === 0) this.#replicas.delete(replica);
+    if (held.count === 0) this.#replicas.delete(replica);
   }
 
   /** Forgets the replica's batches unless they have this journal id. */
@@ -243,28 +265,22 @@ export class Journal {
    * files, for as long as the journal is more than half full or those files are too old.
    */
   *overdue(): Generator<string, void, undefined> {
-    const isOld = ({ sinceMs }: FileUse): boolean =>
-      this.#ports.clock.monotonicMs() - sinceMs >= FILE_AGE_MS;
+    const isOld = ({ oldestMs }: FileUse): boolean => this.#isOld(oldestMs);
     if (this.#current !== undefined && this.#unendedRoundsCount === 0 && isOld(this.#current.use)) {
       this.#endFile();
     }
     for (const use of [...this.#files]) {
-      if (!isOld(use) && 2 * this.#load() <= this.#maxBytes) return;
-      for (const replica of [...use.counts.keys()]) if (use.counts.has(replica)) yield replica;
+      if (!isOld(use) && !this.#isCrowded()) continue;
+      for (const replica of [...use.replicas]) if (use.replicas.has(replica)) yield replica;
     }
   }
 
   /** Closes the files and removes the unused ones. Never rejects. */
   async close(): Promise<void> {
     await this.#lastRound;
+    this.#keepsFiles = false;
     this.#endFile();
-    const spare = this.#spare;
-    this.#spare = undefined;
-    if (spare !== undefined) {
-      const closed = spare.file.then((file) => file.close());
-      this.#inBackground(closed.then(() => this.#ports.files.remove(spare.path)));
-    }
-    while (this.#background.size > 0) await Promise.all(this.#background);
+    await this.#spares.close();
   }
 
   async #markLosses(reader: JournalReader, { states, marks }: StoredReplicas): Promise<void> {
@@ -292,11 +308,25 @@ export class Journal {
   }
 
   #endOf(replica: string): Offset {
-    return (this.#replicas.get(replica)?.entries.at(-1)?.lastOffset ?? -1) + 1;
+    return this.#replicas.get(replica)?.end ?? 0;
   }
 
   #load(): number {
     return Math.max(this.#sizeBytes, this.#memoryBytes);
+  }
+
+  #isCrowded(): boolean {
+    return 2 * this.#load() > this.#maxBytes;
+  }
+
+  #isOld(writtenMs: number): boolean {
+    return this.#ports.clock.monotonicMs() - writtenMs >= FILE_AGE_MS;
+  }
+
+  /** Whether a file with frames from `staleMs` may wait for reuse, with `addedCount` more spares. */
+  #mayKeep(staleMs: number, addedCount: number): boolean {
+    const bytes = this.#sizeBytes + (this.#spares.count + addedCount) * this.#fileBytes;
+    return this.#keepsFiles && !this.#isOld(staleMs) && bytes <= this.#maxBytes;
   }
 
   #startRound(): Round {
@@ -320,60 +350,79 @@ export class Journal {
   async #write(entries: Round["entries"]): Promise<void> {
     const { clock, codecs } = this.#ports;
     try {
-      const frame = encodeFrame(entries, codecs.crc32c);
-      const { use, file } = this.#current ?? (await this.#beginFile());
+      const { use, file, generation } = this.#current ?? (await this.#beginFile());
+      const space = this.#spaceIn(use, frameBytes(entries));
+      const frame = encodeFrame(entries, codecs.crc32c, generation, space);
       const startedMs = clock.monotonicMs();
       await file.append(frame);
       observeWrite(this.#ports, startedMs, true);
-      use.bytes += frame.length;
+      use.bytes += FRAME_HEADER_BYTES;
+      for (const entry of entries) {
+        use.bytes += entryBytes(entry);
+        this.#hold(entry, use, use.bytes - entry.batch.bytes.length);
+      }
       this.#sizeBytes += frame.length;
-      for (const entry of entries) this.#hold(entry, use);
-      if (2 * use.bytes >= this.#fileBytes) this.#spare ??= this.#allocate();
-      if (use.bytes >= this.#fileBytes) this.#endFile();
+      if (2 * use.bytes >= this.#fileBytes && this.#spares.count === 0) this.#spares.add();
+      if (use.bytes < this.#fileBytes) return;
+      use.oldestMs = use.sinceMs;
+      use.isReusable = generation !== 0;
+      this.#endFile();
     } catch (error) {
       // A frame after a torn one would make recovery take the torn one for lost data.
       this.#endFile();
       throw error;
     } finally {
-      for (const { batch } of entries) this.#memoryBytes -= cost(batch);
+      for (const { batch } of entries) this.#memoryBytes -= batch.bytes.length + ENTRY_BYTES;
     }
+    if (this.#isCrowded()) this.onCrowded();
   }
 
-  #hold(entry: JournalEntry & JournaledBatch, file: FileUse): void {
-    const { replica, journalId, batch, timeIndex } = entry;
+  /** The part of the file's image for its next frame. */
+  #spaceIn(use: FileUse, sizeBytes: number): Uint8Array {
+    const end = use.bytes + sizeBytes;
+    if (end > use.image.length) {
+      const fullBytes = Math.ceil(Math.max(end, this.#fileBytes) * IMAGE_FACTOR);
+      const isSmall = end <= SMALL_IMAGE_BYTES && fullBytes > SMALL_IMAGE_BYTES;
+      const grown = new Uint8Array(isSmall ? SMALL_IMAGE_BYTES : fullBytes);
+      grown.set(use.image.subarray(0, use.bytes));
+      use.image = grown;
+    }
+    return use.image.subarray(use.bytes, end);
+  }
+
+  #hold(entry: JournalEntry & BatchToStore, file: FileUse, position: number): void {
+    const { replica, journalId } = entry;
     let held = this.#replicas.get(replica);
     if (held === undefined) {
-      held = new PackedBatches(journalId);
+      held = new HeldBatches(journalId);
       this.#replicas.set(replica, held);
     }
     this.#memoryBytes -= held.memoryBytes;
-    held.add(batch, timeIndex, file);
+    if (held.add(entry, file, position)) file.replicas.add(replica);
     this.#memoryBytes += held.memoryBytes;
-    file.counts.set(replica, (file.counts.get(replica) ?? 0) + 1);
   }
 
-  #allocate(): { readonly path: string; readonly file: Promise<JournalFile> } {
-    const { files } = this.#ports;
-    const path = `${this.#options.path}/${segmentName(this.#nextNumber++)}`;
-    const file = files
-      .makeDirectory(this.#options.path)
-      .then(() => files.createJournalFile(path, this.#fileBytes));
-    file.catch(() => {
-      if (this.#spare?.file === file) this.#spare = undefined;
-    });
-    return { path, file };
-  }
-
-  async #beginFile(): Promise<{ readonly use: FileUse; readonly file: JournalFile }> {
-    const next = this.#spare ?? this.#allocate();
-    this.#spare = undefined;
+  async #beginFile(): Promise<OpenFile> {
+    const next = this.#spares.take();
     const file = await next.file;
-    this.#current = { use: this.#addFile(next.path, 0), file };
+    const use = this.#addFile(next.path, 0);
+    use.image = this.#spares.takeImage();
+    use.oldestMs = next.staleMs ?? use.sinceMs;
+    this.#current = { use, file, generation: next.generation };
     return this.#current;
   }
 
   #addFile(path: string, bytes: number): FileUse {
-    const use = { path, sinceMs: this.#ports.clock.monotonicMs(), counts: new Map(), bytes };
+    const sinceMs = this.#ports.clock.monotonicMs();
+    const use: FileUse = {
+      path,
+      sinceMs,
+      oldestMs: sinceMs,
+      replicas: new Set(),
+      image: EMPTY_BYTES,
+      isReusable: false,
+      bytes,
+    };
     this.#files.add(use);
     this.#sizeBytes += bytes;
     return use;
@@ -383,27 +432,17 @@ export class Journal {
     const current = this.#current;
     if (current === undefined) return;
     this.#current = undefined;
-    this.#inBackground(current.file.close());
+    this.#spares.inBackground(current.file.close());
     this.#removeIfUnused(current.use);
   }
 
   /** A file that comes back after a power loss is harmless: its batches are in the segments. */
   #removeIfUnused(use: FileUse): void {
-    if (use.counts.size > 0 || use === this.#current?.use) return;
+    if (use.replicas.size > 0 || use === this.#current?.use) return;
     this.#files.delete(use);
     this.#sizeBytes -= use.bytes;
-    this.#inBackground(this.#ports.files.remove(use.path));
-  }
-
-  #inBackground(work: Promise<void>): void {
-    const handled = work
-      .catch((error: unknown) => {
-        this.#ports.logger.warn("a journal file could not be closed or removed", {
-          directory: this.#options.path,
-          reason: toOttlaError(error).message,
-        });
-      })
-      .finally(() => this.#background.delete(handled));
-    this.#background.add(handled);
+    this.#ports.poison?.(use.image.subarray(0, use.bytes));
+    if (use.isReusable && this.#mayKeep(use.oldestMs, 1)) this.#spares.add(use);
+    else this.#spares.inBackground(this.#ports.files.remove(use.path));
   }
 }

@@ -13,7 +13,7 @@ import type { Crc32c } from "../../../ports/codecs.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { DurableMark } from "../directory/durable-marks.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";
-import { segmentBase } from "../segments/keys.ts";
+import { parseFileName } from "./file-names.ts";
 import { decodeFrames, entriesOf, findFrame, type JournalEntry } from "./frames.ts";
 
 export interface FoundFile {
@@ -57,20 +57,20 @@ export class JournalReader {
   /** Yields the files of the journal in the directory `path`, oldest first. Writes nothing. */
   async *read(path: string): AsyncGenerator<FoundFile, void, undefined> {
     for (const name of await this.#files.list(path)) {
-      const number = segmentBase(name);
+      const { number, generation = 0 } = parseFileName(name) ?? {};
       const content = number === undefined ? undefined : await this.#files.read(`${path}/${name}`);
       if (number === undefined || content === undefined) continue;
-      yield { path: `${path}/${name}`, number, ...this.#decode(content) };
+      yield { path: `${path}/${name}`, number, ...this.#decode(content, generation) };
     }
   }
 
-  #decode(content: Uint8Array): Omit<FoundFile, "path" | "number"> {
+  #decode(content: Uint8Array, generation: number): Omit<FoundFile, "path" | "number"> {
     const parts: Uint8Array[] = [];
     const entries: JournalEntry[] = [];
     let damagedBytes = 0;
     let unaccounted: Uint8Array | undefined;
     for (let rest = content; ; ) {
-      const decoded = decodeFrames(rest, this.#crc32c);
+      const decoded = decodeFrames(rest, this.#crc32c, generation);
       for (const entry of decoded.entries) {
         if (this.#isNew(entry)) {
           entries.push(entry);
@@ -82,9 +82,10 @@ export class JournalReader {
       }
       parts.push(rest.subarray(0, decoded.intactBytes));
       rest = rest.subarray(decoded.intactBytes);
-      const next = findFrame(rest, this.#crc32c, (first) => this.#isNew(first));
+      const next = findFrame(rest, this.#crc32c, generation, (first) => this.#isNew(first));
       if (next === undefined) break;
-      for (const replica of this.#replicasIn(rest.subarray(0, next))) this.doubted.add(replica);
+      for (const replica of this.#replicasIn(rest.subarray(0, next), generation))
+        this.doubted.add(replica);
       damagedBytes += next;
       rest = rest.subarray(next);
     }
@@ -124,8 +125,8 @@ export class JournalReader {
   }
 
   /** The replicas that may have had an entry in these damaged bytes. */
-  #replicasIn(damaged: Uint8Array): readonly string[] {
-    const entries = entriesOf(damaged) ?? [];
+  #replicasIn(damaged: Uint8Array, generation: number): readonly string[] {
+    const entries = entriesOf(damaged, generation) ?? [];
     // The journal id is random, so a match shows that the key is undamaged.
     const isLegible = entries.every(({ replica, journalId }) => this.#idOf(replica) === journalId);
     if (entries.length > 0 && isLegible) return entries.map(({ replica }) => replica);

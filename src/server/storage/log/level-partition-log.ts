@@ -168,7 +168,7 @@ export class LevelPartitionLog implements PartitionLog {
       const { directory, key } = this.#context;
       return (
         state.cache.read(from, limits.maxBytes, limits.upTo) ??
-        directory.journal.read(key, from, limits.maxBytes, limits.upTo)
+        directory.journal.read(key, from, limits)
       );
     };
     return cached() ?? this.#reads.retrying(async () => cached() ?? this.#reads.read(from, limits));
@@ -277,6 +277,11 @@ export class LevelPartitionLog implements PartitionLog {
   /** Moves the log's batches from the journal to its segment. A failure takes the log offline. */
   leaveJournal(): Promise<void> {
     return this.#writer.leaveJournal();
+  }
+
+  /** As `leaveJournal`, for a busy log: appends go on meanwhile, and its database stays open. */
+  relieveJournal(): Promise<void> {
+    return this.#writer.relieveJournal();
   }
 
   /** Writes and fsyncs everything, marks the log clean and closes its databases. */

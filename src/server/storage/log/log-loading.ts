@@ -31,9 +31,8 @@ import type {
   StateChange,
   StoredAbort,
 } from "../directory/replica-states.ts";
-import type { JournaledBatch } from "../journal/journal.ts";
 import { continuation } from "../journal/replay.ts";
-import { parseStoredBatches, writeOf } from "../segments/entries.ts";
+import { type BatchToStore, parseStoredBatches, writeOf } from "../segments/entries.ts";
 import { isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
 import {
   barrier,
@@ -322,8 +321,9 @@ class LogLoader {
     if (start === undefined) return undefined;
     const { highWatermark } = this.#state;
     const fold = new Fold(path, { ...start, highWatermark }, ports.clock.wallMs());
-    for (const entry of journaled.entries) entry.timeIndex = fold.add(entry.batch);
+    const timeIndexes = journaled.entries.map(({ batch }) => fold.add(batch));
     journal.release(key, cleanEnd);
+    journal.heldBy(key)?.setTimeIndexes(timeIndexes);
     return this.#loaded(fold, this.#head, cleanEnd);
   }
 
@@ -469,7 +469,7 @@ class LogLoader {
   }
 
   /** Adds the journaled batches that continue the log, and returns them. */
-  #foldJournaled(fold: Fold): readonly JournaledBatch[] {
+  #foldJournaled(fold: Fold): readonly BatchToStore[] {
     // Below the cleaned offset, the journal's batches may hold records that the cleaner removed.
     if (fold.end < (this.#state.cleanedOffset ?? 0)) return [];
     const { directory, key } = this.#context;
@@ -477,7 +477,7 @@ class LogLoader {
     return entries.map(({ batch }) => ({ batch, timeIndex: fold.add(batch) }));
   }
 
-  async #store(segment: Segment, batches: readonly JournaledBatch[]): Promise<void> {
+  async #store(segment: Segment, batches: readonly BatchToStore[]): Promise<void> {
     const { directory, key, pool } = this.#context;
     if (this.#head.cleanEnd !== null) {
       this.#head = { ...this.#head, cleanEnd: null };

@@ -21,8 +21,8 @@ import {
 import { PrefixScan, trimSegment } from "./segment-trimmer.ts";
 import type { LogParts, LogWriter } from "./write/log-writer.ts";
 
-/** Sealing a segment writes a barrier, and up to 512 KiB of batches from the journal. */
-const SEAL_BYTES = 1024 * 1024;
+/** Sealing a segment writes a barrier, and up to 1 MiB of batches from the journal. */
+const SEAL_BYTES = 1536 * 1024;
 
 export class LogRetention {
   readonly #parts: LogParts;

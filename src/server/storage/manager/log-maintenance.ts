@@ -5,6 +5,7 @@
 
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import { Semaphore } from "../../scheduling/semaphore.ts";
 import type { DataDirectory } from "../directory/data-directory.ts";
 import type { DiskReserves } from "../directory/disk-reserves.ts";
 import type { Quarantine } from "../directory/quarantine.ts";
@@ -25,6 +26,10 @@ const SLOW_TICKS_COUNT = 5;
 const SETTLING_AT_ONCE_COUNT = 32;
 /** Few, so that the thread pool stays free for the writes that clients wait for. */
 const LEAVING_JOURNAL_AT_ONCE_COUNT = 2;
+/** A log with this much in the journal is busy, and would soon open its database again. */
+const BUSY_LOG_BYTES = 64 * 1024;
+/** Busy logs must keep up with the journal, but leave it some of the pool's eight threads. */
+const RELIEVING_AT_ONCE_COUNT = 6;
 /** How long a graceful shutdown drains the journals. The next start reads what is left. */
 const DRAIN_MS = 1_000;
 const DRAINING_AT_ONCE_COUNT = 8;
@@ -38,6 +43,7 @@ export class LogMaintenance {
   readonly #quarantine: Quarantine;
   readonly #slots: ReplicaSlots;
   readonly #shared: SharedResources;
+  readonly #leaving = new Semaphore(LEAVING_JOURNAL_AT_ONCE_COUNT);
   #tickTimer: Timer | undefined;
   #ticksCount = 0;
   #isTicking = false;
@@ -60,6 +66,7 @@ export class LogMaintenance {
 
   start(): void {
     this.#tickTimer = this.#ports.timers.every(TICK_MS, () => this.#tick());
+    for (const { journal } of this.#directories) journal.onCrowded = () => this.#relieve();
   }
 
   /** Starts no more work. `ticking` and `relieving` may still be in progress. */
@@ -90,6 +97,7 @@ export class LogMaintenance {
     this.#shared.tailBudget.trimIdle();
     this.#shared.readAhead.trimIdle();
     for (const directory of this.#directories) {
+      directory.journal.trim(directory.isShort);
       try {
         const { drive, states } = directory;
         const isDue = slow || (drive.failure ?? states.failure) !== undefined;
@@ -106,9 +114,7 @@ export class LogMaintenance {
         this.#failDirectory(directory, error);
       }
     }
-    this.relieving ??= this.#relieveJournals().finally(() => {
-      this.relieving = undefined;
-    });
+    this.#relieve();
     if (!slow) return;
     this.#reserves.grow();
     await inParallel([...this.#slots.values()], SETTLING_AT_ONCE_COUNT, async ({ log }) => {
@@ -123,6 +129,13 @@ export class LogMaintenance {
     });
   }
 
+  #relieve(): void {
+    if (this.#closed) return;
+    this.relieving ??= this.#relieveJournals().finally(() => {
+      this.relieving = undefined;
+    });
+  }
+
   /** Keeps space free in the journals. It may take longer than a tick, so no tick waits for it. */
   async #relieveJournals(): Promise<void> {
     for (const directory of this.#directories) {
@@ -130,10 +143,12 @@ export class LogMaintenance {
       const worker = async (): Promise<void> => {
         for (const key of overdue) {
           if (this.#closed || directory.full) return;
-          await this.#leaveJournal(key);
+          if ((directory.journal.heldBy(key)?.memoryBytes ?? 0) >= BUSY_LOG_BYTES) {
+            await this.#slots.get(key)?.log?.relieveJournal();
+          } else await this.#leaving.run(() => this.#leaveJournal(key));
         }
       };
-      await Promise.all(Array.from({ length: LEAVING_JOURNAL_AT_ONCE_COUNT }, worker));
+      await Promise.all(Array.from({ length: RELIEVING_AT_ONCE_COUNT }, worker));
     }
   }
 

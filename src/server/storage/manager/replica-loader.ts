@@ -20,8 +20,8 @@ import type { ReplicaSlot, ReplicaSlots } from "./replica-slots.ts";
 const RECOVERIES_AT_ONCE_COUNT = 4;
 /** A replica counts as damaged after this many consecutive storage errors during verification. */
 const FAILED_VERIFICATIONS_COUNT = 3;
-/** Verifying a log writes a barrier, and up to 512 KiB of batches from the journal. */
-const VERIFY_BYTES = 1024 * 1024;
+/** Verifying a log writes a barrier, and up to 1 MiB of batches from the journal. */
+const VERIFY_BYTES = 1536 * 1024;
 
 interface LoadReport {
   readonly truncated: RecoveryReport["truncated"][number] | undefined;

@@ -26,6 +26,8 @@ export interface PlainFileNode {
   syncedBytes?: number | undefined;
   /** The disk lied about the syncs of what lies beyond. */
   honestBytes?: number | undefined;
+  /** What a reused journal file held before. Readers see the part of it beyond `content`. */
+  stale?: Uint8Array | undefined;
 }
 
 export type FileNode =
@@ -282,7 +284,7 @@ function nodeBytes(node: FileNode): number {
     case "directory":
       return 0;
     case "file":
-      return node.content.length;
+      return Math.max(node.content.length, node.stale?.length ?? 0);
     case "slot":
       return 8_192;
     case "store":

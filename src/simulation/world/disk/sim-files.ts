@@ -26,7 +26,11 @@ export class SimFiles implements Files {
       if (this.#disk.takeFault("read-error", path) !== undefined) {
         throw new OttlaError("KAFKA_STORAGE_ERROR", `read ${path}: input/output error`);
       }
-      return node.content.slice();
+      const { content, stale } = node;
+      if (stale === undefined || stale.length <= content.length) return content.slice();
+      const bytes = stale.slice();
+      bytes.set(content);
+      return bytes;
     });
   }
 
@@ -139,11 +143,18 @@ export class SimFiles implements Files {
     return this.#operation({ latency: "writeMs", label: "slot open", path, apply });
   }
 
-  createJournalFile(path: string, _sizeBytes: number): Promise<JournalFile> {
+  createJournalFile(path: string, sizeBytes: number, usedPath?: string): Promise<JournalFile> {
     const apply = (): JournalFile => {
       this.#disk.refuseIfFull(`create ${path}`);
+      const used = usedPath === undefined ? undefined : this.#disk.node(usedPath);
+      if (usedPath !== undefined) {
+        this.#disk.rename(usedPath, path);
+        this.#disk.onJournalChange(usedPath, undefined);
+      }
       this.#disk.putFile(path, new Uint8Array(0));
-      return new SimJournalFile(this.#incarnation, path, this.#disk.node(path) as PlainFileNode);
+      const node = this.#disk.node(path) as PlainFileNode;
+      if (used?.type === "file") node.stale = used.content.slice(0, sizeBytes);
+      return new SimJournalFile(this.#incarnation, path, node);
     };
     const point = "replace";
     return this.#operation({ latency: "syncMs", label: "journal create", path, point, apply });

@@ -37,7 +37,7 @@ export class SimJournalFile implements JournalFile {
         point: "sync",
         isLogWrite: true,
         apply: () => this.#apply(copy),
-        applyHalf: (prng) => this.#put(prng.chance(1, 2) ? copy : torn(copy, prng), false),
+        applyHalf: (prng) => this.#put(prng.chance(1, 2) ? copy : this.#torn(copy, prng), false),
       });
       this.#state = "idle";
     } catch (error) {
@@ -59,7 +59,7 @@ export class SimJournalFile implements JournalFile {
     const take = (fault: "write-error" | "sync-error") =>
       disk.takeFault(fault, this.#path.replace("/journal/", "/logs/journal/"));
     if (take("write-error") !== undefined) {
-      this.#put(torn(bytes, disk.prng), false);
+      this.#put(this.#torn(bytes, disk.prng), false);
       throw new OttlaError("KAFKA_STORAGE_ERROR", `write ${this.#path}: input/output error`);
     }
     const failing = take("sync-error");
@@ -88,11 +88,15 @@ export class SimJournalFile implements JournalFile {
     if (this.#disk.lying) node.honestBytes ??= content.length;
     this.#disk.onJournalChange(this.#path, content.length);
   }
-}
 
-/** A part of the bytes is missing: their end, or a stretch in the middle. */
-export function torn(bytes: Uint8Array, prng: Prng): Uint8Array {
-  const from = prng.below(bytes.length);
-  if (prng.chance(1, 2)) return bytes.slice(0, from);
-  return bytes.slice().fill(0, from, from + prng.between(1, 512));
+  /** A part of the bytes is not written: their end, or a stretch in the middle. */
+  #torn(bytes: Uint8Array, prng: Prng): Uint8Array {
+    const from = prng.below(bytes.length);
+    if (prng.chance(1, 2)) return bytes.slice(0, from);
+    const { content, stale } = this.#node;
+    const end = from + prng.between(1, 512);
+    return bytes.map((byte, at) =>
+      at < from || at >= end ? byte : (stale?.[content.length + at] ?? 0),
+    );
+  }
 }

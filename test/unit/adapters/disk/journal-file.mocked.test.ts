@@ -52,6 +52,17 @@ test.runIf(process.platform === "linux")("writes use a descriptor with O_DSYNC",
   expect(Number.parseInt(flags, 8) & constants.O_DSYNC).toBe(constants.O_DSYNC);
 });
 
+test("a used file is renamed, cut to its size and overwritten without zeros", async () => {
+  const used = await createJournalFile(path, 4);
+  await used.append(Uint8Array.of(1, 2, 3, 4, 5));
+  await used.close();
+  const file = await createJournalFile(`${directory}/1`, 4, path);
+  await file.append(Uint8Array.of(9));
+  await file.close();
+  expect(await readdir(directory)).toEqual(["1"]);
+  expect([...(await readFile(`${directory}/1`))]).toEqual([9, 2, 3, 4]);
+});
+
 test("a file that does not fit is removed", async () => {
   disk.freeBytes = 5;
   await expect(createJournalFile(path, 8)).rejects.toMatchObject({ code: "DISK_FULL" });

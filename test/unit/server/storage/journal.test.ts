@@ -2,8 +2,12 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { TopicConfig } from "../../../../src/config/topic-config.ts";
 import { concatBytes } from "../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../src/core/base/prng.ts";
-import { JOURNAL_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
+import {
+  JOURNAL_METADATA_VERSION,
+  REUSED_JOURNAL_METADATA_VERSION,
+} from "../../../../src/core/model/metadata-version.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
+import { parseFileName } from "../../../../src/server/storage/journal/file-names.ts";
 import { decodeFrames, encodeFrame } from "../../../../src/server/storage/journal/frames.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
@@ -23,7 +27,9 @@ const JOURNAL = "/data/journal";
 const TICKS_MS = 2_500;
 
 let memory: MemoryPorts;
+let format: number;
 beforeEach(() => {
+  format = REUSED_JOURNAL_METADATA_VERSION;
   memory = createMemoryPorts();
 });
 afterEach(() => memory.dispose());
@@ -35,7 +41,7 @@ function replica(partition = 0): ReplicaName {
 async function start(journalMaxBytes?: number, directory = "/data"): Promise<LevelLogs> {
   const options = { brokerId: 1, logDirs: [directory], journalMaxBytes };
   const logs = await LevelLogs.open(memory.ports, options);
-  await logs.raiseFormat(JOURNAL_METADATA_VERSION);
+  await logs.raiseFormat(format);
   await logs.recover();
   return logs;
 }
@@ -65,11 +71,13 @@ function segmentsCount(): number {
     .length;
 }
 
-function journalFiles(): { content: Uint8Array }[] {
+function journalFiles(): { content: Uint8Array; stale?: Uint8Array | undefined }[] {
   return [...memory.node.disk.below(JOURNAL)].flatMap(([, node]) =>
     node.type === "file" ? [node] : [],
   );
 }
+
+const generation = (): number => parseFileName(memory.node.disk.list(JOURNAL)[0]!)!.generation;
 
 function upTo(end: number): number[] {
   return Array.from({ length: end }, (_, index) => index);
@@ -103,8 +111,8 @@ describe("writing", () => {
     for (const log of all) appendRecords(log, 1);
     await Promise.all(all.map((log) => log.flush()));
     const added = journalFiles()[0]!.content.subarray(before);
-    expect(decodeFrames(added, crc32c).entries).toHaveLength(50);
-    expect(decodeFrames(added.subarray(0, -1), crc32c).entries).toHaveLength(0);
+    expect(decodeFrames(added, crc32c, generation()).entries).toHaveLength(50);
+    expect(decodeFrames(added.subarray(0, -1), crc32c, generation()).entries).toHaveLength(0);
     logs = await restart();
     for (const partition of upTo(50)) expect(await offsetsOf(logs, partition)).toEqual([0, 1]);
     expect(segmentsCount()).toBe(0);
@@ -131,8 +139,11 @@ describe("writing", () => {
 
   test("the journal stays within its limit, and closes the databases that it fills", async () => {
     const logs = await start(20_000);
-    for (const partition of upTo(15)) await written(logs, 1, { partition });
-    expect(segmentsCount()).toBe(0);
+    for (const partition of upTo(15)) {
+      // Ten logs fill half of the journal.
+      if (partition <= 10) expect(segmentsCount()).toBe(0);
+      await written(logs, 1, { partition });
+    }
     await memory.ports.timers.sleep(TICKS_MS);
     expect(segmentsCount()).toBeGreaterThan(0);
     expect(logs.openDatabasesCount()).toBe(1);
@@ -218,6 +229,85 @@ describe("writing", () => {
     const log = await (await restart()).open(replica(), TOPIC_CONFIG);
     expect(await log.offsetForTimestamp(150, 200)).toMatchObject({ offset: 150 });
     expect(await log.offsetOfMaxTimestamp(200)).toMatchObject({ offset: 199 });
+  });
+});
+
+describe("reuse", () => {
+  const LIMIT = 32_000;
+  const staleCount = (): number => journalFiles().filter(({ stale }) => stale).length;
+  async function churn(logs: LevelLogs, count = 300): Promise<void> {
+    for (const index of upTo(count)) await written(logs, 1, { partition: index % 2 });
+  }
+
+  test("a warm journal creates and removes no file, and repeats no generation", async () => {
+    const logs = await start(LIMIT);
+    await churn(logs, 600);
+    const create = vi.spyOn(memory.ports.files, "createJournalFile");
+    const remove = vi.spyOn(memory.ports.files, "remove");
+    await churn(logs);
+    const { calls } = create.mock;
+    expect(calls.length).toBeGreaterThan(10);
+    expect(calls.filter(([, , usedPath]) => usedPath === undefined)).toEqual([]);
+    expect(remove).not.toHaveBeenCalled();
+    expect(new Set(calls.map(([path]) => parseFileName(path)?.generation)).size).toBe(calls.length);
+  });
+
+  test("begins with format 11", async () => {
+    format = REUSED_JOURNAL_METADATA_VERSION - 1;
+    const logs = await start(LIMIT);
+    await churn(logs);
+    expect(staleCount()).toBe(0);
+    expect(memory.node.disk.list(JOURNAL).join("")).toMatch(/^\d+$/);
+    await logs.raiseFormat(REUSED_JOURNAL_METADATA_VERSION);
+    await churn(logs);
+    expect(staleCount()).toBeGreaterThan(0);
+    for await (const found of verifyDirectory(memory.restart("crash"), "/data")) {
+      expect(found).toMatchObject({ logEndOffset: 300, defects: [] });
+    }
+    expect(await offsetsOf(await restart())).toEqual(upTo(300));
+  });
+
+  test("changes no batch that a reader holds", async () => {
+    const logs = await start(LIMIT);
+    const read = await readAll(await written(logs, 1));
+    const before = read.map(({ bytes }) => bytes.slice());
+    await churn(logs);
+    expect(read.map(({ bytes }) => bytes)).toEqual(before);
+  });
+
+  test("stale frames are gone half an hour after they were written", async () => {
+    const logs = await start(LIMIT);
+    await churn(logs);
+    await memory.ports.timers.sleep(20 * 60_000);
+    await churn(logs, 20);
+    await memory.ports.timers.sleep(11 * 60_000);
+    const open = journalFiles().filter(({ content, stale }) => content.length > 0 && stale);
+    expect(open.filter(({ content, stale }) => content.length < stale!.length)).toEqual([]);
+    await memory.ports.timers.sleep(20 * 60_000);
+    expect(staleCount()).toBe(0);
+  });
+
+  test("a full disk gets the space of the waiting files", async () => {
+    await churn(await start(LIMIT));
+    const waiting = () => journalFiles().filter(({ content, stale }) => stale && !content.length);
+    await memory.ports.timers.sleep(TICKS_MS);
+    expect(waiting()).not.toEqual([]);
+    memory.node.disk.full = true;
+    await memory.ports.timers.sleep(TICKS_MS);
+    expect(waiting()).toEqual([]);
+  });
+
+  test("busy logs make space in large steps, and keep their databases open", async () => {
+    const logs = await start(2 ** 21);
+    const all = await Promise.all(upTo(8).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
+    const open = vi.spyOn(memory.ports.stores, "open");
+    for (const _ of upTo(40)) {
+      for (const log of all) appendRecords(log, 1, { valueBytes: 16_000 });
+      await Promise.all(all.map((log) => log.flush()));
+    }
+    expect(open).toHaveBeenCalledTimes(8);
+    const again = await restart();
+    for (const partition of upTo(8)) expect(await offsetsOf(again, partition)).toEqual(upTo(40));
   });
 });
 
@@ -326,108 +416,129 @@ describe("recovery", () => {
   });
 });
 
-describe("damage that the durable marks are too old to show", () => {
-  /** Writes one frame for each partition in `order`, and returns the frames. No mark is written. */
-  async function framesOf(...order: number[]): Promise<Uint8Array[]> {
-    const logs = await start();
-    const frames: Uint8Array[] = [];
-    for (const partition of order) {
-      const before = journalFiles()[0]?.content.length ?? 0;
-      await written(logs, 1, { partition });
-      frames.push(journalFiles()[0]!.content.slice(before));
+describe.each([3, 11])(
+  "format %i: damage that the durable marks are too old to show",
+  (version) => {
+    beforeEach(() => {
+      format = version;
+    });
+
+    const asStale = (frame: Uint8Array): Uint8Array =>
+      encodeFrame(decodeFrames(frame, crc32c, generation()).entries, crc32c, generation() + 1);
+
+    /** Writes one frame for each partition in `order`, and returns the frames. No mark is written. */
+    async function framesOf(...order: number[]): Promise<Uint8Array[]> {
+      const logs = await start();
+      const frames: Uint8Array[] = [];
+      for (const partition of order) {
+        const before = journalFiles()[0]?.content.length ?? 0;
+        await written(logs, 1, { partition });
+        frames.push(journalFiles()[0]!.content.slice(before));
+      }
+      expect(await memory.ports.files.read("/data/marks")).toBeUndefined();
+      return frames;
     }
-    expect(await memory.ports.files.read("/data/marks")).toBeUndefined();
-    return frames;
-  }
 
-  function restartWith(...parts: Uint8Array[]): Promise<LevelLogs> {
-    journalFiles()[0]!.content = concatBytes([...parts, new Uint8Array(500)]);
-    return restart();
-  }
-
-  const flipped = (frame: Uint8Array, at = -2): Uint8Array => frame.with(at, frame.at(at)! ^ 0xff);
-  const lostOf = (logs: LevelLogs): number[] =>
-    logs.lostReplicas.map((one) => one.partition).sort();
-
-  test("a gap in a replica's entries is a lost tail until the replica has caught up", async () => {
-    const [a, b, c, d] = await framesOf(0, 0, 1, 0);
-    expect(lostOf(await restartWith(a!, flipped(b!), c!, d!))).toEqual([0]);
-    const logs = await restart();
-    expect(lostOf(logs)).toEqual([0]);
-    expect([await offsetsOf(logs), await offsetsOf(logs, 1)]).toEqual([[0], [0]]);
-    await written(logs, 2);
-    expect(lostOf(await restart())).toEqual([]);
-  });
-
-  test("a gap is a loss although no bad frame is left", async () => {
-    const [a, , c] = await framesOf(0, 0, 0);
-    expect(lostOf(await restartWith(a!, c!))).toEqual([0]);
-  });
-
-  test("a replica whose last entry is damaged is lost, and the others are not", async () => {
-    const [a, b, c, d] = await framesOf(0, 1, 1, 2);
-    journalFiles()[0]!.content = concatBytes([a!, b!, flipped(c!), d!]);
-    const defects = [];
-    for await (const found of verifyDirectory(memory.restart("crash"), "/data")) {
-      defects.push(found.defects.length);
+    function restartWith(...parts: Uint8Array[]): Promise<LevelLogs> {
+      journalFiles()[0]!.content = concatBytes([...parts, new Uint8Array(500)]);
+      return restart();
     }
-    expect(defects).toEqual([0, 1, 0]);
-    // This start ends before it verifies a log.
-    await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
-    expect(lostOf(await restart())).toEqual([1]);
-  });
 
-  test("the same holds for a log that has written to its segment since its mark", async () => {
-    const logs = await start();
-    const log = await logs.open(replica(), TOPIC_CONFIG);
-    log.append([makeBatch({ baseOffset: 0, valueBytes: 100_000 })]);
-    await log.flush();
-    await written(logs, 1);
-    await written(logs, 1, { partition: 1 });
-    expect(lostOf(await restartWith(flipped(journalFiles()[0]!.content, 0)))).toEqual([0]);
-  });
+    const flipped = (frame: Uint8Array, at = -2): Uint8Array =>
+      frame.with(at, frame.at(at)! ^ 0xff);
+    const lostOf = (logs: LevelLogs): number[] =>
+      logs.lostReplicas.map((one) => one.partition).sort();
 
-  test("a damaged byte anywhere in a frame is noticed", async () => {
-    for (let at = 0, size = 1; at < size; at++) {
-      memory.dispose();
-      memory = createMemoryPorts();
-      const [a, b, c] = await framesOf(0, 0, 1);
-      size = b!.length;
-      const logs = await restartWith(a!, flipped(b!, at), c!);
-      expect(lostOf(logs), `byte ${at}`).toEqual([0]);
-      expect(await offsetsOf(logs, 1)).toEqual([0]);
-    }
-  });
+    test("a gap in a replica's entries is a lost tail until the replica has caught up", async () => {
+      const [a, b, c, d] = await framesOf(0, 0, 1, 0);
+      expect(lostOf(await restartWith(a!, flipped(b!), c!, d!))).toEqual([0]);
+      const logs = await restart();
+      expect(lostOf(logs)).toEqual([0]);
+      expect([await offsetsOf(logs), await offsetsOf(logs, 1)]).toEqual([[0], [0]]);
+      await written(logs, 2);
+      expect(lostOf(await restart())).toEqual([]);
+    });
 
-  test("an illegible frame counts against every replica without a later entry", async () => {
-    const [a, b, c] = await framesOf(0, 1, 2);
-    expect(lostOf(await restartWith(a!, b!.fill(0), c!))).toEqual([0, 1]);
-  });
+    test("a gap is a loss although no bad frame is left", async () => {
+      const [a, , c] = await framesOf(0, 0, 0);
+      expect(lostOf(await restartWith(a!, c!))).toEqual([0]);
+    });
 
-  test("marks that are newer than an illegible frame name the replica", async () => {
-    const [a, b, c] = await framesOf(0, 1, 2);
-    await memory.ports.timers.sleep(TICKS_MS);
-    expect(lostOf(await restartWith(a!, b!.fill(0), c!))).toEqual([1]);
-  });
+    test("a replica whose last entry is damaged is lost, and the others are not", async () => {
+      const [a, b, c, d] = await framesOf(0, 1, 1, 2);
+      journalFiles()[0]!.content = concatBytes([a!, b!, flipped(c!), d!]);
+      const defects = [];
+      for await (const found of verifyDirectory(memory.restart("crash"), "/data")) {
+        defects.push(found.defects.length);
+      }
+      expect(defects).toEqual([0, 1, 0]);
+      // This start ends before it verifies a log.
+      await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
+      expect(lostOf(await restart())).toEqual([1]);
+    });
 
-  test.each<[string, (last: Uint8Array, first: Uint8Array) => Uint8Array[]]>([
-    ["lacks its end", (last) => [last.subarray(0, 60)]],
-    ["lacks its beginning", (last) => [last.fill(0, 0, 8)]],
-    ["is followed by a stale frame", (last, first) => [last.subarray(0, 60), first]],
-    [
-      "is followed by a frame of an earlier journal id",
-      (last) => {
-        const [entry] = decodeFrames(last, crc32c).entries;
-        return [last.subarray(0, 60), encodeFrame([{ ...entry!, journalId: 1 }], crc32c)];
-      },
-    ],
-  ])("a last frame that %s is no loss", async (_, torn) => {
-    const [a, b, c] = await framesOf(0, 1, 1);
-    const logs = await restartWith(a!, b!, ...torn(c!, a!));
-    expect(lostOf(logs)).toEqual([]);
-    expect([await offsetsOf(logs), await offsetsOf(logs, 1)]).toEqual([[0], [0]]);
-  });
-});
+    test("the same holds for a log that has written to its segment since its mark", async () => {
+      const logs = await start();
+      const log = await logs.open(replica(), TOPIC_CONFIG);
+      log.append([makeBatch({ baseOffset: 0, valueBytes: 100_000 })]);
+      await log.flush();
+      await written(logs, 1);
+      await written(logs, 1, { partition: 1 });
+      expect(lostOf(await restartWith(flipped(journalFiles()[0]!.content, 0)))).toEqual([0]);
+    });
+
+    test("a damaged byte anywhere in a frame is noticed", async () => {
+      for (let at = 0, size = 1; at < size; at++) {
+        memory.dispose();
+        memory = createMemoryPorts();
+        const [a, b, c] = await framesOf(0, 0, 1);
+        size = b!.length;
+        const logs = await restartWith(a!, flipped(b!, at), c!);
+        expect(lostOf(logs), `byte ${at}`).toEqual([0]);
+        expect(await offsetsOf(logs, 1)).toEqual([0]);
+      }
+    });
+
+    test("an illegible frame counts against every replica without a later entry", async () => {
+      const [a, b, c] = await framesOf(0, 1, 2);
+      expect(lostOf(await restartWith(a!, b!.fill(0), c!))).toEqual([0, 1]);
+    });
+
+    test("a stale frame in place of a lost one does not shift the blame", async () => {
+      const [a, , c] = await framesOf(0, 1, 2);
+      expect(lostOf(await restartWith(a!, asStale(a!), c!))).toEqual([0, 1]);
+    });
+
+    test("marks that are newer than an illegible frame name the replica", async () => {
+      const [a, b, c] = await framesOf(0, 1, 2);
+      await memory.ports.timers.sleep(TICKS_MS);
+      expect(lostOf(await restartWith(a!, b!.fill(0), c!))).toEqual([1]);
+    });
+
+    test.each<[string, (last: Uint8Array, first: Uint8Array) => Uint8Array[]]>([
+      ["lacks its end", (last) => [last.subarray(0, 60)]],
+      ["has another generation", (last) => [asStale(last)]],
+      ["holds a frame of another generation", (last) => [last.subarray(0, 100), asStale(last)]],
+      ["lacks its beginning", (last) => [last.fill(0, 0, 8)]],
+      ["is followed by a stale frame", (last, first) => [last.subarray(0, 60), first]],
+      [
+        "is followed by a frame of an earlier journal id",
+        (last) => {
+          const [entry] = decodeFrames(last, crc32c, generation()).entries;
+          return [
+            last.subarray(0, 60),
+            encodeFrame([{ ...entry!, journalId: 1 }], crc32c, generation()),
+          ];
+        },
+      ],
+    ])("a last frame that %s is no loss", async (_, torn) => {
+      const [a, b, c] = await framesOf(0, 1, 1);
+      const logs = await restartWith(a!, b!, ...torn(c!, a!));
+      expect(lostOf(logs)).toEqual([]);
+      expect([await offsetsOf(logs), await offsetsOf(logs, 1)]).toEqual([[0], [0]]);
+    });
+  },
+);
 
 describe("a replica's directory that is moved to another log directory", () => {
   async function move(from: string, to: string): Promise<void> {
@@ -481,8 +592,10 @@ test.each(upTo(12))(
     const appended: Batch[][] = [[], [], [], []];
     const identities = (batches: readonly Batch[]) =>
       batches.map(({ header }) => [header.baseOffset, header.leaderEpoch, header.crc]);
+    if (seed % 2 === 0) format = JOURNAL_METADATA_VERSION;
     let logs = await start(size());
     for (let step = 0; step < 250; step++) {
+      if (step === 150) await logs.raiseFormat(REUSED_JOURNAL_METADATA_VERSION);
       const partition = prng.below(appended.length);
       const batches = appended[partition]!;
       const log = await logs.open(replica(partition), config);

@@ -5,6 +5,7 @@ import { type Batch, lastOffset } from "../../../../src/core/record/batch.ts";
 import { decodeChecked } from "../../../../src/server/storage/directory/checked-value.ts";
 import { parseDirectoryName } from "../../../../src/server/storage/directory/replica-names.ts";
 import type { ReplicaHead } from "../../../../src/server/storage/directory/replica-states.ts";
+import { parseFileName } from "../../../../src/server/storage/journal/file-names.ts";
 import { decodeFrames } from "../../../../src/server/storage/journal/frames.ts";
 import { LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
 import type { SimDisk } from "../../../../src/simulation/world/disk/sim-disk.ts";
@@ -71,7 +72,8 @@ export class ObservedJournal {
     if (file?.type !== "file") return [];
     const added = file.content.slice(fromBytes);
     const found: ObservedEntry[] = [];
-    for (const { replica, journalId, batch } of decodeFrames(added, crc32c).entries) {
+    const { entries } = decodeFrames(added, crc32c, parseFileName(path)?.generation);
+    for (const { replica, journalId, batch } of entries) {
       const end = lastOffset(batch.header) + 1;
       const start = this.#heads.get(replica)?.logStartOffset ?? 0;
       if (journalId !== this.#idOf(replica) || end <= start) continue;

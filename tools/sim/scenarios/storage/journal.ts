@@ -1,6 +1,7 @@
 /** The journal that a directory's partitions share. The other scenarios run without it. */
 
-import { flipLastFrame } from "../../faults/journal-damage.ts";
+import type { PlainFileNode } from "../../../../src/simulation/world/disk/disk-tree.ts";
+import { flipLastFrame, journalFiles } from "../../faults/journal-damage.ts";
 import { isInJournalOnly } from "../../observers/logs/observed-journal.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
@@ -10,6 +11,10 @@ const SHAPE = { ...DEDICATED_CONTROLLER, overrides: { journalMaxBytes: 2 ** 26 }
 
 function journaledCount(script: Script, id: number): number {
   return script.log(id)?.batches.filter(isInJournalOnly).length ?? 0;
+}
+
+function filesOf(script: Script, id: number): readonly PlainFileNode[] {
+  return journalFiles(script.broker(id).node.disk);
 }
 
 async function restartAll(script: Script): Promise<void> {
@@ -114,15 +119,20 @@ const failedWrite = scenario(
 
 const fillsUp = scenario(
   "journal-fills-up",
-  "a small journal moves its records to the segment and removes its files: they survive a power loss",
+  "a small journal moves its records to the segment and frees its files: they survive a power loss",
   { ...SHAPE, overrides: { journalMaxBytes: 5_000 } },
   async (script) => {
-    const values = Array.from({ length: 12 }, (_, index) => `m${index}`);
-    await script.produce(...values);
-    await script.until("A's records are in its segment", () => journaledCount(script, A) === 0);
+    const values: string[] = [];
+    while (values.length === 0 || journaledCount(script, A) > 0) {
+      script.expect("A's records move to its segment", values.length < 12);
+      const value = `m${values.length}`;
+      values.push(value);
+      await script.produce(value);
+      await script.wait(1_100);
+    }
     await script.wait(100);
-    const files = script.broker(A).node.disk.list("/data/journal");
-    script.expect("only the open file and the next one are left", files.length <= 2, `${files}`);
+    const files = filesOf(script, A).filter(({ content }) => content.length > 0);
+    script.expect("only the open file still has frames", files.length <= 1, `${files.length}`);
     await script.produce("last");
     await restartAll(script);
     script.expectEqual("every record is there", await script.everything(), [...values, "last"]);
@@ -135,7 +145,7 @@ const backgroundStore = scenario(
   // The files are small, so that those with stored records are removed.
   { ...SHAPE, overrides: { journalMaxBytes: 300_000 } },
   async (script) => {
-    const values = Array.from({ length: 700 }, (_, index) => `m${index}`);
+    const values = Array.from({ length: 850 }, (_, index) => `m${index}`);
     const producer = script.clients.producer();
     for (const value of values) {
       // The first write to the segment then overlaps several writes to the journal.
@@ -149,6 +159,29 @@ const backgroundStore = scenario(
   },
 );
 
+const reuse = scenario(
+  "journal-reuse",
+  "all replicas lose power while their journal files have stale frames: none counts as a record or as damage",
+  { ...SHAPE, overrides: { journalMaxBytes: 16_000 } },
+  async (script) => {
+    const values: string[] = [];
+    const isHalfOverwritten = ({ content, stale }: PlainFileNode): boolean =>
+      content.length > 0 && 2 * content.length < (stale?.length ?? 0);
+    for (let round = 1; round <= 3; round++) {
+      while (!filesOf(script, A).some(isHalfOverwritten)) {
+        script.expect("a file is reused", values.length < 100 * round);
+        const value = `m${values.length}`.padEnd(10 + ((values.length * 37) % 150), ".");
+        values.push(value);
+        await script.produce(value);
+      }
+      await restartAll(script);
+      script.expectEqual("every record is there once", await script.everything(), values);
+      const bytes = filesOf(script, A).reduce((sum, { content }) => sum + content.length, 0);
+      script.expect("no stale frame is taken over", bytes < 4_000, `${bytes}`);
+    }
+  },
+);
+
 export const JOURNAL_SCENARIOS: readonly Scenario[] = [
   powerLoss,
   truncation,
@@ -156,4 +189,5 @@ export const JOURNAL_SCENARIOS: readonly Scenario[] = [
   failedWrite,
   fillsUp,
   backgroundStore,
+  reuse,
 ];

@@ -1,7 +1,8 @@
 /**
  * Keeps a log's most recent batches in memory, contiguous up to the log end. Followers and
  * consumers at the tail read them without disk access, even before they are written. Unwritten
- * batches are never evicted; the append queue limits their size.
+ * batches are never evicted; the append queue limits their size. Batches that went to the journal are
+ * read from there.
  */
 import type { Offset } from "../../../../core/model/ids.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
@@ -22,13 +23,13 @@ export function cost(batch: Batch): number {
 }
 
 /**
- * The shared budget of a broker's tail caches. The least recently appended log is evicted first.
+ * The shared budget of a broker's tail caches. The least recently written log is evicted first.
  */
 export class TailBudget {
   readonly #limitBytes: number;
-  /** In order of last append. */
+  /** Those that may have batches to evict, in order of last write. */
   readonly #caches = new Set<TailCache>();
-  /** Appended to since the last `trimIdle`. */
+  /** Written to since the last `trimIdle`. */
   readonly #busy = new Set<TailCache>();
   #bytes = 0;
 
@@ -40,19 +41,24 @@ export class TailBudget {
     return this.#bytes;
   }
 
-  grow(cache: TailCache, bytes: number): void {
+  grow(bytes: number): void {
     this.#bytes += bytes;
-    this.#caches.delete(cache);
-    this.#caches.add(cache);
-    this.#busy.add(cache);
     if (this.#bytes <= this.#limitBytes) return;
-    for (const other of this.#caches) {
-      other.evict(this.#bytes - this.#limitBytes);
+    for (const cache of this.#caches) {
+      cache.evict(this.#bytes - this.#limitBytes);
       if (this.#bytes <= this.#limitBytes) return;
+      // The rest is unwritten. With thousands of such caches, each append would visit them all.
+      this.#caches.delete(cache);
     }
   }
 
-  /** Shrinks the caches that had no append since the previous call to `IDLE_BYTES`. */
+  written(cache: TailCache): void {
+    this.#caches.delete(cache);
+    this.#caches.add(cache);
+    this.#busy.add(cache);
+  }
+
+  /** Shrinks the caches that had no write since the previous call to `IDLE_BYTES`. */
   trimIdle(): void {
     for (const cache of this.#caches) {
       if (!this.#busy.has(cache)) cache.evict(cache.bytes - IDLE_BYTES);
@@ -91,14 +97,25 @@ export class TailCache {
   push(batch: Batch): void {
     this.#batches.push(batch);
     this.#bytes += cost(batch);
-    this.#budget.grow(this, cost(batch));
+    this.#budget.grow(cost(batch));
     if (this.#bytes > this.#limitBytes) this.evict(this.#bytes - this.#limitBytes);
   }
 
   /** Records that all batches below `offset` are in the store and may be evicted. */
   writtenUpTo(offset: Offset): void {
+    let index = this.#find(this.#writtenEnd);
     this.#writtenEnd = offset;
+    if (this.count === 0) return;
+    const written = this.#batches.slice(index, this.#find(offset)) as Batch[];
+    for (const batch of unpinned(written)) this.#batches[index++] = batch;
+    this.#budget.written(this);
     if (this.#bytes > this.#limitBytes) this.evict(this.#bytes - this.#limitBytes);
+  }
+
+  /** Forgets the batches below `offset`, which are written. */
+  dropBelow(offset: Offset): void {
+    this.#writtenEnd = offset;
+    this.evict(this.#bytes);
   }
 
   /** Evicts the oldest written batches, until `bytes` are freed or none is left. */
@@ -187,7 +204,7 @@ export class TailCache {
  * network buffer alive while it is cached. Views of the same buffer are counted together, because
  * any one of them keeps the buffer alive.
  */
-export function unpinned(batches: readonly Batch[]): readonly Batch[] {
+function unpinned(batches: readonly Batch[]): readonly Batch[] {
   let wasteful = false;
   const used = new Map<ArrayBufferLike, number>();
   for (const { bytes } of batches) {

@@ -22,8 +22,7 @@ import {
 import { type Batch, isTransactional, lastOffset } from "../../../../core/record/batch.ts";
 import { rollAfterMs } from "../../cleaner/cleanable.ts";
 import type { ReplicaHead } from "../../directory/replica-states.ts";
-import type { JournaledBatch } from "../../journal/journal.ts";
-import { writeOf } from "../../segments/entries.ts";
+import { type BatchToStore, writeOf } from "../../segments/entries.ts";
 import { barrier, type Segment } from "../../segments/segment.ts";
 import { Serial } from "../../serial.ts";
 import type { Checkpoint } from "../checkpoint.ts";
@@ -31,24 +30,25 @@ import type { LogContext, SharedResources } from "../log-context.ts";
 import type { LogHealth } from "../log-health.ts";
 import type { LogState } from "../log-state.ts";
 import type { StoredReads } from "../read/stored-reads.ts";
-import { unpinned } from "../read/tail-cache.ts";
 import { AppendQueue, assertCapacity, type QueuedBatch } from "./append-queue.ts";
 import { FlushPolicy, isStrict } from "./flush-policy.ts";
 import { observeWrite } from "./write-times.ts";
 
 /** The largest single write. LevelDB copies a write whole, so a larger one only costs memory. */
 const WRITE_BYTES = 2 * 1024 * 1024;
-/** From this size on, a write is worth its own fsync, and the journal would write it twice. */
-const JOURNAL_WRITE_BYTES = 64 * 1024;
-/** With this much memory in the journal, a log's next write goes to its segment. */
-const JOURNALED_BYTES_MAX = 512 * 1024;
-/** The same for this many batches. */
-const JOURNALED_BATCHES_MAX = 768;
+/** From this size on, a batch is worth its own fsync, and the journal would write it twice. */
+const LARGE_BATCH_BYTES = 64 * 1024;
+/** The same for a write of smaller batches. */
+const JOURNAL_WRITE_BYTES = 256 * 1024;
+/** With this much in the journal, a log stores it in the background. */
+const STORE_AT = { bytes: 512 * 1024, count: 384 } as const;
+/** With this much in the journal, a log's next write goes to its segment. */
+const JOURNALED_MAX = { bytes: 768 * 1024, count: 1_536 } as const;
 /**
- * Before it reaches those limits, a log stores its journaled batches in the background. Building that
- * write blocks the event loop, so it is small unless it must pay for opening the database.
+ * The tail cache drops what the journal holds, except for this many writes after a large one. It has
+ * no gaps, so it would have to drop the large batches too.
  */
-const STORE_AT = { bytes: 256 * 1024, openCount: 128, closedCount: 384 } as const;
+const CACHED_WRITES_COUNT = 8;
 /** After this long without an append, a log is marked clean and its cache is released. */
 const IDLE_MS = 60_000;
 
@@ -78,6 +78,7 @@ export class LogWriter {
   #storing: Promise<void> | undefined;
   #lastAppendMs: number;
   #hasTransactions = false;
+  #cachedWritesCount = 0;
 
   /** `onDurable` is called after `durableEndOffset` has advanced. */
   constructor(parts: LogParts, shared: SharedResources, onDurable: () => void) {
@@ -122,7 +123,7 @@ export class LogWriter {
   append(batches: readonly Batch[]): void {
     assertCapacity(this.#context, this.#queue, batches);
     const { clock } = this.#context.ports;
-    for (const batch of unpinned(batches)) this.#enqueue(batch, clock.wallMs());
+    for (const batch of batches) this.#enqueue(batch, clock.wallMs());
     this.#lastAppendMs = clock.monotonicMs();
     this.#wake();
   }
@@ -164,10 +165,13 @@ export class LogWriter {
   }
 
   /** Carries out the next queued item. Other parts may call this only within `exclusively`. */
-  async writeNext(): Promise<void> {
-    if (!this.#health.isUsable) return;
+  writeNext(): Promise<void> {
+    if (!this.#health.isUsable) return Promise.resolve();
+    return this.#fitsJournal() ? this.#writeToJournal() : this.#writeOther();
+  }
+
+  async #writeOther(): Promise<void> {
     const next = this.#queue.peek();
-    if (next?.type === "batch" && this.#fitsJournal()) return this.#writeToJournal();
     if (this.#storing !== undefined) return this.#storing.then(() => this.writeNext());
     if (next === undefined) return this.#writeBarrier();
     if (next.type === "checkpoint") {
@@ -205,6 +209,14 @@ export class LogWriter {
       await this.#becomeClean();
       void this.#context.pool.close(this.#state.layout.active.path);
     });
+  }
+
+  /** Stores journaled batches because the journal needs the space, while appends go on. */
+  async relieveJournal(): Promise<void> {
+    await this.#serial.run(async () => {
+      if (this.#health.isUsable) void this.#storeInBackground();
+    });
+    await this.#storing;
   }
 
   /** Resolves when the writer is idle, which includes after a failure. */
@@ -304,14 +316,16 @@ export class LogWriter {
   #fitsJournal(): boolean {
     const { directory, key } = this.#context;
     const { journal } = directory;
+    const next = this.#queue.peek();
     return (
+      next?.type === "batch" &&
+      next.batch.bytes.length < LARGE_BATCH_BYTES &&
       directory.formatVersion >= JOURNAL_METADATA_VERSION &&
       isStrict(this.#state.config) &&
       // The journal's sync does not cover earlier writes to the segment.
       this.flushedEnd === this.#writtenEnd &&
       this.#queue.bytes < JOURNAL_WRITE_BYTES &&
-      journal.memoryBytesOf(key) < JOURNALED_BYTES_MAX &&
-      journal.batchesOf(key).length < JOURNALED_BATCHES_MAX &&
+      !reaches(journal.heldBy(key), JOURNALED_MAX) &&
       journal.hasSpace
     );
   }
@@ -328,37 +342,46 @@ export class LogWriter {
       state.head = { ...state.head, journalId, inheritedProducersBelow };
       await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
       if (!this.#health.isUsable) return;
-    } else this.#storeInBackground();
+    } else this.#storeIfDue();
     const run = this.#queue.takeRun(JOURNAL_WRITE_BYTES);
     await directory.journal.append(key, journalId, run);
     if (!this.#health.isUsable) return;
     this.#queue.settled(bytesOf(run));
-    this.#advance(lastOffset((run.at(-1) as QueuedBatch).batch.header) + 1, true);
+    const end = lastOffset((run.at(-1) as QueuedBatch).batch.header) + 1;
+    if (this.#cachedWritesCount > 0) this.#cachedWritesCount--;
+    else state.cache.dropBelow(end);
+    this.#advance(end, true);
   }
 
-  /**
-   * Moves the journaled batches to the segment if that is due, while appends go on to the journal.
-   * Logs under the same load are due together, so they take turns.
-   */
-  #storeInBackground(): void {
-    const { directory, key, pool, ports } = this.#context;
-    const { journal } = directory;
-    if (directory.isStoringJournal) return;
-    const isOpen = pool.has(this.#state.layout.active.path);
-    const isDue =
-      journal.batchesOf(key).length >= (isOpen ? STORE_AT.openCount : STORE_AT.closedCount) ||
-      journal.memoryBytesOf(key) >= STORE_AT.bytes;
-    if (!isDue) return;
+  /** Logs under the same load are due together, so they take turns. */
+  #storeIfDue(): void {
+    const { directory, key } = this.#context;
+    if (directory.isStoringJournal || !reaches(directory.journal.heldBy(key), STORE_AT)) return;
     directory.isStoringJournal = true;
-    this.#storing = this.#writeToSegment(0)
+    void this.#storeInBackground().finally(() => {
+      directory.isStoringJournal = false;
+    });
+  }
+
+  /** Moves journaled batches to the segment, while appends go on to the journal. Never rejects. */
+  async #storeInBackground(): Promise<void> {
+    const { directory, key, ports } = this.#context;
+    const held = directory.journal.heldBy(key);
+    if (held === undefined || this.#storing !== undefined) return;
+    // Followers and consumers are about to read the uncommitted batches, so a few may stay in memory.
+    const committedCount = held.countBelow(this.#state.savedHighWatermark);
+    this.#storing = this.#writeToSegment(
+      0,
+      2 * committedCount > held.count ? committedCount : held.count,
+    )
       .catch((error: unknown) => {
         if (error instanceof AssertionError) ports.fatal(`log writer of ${key} failed`, error);
         else this.#health.fail(error);
       })
       .finally(() => {
-        directory.isStoringJournal = false;
         this.#storing = undefined;
       });
+    await this.#storing;
   }
 
   /**
@@ -375,8 +398,8 @@ export class LogWriter {
     if (fitsJournal && this.#health.isUsable) await this.#writeToJournal();
   }
 
-  /** Writes the journaled batches, and about `queuedBytes` of the queued ones. */
-  async #writeToSegment(queuedBytes: number): Promise<void> {
+  /** Writes the journaled batches or the first of them, and about `queuedBytes` of the queued ones. */
+  async #writeToSegment(queuedBytes: number, journaledCount?: number): Promise<void> {
     if (this.#state.head.cleanEnd !== null) await this.#becomeDirty();
     const { ports, pool, directory, key } = this.#context;
     // An older release would write checkpoints without the open transactions. The cluster's level
@@ -391,7 +414,8 @@ export class LogWriter {
       await directory.states.commit([{ type: "head", replica: key, head: this.#state.head }]);
     }
     this.#health.assertUsable();
-    const journaled = [...directory.journal.batchesOf(key)];
+    const held = directory.journal.heldBy(key);
+    const journaled = held?.toStore(journaledCount ?? held.count) ?? [];
     const run = queuedBytes > 0 ? this.#queue.takeRun(queuedBytes) : [];
     const segment = run[0]?.segment ?? this.#state.layout.before(this.#writtenEnd);
     assert(segment !== undefined, "journaled batches belong to a segment");
@@ -401,7 +425,7 @@ export class LogWriter {
     }
     const stored = [...journaled, ...run];
     const { operations, bytes, messages } = writeOf(stored, this.#context);
-    const end = lastOffset((stored.at(-1) as JournaledBatch).batch.header) + 1;
+    const end = lastOffset((stored.at(-1) as BatchToStore).batch.header) + 1;
     const sync =
       syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
     const startedMs = ports.clock.monotonicMs();
@@ -412,6 +436,7 @@ export class LogWriter {
     directory.noteWritten(bytes);
     if (run.length === 0) return;
     this.#queue.settled(bytesOf(run));
+    if (bytesOf(run) >= LARGE_BATCH_BYTES) this.#cachedWritesCount = CACHED_WRITES_COUNT;
     if (!sync) this.#flushes.written(end, messages, this.#state.config);
     this.#advance(end, sync);
   }
@@ -518,6 +543,13 @@ export class LogWriter {
     state.head = head;
     await directory.states.commit([...changes, { type: "head", replica: key, head }]);
   }
+}
+
+function reaches(
+  held: { readonly memoryBytes: number; readonly count: number } | undefined,
+  limit: { readonly bytes: number; readonly count: number },
+): boolean {
+  return held !== undefined && (held.memoryBytes >= limit.bytes || held.count >= limit.count);
 }
 
 function bytesOf(run: readonly QueuedBatch[]): number {

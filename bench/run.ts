@@ -6,6 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { Command } from "commander";
 import { type ComparisonFlags, isComparison, runComparison } from "./peers/command.ts";
+import { PEERS } from "./peers/compare.ts";
 import { PAIRED_ROWS } from "./peers/rows.ts";
 import { type Figure, jsonOf, tableOf } from "./report.ts";
 import { cleaner } from "./workloads/cleaner.ts";
@@ -50,7 +51,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -70,7 +71,12 @@ const program = new Command("bench")
   .option("--seconds <n>", "with rows: length of a sample (default: 4)")
   .option(
     "--warm-seconds <n>",
-    "with rows: warm-up (default: 12); with --peers: cap on each cluster's warm-up (default: 200)",
+    "with rows: warm-up (default: 12); with --peers: limit on each cluster's warm-up (default: 1200)",
+  )
+  .option("--kafka-warm-seconds <n>", "limit on Kafka's warm-up (default: --warm-seconds)")
+  .option(
+    "--against <peers...>",
+    `with --peers: run the loads only on Ottla and these: ${PEERS.join(" ")}`,
   )
   .option("--set <key=value...>", "with rows: broker settings for this build")
   .option(
@@ -85,7 +91,11 @@ const program = new Command("bench")
     "1",
   )
   .option("--svg <file>", "with --peers: also write a chart to this file")
-  .option("--write-docs", "with --peers: also put the tables into docs/performance.md")
+  .option("--write-docs", "with --peers: publish the results when the run ends")
+  .option(
+    "--publish <files...>",
+    "measure nothing; put saved results of --peers into bench/results, docs/performance.md and the README",
+  )
   .parse();
 const options = program.opts<Options>();
 if (isComparison(options)) process.exit(await runComparison(options));

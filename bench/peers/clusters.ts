@@ -1,5 +1,5 @@
 /** Starts and stops the clusters that are measured. */
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -44,11 +44,10 @@ export async function startBuild(build: Build, brokers = 3, secure = false): Pro
 export async function startOttla(build: Build, brokers = 3): Promise<RunningCluster> {
   const cluster = await startBuild(build, brokers);
   const pids = new Map(cluster.brokerIds.map((id) => [id, cluster.pidOf(id) as number]));
-  const manifest = readFileSync(join(build.directory, "package.json"), "utf8");
   return {
     addresses: cluster.kafkaBootstrapServers,
     pids,
-    version: (JSON.parse(manifest) as { readonly version: string }).version,
+    version: versionOf(build),
     async restart(id) {
       await cluster.startBroker(id);
       pids.set(id, cluster.pidOf(id) as number);
@@ -56,6 +55,18 @@ export async function startOttla(build: Build, brokers = 3): Promise<RunningClus
     // Node writes a profile only when it exits normally.
     stop: () => cluster.stop({ graceful: build.nodeArguments !== undefined }),
   };
+}
+
+/** The version of a checkout includes its commit, which tells it apart from the last release. */
+export function versionOf({ directory }: Build): string {
+  const manifest = readFileSync(join(directory, "package.json"), "utf8");
+  const { version } = JSON.parse(manifest) as { readonly version: string };
+  if (!existsSync(join(directory, ".git"))) return version;
+  const git = spawnSync("git", ["rev-parse", "--short", "HEAD"], {
+    cwd: directory,
+    encoding: "utf8",
+  });
+  return git.status === 0 ? `${version}+${git.stdout.trim()}` : version;
 }
 
 /** A cluster that is already running, and is left running. */

@@ -2,7 +2,8 @@
  * `npm run bench -- --peers`: the same loads on Ottla, Kafka and NATS. Each cluster is started and
  * warmed up once. It stays idle while the others are measured.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+
+import { writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { barsOf } from "./bars.ts";
 import {
@@ -12,8 +13,9 @@ import {
   startKafka,
   startNats,
   startOttla,
+  versionOf,
 } from "./clusters.ts";
-import { rowsOf, SIDES, type Side } from "./comparison.ts";
+import { COMPARISONS, type Row, rowsOf, SIDES, type Side } from "./comparison.ts";
 import { curvesOf } from "./curves.ts";
 import { measureGrowth } from "./growth.ts";
 import { JavaLoad } from "./java-load.ts";
@@ -23,6 +25,7 @@ import { killCoordinator, killLeader } from "./kills.ts";
 import type { LoadName } from "./loads.ts";
 import {
   busyShare,
+  compilerSeconds,
   endOnSignals,
   processorSeconds,
   residentMegabytes,
@@ -30,27 +33,26 @@ import {
   settle,
   wait,
 } from "./programs.ts";
-import {
-  compilerSecondsOf,
-  hasJit,
-  loadsOf,
-  sampleAll,
-  warmOnce,
-  warmUntilCompiled,
-} from "./rounds.ts";
+import { publish } from "./publish.ts";
+import { hasJit, loadsOf, sampleAll, warmFully, warmOnce } from "./rounds.ts";
 import { FRESH_ROWS, LOAD_NAMES, needsJava, PAIRED_ROWS } from "./rows.ts";
 import { type Generators, Subject } from "./subject.ts";
-import { curvesTable, jsonOf, markdownOf, ratiosTable, withSection } from "./tables.ts";
+import { curvesTable, jsonOf, ratiosTable } from "./tables.ts";
 import { kloadProgram, launcherOf, peersHome } from "./toolchain.ts";
+import { limitOf, type WarmUpLimits } from "./warm-up.ts";
 
-export interface PeersOptions {
+export interface PeersOptions extends WarmUpLimits {
   readonly only: readonly string[];
   readonly build: Build;
   readonly rounds: number;
   /** Length of a sample. */
   readonly seconds: number;
-  /** The cap on the warm-up of Kafka, and on that of Ottla. */
-  readonly warmSeconds: number;
+  /** Names from `PEERS`. */
+  readonly against: readonly string[];
+  /** The directory of another build, which runs the same loads. */
+  readonly baseline: string | undefined;
+  /** The options that repeat this run. */
+  readonly commandLine: string;
   readonly scale: number;
   /** `host:port` of a running cluster. */
   readonly kafka: string | undefined;
@@ -60,17 +62,19 @@ export interface PeersOptions {
   readonly writeDocs: boolean;
 }
 
+export const PEERS: readonly string[] = ["kafka", "nats", "baseline"];
 export const PEERS_ROWS: readonly string[] = [...PAIRED_ROWS, "start", "kill-coordinator", "kill"];
 export const DEFAULT_PEERS_ROWS = PEERS_ROWS.filter(
   (name) => !["flush", "kill", "new-groups"].includes(name),
 );
 
-const DOCS_PAGE = "docs/performance.md";
 /** An idle machine uses less of its CPU than this. */
 const QUIET_SHARE = 0.15;
 const WARM_SAMPLE_SECONDS = 3;
 /** Time for topics, clients and `sync` around each sample. */
 const SAMPLE_OVERHEAD_SECONDS = 1.5;
+/** For the time estimate. */
+const USUAL_WARM_UP = { kafkaSeconds: 900, passes: 8 } as const;
 const IDLE_SECONDS = 2;
 
 type Starts = readonly (readonly [Side, () => Promise<RunningCluster>])[];
@@ -103,6 +107,7 @@ async function compareAll(options: PeersOptions, kload: string, journal: Journal
   const { starts, generators } = prepare(options, names, kload);
   const json = options.json ?? `${peersHome()}/results.json`;
   const versions = new Map<string, string>();
+  if (options.ottla === undefined) versions.set(SIDES.ottla, versionOf(options.build));
   journal.onChange = () => writeResults({ ...options, json }, journal, versions);
   const minutes = Math.ceil(estimateSeconds(options, names, starts) / 60);
   journal.say(`this takes about ${minutes} min; results are saved to ${json} as they come`);
@@ -117,7 +122,7 @@ async function compareAll(options: PeersOptions, kload: string, journal: Journal
         const subject = new Subject(side, await start(), generators);
         subjects.push(subject);
         const { version } = subject.cluster;
-        if (version !== undefined && side !== "sendfile")
+        if (version !== undefined)
           versions.set(SIDES[side === "natsSync" ? "nats" : side], version);
         if (side === "ottla" || side === "kafka") await awaitStart(subject, options, journal);
       });
@@ -131,32 +136,44 @@ async function compareAll(options: PeersOptions, kload: string, journal: Journal
   for (const [name, row] of Object.entries(FRESH_ROWS)) {
     if (!only.includes(name)) continue;
     await settle();
-    await journal.attempt(name, () => row.run({ ...options, journal, side: "ottla", round: 1 }));
+    // With a baseline, the row `secure` would leave Kafka out.
+    const context = { ...options, baseline: undefined, journal, side: "ottla", round: 1 } as const;
+    await journal.attempt(name, () => row.run(context));
   }
-  process.stdout.write(`${[ratiosTable(rowsOf(journal.samples)), ...journal.notes].join("\n")}\n`);
+  process.stdout.write(`${[ratiosTable(measuredRows(journal)), ...journal.notes].join("\n")}\n`);
+  if (options.writeDocs) await journal.attempt(`publishing ${json}`, async () => publish(json));
+}
+
+/** Leaves out the comparisons with clusters that are not part of the run. */
+function measuredRows({ samples }: Journal): readonly Row[] {
+  const sides = new Set(samples.map(({ side }) => side));
+  return rowsOf(
+    samples,
+    COMPARISONS.filter(({ theirs = "ottla" }) => sides.has(theirs)),
+  );
 }
 
 /** Chooses the clusters that the rows need, and installs what is missing. */
 function prepare(
-  { only, build, kafka, ottla }: PeersOptions,
+  { only, build, kafka, ottla, against, baseline }: PeersOptions,
   names: readonly LoadName[],
   kload: string,
 ): { readonly starts: Starts; readonly generators: Generators } {
   const uses = (side: Side) => loadsOf({ side }, names).length > 0;
-  const withKafka = uses("kafka") || only.includes("start") || only.includes("kill");
+  const needsBoth = only.includes("start") || only.includes("kill");
+  const withKafka = against.includes("kafka") && (uses("kafka") || needsBoth);
   const withJava = needsJava(names) || only.includes("kill-coordinator");
   const script = withJava || (withKafka && kafka === undefined) ? launcherOf("kafka") : "";
-  const nats = uses("natsSync") ? launcherOf("nats") : undefined;
+  const nats = against.includes("nats") && uses("natsSync") ? launcherOf("nats") : undefined;
   const starts: Starts[number][] = [];
-  if (withKafka || withJava || uses("ottla")) {
+  if (needsBoth || withJava || uses("ottla")) {
     starts.push(["ottla", () => (ottla === undefined ? startOttla(build) : attach(ottla))]);
   }
   if (withKafka) {
     starts.push(["kafka", () => (kafka === undefined ? startKafka(script) : attach(kafka))]);
   }
-  if (uses("sendfile") && ottla === undefined) {
-    const properties = { ...build.properties, "socket.sendfile.enable": "true" };
-    starts.push(["sendfile", () => startOttla({ ...build, properties })]);
+  if (baseline !== undefined && uses("baseline")) {
+    starts.push(["baseline", () => startOttla({ directory: baseline })]);
   }
   if (nats !== undefined) {
     starts.push(["natsSync", () => startNats(nats, true)]);
@@ -170,14 +187,14 @@ function estimateSeconds(
   names: readonly LoadName[],
   starts: Starts,
 ): number {
-  const { only, rounds, seconds, warmSeconds, scale } = options;
+  const { only, rounds, seconds, scale } = options;
   let total = only.includes("kill") ? 35 : 0;
   if (only.includes("kill-coordinator")) total += rounds * 7;
   for (const [side] of starts) {
     const count = loadsOf({ side }, names).length;
     const pass = count * (Math.min(seconds, WARM_SAMPLE_SECONDS) + SAMPLE_OVERHEAD_SECONDS);
-    // Kafka's compilers take about as long as the cap, and Ottla's about two passes.
-    const expected = side === "kafka" ? warmSeconds : Math.min(warmSeconds, 2 * pass);
+    const usual = side === "kafka" ? USUAL_WARM_UP.kafkaSeconds : USUAL_WARM_UP.passes * pass;
+    const expected = Math.min(limitOf(side, options), usual);
     total += side === "kafka" ? 20 : 3;
     total += count > 0 && hasJit({ side }) ? Math.max(pass, expected) : pass;
     total += rounds * count * (seconds + SAMPLE_OVERHEAD_SECONDS);
@@ -215,13 +232,12 @@ async function sampleLoads(
     if (subject === undefined) continue;
     journal.say(`warming up ${SIDES[subject.side]}`);
     if (!hasJit(subject)) await warmOnce(subject, names, warmUp);
-    else await warmUntilCompiled(subject, names, { ...warmUp, capSeconds: options.warmSeconds });
+    else await warmFully(subject, names, warmUp);
   }
   await journal.attempt("idle CPU", () => noteIdleCpu(subjects, journal));
   const began = performance.now();
-  const compiled = subjects
-    .filter((subject) => hasJit(subject) && subject.pids.length > 0)
-    .map((subject) => [subject, compilerSecondsOf(subject)] as const);
+  const jvms = kafka?.pids ?? [];
+  const compiled = compilerSeconds(jvms);
   for (let round = 1; round <= rounds; round++) {
     journal.say(`round ${round} of ${rounds}`);
     for (const name of names) await sampleAll(subjects, name, { ...options, round });
@@ -229,10 +245,9 @@ async function sampleLoads(
     if (round < rounds) journal.say(`about ${Math.round(left)} s of rounds to go`);
   }
   const seconds = (performance.now() - began) / 1e3;
-  for (const [subject, before] of compiled) {
-    const share = Math.round((100 * (compilerSecondsOf(subject) - before)) / seconds);
-    journal.note(`During the rounds, ${SIDES[subject.side]}'s compilers used ${share}% of a core.`);
-  }
+  if (jvms.length === 0) return;
+  const share = Math.round((100 * (compilerSeconds(jvms) - compiled)) / seconds);
+  journal.note(`During the rounds, Kafka's JIT compilers used ${share}% of a core.`);
 }
 
 async function noteIdleCpu(subjects: readonly Subject[], journal: Journal): Promise<void> {
@@ -270,11 +285,12 @@ async function killBrokers(
 }
 
 function writeResults(
-  { rounds, seconds, scale, json, svg, writeDocs }: PeersOptions & { readonly json: string },
-  { samples, notes, failures }: Journal,
+  { rounds, seconds, scale, json, svg, commandLine }: PeersOptions & { readonly json: string },
+  journal: Journal,
   versions: ReadonlyMap<string, string>,
 ): void {
-  const rows = rowsOf(samples);
+  const { samples, notes, failures } = journal;
+  const rows = measuredRows(journal);
   const caption = [
     [...versions].map((entry) => entry.join(" ")).join(", "),
     `${cpus().length} cores, ${rounds} ${rounds === 1 ? "round" : "rounds"} of ${seconds} s samples`,
@@ -284,6 +300,7 @@ function writeResults(
     .join("; ");
   const facts = {
     caption,
+    options: commandLine,
     rounds,
     scale,
     versions: Object.fromEntries(versions),
@@ -291,10 +308,6 @@ function writeResults(
   };
   writeFileSync(json, `${jsonOf(rows, samples, { ...facts, notes, failures })}\n`);
   if (svg !== undefined) writeFileSync(svg, barsOf(rows, caption));
-  if (writeDocs && rows.length > 0) {
-    const section = markdownOf(rows, caption, notes);
-    writeFileSync(DOCS_PAGE, withSection(readFileSync(DOCS_PAGE, "utf8"), section));
-  }
 }
 
 function machine(): Readonly<Record<string, string | number>> {

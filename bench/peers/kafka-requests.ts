@@ -1,4 +1,5 @@
 /** The Kafka requests that set up and inspect a cluster. Every cluster gets the same ones. */
+import { randomBytes } from "node:crypto";
 import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
 import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
 import type { RequestInputs, Responses } from "../../src/core/kafka-wire/messages.ts";
@@ -77,6 +78,53 @@ export async function transactionCoordinatorOf(
   return nodeId;
 }
 
+/** A broker, and partitions that it leads. */
+export interface Leader {
+  readonly address: string;
+  readonly partitions: readonly number[];
+}
+
+/** Resolves once all leaders serve their partitions. Kafka lists a leader before it opens the log. */
+export async function leadersOf(
+  addresses: readonly string[],
+  name: string,
+): Promise<readonly Leader[]> {
+  const late = performance.now() + WITHIN_MS;
+  while (performance.now() < late) {
+    const { brokers, topics } = await describe(addresses[0] as string, name);
+    const all = topics[0]?.partitions ?? [];
+    const leaders = brokers
+      .map(({ nodeId, host, port }) => ({
+        address: `${host}:${port}`,
+        partitions: all
+          .filter(({ leaderId }) => leaderId === nodeId)
+          .map((each) => each.partitionIndex),
+      }))
+      .filter(({ partitions }) => partitions.length > 0);
+    let served = 0;
+    for (const leader of leaders) served += await servedCount(leader, name);
+    if (served > 0 && served === all.length) return leaders;
+    await pause(PERIOD_MS + all.length);
+  }
+  throw new Error(`the leaders of topic ${name} are not ready after ${WITHIN_MS} ms`);
+}
+
+async function servedCount(leader: Leader, name: string): Promise<number> {
+  const partitions = leader.partitions.map((partitionIndex) => ({
+    partitionIndex,
+    currentLeaderEpoch: -1,
+    timestamp: -1,
+  }));
+  const request = {
+    replicaId: -1,
+    isolationLevel: 0,
+    topics: [{ name, partitions }],
+    timeoutMs: ANSWER_MS,
+  };
+  const { topics } = await ask(leader.address, ["ListOffsets", 6], request, WITHIN_MS);
+  return topics[0]?.partitions.filter(({ errorCode }) => errorCode === 0).length ?? 0;
+}
+
 /** Id of the broker that leads partition 0. */
 export async function leaderOf(addresses: readonly string[], topic: string): Promise<number> {
   const metadata = await describe(addresses[0] as string, topic);
@@ -125,7 +173,7 @@ async function acknowledged(address: string, topic: string): Promise<boolean> {
         {
           name: topic,
           topicId: ZERO_UUID,
-          partitionData: [{ index: 0, records: oneRecord() }],
+          partitionData: [{ index: 0, records: batchOf(1, 100) }],
         },
       ],
     },
@@ -134,9 +182,13 @@ async function acknowledged(address: string, topic: string): Promise<boolean> {
   return responses[0]?.partitionResponses[0]?.errorCode === 0;
 }
 
-function oneRecord(): Uint8Array {
-  const builder = new BatchBuilder(256);
-  builder.append({ timestamp: Date.now(), key: null, value: new Uint8Array(100), headers: [] });
+/** A batch of random values without keys. */
+export function batchOf(records: number, valueBytes: number): Uint8Array {
+  const builder = new BatchBuilder(records * (valueBytes + 32) + 128);
+  const timestamp = Date.now();
+  for (let index = 0; index < records; index++) {
+    builder.append({ timestamp, key: null, value: randomBytes(valueBytes), headers: [] });
+  }
   return builder.seal({
     codec: "none",
     producerId: -1,

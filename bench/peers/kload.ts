@@ -69,6 +69,15 @@ export class Kload {
     return numberOf(output, "wholeSeconds");
   }
 
+  /**
+   * Reads a topic whose partitions have equal shares of the records, and fails on any other count.
+   * The time includes the first fetch, which is a large part of a topic with many partitions.
+   */
+  async readEvenly(topic: string, records: number): Promise<Transfer> {
+    const output = await this.#run("consume", topic, ["-n", records, "-e"]);
+    return { records: numberOf(output, "records"), seconds: numberOf(output, "wholeSeconds") };
+  }
+
   /** Sends 100-byte records at a steady rate. */
   async latency(topic: string, recordsPerSecond: number, seconds: number): Promise<Latency> {
     const flags = ["-r", recordsPerSecond, "-d", seconds, "-s", 100];

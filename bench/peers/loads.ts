@@ -1,6 +1,8 @@
 /** The loads that run on a warm cluster. One call takes one sample. */
+
 import { natsLoad } from "./clusters.ts";
 import type { Readings, Side } from "./comparison.ts";
+import { BATCHES, readSample, repeatRead, SINGLES, writeSample } from "./everyday.ts";
 import { type Latency, latencyOf, type Transfer, transferOf } from "./kload.ts";
 import type { Measured, Subject } from "./subject.ts";
 
@@ -22,6 +24,7 @@ export interface SampleOptions {
 export interface Load {
   readonly sides: readonly Side[];
   readonly needsJava?: true;
+  /** The first reading is the one that the warm-up watches. */
   sample(subject: Subject, options: SampleOptions): Promise<Readings>;
 }
 
@@ -85,22 +88,54 @@ export const LOADS = {
     needsJava: true,
     sample: async (subject, { seconds }) => ({ commits8: await commits(subject, 8, seconds) }),
   },
+  batches: {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, options) {
+      const measured = await writeSample(subject, BATCHES, options);
+      const [batches, batchesCpu] = transferFigures(measured, BATCHES.valueBytes);
+      return {
+        batches,
+        batchesCpu,
+        batchesMemory: measured.peakMegabytes,
+        batchesGenerator: measured.result.generatorCores,
+      };
+    },
+  },
+  singles: {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, options) {
+      const measured = await writeSample(subject, SINGLES, options);
+      const [singles, singlesCpu] = recordFigures(measured);
+      return { singles, singlesCpu, singlesGenerator: measured.result.generatorCores };
+    },
+  },
+  "read-batches": {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, options) {
+      const [readBatches, readBatchesCpu] = recordFigures(
+        await readSample(subject, BATCHES, options),
+      );
+      return { readBatches, readBatchesCpu };
+    },
+  },
+  "read-singles": {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, options) {
+      const [readSingles, readSinglesCpu] = recordFigures(
+        await readSample(subject, SINGLES, options),
+      );
+      return { readSingles, readSinglesCpu };
+    },
+  },
   backlog: {
-    sides: [...KAFKA_PROTOCOL, "sendfile"],
+    sides: KAFKA_PROTOCOL,
     async sample(subject, { seconds, scale }) {
       const records = Math.ceil(BACKLOG_RECORDS * scale);
       const topic = await subject.topic("backlog", {}, (name) =>
         subject.kload.throughput({ topic: name, records, bytes: KILO_BYTES }),
       );
-      const measured = await subject.measure(async () => {
-        const total = { records: 0, seconds: 0 };
-        for (const end = performance.now() + (seconds - 1) * 1_000; ; ) {
-          const pass = await subject.kload.consume(topic, records);
-          total.records += pass.records;
-          total.seconds += pass.seconds;
-          if (performance.now() >= end) return total;
-        }
-      });
+      const read = () => subject.kload.consume(topic, records);
+      const measured = await subject.measure(() => repeatRead(read, seconds));
       const [backlog, backlogCpu, backlogLoop] = transferFigures(measured, KILO_BYTES);
       return { backlog, backlogCpu, backlogLoop };
     },
@@ -212,6 +247,13 @@ function transferFigures(
     cpuSeconds / (megabytes / 1e3),
     loopSeconds / (megabytes / 1e3),
   ];
+}
+
+function recordFigures({
+  result,
+  cpuSeconds,
+}: Measured<Transfer>): readonly [recordsPerSecond: number, cpuMicrosecondsPerRecord: number] {
+  return [result.records / result.seconds, (cpuSeconds * 1e6) / result.records];
 }
 
 function latencyFigures({

@@ -81,7 +81,7 @@ async function warmUp(subject: Side, context: Context): Promise<void> {
   const { java, journal, scale } = context;
   await createTopic(addresses, QUEUE);
   await java.run("fill", addresses.join(), QUEUE, Math.ceil(RECORDS * scale));
-  const used = () => compilerSeconds(pids, side === "kafka" ? "jvm" : "v8");
+  const used = () => compilerSeconds(pids);
   const end = performance.now() + WARM_SECONDS[side] * scale * 1e3;
   const rates: number[] = [];
   let cores = 0;
@@ -90,8 +90,9 @@ async function warmUp(subject: Side, context: Context): Promise<void> {
     rates.push(Math.round((await shareRate(subject, context)) / 1e3));
     cores = (used() - before) / ((performance.now() - began) / 1e3);
   }
+  const compilers = ` Its compilers last used ${Math.round(cores * 100)}% of a core.`;
   journal.note(
-    `Share workers on ${SIDES[side]} warmed up at ${rates.join(", ")} thousand records/s. Its compilers last used ${Math.round(cores * 100)}% of a core.`,
+    `Share workers on ${SIDES[side]} warmed up at ${rates.join(", ")} thousand records/s.${side === "kafka" ? compilers : ""}`,
   );
 }
 

@@ -2,7 +2,6 @@
 
 import { spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
-import { v8Threads } from "../../src/main/v8-threads.ts";
 import { processSeconds } from "../workloads/processor.ts";
 
 const CLOCK_TICKS_PER_SECOND = 100;
@@ -99,17 +98,23 @@ export function processorSeconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + processSeconds(pid), 0);
 }
 
-/**
- * Total CPU time of the processes' JIT compiler threads, in seconds. V8's threads also mark the old
- * generation, which is counted too.
- */
-export function compilerSeconds(pids: readonly number[], runtime: "jvm" | "v8"): number {
+/** Bytes that the processes have sent to storage, without pages that were deleted while dirty. */
+export function deviceBytes(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => {
+    const text = readFileSync(`/proc/${pid}/io`, "utf8");
+    const of = (field: string) => Number(new RegExp(`^${field}: (\\d+)`, "m").exec(text)?.[1]);
+    return sum + of("write_bytes") - of("cancelled_write_bytes");
+  }, 0);
+}
+
+/** Total CPU time of the JIT compiler threads of JVMs, in seconds. */
+export function compilerSeconds(pids: readonly number[]): number {
   let ticks = 0;
   for (const pid of pids.filter(isAlive)) {
-    for (const thread of runtime === "v8" ? v8Threads(pid) : readdirSync(`/proc/${pid}/task`)) {
+    for (const thread of readdirSync(`/proc/${pid}/task`)) {
       try {
         const stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, "utf8");
-        if (runtime === "jvm" && !/\(C[12] Compiler/.test(stat)) continue;
+        if (!/\(C[12] Compiler/.test(stat)) continue;
         const fields = fieldsOf(stat);
         ticks += Number(fields[11]) + Number(fields[12]);
       } catch {

@@ -2,18 +2,8 @@
 import { SIDES } from "./comparison.ts";
 import type { Journal } from "./journal.ts";
 import { LOADS, type Load, type LoadName, type SampleOptions } from "./loads.ts";
-import { compilerSeconds } from "./programs.ts";
 import type { Subject } from "./subject.ts";
-
-/** A cluster is warm when its compiler threads together use less of a core than this. */
-const IDLE_COMPILER_CORES = 0.05;
-/** A shorter pass says too little about the compilers. */
-const MIN_PASS_SECONDS = 15;
-
-interface WarmUpOptions {
-  readonly journal: Journal;
-  readonly capSeconds: number;
-}
+import { type WarmUpLimits, warmUp } from "./warm-up.ts";
 
 /** Every second round is reversed, so that a steady drift of the machine cancels out. */
 export function orderOf<Item>(items: readonly Item[], round: number): readonly Item[] {
@@ -27,10 +17,6 @@ export function loadsOf({ side }: Pick<Subject, "side">, names: readonly LoadNam
 /** NATS is compiled ahead of time. */
 export function hasJit({ side }: Pick<Subject, "side">): boolean {
   return side !== "nats" && side !== "natsSync";
-}
-
-export function compilerSecondsOf({ side, pids }: Pick<Subject, "side" | "pids">): number {
-  return compilerSeconds(pids, side === "kafka" ? "jvm" : "v8");
 }
 
 /** Takes one sample of the load from each cluster that supports it. */
@@ -62,47 +48,17 @@ export async function warmOnce(
   }
 }
 
-/** Repeats the loads until the JIT compilers are nearly idle for a whole pass, or up to the cap. */
-export async function warmUntilCompiled(
+/** One warm-up serves all loads of a cluster. */
+export async function warmFully(
   subject: Subject,
   names: readonly LoadName[],
-  options: SampleOptions & WarmUpOptions,
+  options: SampleOptions & WarmUpLimits & { readonly journal: Journal },
 ): Promise<void> {
-  const loads = loadsOf(subject, names).map((name) => () => warmOnce(subject, [name], options));
-  if (loads.length === 0) return;
-  options.journal.note(await repeatUntilCompiled(subject, loads, options));
-}
-
-/** Returns a sentence that says how the warm-up ended. */
-export async function repeatUntilCompiled(
-  subject: Pick<Subject, "side" | "pids">,
-  loads: readonly (() => Promise<unknown>)[],
-  { capSeconds, journal }: WarmUpOptions,
-): Promise<string> {
-  const began = performance.now();
-  const mark = () => ({
-    at: (performance.now() - began) / 1e3,
-    used: compilerSecondsOf(subject),
-  });
-  const marks = [mark()];
-  const failuresCount = journal.failures.length;
-  for (let step = 1; ; step++) {
-    await loads[(step - 1) % loads.length]?.();
-    const now = mark();
-    marks.push(now);
-    const pass = marks
-      .slice(0, -loads.length)
-      .findLast(({ at }) => now.at - at >= MIN_PASS_SECONDS);
-    const from = pass ?? (marks[0] as typeof now);
-    const cores = (now.used - from.used) / (now.at - from.at);
-    const usage = `${Math.round(cores * 100)}% of a core`;
-    const isIdle = pass !== undefined && subject.pids.length > 0 && cores < IDLE_COMPILER_CORES;
-    const isCapped = now.at >= capSeconds && step >= loads.length;
-    if (isIdle || isCapped || journal.failures.length - failuresCount >= loads.length) {
-      const outcome = isIdle ? "until its JIT compilers were nearly idle" : "and hit the cap";
-      const rest = subject.pids.length === 0 ? "" : ` The compilers last used ${usage}.`;
-      return `${SIDES[subject.side]} warmed up for ${Math.round(now.at)} s, ${outcome}.${rest}`;
-    }
-    if (step % loads.length === 0) journal.say(`  the JIT compilers use ${usage}`);
-  }
+  const loads = new Map(
+    loadsOf(subject, names).map((name) => [
+      name,
+      () => (LOADS[name] as Load).sample(subject, options),
+    ]),
+  );
+  if (loads.size > 0) options.journal.note(await warmUp(subject, loads, options));
 }

@@ -1,7 +1,9 @@
 /** The names that `--only` takes, and the rows that start Ottla clusters of their own. */
+
 import { http } from "../workloads/http.ts";
 import { type Build, startBuild } from "./clusters.ts";
 import type { Side } from "./comparison.ts";
+import { deviceBytesPerByte } from "./everyday.ts";
 import { unusedHttpCost } from "./http-cost.ts";
 import type { Journal } from "./journal.ts";
 import { LOADS, type Load, type LoadName } from "./loads.ts";
@@ -9,11 +11,12 @@ import { newGroupsRow } from "./new-groups.ts";
 import { oldData } from "./old-data.ts";
 import { manyPartitions } from "./partitions.ts";
 import { secureRow } from "./secure.ts";
+import type { WarmUpLimits } from "./warm-up.ts";
 
 const HTTP_COST_PAIRS = 7;
 const HTTP_PRODUCE_PAIRS = 3;
 
-interface Context {
+interface Context extends WarmUpLimits {
   readonly journal: Journal;
   readonly side: Side;
   readonly build: Build;
@@ -21,7 +24,6 @@ interface Context {
   readonly round: number;
   readonly rounds: number;
   readonly seconds: number;
-  readonly warmSeconds: number;
   readonly baseline?: string | undefined;
 }
 
@@ -40,6 +42,12 @@ function partitionsRow(count: 300 | 3_000 | 10_000, seconds: number): FreshRow {
 }
 
 export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
+  "device-bytes": {
+    seconds: 30,
+    async run({ journal, side, build, scale, round }) {
+      journal.add(side, round, { deviceBytes: await deviceBytesPerByte(build, scale) });
+    },
+  },
   "partitions-300": partitionsRow(300, 10),
   "partitions-3000": partitionsRow(3_000, 40),
   "old-data": {
@@ -79,7 +87,7 @@ export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
     },
   },
   secure: {
-    seconds: 280,
+    seconds: 900,
     async run({ side, round, ...rest }) {
       if (side === "ottla" && round === 1) await secureRow(rest);
     },

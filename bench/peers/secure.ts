@@ -12,13 +12,13 @@ import type { Cluster, ClusterSecurity } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { eventLoopSeconds } from "../workloads/processor.ts";
 import { type Build, startBuild, startKafka } from "./clusters.ts";
-import { SIDES } from "./comparison.ts";
 import type { Journal } from "./journal.ts";
 import { Kload } from "./kload.ts";
 import { KILO_BYTES } from "./loads.ts";
 import { processorSeconds, settle, wait } from "./programs.ts";
-import { orderOf, repeatUntilCompiled } from "./rounds.ts";
+import { orderOf } from "./rounds.ts";
 import { kloadProgram, launcherOf } from "./toolchain.ts";
+import { type WarmUpLimits, warmUp } from "./warm-up.ts";
 
 const ACLS_COUNT = 10_000;
 const ACLS_PER_REQUEST = 1_000;
@@ -34,14 +34,13 @@ interface Secured {
   readonly kload: Kload;
 }
 
-export interface SecureOptions {
+export interface SecureOptions extends WarmUpLimits {
   readonly journal: Journal;
   readonly build: Build;
   /** Another build, which takes Kafka's place. */
   readonly baseline?: string | undefined;
   readonly rounds: number;
   readonly seconds: number;
-  readonly warmSeconds: number;
 }
 
 interface Started {
@@ -73,7 +72,10 @@ export async function secureRow(options: SecureOptions): Promise<void> {
   try {
     for (const { admin } of subjects) await createAcls(admin);
     // Kafka goes first: its compilers can then finish their queue while Ottla warms up.
-    for (const subject of subjects.toReversed()) await warmUp(subject, options);
+    for (const subject of subjects.toReversed()) {
+      const load = () => bulk(subject, Math.min(seconds, options.warmSeconds));
+      journal.note(`With TLS, ${await warmUp(subject, new Map([["secure", load]]), options)}`);
+    }
     for (let round = 1; round <= rounds; round++) {
       for (const subject of orderOf(subjects, round)) {
         await settle();
@@ -119,18 +121,6 @@ function withClients({ side, addresses, pids, security }: Started, password: str
     `sasl.password=${password}`,
   ]);
   return { side, pids, kload, admin: adminOf(addresses, security) };
-}
-
-async function warmUp(
-  subject: Secured,
-  { journal, seconds, warmSeconds }: SecureOptions,
-): Promise<void> {
-  const load = async () => {
-    const { secureKilo } = await bulk(subject, Math.min(seconds, warmSeconds));
-    journal.say(`  ${SIDES[subject.side]} with TLS: ${Math.round(secureKilo)} MB/s`);
-  };
-  const outcome = await repeatUntilCompiled(subject, [load], { capSeconds: warmSeconds, journal });
-  journal.note(`With TLS, ${outcome}`);
 }
 
 async function bulk({ side, admin, kload, pids }: Secured, seconds: number) {

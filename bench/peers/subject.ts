@@ -5,9 +5,10 @@ import type { Side } from "./comparison.ts";
 import type { JavaLoad } from "./java-load.ts";
 import { createTopic, deleteTopic, type TopicOptions } from "./kafka-requests.ts";
 import { Kload } from "./kload.ts";
-import { processorSeconds, residentMegabytes, settle } from "./programs.ts";
+import { processorSeconds, residentMegabytes, settle, wait } from "./programs.ts";
 
 const MEMORY_PERIOD_MS = 250;
+const REMOVAL_MS = 2_000;
 
 export interface Generators {
   readonly kload: string;
@@ -32,7 +33,7 @@ export class Subject {
   readonly generators: Generators;
   /** While true, a load starts without waiting for a quiet machine. */
   isWarmingUp = true;
-  readonly #topics = new Map<string, string>();
+  readonly #topics = new Map<string, { readonly topic: string; bytes: number }>();
 
   constructor(side: Side, cluster: RunningCluster, generators: Generators) {
     this.side = side;
@@ -45,18 +46,35 @@ export class Subject {
     return [...this.cluster.pids.values()];
   }
 
-  /** A topic that is kept for the whole run. The first call creates and fills it. */
+  /** A topic that is kept between samples. The first call creates and fills it. */
   async topic(
     name: string,
     options: TopicOptions,
     fill?: (topic: string) => Promise<unknown>,
   ): Promise<string> {
     const known = this.#topics.get(name);
-    if (known !== undefined) return known;
+    if (known !== undefined) return known.topic;
     const topic = await this.#create(name, options);
-    await fill?.(topic);
-    this.#topics.set(name, topic);
+    try {
+      await fill?.(topic);
+    } catch (thrown) {
+      await deleteTopic(this.cluster.addresses, topic);
+      throw thrown;
+    }
+    this.#topics.set(name, { topic, bytes: 0 });
     return topic;
+  }
+
+  /** Counts writes to a kept topic. At `maxBytes` it is deleted, and `topic` creates a new one. */
+  async countBytes(name: string, bytes: number, maxBytes: number): Promise<void> {
+    const known = this.#topics.get(name);
+    if (known === undefined) throw new Error(`there is no topic for ${name}`);
+    known.bytes += bytes;
+    if (known.bytes < maxBytes) return;
+    this.#topics.delete(name);
+    await deleteTopic(this.cluster.addresses, known.topic);
+    // Brokers remove the files in the background, which must not slow the next cluster's sample.
+    if (!this.isWarmingUp) await wait(REMOVAL_MS);
   }
 
   /** Deletes the topic afterwards, which bounds the disk space of a run. */
@@ -99,7 +117,7 @@ export class Subject {
       }
     }, MEMORY_PERIOD_MS);
     const before = processorSeconds(pids);
-    const isNode = ["ottla", "baseline", "sendfile"].includes(this.side);
+    const isNode = ["ottla", "baseline"].includes(this.side);
     const loopBefore = isNode ? eventLoopSeconds(pids) : Number.NaN;
     const result = await load().finally(() => clearInterval(timer));
     const loopSeconds = eventLoopSeconds(pids) - loopBefore;

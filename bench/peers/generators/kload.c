@@ -2,13 +2,14 @@
  * object per run. -X KEY=VALUE sets a client property. -p FIRST -c COUNT selects partitions.
  *
  *   kload -b HOST:PORT throughput -t TOPIC -s BYTES (-n RECORDS | -d SECONDS)
- *   kload -b HOST:PORT consume    -t TOPIC -n RECORDS
+ *   kload -b HOST:PORT consume    -t TOPIC -n RECORDS [-e]
  *   kload -b HOST:PORT latency    -t TOPIC -s BYTES -r RECORDS_PER_SECOND -d SECONDS
  *   kload -b HOST:PORT gap        -t TOPIC -d SECONDS
  *
  * throughput: produces with acks=all as fast as possible. The clock stops at the last ack.
  * consume:    reads every partition from its start, without a group. The clock starts at the
- *             first response.
+ *             first response. Fails if an offset repeats, or if no record arrives for 60 s. With -e,
+ *             every partition must also deliver an equal share of the records.
  * latency:    produces at a steady rate and consumes in the same process. Reports the time from the
  *             produce call to consumption in ms, without the first fifth of the records.
  * gap:        produces 100 bytes to partition 0 every 2 ms, and reports the longest time between
@@ -27,7 +28,7 @@
 static const char *brokers, *topic;
 static long records = 0, rate = 5000, seconds = 5, size = 1024, partitions = 0, first = 0;
 static char *extra[64];
-static int extras;
+static int extras, even;
 static atomic_long acked, failed, seen;
 static double *samples, last_ack, gap, gap_at, started;
 static atomic_int ready, stop;
@@ -131,14 +132,22 @@ static void *consume(void *arg) {
   rd_kafka_topic_partition_list_destroy(l);
   rd_kafka_queue_t *q = rd_kafka_queue_get_consumer(rk);
   rd_kafka_message_t *batch[1000];
+  struct { int64_t next; long count; } *got = calloc(first + partitions, sizeof *got);
+  double progress = now();
+  const char *last_error = "no error";
   while (!atomic_load(&stop) && atomic_load(&seen) < want) {
-    long left = want - seen;
+    long before = seen, left = want - before;
     ssize_t n = rd_kafka_consume_batch_queue(q, 100, batch, samples ? 1 : left < 1000 ? left : 1000);
     /* Connecting and looking up offsets are not part of a read. */
     if (n > 0 && !samples && !seen) started = now();
     for (ssize_t i = 0; i < n; i++) {
       if (batch[i]->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) atomic_fetch_add(&ready, 1);
-      if (!batch[i]->err) {
+      if (batch[i]->err) last_error = rd_kafka_err2str(batch[i]->err);
+      else {
+        int p = batch[i]->partition;
+        if (batch[i]->offset < got[p].next) die(topic, "an offset was repeated or out of order");
+        got[p].next = batch[i]->offset + 1;
+        got[p].count++;
         long s = atomic_fetch_add(&seen, 1);
         if (samples && batch[i]->len >= 8) {
           double sent;
@@ -148,6 +157,17 @@ static void *consume(void *arg) {
       }
       rd_kafka_message_destroy(batch[i]);
     }
+    if (samples) continue;
+    if (seen > before) progress = now();
+    else if (now() - progress > 60) {
+      fprintf(stderr, "kload: read %ld of %ld records\n", before, want);
+      die("no record for 60 s", last_error);
+    }
+  }
+  for (long p = first; even && p < first + partitions; p++) {
+    if (got[p].count * partitions == want) continue;
+    fprintf(stderr, "kload: partition %ld delivered %ld records, expected %ld\n", p, got[p].count, want / partitions);
+    die(topic, "wrong count");
   }
   return NULL;
 }
@@ -156,7 +176,7 @@ static int ascending(const void *a, const void *b) { return (*(double *)a > *(do
 
 static int run(int argc, char **argv) {
   const char *mode = NULL;
-  for (int o; (o = getopt(argc, argv, "-b:t:n:s:r:d:p:c:X:")) != -1;) switch (o) {
+  for (int o; (o = getopt(argc, argv, "-b:t:n:s:r:d:p:c:eX:")) != -1;) switch (o) {
     case 1: mode = optarg; break;
     case 'b': brokers = optarg; break;
     case 't': topic = optarg; break;
@@ -166,6 +186,7 @@ static int run(int argc, char **argv) {
     case 'd': seconds = atol(optarg); break;
     case 'p': first = atol(optarg); break;
     case 'c': partitions = atol(optarg); break;
+    case 'e': even = 1; break;
     case 'X': if (extras < 64) extra[extras++] = optarg; break;
     default: die("usage", "see the comment at the top of kload.c");
   }

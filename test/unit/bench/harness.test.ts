@@ -61,6 +61,12 @@ describe("options", () => {
   it.each([
     [{ rounds: "0" }, "--rounds is 0; it must be an integer from 1 to 20"],
     [{ seconds: "1.5" }, "--seconds is 1.5"],
+    [{ kafkaWarmSeconds: "x" }, "--kafka-warm-seconds is x"],
+    [{ against: ["kafka"] }, "--against needs --peers"],
+    [{ peers: true as const, against: ["redis"] }, "--against redis: choose from"],
+    [{ peers: true as const, against: ["baseline"] }, "--baseline is given"],
+    [{ json: "bench/results/peers.json" }, "holds several runs"],
+    [{ writeDocs: true as const, scale: "0.5" }, "with --write-docs it must be 1"],
     [{ scale: "2" }, "--scale is 2"],
     [{ set: ["key"] }, "--set is key; it must be KEY=VALUE"],
     [{ baseline: "docs" }, "--baseline is docs"],
@@ -70,7 +76,7 @@ describe("options", () => {
   });
 
   it("accept the names of groups of rows with --peers", () => {
-    const only = ["idle", "throughput", "consume", "latency", "memory", "kill"];
+    const only = ["everyday", "idle", "throughput", "consume", "latency", "memory", "kill"];
     expect(problemOf({ scale: "1", peers: true, only })).toBeUndefined();
   });
 });

@@ -1,0 +1,147 @@
+/**
+ * Puts a run's results into the repository. A row replaces the same row of an earlier run whole, so
+ * both sides of every ratio come from one run, and each row stays with its run's caption and notes.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { numberText, type Summary } from "../report.ts";
+import {
+  againstText,
+  COMPARISONS,
+  FIGURES,
+  type FigureName,
+  type Ratio,
+  type Row,
+  SIDES,
+  type Side,
+} from "./comparison.ts";
+import { markdownOf, withSection } from "./tables.ts";
+
+export const PUBLISHED = "bench/results/peers.json";
+
+/** The README's rows. */
+const HEADLINES: readonly (readonly [FigureName, Side | undefined, string])[] = [
+  ["batches", "kafka", "Writing 16 KiB batches, 100 connections and 100 partitions"],
+  ["singles", "kafka", "Writing single records, 200 connections and 100 partitions"],
+  ["readBatches", "kafka", "Reading back the 16 KiB batches"],
+  ["readSingles", "kafka", "Reading back the single records"],
+  ["kilo", "kafka", "Writing large batches of 1 KiB records, one producer"],
+  ["small", "kafka", "Writing large batches of 100-byte records, one producer"],
+  ["backlog", "kafka", "Reading a backlog of large batches"],
+  ["start", "kafka", "Time from start to the first acknowledgement"],
+  ["loadedMemory", "kafka", "Memory under load"],
+  ["deviceBytes", undefined, "Writes to the device for 16 KiB batches, one broker"],
+  [
+    "round10000",
+    "ottla",
+    "Time of a round of writes to 10,000 partitions, divided by that for 3,000",
+  ],
+  ["kilo", "baseline", "Writing large batches of 1 KiB records, one producer"],
+  ["slowP50", "baseline", "Median latency at 200 records/s"],
+  ["loadedMemory", "baseline", "Memory under load"],
+];
+
+/** What `--json` writes. */
+export interface Run {
+  readonly caption: string;
+  readonly options: string;
+  readonly scale: number;
+  readonly versions: Readonly<Record<string, string>>;
+  readonly notes: readonly string[];
+  readonly failures: readonly string[];
+  readonly ratios: readonly {
+    readonly figure: string;
+    readonly theirs?: string;
+    readonly ratio?: Ratio;
+  }[];
+  readonly figures: readonly (Summary & { readonly figure: string; readonly side: string })[];
+}
+
+/** Updates the published results, `docs/performance.md` and the README from a file of results. */
+export function publish(file: string): void {
+  const published = JSON.parse(readFileSync(PUBLISHED, "utf8")) as { readonly runs: Run[] };
+  const runs = withRun(published.runs, JSON.parse(readFileSync(file, "utf8")) as Run);
+  const page = (path: string, section: string) =>
+    [path, withSection(readFileSync(path, "utf8"), section)] as const;
+  for (const [path, text] of [
+    [PUBLISHED, `${JSON.stringify({ runs }, null, 2)}\n`] as const,
+    page("docs/performance.md", sectionOf(runs)),
+    page("README.md", headlinesOf(runs)),
+  ]) {
+    writeFileSync(path, text);
+  }
+}
+
+/** Newest first. A row that lacks its other side replaces nothing, and a run without rows is dropped. */
+export function withRun(earlier: readonly Run[], run: Run): readonly Run[] {
+  if (typeof run?.options !== "string" || !Array.isArray(run.ratios)) {
+    throw new Error("it does not hold the results of one run of --peers");
+  }
+  if (run.scale !== 1) throw new Error(`its --scale is ${run.scale}; it must be 1`);
+  if (rowsIn(run).length === 0) throw new Error("it has no complete row");
+  const seen = new Set<Row["comparison"]>();
+  return [run, ...earlier].flatMap((each) => {
+    const ratios = each.ratios.filter((saved) => {
+      const row = rowOf(each, saved);
+      return row !== undefined && !seen.has(row.comparison) && seen.add(row.comparison);
+    });
+    return ratios.length === 0 ? [] : [{ ...each, ratios }];
+  });
+}
+
+export function sectionOf(runs: readonly Run[]): string {
+  return runs
+    .map((run) => {
+      const notes = [...run.notes, ...run.failures.map((text) => `Failed: ${text.split(":")[0]}.`)];
+      return markdownOf(rowsIn(run), `From \`${run.options}\`.\n${run.caption}`, notes);
+    })
+    .join("\n\n");
+}
+
+export function headlinesOf(runs: readonly Run[]): string {
+  const all = runs.flatMap((run) => rowsIn(run).map((row) => ({ ...row, versions: run.versions })));
+  const lines = HEADLINES.flatMap(([figure, side, title]) => {
+    const row = all.find(
+      ({ comparison }) => comparison.figure === figure && comparison.theirs === side,
+    );
+    if (row === undefined) return [];
+    const { ratio, ours, versions } = row;
+    const { more, unit } = FIGURES[figure];
+    const other =
+      side === "kafka"
+        ? `Kafka ${versions[SIDES.kafka] ?? ""}`
+        : side === "baseline"
+          ? `Ottla ${versions[SIDES.baseline]}`
+          : "-";
+    const result =
+      ratio === undefined
+        ? `${numberText(ours.median)} ${unit}`
+        : `${numberText(ratio.ofMedians)}x`;
+    return [
+      `| ${[title, more ? "higher" : "lower", versions[SIDES.ottla] ?? "-", other.trim(), result].join(" | ")} |`,
+    ];
+  });
+  return [
+    "| Measurement | Better is | Ottla | Divided by | Result |",
+    "|---|---|---|---|---|",
+    ...lines,
+  ].join("\n");
+}
+
+function rowsIn(run: Run): readonly Row[] {
+  return run.ratios.flatMap((saved) => rowOf(run, saved) ?? []);
+}
+
+/** Undefined if a side is missing, or if the benchmark no longer has the row. */
+function rowOf({ figures }: Run, saved: Run["ratios"][number]): Row | undefined {
+  const comparison = COMPARISONS.find(
+    (each) => each.figure === saved.figure && againstText(each) === saved.theirs,
+  );
+  if (comparison === undefined) return undefined;
+  const summaryOf = (side: Side, figure: FigureName) =>
+    figures.find((each) => each.side === SIDES[side] && each.figure === figure);
+  const { figure, theirs: side, theirFigure = figure } = comparison;
+  const ours = summaryOf("ottla", figure);
+  const theirs = side && summaryOf(side, theirFigure);
+  if (ours === undefined || (side !== undefined && theirs === undefined)) return undefined;
+  return { comparison, ours, theirs, ratio: saved.ratio, isMet: undefined };
+}

@@ -1,11 +1,11 @@
 /** Everyday loads: small batches from many connections on 100 partitions, and reading them back. */
+import { tmpdir } from "node:os";
 import { type Build, startOttla } from "./clusters.ts";
 import { createTopic, type Leader, leadersOf } from "./kafka-requests.ts";
 import type { Transfer } from "./kload.ts";
-import type { SampleOptions } from "./loads.ts";
 import { deviceBytes, settle } from "./programs.ts";
 import { type Repeated, repeatProduce } from "./repeater.ts";
-import type { Measured, Subject } from "./subject.ts";
+import type { Measured, SampleOptions, Subject } from "./subject.ts";
 
 const PARTITIONS = 100;
 /** A topic is replaced once its samples have written this much, which bounds the disk space. */
@@ -102,13 +102,11 @@ export async function deviceBytesPerByte(build: Build, scale: number): Promise<n
       const until = { requests: Math.ceil(batches * scale) };
       const { records } = await repeatProduce({ ...BATCHES, topic, targets, until });
       await settle();
-      return { records, written: deviceBytes([...cluster.pids.values()]) };
+      return { records, written: deviceBytes(tmpdir()) };
     };
     // The first writes create the journal's files and the databases.
     const before = await write(DEVICE_BATCHES / 5);
     const { records, written } = await write(DEVICE_BATCHES);
-    if (written === 0)
-      throw new Error("Linux counted no writes; set TMPDIR to a directory on a disk");
     return (written - before.written) / (records * BATCHES.valueBytes);
   } finally {
     await cluster.stop();

@@ -4,7 +4,7 @@ import { natsLoad } from "./clusters.ts";
 import type { Readings, Side } from "./comparison.ts";
 import { BATCHES, readSample, repeatRead, SINGLES, writeSample } from "./everyday.ts";
 import { type Latency, latencyOf, type Transfer, transferOf } from "./kload.ts";
-import type { Measured, Subject } from "./subject.ts";
+import type { Measured, SampleOptions, Subject } from "./subject.ts";
 
 export const KILO_BYTES = 1_024;
 const SMALL_BYTES = 100;
@@ -13,13 +13,6 @@ const WIDE = { partitions: 100 } as const;
 /** Rare pauses need longer samples than the other loads. */
 const STALLS = { factor: 4, mostSeconds: 60 } as const;
 const NEVER = "9223372036854775807";
-
-export interface SampleOptions {
-  /** A whole number. */
-  readonly seconds: number;
-  /** Fraction of the full amount of data, in (0, 1]. */
-  readonly scale: number;
-}
 
 export interface Load {
   readonly sides: readonly Side[];

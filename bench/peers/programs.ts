@@ -1,7 +1,7 @@
 /** Runs child processes, and reads CPU time and memory from `/proc`. Linux only. */
 
 import { spawn } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { processSeconds } from "../workloads/processor.ts";
 
 const CLOCK_TICKS_PER_SECOND = 100;
@@ -98,13 +98,18 @@ export function processorSeconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + processSeconds(pid), 0);
 }
 
-/** Bytes that the processes have sent to storage, without pages that were deleted while dirty. */
-export function deviceBytes(pids: readonly number[]): number {
-  return pids.reduce((sum, pid) => {
-    const text = readFileSync(`/proc/${pid}/io`, "utf8");
-    const of = (field: string) => Number(new RegExp(`^${field}: (\\d+)`, "m").exec(text)?.[1]);
-    return sum + of("write_bytes") - of("cancelled_write_bytes");
-  }, 0);
+/**
+ * Bytes written to the block device that holds `directory`, by all processes. A process's own count
+ * would be too high, because it adds a whole page-cache folio each time that a part of it changes.
+ */
+export function deviceBytes(directory: string): number {
+  const { dev } = statSync(directory);
+  const file = `/sys/dev/block/${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}/stat`;
+  if (!existsSync(file)) {
+    throw new Error(`${directory} has no block device; set TMPDIR to a directory on ext4 or XFS`);
+  }
+  // The seventh field counts written sectors of 512 bytes.
+  return Number(readFileSync(file, "utf8").trim().split(/\s+/)[6]) * 512;
 }
 
 /** Total CPU time of the JIT compiler threads of JVMs, in seconds. */

@@ -1,8 +1,8 @@
 /** Warms clusters up, and samples them in alternating order. */
 import { SIDES } from "./comparison.ts";
 import type { Journal } from "./journal.ts";
-import { LOADS, type Load, type LoadName, type SampleOptions } from "./loads.ts";
-import type { Subject } from "./subject.ts";
+import { LOADS, type Load, type LoadName } from "./loads.ts";
+import type { SampleOptions, Subject } from "./subject.ts";
 import { type WarmUpLimits, warmUp } from "./warm-up.ts";
 
 /** Every second round is reversed, so that a steady drift of the machine cancels out. */

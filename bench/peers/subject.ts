@@ -10,6 +10,13 @@ import { processorSeconds, residentMegabytes, settle, wait } from "./programs.ts
 const MEMORY_PERIOD_MS = 250;
 const REMOVAL_MS = 2_000;
 
+export interface SampleOptions {
+  /** A whole number. */
+  readonly seconds: number;
+  /** Fraction of the full amount of data, in (0, 1]. */
+  readonly scale: number;
+}
+
 export interface Generators {
   readonly kload: string;
   readonly java?: JavaLoad | undefined;

@@ -17,7 +17,6 @@ import {
   readInt64,
   readUint32,
   text,
-  utf8,
   writeInt16,
   writeInt32,
   writeInt64,
@@ -64,16 +63,17 @@ export function decodeMarks(
   return marks;
 }
 
+/** Runs every second for all replicas, so it allocates no buffer for a key. Keys are ASCII. */
 export function encodeMarks(marks: ReadonlyMap<string, DurableMark>, crc32c: Crc32c): Uint8Array {
-  const keys = [...marks].map(([key, mark]) => ({ key: utf8(key), ...mark }));
-  const size = keys.reduce((sum, { key }) => sum + 2 + key.length + 12, HEADER_BYTES);
+  let size = HEADER_BYTES;
+  for (const key of marks.keys()) size += 2 + key.length + 12;
   const bytes = new Uint8Array(size);
   writeInt32(bytes, 4, VERSION);
-  writeInt32(bytes, 8, keys.length);
+  writeInt32(bytes, 8, marks.size);
   let at = HEADER_BYTES;
-  for (const { key, end, epoch } of keys) {
+  for (const [key, { end, epoch }] of marks) {
     writeInt16(bytes, at, key.length);
-    bytes.set(key, at + 2);
+    for (let index = 0; index < key.length; index++) bytes[at + 2 + index] = key.charCodeAt(index);
     writeInt64(bytes, at + 2 + key.length, end);
     writeInt32(bytes, at + 2 + key.length + 8, epoch);
     at += 2 + key.length + 12;

@@ -41,6 +41,8 @@ const FILE_AGE_MS = 30 * 60_000;
 const SMALL_IMAGE_BYTES = 64 * 1024;
 /** A file's last frame ends beyond its size. */
 const IMAGE_FACTOR = 1.25;
+/** A round wakes all of its logs in one turn of the event loop, and heartbeats wait for that. */
+const ROUND_ENTRIES_COUNT = 1_024;
 const ID_BYTES = 6;
 /** The broker neither reads nor removes such a copy. */
 const KEPT_SUFFIX = ".kept";
@@ -237,7 +239,9 @@ export class Journal {
       this.#gathering.entries.push({ replica, journalId, batch, timeIndex });
       this.#memoryBytes += batch.bytes.length + ENTRY_BYTES;
     }
-    return this.#gathering.written;
+    const { entries, written } = this.#gathering;
+    if (entries.length >= ROUND_ENTRIES_COUNT) this.#gathering = undefined;
+    return written;
   }
 
   /** Forgets the replica's batches below `end`, which are fsynced in its segments or void. */
@@ -337,7 +341,7 @@ export class Journal {
       // that waited for the previous round.
       .then(() => this.#ports.timers.yield())
       .then(() => {
-        this.#gathering = undefined;
+        if (this.#gathering?.entries === entries) this.#gathering = undefined;
         return this.#options.pending.watch(this.#write(entries));
       });
     const ended = (): void => {

@@ -118,6 +118,16 @@ describe("writing", () => {
     expect(segmentsCount()).toBe(0);
   });
 
+  test("thousands of batches take several rounds", async () => {
+    const logs = await start();
+    const all = await Promise.all(upTo(6).map((partition) => written(logs, 1, { partition })));
+    for (const log of all) appendRecords(log, 300);
+    await all[0]!.flush();
+    expect(all[5]!.durableEndOffset).toBe(1);
+    await all[5]!.flush();
+    expect(await offsetsOf(await restart(), 5)).toEqual(upTo(301));
+  });
+
   test("there is no journal below format 3, with a limit of 0, or without fsync", async () => {
     const old = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
     await old.raiseFormat(JOURNAL_METADATA_VERSION - 1);

@@ -187,15 +187,6 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: "log",
   },
   {
-    name: "journal-reader-gets-reused-memory",
-    file: "src/server/storage/journal/held-batches.ts",
-    find: "const copy = new Uint8Array(size);",
-    replace:
-      "if (size > 0 && end === first + 1) return this.#view(first);\nconst copy = new Uint8Array(size);",
-    scenario: "journal-reuse",
-    seeds: "log",
-  },
-  {
     name: "journal-released-before-fsync",
     file: "src/server/storage/log/write/log-writer.ts",
     find: "operations, { sync, create: true });",

@@ -1,8 +1,11 @@
 /** The journal that a directory's partitions share. The other scenarios run without it. */
 
+import { parseFileName } from "../../../../src/server/storage/journal/file-names.ts";
+import { decodeFrames } from "../../../../src/server/storage/journal/frames.ts";
 import type { PlainFileNode } from "../../../../src/simulation/world/disk/disk-tree.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { flipLastFrame, journalFiles } from "../../faults/journal-damage.ts";
-import { isInJournalOnly } from "../../observers/logs/observed-journal.ts";
+import { isInJournalOnly, JOURNAL_PATH } from "../../observers/logs/observed-journal.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
 
@@ -173,6 +176,12 @@ const reuse = scenario(
         const value = `m${values.length}`.padEnd(10 + ((values.length * 37) % 150), ".");
         values.push(value);
         await script.produce(value);
+      }
+      // Recovery also skips old offsets, which would hide most stale frames that pass their CRC.
+      for (const [path, node] of script.broker(A).node.disk.below(JOURNAL_PATH)) {
+        if (node.type !== "file" || node.stale === undefined) continue;
+        const { intactBytes } = decodeFrames(node.stale, crc32c, parseFileName(path)?.generation);
+        script.expectEqual("no stale frame is intact", intactBytes, 0);
       }
       await restartAll(script);
       script.expectEqual("every record is there once", await script.everything(), values);

@@ -375,17 +375,19 @@ export class Topics {
   async #discarded(offsets: readonly Committed[], signal: AbortSignal): Promise<LedgerRow[]> {
     const { history } = this;
     const notes = knownInputs(history, offsets).flatMap((input) => storeNotesOf(history, input));
-    if (notes.length > 0 && offsets.length === 0 && (await this.#wasResetByHand(signal))) {
-      const message = `the group and the internal topics of ${history.applicationId} were deleted, so it starts over with empty state`;
+    const startsOver =
+      notes.length > 0 && offsets.length === 0 && (await this.#wasResetByHand(signal));
+    if (startsOver) {
+      const message = `the group of ${history.applicationId} is gone, and no internal topic of this topology exists, so it starts over with empty state`;
       this.#clients.alert("OTTLA_STREAMS_STARTED_OVER", {}, message);
-      return [...new Set(notes.map(({ topicId }) => topicId))].map(ledgerRows.discarded);
     }
     const rows: LedgerRow[] = [];
     for (const [topicId, name] of new Map(notes.map((note) => [note.topicId, note.store]))) {
       const topic = `${history.applicationId}-${name}-changelog`;
       if (this.#ids.has(topic) || (await this.#clients.find(topic, signal))) continue;
       const store = storesOf(this.#plan).find((each) => each.name === name);
-      const inputs = store ? replayedInputs(history, this.#plan, store, offsets) : [];
+      const inputs =
+        store && !startsOver ? replayedInputs(history, this.#plan, store, offsets) : [];
       if (inputs === undefined) continue;
       const starts = await Promise.all(
         inputs.map((input) => this.#clients.logStart(input.topic, input.partition, signal)),

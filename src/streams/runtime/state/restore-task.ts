@@ -27,7 +27,14 @@ export async function restoreTask(
   const { partition, subtopology } = task;
   if (partition >= topics.tasksOf(subtopology)) await topics.check(signal);
   const partitions = subtopology.sources.map(({ topic }) => ({ topic, partition }));
-  const committed = await abortable(feed.group.offsets.committed(partitions), signal);
+  const fetched = await abortable(feed.group.offsets.committed(partitions), signal);
+  // A decoded message inherits its zeros, so a later spread would lose them.
+  const committed = fetched.map(({ metadata, offset, topic }) => ({
+    topic,
+    partition,
+    offset,
+    metadata,
+  }));
   // A reset, a rewind and a deleted topic all leave an input without notes.
   if (committed.some(({ metadata }) => !hasNotes(metadata)))
     await abortable(topics.refresh(), signal);

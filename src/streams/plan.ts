@@ -87,6 +87,8 @@ export interface ProcessorOptions {
   readonly partition: number;
   /** The partition count of any subtopology's source. */
   readonly tasksOf: (topic: string) => number;
+  /** How many tasks write a repartition topic. It shows a change sooner than `tasksOf`. */
+  readonly writersOf?: (topic: string) => number | undefined;
   /** Each source's committed offset and its `Inputs.note`. */
   readonly committed?: ReadonlyMap<string, { readonly offset: number; readonly note: string }>;
   /** The memory for one repartition topic's records that wait for other upstream tasks. */

@@ -282,8 +282,9 @@ export class TaskInputs implements Inputs {
     const { clock } = this.timeOf(step);
     clock.advance(0, clockMs);
     const upstream = timing.writerOf(step)?.keyTopic;
-    const writers = (): number => (this.#isOrdered ? tasksOf(this.#naming.topic(upstream!)) : 0);
-    const { keepsOffsetOrder } = this.#options;
+    const { keepsOffsetOrder, writersOf } = this.#options;
+    const writers = (): number =>
+      this.#isOrdered ? (writersOf?.(topic) ?? tasksOf(this.#naming.topic(upstream!))) : 0;
     const input = upstream
       ? new RepartitionInput(topic, { writers, keepsOffsetOrder, heldBytes, offset, saved })
       : new TopicInput(

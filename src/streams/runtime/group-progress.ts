@@ -118,14 +118,16 @@ export class GroupProgress {
     const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
     const watermarks = new Map<string, Watermark[]>();
     for (const [at, { commits, input, marks, upstream }] of readers.entries()) {
-      const [end, length] = [ends[at]?.offset, counts.get(upstream)];
-      if (end === undefined || !length) continue;
+      const [end, count] = [ends[at]?.offset, counts.get(upstream)];
+      if (end === undefined || !count) continue;
+      // The broker that answered may not know of an added partition yet.
+      const length = Math.max(count - 1, ...(commits?.notes.keys() ?? [])) + 1;
       const id = outletId(input.topic);
       const ofWriter = (_: unknown, writer: number): Watermark =>
         commits?.notes.get(writer)?.outlets.get(id) ?? NO_WATERMARK;
       if (!watermarks.has(input.topic))
         watermarks.set(input.topic, Array.from({ length }, ofWriter));
-      if (length > (marks.latest?.watermarks.length ?? length)) group.refreshTopics();
+      if (length !== (marks.latest?.watermarks.length ?? length)) group.refreshTopics();
       marks.add({ end, watermarks: watermarks.get(input.topic)! });
       this.#told.set(marks, commits);
     }

@@ -353,7 +353,8 @@ export class Task {
     for (const topic of this.subtopology.writers.keys()) this.marks.set(topic, new UpstreamMarks());
     this.#processor = this.subtopology.createProcessor({
       partition: this.partition,
-      tasksOf: (topic) => this.#tasksOf(topic),
+      tasksOf: this.#parts.tasksOf,
+      writersOf: (topic) => this.marks.get(topic)?.latest?.watermarks.length,
       keepsOffsetOrder: this.#parts.hasOldPeer,
       committed: this.#noted,
       onOutlier: (record, aheadMs) => this.#parts.warnings.onOutlier(record, aheadMs),
@@ -375,14 +376,6 @@ export class Task {
     });
     this.#parts.onProgress();
     feed.change.notify();
-  }
-
-  /** Marks show added partitions before the periodic check does. */
-  #tasksOf(source: string): number {
-    const counts = [...this.marks]
-      .filter(([topic]) => this.subtopology.writers.get(topic) === source)
-      .map(([, { latest }]) => latest?.watermarks.length ?? 0);
-    return Math.max(this.#parts.tasksOf(source), ...counts);
   }
 
   /** Waits before another attempt, or throws the error if it is final. */

@@ -1,11 +1,12 @@
 import { expect, it } from "vitest";
+import { deadLetterOf } from "../../../src/client/consumer/dead-letters.ts";
 import { Prng } from "../../../src/core/base/prng.ts";
 import { type InputRecord, watermarkAt } from "../../../src/streams/core/time/input.ts";
 import {
   RepartitionInput,
   type RepartitionOptions,
 } from "../../../src/streams/core/time/repartition-input.ts";
-import { positionStamp } from "../../../src/streams/core/time/stamps.ts";
+import { positionStamp, type Stamp } from "../../../src/streams/core/time/stamps.ts";
 import { UpstreamMarks } from "../../../src/streams/runtime/core/upstream-marks.ts";
 
 function logOf(
@@ -88,7 +89,42 @@ it("takes each record once, even if positions go back or the order changes", () 
 it("processes nothing beyond its offset while 0.3.0 could take over", () => {
   const log = logOf(60, (offset) => [offset % 2, offset + 100 * (offset % 2)]);
   const options = { writers: () => 2, heldBytes: 1, keepsOffsetOrder: () => true };
-  expect(read(log, new Prng(1), options)).toEqual({ taken: [...log.keys()], longest: 2 });
+  expect(read(log, new Prng(1), options)).toEqual({ taken: [...log.keys()], longest: 3 });
+});
+
+it("waits for a writer that is gone only until its records are read", () => {
+  const log = logOf(3, (offset) => [offset % 2, [20, 10, 30][offset]!]);
+  const options = { writers: () => 2, heldBytes: Infinity, offset: 0, saved: [] };
+  const saved = new RepartitionInput("t", options).save(0);
+  const input = new RepartitionInput("t", { ...options, writers: () => 1, saved });
+  const take = (): number[] => {
+    const times: number[] = [];
+    for (let lane = input.next(); lane; lane = input.next()) {
+      times.push(lane.head!.timeMs);
+      lane.shift();
+    }
+    return times;
+  };
+  input.add(log.slice(0, 1));
+  expect(take()).toEqual([]);
+  input.add(log.slice(1));
+  expect(take()).toEqual([10]);
+  input.advance([watermarkAt(40)]);
+  expect(take()).toEqual([20, 30]);
+  expect(input.watermark()).toEqual(watermarkAt(40));
+});
+
+it("gives a replayed dead letter its original time", () => {
+  const record = logOf(1, () => [0, 20])[0]!;
+  const letter = deadLetterOf("dead", record, { group: "app", error: "bad", attempts: 1 });
+  const headers = (letter.headers as Stamp[]).map(({ key, value }) => ({
+    key,
+    value: Buffer.from(value),
+  }));
+  const input = new RepartitionInput("t", { writers: () => 1, heldBytes: 1, offset: 0, saved: [] });
+  input.add([{ ...record, headers, timestamp: 9_000 }]);
+  expect(input.next()?.head).toMatchObject({ timeMs: 20, record: { timestamp: 20 } });
+  expect(input.seenMs).toBe(20);
 });
 
 it("releases no watermark before its records are read, and keeps the newest", () => {

@@ -139,6 +139,22 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-time-waits-for-a-removed-task",
+    file: "src/streams/core/time/repartition-input.ts",
+    find: "this.#awaitWriters(watermarks.length)",
+    replace: "this.#awaitWriters(this.#awaited)",
+    scenario: "streams-time-fewer-partitions",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-loses-an-offset-of-zero",
+    file: "src/streams/runtime/state/restore-task.ts",
+    find: "topics.checkTask(subtopology, committed)",
+    replace: "topics.checkTask(subtopology, fetched)",
+    scenario: "streams-time-skipped-input",
+    seeds: "cluster",
+  },
+  {
     name: "streams-time-waits-for-unrelated-streams",
     file: "src/streams/core/time/input-merge.ts",
     find: "this.#options.apart.get(timeline)?.has(clock.timeline) === true",

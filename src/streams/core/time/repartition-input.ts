@@ -13,7 +13,7 @@ import {
   watermarkAt,
 } from "./input.ts";
 import { describeProcessed, ProcessedRecords } from "./processed-records.ts";
-import { decodeNumbers, POSITION_HEADER } from "./stamps.ts";
+import { decodeNumbers, POSITION_HEADER, withOriginalTime } from "./stamps.ts";
 
 const MIN_HELD_BYTES = 2 << 20;
 const MAX_HELD_BYTES = 8 << 20;
@@ -58,7 +58,7 @@ class WriterLane extends Lane {
 }
 
 export interface RepartitionOptions {
-  /** The number of upstream tasks to wait for. */
+  /** The number of upstream tasks, or 0 if their order does not matter. */
   readonly writers: () => number;
   readonly keepsOffsetOrder?: (() => boolean) | undefined;
   readonly heldBytes: number;
@@ -82,18 +82,19 @@ export class RepartitionInput implements Input {
   /** Every record below this offset was read at least once. */
   #end: number;
   #bytes = 0;
+  /** The lanes from this one on belong to tasks that are gone, and get no more records. */
   #awaited = 0;
 
   constructor(topic: string, options: RepartitionOptions) {
     const { offset } = options;
     // An operator may have moved the offset forward since.
-    const [base = offset, unstamped = 0, ...described] = options.saved;
+    const [base = offset, unstamped = 0, awaited = 0, ...described] = options.saved;
     this.topic = topic;
     this.#options = options;
     this.#readOffset = this.#end = offset;
     this.#unstamped.doneEnd = base + unstamped;
     this.#processed = new ProcessedRecords(described, base);
-    this.#countWriters();
+    this.#awaitWriters(awaited);
   }
 
   get pendingOffset(): number | undefined {
@@ -104,22 +105,26 @@ export class RepartitionInput implements Input {
 
   /** The upstream task whose watermark is lowest. */
   get slowestWriter(): number {
-    const times = this.#writers.map(({ head, watermark }) => (head ? Infinity : watermark.ownMs));
+    const times = this.#writers
+      .slice(0, this.#awaited)
+      .map(({ head, watermark }) => (head ? Infinity : watermark.ownMs));
     return times.indexOf(Math.min(...times));
   }
 
   add(records: readonly InputRecord[]): void {
     if (records.length === 0) return;
-    this.#countWriters();
+    let awaited = this.#awaited;
     const detached = new Set(
       this.#writers.filter(({ left }) => left && left.from < this.#readOffset),
     );
-    for (const record of records) {
+    for (const each of records) {
+      const record = withOriginalTime(each);
       const header = record.headers[0];
       const [writer, aheadMs = 0] =
         header?.key === POSITION_HEADER ? decodeNumbers(String(header.value)) : [];
       const { offset } = record;
       const timeMs = record.timestamp + aheadMs;
+      if (writer !== undefined && offset >= this.#end) awaited = Math.max(awaited, writer + 1);
       if (writer === undefined) {
         if (offset >= Math.max(this.#end, this.#unstamped.doneEnd))
           this.#queue(this.#unstamped, record, timeMs);
@@ -127,6 +132,7 @@ export class RepartitionInput implements Input {
         this.#writer(writer).onProcessed(offset, timeMs);
       } else this.#offer(this.#writer(writer), record, timeMs, detached);
     }
+    this.#awaitWriters(awaited);
     this.#readOffset = records.at(-1)!.offset + 1;
     this.#end = Math.max(this.#end, this.#readOffset);
     for (const lane of this.#writers) {
@@ -137,7 +143,7 @@ export class RepartitionInput implements Input {
 
   /** All records that the writers wrote before these watermarks must have been added. */
   advance(watermarks: readonly Watermark[]): void {
-    this.#countWriters();
+    this.#awaitWriters(watermarks.length);
     for (let at = 0; at < watermarks.length; at++) {
       const { othersMs, ownMs } = watermarks[at]!;
       const lane = this.#writer(at);
@@ -165,7 +171,10 @@ export class RepartitionInput implements Input {
     if (this.#isResuming()) return NO_WATERMARK;
     let ownMs = Infinity;
     let othersMs = Infinity;
-    for (const { watermark } of this.#writers) {
+    for (let at = 0; at < this.#writers.length; at++) {
+      const lane = this.#writers[at]!;
+      if (at >= this.#awaited && lane.offset === Infinity) continue;
+      const { watermark } = lane;
       ownMs = Math.min(ownMs, watermark.ownMs);
       othersMs = Math.min(othersMs, watermark.othersMs);
     }
@@ -197,7 +206,7 @@ export class RepartitionInput implements Input {
   save(offset: number): readonly number[] {
     if (this.#isResuming()) return this.#options.saved;
     const unstamped = Math.max(0, this.#unstamped.doneEnd - offset);
-    return [offset, unstamped, ...describeProcessed(this.#writers, offset)];
+    return [offset, unstamped, this.#awaited, ...describeProcessed(this.#writers, offset)];
   }
 
   /** Until then, it is unknown where each lane continues. */
@@ -266,12 +275,12 @@ export class RepartitionInput implements Input {
     return this.#bytes > heldBytes && bytes > heldBytes / this.#writers.length;
   }
 
-  /** An upstream subtopology without stores can gain partitions. */
-  #countWriters(): void {
+  /** An upstream subtopology without stores can gain partitions, or get another input with fewer. */
+  #awaitWriters(atLeast: number): void {
     const count = this.#options.writers();
     if (count === 0) return;
-    this.#writer(count - 1);
-    this.#awaited = this.#writers.length;
+    this.#awaited = Math.max(count, atLeast);
+    this.#writer(this.#awaited - 1);
   }
 
   #writer(index: number): WriterLane {

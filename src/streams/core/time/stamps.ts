@@ -8,9 +8,10 @@
  */
 import { utf8 } from "../../../core/base/bytes.ts";
 import { murmur2 } from "../../../core/base/murmur2.ts";
-import { NO_TIME, type Watermark } from "./input.ts";
+import { type InputRecord, NO_TIME, type Watermark } from "./input.ts";
 
 export const POSITION_HEADER = "ottla.at";
+const ORIGINAL_TIME_HEADER = "ottla.dlq.timestamp";
 const RADIX = 36;
 
 export interface Stamp {
@@ -28,6 +29,16 @@ export function decodeNumbers(text: string): number[] {
 
 export function positionStamp(writer: number, aheadMs: number): Stamp {
   return { key: POSITION_HEADER, value: encodeNumbers([writer, aheadMs]) };
+}
+
+/** A replayed dead letter has a new timestamp, which would move its writer's watermark to the present. */
+export function withOriginalTime(record: InputRecord): InputRecord {
+  for (const { key, value } of record.headers) {
+    if (key !== ORIGINAL_TIME_HEADER) continue;
+    const timestamp = Number.parseInt(String(value), 10);
+    if (Number.isSafeInteger(timestamp) && timestamp >= 0) return { ...record, timestamp };
+  }
+  return record;
 }
 
 export interface TimeNote {

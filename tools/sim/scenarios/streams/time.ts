@@ -211,6 +211,45 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "time-fewer-partitions",
+    "time passes again after the input of a keyBy is re-created with fewer partitions",
+    async (stage) => {
+      await create(stage, 2, "in");
+      stage.start(
+        "one",
+        pipeline((input) => counted(rekeyed(input))),
+      );
+      await write(stage, "in", 1, [10, 110]);
+      await stage.outputIs(1);
+      await stage.admin.deleteTopics(["in"]);
+      await create(stage, 1, "in");
+      await new Producer(stage.options).send({ topic: "in", key: "a", value: "1", timestamp: 210 });
+      await stage.outputIs(1, 1);
+    },
+  ),
+
+  streamsScenario(
+    "time-skipped-input",
+    "time continues after all offsets are moved to the end, which is 0 in an empty partition",
+    async (stage) => {
+      await create(stage, 2, "in");
+      const topology = pipeline((input) => counted(rekeyed(input)));
+      const { app } = stage.start("one", topology);
+      await write(stage, "in", 0, [10, 110]);
+      await stage.outputIs(1);
+      await app.close();
+      await write(stage, "in", 0, [120]);
+      await stage.admin.alterGroupOffsets(
+        "app",
+        [3, 0].map((offset, partition) => ({ topic: "in", partition, offset })),
+      );
+      stage.start("one", topology);
+      await write(stage, "in", 0, [130, 210]);
+      await stage.outputIs(1, 2);
+    },
+  ),
+
+  streamsScenario(
     "time-shared-table",
     "a stream waits for another that looks up its table only if a row lies between them",
     async (stage) => {

@@ -74,7 +74,10 @@ export class SpareFiles {
       staleMs: used?.oldestMs,
     };
     this.#spares.add(spare);
-    if (used !== undefined) this.#images.push({ image: used.image, sinceMs: clock.monotonicMs() });
+    // An image that a burst has enlarged would hold memory that the journal's limit does not count.
+    if (used !== undefined && used.image.length <= 2 * this.#fileBytes) {
+      this.#images.push({ image: used.image, sinceMs: clock.monotonicMs() });
+    }
     spare.file.catch(() => {
       this.#spares.delete(spare);
       if (usedPath !== undefined) this.inBackground(files.remove(usedPath));

@@ -9,6 +9,7 @@ import {
 import type { Batch } from "../../../../src/core/record/batch.ts";
 import { parseFileName } from "../../../../src/server/storage/journal/file-names.ts";
 import { decodeFrames, encodeFrame } from "../../../../src/server/storage/journal/frames.ts";
+import { SpareFiles } from "../../../../src/server/storage/journal/spare-files.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { compareReplicas, verifyDirectory } from "../../../../src/server/storage/verify/verify.ts";
@@ -260,6 +261,17 @@ describe("reuse", () => {
     expect(calls.filter(([, , usedPath]) => usedPath === undefined)).toEqual([]);
     expect(remove).not.toHaveBeenCalled();
     expect(new Set(calls.map(([path]) => parseFileName(path)?.generation)).size).toBe(calls.length);
+  });
+
+  test("keeps no image that a burst has enlarged", async () => {
+    const spares = new SpareFiles(memory.ports, JOURNAL, 100);
+    for (const size of [125, 201]) {
+      const { path, file } = spares.take();
+      await file;
+      spares.add({ path, image: new Uint8Array(size), oldestMs: 0 });
+    }
+    expect([spares.takeImage().length, spares.takeImage().length]).toEqual([125, 0]);
+    await spares.close();
   });
 
   test("begins with format 11", async () => {

@@ -104,8 +104,6 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   /** The request's `maxBytes`, lowered if memory is short. */
   #maxBytes = 0;
   #batchesCount = 0;
-  /** Bytes of the response that were read from disk. They count against `memory`. */
-  #heldBytes = 0;
   #timer: Timer | undefined;
   #listening = false;
   #reading = false;
@@ -342,6 +340,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     if (this.#batchesCount >= BATCHES_COUNT) this.#full = true;
     part.bytesCount += bytesCount;
     this.#bytesCount += bytesCount;
+    this.#options.memory?.hold(bytesCount);
   }
 
   /**
@@ -355,13 +354,10 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   /** Disk reads finish in any order. The first partition in the request keeps its exemption. */
   #takeFromDisk(part: Part, batches: readonly Batch[], limits: PartRead): void {
     if (this.#settled) return;
-    const before = this.#bytesCount;
     const isFirst = part === this.#first && part.bytesCount === 0;
     if (isFirst || this.#bytesCount === 0 || this.#fits(batches)) {
       this.#take(part, batches, limits);
     } else this.#full = true;
-    this.#heldBytes += this.#bytesCount - before;
-    this.#options.memory?.hold(this.#bytesCount - before);
   }
 
   #end(
@@ -436,7 +432,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     this.#settled = true;
     this.#timer?.cancel();
     if (this.#listening) for (const { reader } of this.#parts) reader?.replica.removeReader(this);
-    this.#options.memory?.handOver(this.#heldBytes);
+    this.#options.memory?.handOver(this.#bytesCount);
     this.#resolve(
       this.#parts.map((part) => {
         if (part.ended !== undefined) return part.ended;

@@ -99,7 +99,7 @@ export interface FetchOptions {
   readonly memory?: FetchMemory | undefined;
 }
 
-/** Memory for what fetches read from disk. */
+/** Memory for what fetches have read. Reads from the disk and from the journal are copies. */
 export interface FetchMemory {
   /** How much one fetch may take now, at least 1. */
   freeBytes(): number;

@@ -44,7 +44,8 @@ export async function readSegment(
       if (entries.length === 0) break;
       for (const entry of entries) {
         if (!isBatchKey(entry.key)) continue;
-        const batch = parseEntryFrom(entry, expected, crc32c);
+        const part = parseEntryFrom(entry, expected, crc32c);
+        const batch = part.bytes.length * PINNED_RATIO < entry.value.length ? unpinned(part) : part;
         const { baseOffset } = batch.header;
         const follows = out.length === 0 ? baseOffset <= from : baseOffset === expected;
         if (!follows) throw missing(expected);
@@ -77,7 +78,9 @@ export function takeWithin(
       else taken.push(...splitRuns([own]));
       freeBytes -= head.bytes.length;
     }
-    if (rest !== undefined) return { taken, rest: [rest, ...read.slice(index + 1)] };
+    if (rest !== undefined) {
+      return { taken, rest: [rest === run ? rest : unpinned(rest), ...read.slice(index + 1)] };
+    }
     if (taken.length >= mostBatchesCount(limits)) return { taken, rest: read.slice(index + 1) };
   }
   return { taken, rest: [] };

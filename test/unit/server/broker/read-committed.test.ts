@@ -102,6 +102,16 @@ describe("a Kafka fetch", () => {
     });
   });
 
+  test("counts what it has read from memory while it waits", async () => {
+    await append("- -");
+    const memory = { freeBytes: () => 1_000_000, hold: vi.fn(), handOver: vi.fn() };
+    const fetch = fixture.fetchOnce([{ ...POSITION, offset: 0 }], { minBytes: 10_000, memory });
+    const sizeBytes = 2 * fixture.cluster.log(1).batches[0]!.bytes.length;
+    expect(memory.hold.mock.calls).toEqual([[sizeBytes]]);
+    await settle(fetch.done);
+    expect(memory.handOver.mock.calls).toEqual([[sizeBytes]]);
+  });
+
   test("a follower serves the same", async () => {
     fixture = await BrokerFixture.start(image([partition({ leader: 2 })]));
     await append("1 a1 2 -", 2);

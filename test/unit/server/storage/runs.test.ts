@@ -162,6 +162,14 @@ test("a segment mixes old entries and runs, and a read may begin and end inside 
   expect(await log.offsetForTimestamp(0, 20)).toMatchObject({ offset: 7 });
 });
 
+test("the last batch of a run does not keep the run in memory", async () => {
+  await store(singles(0, 100));
+  const { log } = await start();
+  const [last] = await log.read(99, ALL);
+  const { rest } = takeWithin(await log.read(0, ALL), { ...ALL, upTo: 99 });
+  for (const { bytes } of [last!, rest[0]!]) expect(bytes.buffer.byteLength).toBe(bytes.length);
+});
+
 test("the time index counts every batch of a run", async () => {
   await store(singles(0, 200).with(50, makeBatch({ baseOffset: 50, timestamp: 900 })));
   await store(singles(200, 400));

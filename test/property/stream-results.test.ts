@@ -14,6 +14,10 @@ it("random topologies on the test driver give the batch results", async () => {
   }
 });
 
+it("a seed that draws three nested self-joins gets only two", () => {
+  expect(randomCase(11_020).steps.filter(({ kind }) => kind === "streamJoin")).toHaveLength(2);
+});
+
 it("the batch computation defines the results of most steps of every kind", () => {
   const steps = cases.flatMap((given) => {
     const expected = batchResults(given);

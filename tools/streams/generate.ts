@@ -8,6 +8,9 @@ const KINDS: readonly Kind[] = [
   ...(["keyBy", "keyBy", "keyBy", "keyBy", "window", "window", "streamJoin", "tableJoin"] as const),
 ];
 
+/** Results multiply with each join. Three nested self-joins can have more than fit in memory. */
+const JOINED_RECORDS_MAX = 6;
+
 export function randomCase(seed: number): Case {
   const prng = new Prng(seed);
   const disorderMs = prng.pick([0, 0, 30, 200]);
@@ -35,9 +38,21 @@ function randomSteps(prng: Prng, disorderMs: number): Step[] {
       const moved = append("keyBy", [append("stream", [])]);
       return sort === "stream" ? moved : append("aggregate", [moved]);
     });
+    if (joinedRecords(steps, { kind, inputs }) > JOINED_RECORDS_MAX) continue;
     append(kind, kind === "tableJoin" ? inputs : prng.shuffle(inputs));
   }
   return steps;
+}
+
+/** How many input records the stream joins combine in one result of this step. */
+function joinedRecords(
+  steps: readonly Step[],
+  { kind, inputs }: Pick<Step, "kind" | "inputs">,
+): number {
+  const counts = inputs.map((input) =>
+    joinedRecords(steps, steps.find(({ name }) => name === input)!),
+  );
+  return kind === "streamJoin" ? counts[0]! + counts[1]! : Math.max(1, ...counts);
 }
 
 function randomOptions(prng: Prng, kind: Kind, disorderMs: number): Partial<Step> {

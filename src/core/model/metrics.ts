@@ -628,7 +628,7 @@ export const GAUGES = {
     labels: ["consumergroup"],
   },
   ottla_consumergroup_retention_used_ratio: {
-    help: "Age of a share group's oldest unfinished record, divided by its topic's retention.ms.",
+    help: "Age of a share group's oldest unfinished record, divided by its topic's retention.ms plus the queue's retention hold.",
     labels: ["consumergroup", "topic"],
   },
   ottla_consumergroup_series_dropped: {

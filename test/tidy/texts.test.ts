@@ -122,7 +122,7 @@ it("error codes and settings named in the docs exist", () => {
   expect(unknown).toEqual([]);
   const settings = found(OF_USERS, /`([a-z]+(?:\.[a-z]+)+)(?:=[^`]*)?`/g).filter(
     ([, key]) =>
-      !/\.(?:js|json|md|ts|yaml|properties|crt)$/.test(key) &&
+      !/\.(?:m?js|json|md|ts|yaml|properties|crt)$/.test(key) &&
       !/^(?:ottla\.(?:dlq|scheduled?|deduplicated)|(?:de)?serializers|codecs)\./.test(key),
   );
   expect(settings.length).toBeGreaterThan(100);
@@ -143,6 +143,7 @@ it("error codes and settings named in the docs exist", () => {
     "sync.topic.acls.enabled",
     "group.remote.assignor",
     "message.signal",
+    "app.handler",
     "fetch.min.bytes",
     "zookeeper.connect",
     "metadata.version",

@@ -36,7 +36,7 @@ const COMPILERS = {
 };
 
 const SANDBOX_TESTS = readFileSync(join(ROOT, "test/simulation/sandbox.test.ts"), "utf8");
-const SANDBOX_TESTS_COUNT = 20;
+const SANDBOX_TESTS_COUNT = 21;
 
 const scratch = mkdtempSync(join(tmpdir(), "ottla-package-"));
 const tools = join(scratch, "projects");

@@ -43,7 +43,7 @@ export class HeldBatches<File extends { readonly image: Uint8Array }> {
   }
 
   get start(): Offset {
-    return readInt64((this.#files[0] as File).image, this.#cell(0, POSITION));
+    return this.#baseOffset(0);
   }
 
   get end(): Offset {
@@ -86,9 +86,16 @@ export class HeldBatches<File extends { readonly image: Uint8Array }> {
     return low;
   }
 
-  /** A copy of the batches that `PartitionLog.read` would return. A reader may keep it for any time. */
-  read(from: Offset, maxBytes: number, upTo: Offset): Uint8Array {
-    return this.#copy(this.countBelow(from), this.countBelow(upTo), maxBytes);
+  /**
+   * A copy of the batches that `PartitionLog.read` would return. A reader may keep it for any time.
+   * If the `earlier` copy has the same batches, it is returned again.
+   */
+  read(from: Offset, maxBytes: number, upTo: Offset, earlier?: Uint8Array): Uint8Array {
+    const first = this.countBelow(from);
+    const size = this.#sizeOf(first, this.countBelow(upTo), maxBytes);
+    const isSame =
+      size > 0 && earlier?.length === size && readInt64(earlier, 0) === this.#baseOffset(first);
+    return isSame ? earlier : this.#copy(first, size);
   }
 
   /** The first `count` batches, as views that are valid until they are removed. */
@@ -103,19 +110,23 @@ export class HeldBatches<File extends { readonly image: Uint8Array }> {
   /** As `views`, but small batches are joined into runs. */
   toStore(count: number): BatchToStore[] {
     if (this.#sizeBytes >= this.count * VIEW_BYTES_MIN) return this.views(count);
-    return runsOf(this.#copy(0, count, Number.POSITIVE_INFINITY)).map((batch) => {
+    return runsOf(this.#copy(0, this.#sizeOf(0, count, Number.POSITIVE_INFINITY))).map((batch) => {
       const first = this.countBelow(batch.header.baseOffset);
       const end = this.countBelow(lastOffset(batch.header) + 1);
       return { batch, timeIndex: this.#timeIndex(first, end) };
     });
   }
 
-  #copy(first: number, end: number, maxBytes: number): Uint8Array {
+  #sizeOf(first: number, end: number, maxBytes: number): number {
     let size = 0;
     for (let row = first; row < end; row++) {
       if (size > 0 && size + this.#cell(row, SIZE) > maxBytes) break;
       size += this.#cell(row, SIZE);
     }
+    return size;
+  }
+
+  #copy(first: number, size: number): Uint8Array {
     const copy = new Uint8Array(size);
     for (let row = first, at = 0; at < size; at += this.#cell(row++, SIZE)) {
       copy.set(this.#view(row), at);
@@ -129,6 +140,10 @@ export class HeldBatches<File extends { readonly image: Uint8Array }> {
       if (!Number.isNaN(this.#cell(row, TIME_INDEX))) return this.#cell(row, TIME_INDEX);
     }
     return undefined;
+  }
+
+  #baseOffset(row: number): Offset {
+    return readInt64((this.#files[row] as File).image, this.#cell(row, POSITION));
   }
 
   #view(row: number): Uint8Array {

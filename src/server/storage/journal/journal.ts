@@ -43,6 +43,8 @@ const SMALL_IMAGE_BYTES = 64 * 1024;
 const IMAGE_FACTOR = 1.25;
 /** A round wakes all of its logs in one turn of the event loop, and heartbeats wait for that. */
 const ROUND_ENTRIES_COUNT = 1_024;
+/** The copies that readers share are forgotten after this many new bytes. */
+const COPIES_BYTES = 16 * 1024 * 1024;
 const ID_BYTES = 6;
 /** The broker neither reads nor removes such a copy. */
 const KEPT_SUFFIX = ".kept";
@@ -92,6 +94,9 @@ export class Journal {
   readonly #options: JournalOptions;
   readonly #fileBytes: number;
   readonly #replicas = new Map<string, HeldBatches<FileUse>>();
+  /** What each replica's last reader got. Consumers at the end of a log all read the same batches. */
+  readonly #copies = new Map<HeldBatches<FileUse>, Uint8Array>();
+  #copiedBytes = 0;
   /** See `JournalReader.doubted`. A replica stays here until its log has been verified. */
   readonly #doubted: Set<string>;
   /** Oldest first. */
@@ -185,6 +190,7 @@ export class Journal {
 
   /** Removes the files that wait for reuse if they are old, or if the disk needs their space. */
   trim(isDiskShort: boolean): void {
+    this.#forgetCopies();
     this.#keepsFiles = !isDiskShort;
     this.#spares.trim(({ staleMs }) => staleMs !== undefined && !this.#mayKeep(staleMs, 0));
   }
@@ -225,7 +231,13 @@ export class Journal {
   read(replica: string, from: Offset, limits: ReadLimits): Batch[] | undefined {
     const held = this.#replicas.get(replica);
     if (held === undefined || from < held.start) return undefined;
-    const bytes = held.read(from, limits.maxBytes, limits.upTo);
+    const earlier = this.#copies.get(held);
+    const bytes = held.read(from, limits.maxBytes, limits.upTo, earlier);
+    if (bytes !== earlier) {
+      if (this.#copiedBytes > COPIES_BYTES) this.#forgetCopies();
+      this.#copies.set(held, bytes);
+      this.#copiedBytes += bytes.length;
+    }
     return limits.takesRuns === true ? runsOf(bytes) : splitBatches(bytes);
   }
 
@@ -309,6 +321,11 @@ export class Journal {
       });
     }
     await files.replace(path, intact);
+  }
+
+  #forgetCopies(): void {
+    this.#copies.clear();
+    this.#copiedBytes = 0;
   }
 
   #endOf(replica: string): Offset {

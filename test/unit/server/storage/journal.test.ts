@@ -651,3 +651,17 @@ test.each(upTo(12))(
     expect(memory.fatals).toEqual([]);
   },
 );
+
+test("readers of the same journaled batches share one copy, until the log is truncated", async () => {
+  const log = await written(await start(), 4);
+  const read = async (from: number, upTo: number) => log.read(from, { maxBytes: 1e6, upTo });
+  const [first] = await read(0, 2);
+  expect((await read(0, 2))[0]?.bytes.buffer).toBe(first?.bytes.buffer);
+  expect(baseOffsets(await read(0, 1))).toEqual([0]);
+  const [old] = await read(3, 4);
+  expect(old?.header.baseOffset).toBe(3);
+  await log.truncateTo(3);
+  appendRecords(log, 1);
+  await log.flush();
+  expect((await read(3, 4))[0]?.bytes.buffer === old?.bytes.buffer).toBe(false);
+});

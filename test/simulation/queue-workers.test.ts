@@ -309,6 +309,73 @@ test.each([
   });
 });
 
+test.each([
+  ["the consumer", (queue: QueueConsumer) => queue],
+  ["messages()", (queue: QueueConsumer) => queue.messages()],
+])("close waits for a long job of a loop over %s", async (_, source) => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    const signals: AbortSignal[] = [];
+    void (async () => {
+      for await (const { ack, signal } of source(queue)) {
+        signals.push(signal);
+        await sim.runFor(40_000);
+        void ack();
+      }
+    })();
+    await sim.until(() => signals.length > 0);
+    await queue.close();
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false]);
+    const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect(partitions).toMatchObject([{ waiting: 0, active: 0 }]);
+  });
+});
+
+test.each(
+  Object.entries({
+    "a loop awaits it": async (queue: QueueConsumer) => {
+      for await (const _ of queue) await queue.close();
+    },
+    "a loop has moved past its message": async (queue: QueueConsumer) => {
+      for await (const _ of queue) void queue.close();
+      await queue.close().finally(() => undefined);
+    },
+    "handlers share its promise": (queue: QueueConsumer) => {
+      let closing: Promise<void> | undefined;
+      const eachMessage = async () => {
+        await new Promise((resolve) => setTimeout(resolve, 1_000));
+        closing ??= queue.close();
+        await closing;
+      };
+      return queue.run({ concurrency: 3, eachMessage });
+    },
+  }),
+)("close ends after 30 s if %s", async (_, work) => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 3);
+    expect(await Promise.race([work(queue).then(() => true), sim.runFor(40_000)])).toBe(true);
+  });
+});
+
+test("a job that stops because its only broker hangs spends no attempt", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    const counts: number[] = [];
+    void queue.run({
+      retry: { attempts: 1 },
+      eachMessage: ({ deliveryCount, signal }) =>
+        counts.push(deliveryCount) &&
+        new Promise((_, reject) => signal.addEventListener("abort", reject)),
+    });
+    await sim.until(() => counts.length > 0);
+    sim.freezeBroker(1);
+    await sim.runFor(45_000);
+    sim.thawBroker(1);
+    await sim.until(() => counts.length > 1);
+    expect(counts).toEqual([1, 1]);
+  });
+});
+
 test("a close that another queue's handler awaits lets a long job finish", async () => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 1);

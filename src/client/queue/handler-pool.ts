@@ -21,20 +21,8 @@ export interface HandlerPoolOptions<Key, Value>
   readonly running: Set<HeldRecord>;
 }
 
-/**
- * Whether a handler of this member awaits the caller, which must have resumed from an `await` of its own.
- * V8's async stack trace tells that for free, whereas an AsyncLocalStorage would slow down every promise.
- */
-export function isAwaitedByHandler(memberId: string): boolean {
-  const { stackTraceLimit } = Error;
-  // Unlike an assignment, this does not throw under --frozen-intrinsics.
-  Reflect.set(Error, "stackTraceLimit", Infinity);
-  const { stack } = new Error();
-  Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
-  return String(stack).includes(frameName(memberId));
-}
-
-function frameName(memberId: string): string {
+/** The name under which a member's handlers show in a stack trace. */
+export function frameName(memberId: string): string {
   return `queueHandler_${memberId}`;
 }
 
@@ -87,7 +75,7 @@ export class HandlerPool<Key, Value> {
     }
   }
 
-  /** `isAwaitedByHandler` looks for the name that the constructor gives it. */
+  /** `close` looks for the name that the constructor gives it. */
   readonly #runQueueHandler = async ({ delivery, message }: Taken<Key, Value>): Promise<void> => {
     const { cluster, driver, eachMessage, running } = this.#options;
     const { tracing } = cluster.observer;

@@ -10,8 +10,10 @@ import { abortedError, closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
+import { callersOf, isAwaitedBy, SeparatelyAwaited } from "./awaiters.ts";
+import type { HeldRecord } from "./core/held-record.ts";
 import { QueueDriver } from "./driver.ts";
-import { HandlerPool, isAwaitedByHandler } from "./handler-pool.ts";
+import { frameName, HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
 import type { QueueMessage, TracedMessage } from "./message.ts";
 import {
@@ -30,14 +32,22 @@ export type QueueEvents = Omit<ConsumerEvents, "commit">;
 export interface QueueCloseOptions {
   /**
    * How long to wait for messages in progress, in ms. Then they are released, and other workers run
-   * them again. Default: 30 minutes for `run` (or `maxProcessingMs`, if set), and 30 s for a loop.
+   * them again. Default: 30 minutes (or `maxProcessingMs`, if set) for the message of a handler or of
+   * the body of a `for await` loop, and 30 s for any other.
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** How long `close` waits by default. A loop may never settle its message, and a handler may hang. */
-const CLOSE_MS = { loop: 30_000, run: 30 * 60_000 } as const;
-const HANDLERS_CHECK_MS = 1_000;
+interface Loop {
+  /** Where the function with the `for await` is defined. Undefined if `next` is called by hand. */
+  place: string | undefined;
+  /** The latest record, until the loop asks for the next. */
+  record?: HeldRecord | undefined;
+}
+
+/** How long `close` waits by default. A job may hang, and any other message may never be settled. */
+const CLOSE_MS = { job: 30 * 60_000, other: 30_000 } as const;
+const JOBS_CHECK_MS = 1_000;
 /** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
 
@@ -67,11 +77,12 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #options: ResolvedQueueOptions;
   readonly #health: QueueHealth;
   readonly #runs = new Set<Promise<unknown>>();
+  readonly #loops = new Set<Loop>();
   /** Aborts at the timeout of `close`. */
   readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
-  /** Handlers that await `close`, and so cannot finish before it. */
+  /** Jobs that await `close`, and so cannot finish before it. */
   #closersCount = 0;
 
   constructor(options: QueueConsumerOptions<Key, Value>) {
@@ -119,23 +130,40 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
    */
   messages(options: IterationOptions = {}): AsyncIterableIterator<QueueMessage<Key, Value>> {
     checkQueueCall("messages()", options, { signal: true }, this.#settings);
-    const { signal } = options;
-    checkSignal(signal);
+    checkSignal(options.signal);
+    return this.#iterate({ place: undefined }, options.signal);
+  }
+
+  [Symbol.asyncIterator](): AsyncIterableIterator<QueueMessage<Key, Value>> {
+    return this.#iterate({ place: callersOf(this[Symbol.asyncIterator])[0] }, undefined);
+  }
+
+  #iterate(
+    loop: Loop,
+    signal: AbortSignal | undefined,
+  ): AsyncIterableIterator<QueueMessage<Key, Value>> {
     const done = { done: true, value: undefined } as const;
     let end: (() => void) | undefined;
     let isDone = false;
     const finish = (): typeof done => {
       if (!isDone) end?.();
       isDone = true;
+      this.#loops.delete(loop);
       return done;
     };
     // A generator would queue `return` behind a `next` that waits for a message.
     const iterator: AsyncIterableIterator<QueueMessage<Key, Value>> = {
-      [Symbol.asyncIterator]: () => iterator,
+      [Symbol.asyncIterator]: () => {
+        loop.place = callersOf(iterator[Symbol.asyncIterator])[0];
+        return iterator;
+      },
       next: async () => {
         if (isDone) return done;
         end ??= this.#begin(iterator, signal);
+        if (loop.place !== undefined) this.#loops.add(loop);
+        loop.record = undefined;
         const taken = signal?.aborted === true ? undefined : await this.#driver.take(iterator);
+        loop.record = taken?.delivery.record;
         if (taken !== undefined) return { done: false, value: taken.message };
         if (isDone) return done;
         finish();
@@ -145,10 +173,6 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       return: async () => finish(),
     };
     return iterator;
-  }
-
-  [Symbol.asyncIterator](): AsyncIterableIterator<QueueMessage<Key, Value>> {
-    return this.messages();
   }
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
@@ -174,42 +198,79 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /**
    * Stops fetching, waits for the messages of an active run or loop, releases all others, and leaves
-   * the group. A handler that awaits it is given up after 30 s. A later call can shorten the timeout.
+   * the group. A job that awaits it is given up after 30 s. A later call can shorten the timeout.
    */
-  async close(options: QueueCloseOptions = {}): Promise<void> {
-    const timeoutMs = closeTimeoutMs(options);
-    const { timers } = this.#cluster.environment;
-    this.#closing ??= this.#close(timeoutMs);
-    if (timeoutMs === undefined) {
-      await waitAtMost(this.#closing, CLOSE_MS.loop, timers);
-      const { memberId } = this.#driver.membership;
-      if (!this.#closed.signal.aborted && isAwaitedByHandler(memberId))
-        await this.#outwaitOtherHandlers();
-    } else if (Number.isFinite(timeoutMs)) {
-      await waitAtMost(this.#closing, timeoutMs, timers);
-      this.#overdue.abort();
+  close(options: QueueCloseOptions = {}): Promise<void> {
+    let timeoutMs: number | undefined;
+    try {
+      timeoutMs = closeTimeoutMs(options);
+    } catch (thrown) {
+      return Promise.reject(thrown);
     }
-    await this.#closing;
+    this.#closing ??= this.#close(timeoutMs);
+    const closing = this.#closing;
+    return timeoutMs === undefined
+      ? new SeparatelyAwaited(closing, () => this.#awaitClose(closing))
+      : this.#limitClose(closing, timeoutMs);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #outwaitOtherHandlers(): Promise<void> {
-    this.#closersCount++;
-    while (this.#health.running.size > this.#closersCount && !this.#closed.signal.aborted) {
-      await this.#cluster.environment.timers.sleep(HANDLERS_CHECK_MS);
+  async #limitClose(closing: Promise<void>, timeoutMs: number): Promise<void> {
+    if (Number.isFinite(timeoutMs)) {
+      await waitAtMost(closing, timeoutMs, this.#cluster.environment.timers);
+      this.#overdue.abort();
     }
-    this.#overdue.abort();
+    await closing;
   }
 
-  #defaultCloseMs(): number {
+  /** If the awaiter is a job, `close` waits only for the other jobs. */
+  async #awaitClose(closing: Promise<void>): Promise<void> {
+    const { timers } = this.#cluster.environment;
+    await waitAtMost(closing, CLOSE_MS.other, timers);
+    if (!this.#closed.signal.aborted && this.#isAwaitedByJob()) {
+      this.#closersCount++;
+      const jobsCount = (): number => this.#health.running.size + this.#busyLoops().length;
+      while (jobsCount() > this.#closersCount && !this.#closed.signal.aborted) {
+        await timers.sleep(JOBS_CHECK_MS);
+      }
+      this.#overdue.abort();
+    }
+    await closing;
+  }
+
+  #isAwaitedByJob(): boolean {
+    const callers = new Set<string | undefined>(callersOf(callersOf));
+    const isLoop = this.#busyLoops().some(({ place }) => callers.has(place));
+    return isLoop || isAwaitedBy(frameName(this.#driver.membership.memberId));
+  }
+
+  #busyLoops(): Loop[] {
+    return [...this.#loops].filter(({ record }) => record?.state === "begun");
+  }
+
+  /** Waits for the messages in progress. If `close` has a timeout, only `#overdue` limits that. */
+  async #drain(hasTimeout: boolean): Promise<void> {
+    const driver = this.#driver;
+    const waitWhile = (isBusy: () => boolean, defaultMs: number): Promise<void> => {
+      const finished = async (): Promise<void> => {
+        await Promise.all(this.#runs);
+        while (isBusy()) await driver.stepped.next;
+      };
+      const ended = abortable(finished(), this.#overdue.signal).catch(() => undefined);
+      return hasTimeout ? ended : waitAtMost(ended, defaultMs, this.#cluster.environment.timers);
+    };
     const { maxProcessingMs } = this.#options;
-    if (this.#runs.size === 0) return CLOSE_MS.loop;
-    return Number.isFinite(maxProcessingMs)
-      ? Math.max(maxProcessingMs, CLOSE_MS.loop)
-      : CLOSE_MS.run;
+    const jobMs = Number.isFinite(maxProcessingMs) ? maxProcessingMs : CLOSE_MS.job;
+    // Without a run or a loop, nothing is left to settle the messages that have begun.
+    const isRead = driver.readersCount > 0;
+    const hasBegun = (): boolean => driver.core.locks.open().some(({ state }) => state === "begun");
+    await Promise.all([
+      waitWhile(() => this.#busyLoops().length > 0, jobMs),
+      waitWhile(() => isRead && hasBegun(), CLOSE_MS.other),
+    ]);
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
@@ -217,16 +278,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const { timers } = this.#cluster.environment;
     driver.stop();
     const left = driver.membership.leave();
-    // Without a run or a loop, nothing is left to settle the messages that have begun.
-    const isRead = driver.readersCount > 0;
-    const finished = async (): Promise<void> => {
-      await Promise.all(this.#runs);
-      while (isRead && driver.core.locks.open().some(({ state }) => state === "begun")) {
-        await driver.stepped.next;
-      }
-    };
-    const drained = abortable(finished(), this.#overdue.signal).catch(() => undefined);
-    await (timeoutMs === undefined ? waitAtMost(drained, this.#defaultCloseMs(), timers) : drained);
+    await this.#drain(timeoutMs !== undefined);
     this.#health.stop();
     driver.releaseAll(driver.readersCount > 0);
     const confirmed = async (): Promise<void> => {

@@ -24,6 +24,8 @@ export interface Plan {
 export interface Lineage {
   /** For each source, the internal topics in which a record would count twice if it were read again. */
   readonly fed: ReadonlyMap<string, readonly string[]>;
+  /** For each internal topic whose content depends on event time, the sources that share that time. */
+  readonly timelines: ReadonlyMap<string, readonly string[]>;
   /** By the store's name. */
   readonly origins: ReadonlyMap<string, StoreOrigin>;
 }

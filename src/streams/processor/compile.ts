@@ -35,7 +35,7 @@ export function compile(topology: object, applicationId: string): Plan {
     subtopologies,
     racingSteps: timing.racingSteps().map(stepTitle),
     globalTopics: [...new Set(graph.globals.map(({ name }) => name))],
-    lineage: lineageOf(graph.steps, naming),
+    lineage: lineageOf(graph.steps, naming, timing),
     storeOf(table) {
       const store = queryable.get(STEPS.get(table as object) ?? table);
       if (store !== undefined) return store;

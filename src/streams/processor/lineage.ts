@@ -2,8 +2,9 @@
 import type { Lineage, StoreOrigin } from "../plan.ts";
 import type { Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
+import type { Timing } from "./timing.ts";
 
-export function lineageOf(steps: readonly Step[], naming: Naming): Lineage {
+export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing): Lineage {
   const sources = new Map<string, Step>();
   const origins = new Map<string, StoreOrigin>();
   for (const step of steps) {
@@ -34,7 +35,14 @@ export function lineageOf(steps: readonly Step[], naming: Naming): Lineage {
   const fed = new Map(
     [...sources].map(([topic, step]) => [topic, downstream(step).flatMap(topicsOf)]),
   );
-  return { fed, origins };
+  const timelines = new Map<string, string[]>();
+  for (const step of steps.filter((each) => each.usesTime || each.source?.isRepartition)) {
+    const sharing = [...sources]
+      .filter(([, source]) => timing.timelineOf(source) === timing.timelineOf(step))
+      .map(([topic]) => topic);
+    for (const topic of topicsOf(step)) timelines.set(topic, sharing);
+  }
+  return { fed, timelines, origins };
 }
 
 function originOf({ inputs, label }: Step, naming: Naming): StoreOrigin {

@@ -11,7 +11,8 @@ import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
 import { BatchSize } from "../core/batch-size.ts";
-import { heldBytesOf } from "../core/time/repartition-input.ts";
+import { hasProcessedFrom, heldBytesOf } from "../core/time/repartition-input.ts";
+import { decodeNote } from "../core/time/stamps.ts";
 import type {
   BatchResult,
   InputRecord,
@@ -20,7 +21,7 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
-import { timeNoteOf, withTimeNote } from "./core/commit-notes.ts";
+import { isStateless, timeNoteOf, withRollbackGuard, withTimeNote } from "./core/commit-notes.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
 import type { Settings } from "./options.ts";
 import type { RecordLimits } from "./record-limits.ts";
@@ -197,10 +198,13 @@ export class Task {
     const notes = this.#state.notes();
     return this.inputs.flatMap(({ partition, topic, topicId }) => {
       const offset = this.#offsets.get(topic);
-      const metadata = withTimeNote(notes, this.#noted.get(topic)?.note ?? "");
-      return offset === undefined
-        ? []
-        : [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
+      if (offset === undefined) return [];
+      const note = this.#noted.get(topic)?.note ?? "";
+      const guarded = hasProcessedFrom(decodeNote(note).saved, offset)
+        ? withRollbackGuard(notes, this.subtopology.stores[0]?.name)
+        : notes;
+      const metadata = withTimeNote(guarded, note);
+      return [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
     });
   }
 
@@ -398,7 +402,10 @@ export class Task {
       const offset = committed[at]?.offset ?? NONE;
       if (offset >= 0) {
         this.#offsets.set(input.topic, offset);
-        this.#noted.set(input.topic, { offset, note: timeNoteOf(committed[at]!.metadata) });
+        const { metadata } = committed[at]!;
+        // No ledger tells whether another input was rewound for the first stores, so their time starts anew.
+        const startsAnew = this.#parts.topics.hasLedger && isStateless(metadata);
+        this.#noted.set(input.topic, { offset, note: startsAnew ? "" : timeNoteOf(metadata) });
       }
       feed.seek(input, offset < 0 ? "beginning" : offset);
     }

@@ -26,6 +26,7 @@ import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entri
 import {
   checkJoins,
   checkMissingOffsets,
+  checkRewoundTime,
   checkWithoutLedger,
   definitionOf,
   handSetInputs,
@@ -312,6 +313,7 @@ export class Topics {
         );
       }
     }
+    checkRewoundTime(history, this.#plan, offsets);
   }
 
   /** Returns the inputs that may have been rewound. */
@@ -326,7 +328,7 @@ export class Topics {
         throw discontinuity(
           this.#settings.applicationId,
           problem,
-          "set it back, delete it if the input is new",
+          "set it back, start once without the input if it is new",
         );
       }
       doubtful.push(topic);
@@ -342,7 +344,7 @@ export class Topics {
   ): Promise<string[]> {
     if (this.#ids.has(this.#ledger.name)) return [];
     const find = (known: readonly Committed[]): Promise<MissingOffsets[]> =>
-      findMissingOffsets(this.#clients, this.#plan, topics, known, signal);
+      findMissingOffsets({ clients: this.#clients, plan: this.#plan, topics, offsets: known, signal });
     if ((await find(offsets)).length === 0) return [];
     // Another instance may have made its first commit meanwhile.
     const stable = await this.#clients.groupOffsets(this.#settings.applicationId, {
@@ -436,7 +438,9 @@ export class Topics {
 
   #commitRow(input: Committed): LedgerRow {
     const { metadata, offset, topic } = input;
-    const fedIds = this.fedBy(topic).map((name) => this.#idsOf(name).topicId);
+    // A `keyBy` keeps its event time and its unread records for any store that is added after it.
+    const repartitions = this.#sources.filter((name) => this.#internal.includes(name));
+    const fedIds = [...new Set([...this.fedBy(topic), ...repartitions])].map((name) => this.#idsOf(name).topicId);
     return ledgerRows.commit(input, { offset, metadata, fedIds, ...this.#idsOf(topic) });
   }
 

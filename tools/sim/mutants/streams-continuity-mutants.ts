@@ -162,4 +162,14 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
     scenario: "streams-stateless-version",
     seeds: "cluster",
   },
+  {
+ name: "streams-replays-into-a-used-key-by", file: "src/streams/runtime/topics.ts", find: ", ...repartitions", replace: "", scenario: "streams-rewind-through-a-key-by", seeds: "cluster" },
+  {
+ name: "streams-replays-behind-another-input", file: "src/streams/runtime/core/start-checks.ts", find: "ahead === undefined", replace: "true", scenario: "streams-rewind-of-a-shared-time", seeds: "cluster" },
+  {
+ name: "streams-keeps-a-stateless-clock", file: "src/streams/runtime/task.ts", find: "isStateless(metadata)", replace: "false", scenario: "streams-rewind-for-the-first-store", seeds: "cluster" },
+  {
+ name: "streams-trusts-the-other-partitions", file: "src/streams/runtime/core/start-checks.ts", find: "!isLikely", replace: "true", scenario: "streams-some-offsets-missing", seeds: "cluster" },
+  {
+ name: "streams-trusts-the-other-input", file: "src/streams/runtime/core/start-checks.ts", find: "!fed.has(topic)", replace: "true", scenario: "streams-one-input-missing", seeds: "cluster" },
 ];

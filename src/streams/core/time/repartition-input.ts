@@ -26,6 +26,12 @@ export function heldBytesOf(partitions: number): number {
   return Math.max(MIN_HELD_BYTES, Math.min(SHARED_BYTES / partitions, MAX_HELD_BYTES));
 }
 
+/** Whether the result of `save` says that a record from `offset` on is processed. */
+export function hasProcessedFrom(saved: readonly number[], offset: number): boolean {
+  const [base = offset, unstamped = 0, , ...described] = saved;
+  return Math.max(base + unstamped, new ProcessedRecords(described, base).end) > offset;
+}
+
 class WriterLane extends Lane {
   /** The range of offsets in which records of the writer were left in the topic. */
   left: { from: number; last: number } | undefined;

@@ -2,6 +2,7 @@
  * The metadata of a task's committed offsets: its stores, and where their changelogs ended at that
  * commit. The next owner uses it to detect a renamed store, and a leader that reports a stale end.
  */
+import { LIMITS } from "../../../core/model/limits.ts";
 
 export interface StoreNote {
   readonly store: string;
@@ -13,6 +14,10 @@ export interface StoreNote {
 const MARK = "streams/1";
 /** Tells a deleted ledger from none. 0.3.0 reads it as a store without a changelog, and ignores it. */
 const LEDGER_WORD = "streams.ledger:-:0";
+/** Matches every topic id, with an end that no changelog reaches. */
+const GUARD = "::Infinity";
+/** Brokers refuse to look up a changelog with so long a name. */
+const GUARD_WITHOUT_STORE = "drain-before-rollback".padEnd(LIMITS.topicNameCharacters, "_");
 const ID_CHARACTERS = 8;
 
 export function encodeStoreNotes(notes: readonly StoreNote[]): string {
@@ -31,7 +36,7 @@ export function decodeStoreNotes(metadata: string): StoreNote[] {
   const [mark, ...words] = metadata.split(" ");
   if (mark !== MARK) return [];
   return words
-    .filter((word) => !word.startsWith(":") && word !== LEDGER_WORD)
+    .filter((word) => !word.startsWith(":") && word !== LEDGER_WORD && !word.endsWith(GUARD))
     .map((word) => {
       const [store = "", topicId = "", end] = word.split(":");
       return { store, topicId, end: Number(end) };
@@ -53,8 +58,21 @@ export function withStoreNote(metadata: string, note: StoreNote): string {
   const word = encodeStoreNotes([note]).split(" ")[1];
   return metadata
     .split(" ")
-    .map((each) => (each.startsWith(`${note.store}:`) ? word : each))
+    .map((each) => (each.startsWith(`${note.store}:`) && !each.endsWith(GUARD) ? word : each))
     .join(" ");
+}
+
+/**
+ * Stops 0.3.0, which would repeat the processed records after the offset. It takes the word for a truncated
+ * changelog when it gets the task. Without a store, it fails on the changelog's name when it starts.
+ */
+export function withRollbackGuard(metadata: string, store = GUARD_WITHOUT_STORE): string {
+  return `${metadata} ${store}${GUARD}`;
+}
+
+/** Whether the commit comes from a version of the application without stores and without a `keyBy`. */
+export function isStateless(metadata: string): boolean {
+  return metadata.startsWith(`${MARK} :`);
 }
 
 /** An input's note on time is the last word. 0.3.0 reads it as a store without a name, and ignores it. */

@@ -29,6 +29,10 @@ export function startOver(applicationId: string): string {
   return `run "ottla streams reset ${applicationId}" to start over`;
 }
 
+export function undoRewind(applicationId: string): string {
+  return `continue from the last commits with "ottla streams recover ${applicationId} --offsets"`;
+}
+
 /** A task retries this code for a while, because a failover can briefly look the same. */
 export function discontinuity(applicationId: string, problem: string, remedy: string): OttlaError {
   return new OttlaError(
@@ -131,11 +135,11 @@ function checkNotRewound(history: History, { lineage }: Plan, input: Committed):
     offset < 0
       ? `${applicationId} has state but no committed offset for ${topic}-${partition}`
       : `the offset of ${topic}-${partition} was rewound from ${last.offset} to ${offset}`;
-  const remedy = `continue from the last commits with "ottla streams recover ${applicationId} --offsets"`;
+  const harm = lineage.fed.has(holder) ? "count twice or be late after" : "count twice in";
   throw discontinuity(
     applicationId,
-    `${problem}, so records would count twice in ${holder}`,
-    remedy,
+    `${problem}, so records would ${harm} ${holder}`,
+    undoRewind(applicationId),
   );
 }
 

@@ -28,7 +28,7 @@ export interface OwnedTopic extends Entry {
 export interface LastCommit extends Entry {
   readonly offset: number;
   readonly metadata: string;
-  /** The ids of the input's topics in `Lineage.fed`. */
+  /** The ids of the input's topics in `Lineage.fed`, and of all repartition topics. */
   readonly fedIds: readonly string[];
 }
 

@@ -1,7 +1,9 @@
 /** The checks of a whole application's history, which an instance makes before it creates any topic. */
 import { OttlaError } from "../../../core/model/errors.ts";
+import { NO_TIME } from "../../core/time/input.ts";
+import { decodeNote } from "../../core/time/stamps.ts";
 import type { Plan, PlannedStore } from "../../plan.ts";
-import { hasNotes, LEDGER_NOTES } from "./commit-notes.ts";
+import { hasNotes, LEDGER_NOTES, timeNoteOf } from "./commit-notes.ts";
 import {
   type Committed,
   discontinuity,
@@ -9,6 +11,8 @@ import {
   knownInputs,
   lastCommitOf,
   startOver,
+  undoRewind,
+  withNotes,
 } from "./continuity.ts";
 import { LEDGER_SUFFIX } from "./ledger-entries.ts";
 import { internalTopics } from "./task-counts.ts";
@@ -117,28 +121,57 @@ export function handSetInputs(
   });
 }
 
-/** A partition of `input` has no offset, but has a record from before the last change of `changelog`. */
+/** Partitions of `input` have no offset, but have a record from before the last write to `holder`. */
 export interface MissingOffsets {
   readonly input: string;
-  readonly changelog: string;
+  readonly partitions: readonly number[];
+  readonly holder: string;
+  /** False if the content of the internal topics suggests that the partitions are unread. */
+  readonly isLikely: boolean;
 }
 
-/** Throws unless another partition, another input or a former input can account for the state. */
+/** Throws unless the partitions seem unread, and other offsets can account for the state. */
 export function checkMissingOffsets(
   { applicationId }: History,
   plan: Plan,
   offsets: readonly Committed[],
-  { changelog, input }: MissingOffsets,
+  { holder, input, isLikely, partitions }: MissingOffsets,
 ): void {
+  const { fed } = plan.lineage;
   const internal = plan.subtopologies.flatMap(internalTopics);
-  const isAccountedFor = offsets.some(
-    ({ topic }) =>
-      !internal.includes(topic) && (plan.lineage.fed.get(topic)?.includes(changelog) ?? true),
+  const hasSome = offsets.some(({ topic }) => topic === input);
+  const replacesAnInput = !hasSome && offsets.some(({ topic }) => !fed.has(topic));
+  const hasOthers = offsets.some(
+    ({ topic }) => !internal.includes(topic) && fed.get(topic)?.includes(holder),
   );
+  const isAccountedFor = replacesAnInput || (hasOthers && !isLikely);
   if (isAccountedFor) return;
-  const problem = `${applicationId} has state but no committed offset for ${input}, so records would count twice in ${changelog}`;
-  const remedy = `set the offsets to the first unprocessed records with "ottla group reset-offsets ${applicationId} --topic ${input}"`;
+  const named = hasSome ? `${input}:${partitions.toSorted((one, other) => one - other)}` : input;
+  const problem = `${applicationId} has state but no committed offset for ${named}, so records would count twice in ${holder}`;
+  const ifNew = hasOthers && !hasSome ? ", start once without that input if it is new" : "";
+  const remedy = `set the offsets to the first unprocessed records with "ottla group reset-offsets ${applicationId} --topic ${named}"${ifNew}`;
   throw discontinuity(applicationId, problem, remedy);
+}
+
+/** An added step that reads a rewound input must not start at the event time of another input. */
+export function checkRewoundTime(history: History, plan: Plan, offsets: readonly Committed[]): void {
+  const { applicationId, ids } = history;
+  const { fed, timelines } = plan.lineage;
+  const inputs = knownInputs(history, offsets).map((each) => withNotes(history, each));
+  const timed = inputs.filter(({ metadata }) => decodeNote(timeNoteOf(metadata)).clockMs > NO_TIME);
+  for (const input of inputs) {
+    const { offset, partition, topic } = input;
+    if (Math.max(0, offset) >= (lastCommitOf(history, input)?.offset ?? 0)) continue;
+    // Once the step's topic exists, another instance may have moved the clocks during the replay.
+    for (const added of fed.get(topic)?.filter((name) => !ids.has(name)) ?? []) {
+      const ahead = timed.find(
+        (other) => other.topic !== topic && timelines.get(added)?.includes(other.topic),
+      );
+      if (ahead === undefined) continue;
+      const problem = `the offset of ${topic}-${partition} was rewound, but ${ahead.topic}-${ahead.partition} keeps its event time, so the old records would be late in ${added}`;
+      throw discontinuity(applicationId, problem, undoRewind(applicationId));
+    }
+  }
 }
 
 export function possibleRewind(applicationId: string, input: string): string {

@@ -3,12 +3,14 @@ import { CONTINUITY_SCENARIOS } from "./continuity.ts";
 import { MISTAKE_SCENARIOS } from "./mistakes.ts";
 import { PROCESSING_SCENARIOS } from "./processing.ts";
 import { PROGRESS_SCENARIOS } from "./progress.ts";
+import { REPLAY_SCENARIOS } from "./replay.ts";
 import { RESTORATION_SCENARIOS } from "./restoration.ts";
 import { TIME_SCENARIOS } from "./time.ts";
 
 export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...RESTORATION_SCENARIOS,
   ...CONTINUITY_SCENARIOS,
+...REPLAY_SCENARIOS,
   ...MISTAKE_SCENARIOS,
   ...PROCESSING_SCENARIOS,
   ...PROGRESS_SCENARIOS,

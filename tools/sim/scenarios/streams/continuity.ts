@@ -11,8 +11,8 @@ import type { Scenario } from "../scenario.ts";
 import { begin } from "./restoration.ts";
 import { CHANGELOG, numbers, type Stage, SUM, streamsScenario, summing } from "./stage.ts";
 
-const REPARTITION = "app-all-repartition";
-const LEDGER = "app-streams.ledger";
+export const REPARTITION = "app-all-repartition";
+export const LEDGER = "app-streams.ledger";
 
 /** The task that reads `in` has no store of its own. */
 function rekeyed(): Topology {
@@ -35,13 +35,13 @@ async function runOnce(stage: Stage, topology: Topology): Promise<void> {
   await one.app.close();
 }
 
-function collecting(warnings: string[]): Partial<StreamsOptions> {
+export function collecting(warnings: string[]): Partial<StreamsOptions> {
   const ignore = (): void => undefined;
   const warn = (_: unknown, text: unknown): void => void warnings.push(String(text));
   return { logger: { debug: ignore, info: ignore, error: ignore, warn } };
 }
 
-function setOffset(stage: Stage, topic: string, offset: number): Promise<void> {
+export function setOffset(stage: Stage, topic: string, offset: number): Promise<void> {
   return stage.admin.alterGroupOffsets("app", [{ topic, partition: 0, offset }]);
 }
 

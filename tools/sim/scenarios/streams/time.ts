@@ -25,14 +25,14 @@ function pipeline(build: (input: Numbers, topology: Topology) => Numbers): Topol
 }
 
 /** Retention would delete records with timestamps this small. */
-async function create(stage: Stage, partitions: number, ...names: string[]): Promise<void> {
+export async function create(stage: Stage, partitions: number, ...names: string[]): Promise<void> {
   await stage.admin.createTopics(
     names.map((name) => ({ name, partitions, configs: { "retention.ms": -1 } })),
   );
 }
 
 /** Each record's value is its timestamp. */
-function write(
+export function write(
   stage: Stage,
   topic: string,
   partition: number,

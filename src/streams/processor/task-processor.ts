@@ -238,8 +238,12 @@ export class TaskProcessor implements Processor {
 
   #stamper(step: Step): (event: Event) => Stamp {
     const { clock } = this.inputs.timeOf(step);
-    return ({ positionMs, timestamp }) =>
-      positionStamp(this.#options.partition, clock.clamp(positionMs) - timestamp);
+    const { partition } = this.#options;
+    const inOrder = positionStamp(partition, 0);
+    return ({ positionMs, timestamp }) => {
+      const aheadMs = clock.clamp(positionMs) - timestamp;
+      return aheadMs === 0 ? inOrder : positionStamp(partition, aheadMs);
+    };
   }
 
   #trimCache(): void {

@@ -35,13 +35,16 @@ export class GroupProgress {
   readonly seen = new Map<string, number>();
   readonly #parts: TaskParts;
   readonly #tasks: () => readonly Task[];
+  /** Whether every task of the application is running in this instance. */
+  readonly #runsAll: () => boolean;
   readonly #due = new ChangeSignal();
   readonly #commits = new Map<string, Commits>();
   readonly #told = new WeakMap<UpstreamMarks, Commits | undefined>();
   readonly #askedLeaders = new Set<number>();
   #pauseMs = 0;
 
-  constructor(parts: TaskParts, tasks: () => readonly Task[]) {
+  constructor(parts: TaskParts, tasks: () => readonly Task[], runsAll: () => boolean) {
+    this.#runsAll = runsAll;
     this.#parts = parts;
     this.#tasks = tasks;
   }
@@ -69,7 +72,15 @@ export class GroupProgress {
   async #read(signal: AbortSignal): Promise<void> {
     const { clients, settings } = this.#parts;
     const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS };
-    const all = await clients.admin.listGroupOffsets(settings.applicationId, call);
+    const listed = this.#runsAll()
+      ? []
+      : await clients.admin.listGroupOffsets(settings.applicationId, call);
+    // The group shows a commit only after its markers, so the instance knows its own sooner.
+    const own = this.#tasks().flatMap(({ committed, isRunning }) => (isRunning ? committed : []));
+    const byName = new Map(
+      [...listed, ...own].map((each) => [`${each.topic} ${each.partition}`, each]),
+    );
+    const all = [...byName.values()].sort((one, other) => one.partition - other.partition);
     for (const topic of new Set(all.map((each) => each.topic))) {
       const offsets = all.filter((each) => each.topic === topic);
       const text = offsets.map(({ metadata, offset }) => `${offset} ${metadata}`).join();

@@ -37,6 +37,8 @@ export class Idleness {
   readonly #foreseen = new WeakMap<PartitionState, number>();
   readonly #leaders = new WeakMap<PartitionState, { epoch: number; settledMs: number }>();
   readonly #inFlight = new Set<unknown>();
+  /** When the offers of the latest answers are ripe. */
+  #ripeTimesMs: number[] = [];
 
   constructor(parts: TaskParts, tasks: () => readonly Task[], seen: ReadonlyMap<string, number>) {
     this.#seen = seen;
@@ -46,9 +48,18 @@ export class Idleness {
 
   async run(signal: AbortSignal): Promise<void> {
     for (;;) {
-      await this.#parts.clients.environment.timers.sleep(ROUND_MS, signal);
+      await this.#parts.clients.environment.timers.sleep(this.#pauseMs(), signal);
       this.#round(signal);
     }
+  }
+
+  /** A round that came just before some offers are ripe would leave them to the next one. */
+  #pauseMs(): number {
+    const nowMs = this.#parts.clients.nowMs();
+    this.#ripeTimesMs = this.#ripeTimesMs.filter((timeMs) => timeMs > nowMs);
+    const ripeMs = this.#ripeTimesMs.findLast((timeMs) => timeMs < nowMs + 1.5 * ROUND_MS);
+    // A timer can fire a millisecond early.
+    return ripeMs === undefined ? ROUND_MS : Math.ceil(ripeMs - nowMs) + 1;
   }
 
   #round(signal: AbortSignal): void {
@@ -123,6 +134,9 @@ export class Idleness {
         continue;
       offers.push({ input, concede, leaderEpoch: end.leaderEpoch, answeredMs: clients.nowMs() });
     }
+    // In a long wait, one more round does not matter.
+    if (settings.idleAfterMs <= MAX_OFFERS * ROUND_MS)
+      this.#ripeTimesMs.push(clients.nowMs() + settings.idleAfterMs);
     feed.change.notify();
   }
 

@@ -88,7 +88,11 @@ export class Instance {
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
     for (const step of plan.racingSteps) this.parts.warnings.onRacing(step);
-    this.#progress = new GroupProgress(this.parts, () => this.tasks.all());
+    this.#progress = new GroupProgress(
+      this.parts,
+      () => this.tasks.all(),
+      () => this.#runsAll(plan),
+    );
     this.tasks = new Tasks(
       this.parts,
       plan.subtopologies,
@@ -137,6 +141,14 @@ export class Instance {
       })),
       records: { ...this.#counts, restored: clients.restoredRecords },
     };
+  }
+
+  #runsAll({ subtopologies }: Plan): boolean {
+    const count = subtopologies.reduce((sum, each) => sum + this.parts.topics.tasksOf(each), 0);
+    return (
+      this.assignor.isAlone &&
+      this.tasks.all().filter(({ isRunning }) => isRunning).length === count
+    );
   }
 
   #hasGlobals(): boolean {

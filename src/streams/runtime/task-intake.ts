@@ -96,7 +96,7 @@ export class TaskIntake implements Intake<Task> {
   }
 
   commits(): CommitOffsetMessage[] {
-    return [...this.#included].flatMap((task) => task.commits());
+    return [...this.#included].flatMap((task) => task.commits);
   }
 
   onCommitted(): void {

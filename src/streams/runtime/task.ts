@@ -22,6 +22,7 @@ import type {
   Subtopology,
 } from "../plan.ts";
 import { isStateless, timeNoteOf, withRollbackGuard, withTimeNote } from "./core/commit-notes.ts";
+import type { Committed } from "./core/continuity.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
 import type { Settings } from "./options.ts";
 import type { RecordLimits } from "./record-limits.ts";
@@ -60,6 +61,10 @@ export class Task {
   readonly batchSize: BatchSize;
   /** For each topic in `Subtopology.writers`. */
   readonly marks = new Map<string, UpstreamMarks>();
+  /** The inputs' offsets as of the last commit, while the task is running. */
+  committed: readonly Committed[] = [];
+  /** What the open transaction commits, once `sendChanges` has resolved. */
+  commits: readonly CommitOffsetMessage[] = [];
   readonly #parts: TaskParts;
   readonly #state: TaskState;
   readonly #closing = sharedController();
@@ -77,6 +82,8 @@ export class Task {
   /** The write of the last commit's rows. The next transaction's batches run meanwhile. */
   #storing: Promise<void> = Promise.resolve();
   #doubts = 0;
+  /** Whether more than time has changed since the last commit, or the task has yet to make one. */
+  #hasProgress = true;
 
   constructor(
     parts: TaskParts,
@@ -177,6 +184,7 @@ export class Task {
     for (const input of this.inputs) {
       const offset = this.#offsetOf(input);
       if (offset === undefined) continue;
+      if (result?.processed || offset !== this.#offsets.get(input.topic)) this.#hasProgress = true;
       this.#offsets.set(input.topic, offset);
       this.#noted.set(input.topic, { offset, note: processor.inputs.note(input.topic, offset) });
     }
@@ -189,12 +197,16 @@ export class Task {
 
   async sendChanges(output: Output): Promise<void> {
     await this.#storing;
-    await this.#state.send(this.#running().takeChanges(), output);
-    this.#parts.topics.recordCommits(this.commits(), output);
+    const changes = this.#running().takeChanges();
+    this.#hasProgress ||= changes.length > 0;
+    await this.#state.send(changes, output);
+    this.commits = this.#commits();
+    // Time passes in every task for each record of any task. The ledger can do without that.
+    if (this.#hasProgress) this.#parts.topics.recordCommits(this.commits, output);
   }
 
   /** The position is not committed, because it is after the records that wait in the queues. */
-  commits(): CommitOffsetMessage[] {
+  #commits(): CommitOffsetMessage[] {
     const notes = this.#state.notes();
     return this.inputs.flatMap(({ partition, topic, topicId }) => {
       const offset = this.#offsets.get(topic);
@@ -211,6 +223,8 @@ export class Task {
   onCommitted(): void {
     const processor = this.#processor;
     if (processor === undefined) return;
+    this.committed = this.commits;
+    this.#hasProgress = false;
     this.#parts.feed.group.offsets.onCommitted(
       this.inputs.flatMap((state) => {
         const end = this.#offsets.get(state.topic);
@@ -234,15 +248,17 @@ export class Task {
     }
   }
 
+  lagOf(input: PartitionState): number | null {
+    const { lastStableOffset: end } = input;
+    const offset = this.isRunning ? this.#offsetOf(input) : undefined;
+    return offset === undefined || end < 0 ? null : Math.max(0, end - offset);
+  }
+
   status(): TaskStatus {
     return {
       partition: this.partition,
       state: this.isRunning ? "running" : "restoring",
-      inputs: this.inputs.map((input) => {
-        const { lastStableOffset: end, topic } = input;
-        const offset = this.isRunning ? this.#offsetOf(input) : undefined;
-        return { topic, lag: offset === undefined || end < 0 ? null : Math.max(0, end - offset) };
-      }),
+      inputs: this.inputs.map((input) => ({ topic: input.topic, lag: this.lagOf(input) })),
       eventTimesMs: Object.fromEntries(
         this.inputs
           .map(({ topic }) => [topic, this.#processor?.inputs.positionMs(topic) ?? -1] as const)
@@ -394,6 +410,8 @@ export class Task {
   async #restore(signal: AbortSignal): Promise<void> {
     const { feed } = this.#parts;
     const committed = await restoreTask(this.#parts, this, this.#state, signal);
+    this.committed = committed.filter(({ offset }) => offset >= 0);
+    this.#hasProgress = true;
     this.#offsets.clear();
     this.#noted.clear();
     this.#waits.clear();

@@ -17,7 +17,7 @@ export class Tasks {
   readonly #parts: TaskParts;
   readonly #subtopologies: readonly Subtopology[];
   readonly #mayRun: () => boolean;
-  /** The task that has waited longest is first. */
+  /** In the order of their next turns. */
   readonly #tasks = new Set<Task>();
   readonly #purged = new WeakMap<PartitionState, number>();
   readonly #skipped = new WeakMap<Task, number>();
@@ -38,7 +38,8 @@ export class Tasks {
     let sum = 0;
     for (const task of this.#tasks) {
       const { isLinked, sources } = task.subtopology;
-      for (const [at, { lag }] of task.status().inputs.entries()) {
+      for (const [at, input] of task.inputs.entries()) {
+        const lag = task.lagOf(input);
         const usual = isLinked && sources[at]!.isRepartition ? WAITING_OFFSETS : 0;
         sum += Math.max(0, (lag ?? 0) - usual);
       }
@@ -106,9 +107,10 @@ export class Tasks {
         const changed = change.next;
         const thrown = group.takeError();
         if (thrown !== undefined) this.#onGroupError(thrown.error);
-        const task = this.#mayRun() ? await this.#withWork() : undefined;
+        const task = this.#mayRun() ? await this.#withWork(this.all()) : undefined;
         this.#freeFetchWindow();
-        if (task !== undefined) return task;
+        if (task !== undefined)
+          return task.subtopology.isLinked ? this.#furthestBehind(task) : task;
         const timer = timers.after(IDLE_POLL_MS, () => change.notify());
         await changed;
         timer.cancel();
@@ -121,10 +123,10 @@ export class Tasks {
 
   /** Another task around a `keyBy` that has work now. */
   async linkedBesides(served: ReadonlySet<Task>): Promise<Task | undefined> {
-    for (const task of this.#mayRun() ? this.all() : []) {
-      if (task.subtopology.isLinked && !served.has(task) && (await task.fill())) return task;
-    }
-    return undefined;
+    if (!this.#mayRun()) return undefined;
+    return await this.#withWork(
+      this.all().filter((task) => task.subtopology.isLinked && !served.has(task)),
+    );
   }
 
   /** Deletes the processed records of repartition topics, which have no retention. */
@@ -151,11 +153,13 @@ export class Tasks {
     this.#parts.feed.group.touch();
   }
 
-  async #withWork(): Promise<Task | undefined> {
-    for (const task of this.all()) {
-      if (!(await task.fill()) || !this.#tasks.delete(task)) continue;
+  async #withWork(tasks: readonly Task[]): Promise<Task | undefined> {
+    for (const task of tasks) {
+      const hasWork = await task.fill();
+      // A task without work goes to the back too, or it would be asked again before every batch.
+      if (!this.#tasks.delete(task)) continue;
       this.#tasks.add(task);
-      return task.subtopology.isLinked ? this.#furthestBehind(task) : task;
+      if (hasWork) return task;
     }
     return undefined;
   }

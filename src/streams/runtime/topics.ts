@@ -344,7 +344,13 @@ export class Topics {
   ): Promise<string[]> {
     if (this.#ids.has(this.#ledger.name)) return [];
     const find = (known: readonly Committed[]): Promise<MissingOffsets[]> =>
-      findMissingOffsets({ clients: this.#clients, plan: this.#plan, topics, offsets: known, signal });
+      findMissingOffsets({
+        clients: this.#clients,
+        plan: this.#plan,
+        topics,
+        offsets: known,
+        signal,
+      });
     if ((await find(offsets)).length === 0) return [];
     // Another instance may have made its first commit meanwhile.
     const stable = await this.#clients.groupOffsets(this.#settings.applicationId, {
@@ -440,7 +446,9 @@ export class Topics {
     const { metadata, offset, topic } = input;
     // A `keyBy` keeps its event time and its unread records for any store that is added after it.
     const repartitions = this.#sources.filter((name) => this.#internal.includes(name));
-    const fedIds = [...new Set([...this.fedBy(topic), ...repartitions])].map((name) => this.#idsOf(name).topicId);
+    const fedIds = [...new Set([...this.fedBy(topic), ...repartitions])].map(
+      (name) => this.#idsOf(name).topicId,
+    );
     return ledgerRows.commit(input, { offset, metadata, fedIds, ...this.#idsOf(topic) });
   }
 

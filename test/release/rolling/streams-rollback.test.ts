@@ -3,7 +3,14 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import type * as Library from "../../../src/streams/index.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
-import { type Build, buildRelease, importFrom, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
+import {
+  type Build,
+  buildRelease,
+  importFrom,
+  loadBuild,
+  RELEASES,
+  REPOSITORY,
+} from "../builds.ts";
 import { newCluster, stateOf } from "../data/streams.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
 
@@ -13,12 +20,19 @@ async function application(
   keyBys: number,
   more: Partial<Library.StreamsOptions> = {},
 ): Promise<Library.Streams> {
-  const { codecs, Streams, Topology, topic } = await importFrom<typeof Library>(root, "dist/streams/index.js");
+  const { codecs, Streams, Topology, topic } = await importFrom<typeof Library>(
+    root,
+    "dist/streams/index.js",
+  );
   const text = { key: codecs.string, value: codecs.string };
   const topology = new Topology();
   let stream = topology.stream(topic(`in${keyBys}`, text));
   for (let at = 0; at < keyBys; at++) stream = stream.keyBy(`all${at}`, () => "all", text);
-  stream.aggregate("list", { initial: () => "", add: (all, each) => all + each, value: text.value });
+  stream.aggregate("list", {
+    initial: () => "",
+    add: (all, each) => all + each,
+    value: text.value,
+  });
   return new Streams(topology, {
     bootstrapServers: cluster.bootstrapServers,
     applicationId: `app${keyBys}`,
@@ -44,7 +58,10 @@ it("0.3.0 stops instead of repeating records, and continues once the lag is gone
       await using app = await application(build, cluster, keyBys);
       const running = app.run();
       const query = app.query<string, unknown>("list" as never);
-      await Promise.race([running, eventually(`the list is ${list}`, async () => (await query.get("all")) === list)]);
+      await Promise.race([
+        running,
+        eventually(`the list is ${list}`, async () => (await query.get("all")) === list),
+      ]);
     };
     await admin.createTopics([{ name: topic, partitions: 2, configs: { "retention.ms": "-1" } }]);
     await using first = await application(current, cluster, keyBys, { idleAfterMs: 60_000 });

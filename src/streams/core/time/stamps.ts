@@ -16,7 +16,7 @@ const RADIX = 36;
 
 export interface Stamp {
   readonly key: string;
-  readonly value: string;
+  readonly value: Uint8Array;
 }
 
 function encodeNumbers(numbers: readonly number[]): string {
@@ -28,7 +28,7 @@ export function decodeNumbers(text: string): number[] {
 }
 
 export function positionStamp(writer: number, aheadMs: number): Stamp {
-  return { key: POSITION_HEADER, value: encodeNumbers([writer, aheadMs]) };
+  return { key: POSITION_HEADER, value: utf8(encodeNumbers([writer, aheadMs])) };
 }
 
 /** A replayed dead letter has a new timestamp, which would move its writer's watermark to the present. */

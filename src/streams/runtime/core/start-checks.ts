@@ -154,7 +154,11 @@ export function checkMissingOffsets(
 }
 
 /** An added step that reads a rewound input must not start at the event time of another input. */
-export function checkRewoundTime(history: History, plan: Plan, offsets: readonly Committed[]): void {
+export function checkRewoundTime(
+  history: History,
+  plan: Plan,
+  offsets: readonly Committed[],
+): void {
   const { applicationId, ids } = history;
   const { fed, timelines } = plan.lineage;
   const inputs = knownInputs(history, offsets).map((each) => withNotes(history, each));

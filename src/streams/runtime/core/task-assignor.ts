@@ -80,6 +80,10 @@ export class TaskAssignor implements SharingAssignor {
     this.#report = report;
   }
 
+  get isAlone(): boolean {
+    return this.#peers.length === 1;
+  }
+
   /** The URL of the other member that has the partition, if there is one. */
   urlOf(topic: string, partition: number): string | undefined {
     const owner = this.#peers.find(({ partitions }) => contains(partitions, topic, partition));

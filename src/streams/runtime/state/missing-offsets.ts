@@ -49,7 +49,11 @@ export async function findMissingOffsets(search: Search): Promise<MissingOffsets
       const isUnsent = isRepartition || (await lackRecordsOf(search, outlets, input, firsts));
       for (const holder of holders) {
         const { name } = holder;
-        const trace = await traceIn(search, holder, isOwn(name) ? firsts : allFrom(holder, firstMs));
+        const trace = await traceIn(
+          search,
+          holder,
+          isOwn(name) ? firsts : allFrom(holder, firstMs),
+        );
         if (trace === "none") continue;
         const isLikely = trace === "reached" && (isOwn(name) || !isUnsent);
         if (isLikely || !isRepartition)

@@ -29,7 +29,11 @@ function versioned(shape: "keyBy" | "merge" | "stateless", version: 1 | 2): Topo
   if (shape !== "stateless")
     stream = stream.leftJoin(topology.table(numbers("rates")), (each) => each);
   if (version === 2)
-    stream = stream.window({ sizeMs: 100 }).count("n").final().map((window) => window.value);
+    stream = stream
+      .window({ sizeMs: 100 })
+      .count("n")
+      .final()
+      .map((window) => window.value);
   stream.to(numbers("out"));
   return topology;
 }
@@ -54,7 +58,10 @@ export const REPLAY_SCENARIOS: readonly Scenario[] = [
     "an input is not read again for a window after a keyBy that has run",
     async (stage) => {
       await runAndRewind(stage, versioned("keyBy", 1));
-      await stage.stops(start(stage, versioned("keyBy", 2)), /be late after app-all.*streams reset/);
+      await stage.stops(
+        start(stage, versioned("keyBy", 2)),
+        /be late after app-all.*streams reset/,
+      );
       await runUntil(stage, versioned("keyBy", 1), 10, 20, 110);
       await resetApplication({ ...stage.options, applicationId: "app" });
       await runUntil(stage, versioned("keyBy", 2), 2);
@@ -104,7 +111,9 @@ export const REPLAY_SCENARIOS: readonly Scenario[] = [
       // The number of repartitioned records shows that this one is unread, and then their timestamps do.
       await readsAnew(1, [5, 10], 20);
       await readsAnew(2, [7], 27);
-      const read = (await stage.admin.listGroupOffsets("app")).filter(({ topic }) => topic === REPARTITION);
+      const read = (await stage.admin.listGroupOffsets("app")).filter(
+        ({ topic }) => topic === REPARTITION,
+      );
       await stage.admin.deleteRecords(
         read.map(({ offset, partition, topic }) => ({ topic, partition, beforeOffset: offset })),
       );

@@ -1,6 +1,6 @@
 /** Bundles the compiler's output. Only the command's bundle holds dependencies. */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, relative, resolve } from "node:path";
 import { rolldown } from "rolldown";
 
 const PARTS = "dist/cli/parts";
@@ -9,7 +9,7 @@ const COMMONJS_TYPES = "dist/cjs/types";
 export const MANIFEST = JSON.parse(readFileSync("package.json", "utf8"));
 /** The `exports` of package.json are the only list of entry points. */
 export const ENTRY_POINTS = Object.values(MANIFEST.exports).filter((entry) => entry.import);
-export const BUNDLE_OPTIONS = { platform: "node", external: /^[^./]/ };
+export const BUNDLE_OPTIONS = { platform: "node", external: isPackage };
 
 /** What most starts load, and the packages that have no CommonJS form. Their imports come along. */
 const IN_COMMAND = new Set([
@@ -74,11 +74,16 @@ loadParts(fileURLToPath(new URL("../..", import.meta.url)), "${PARTS}/main.cjs")
   );
 }
 
+/** The bundler also asks about resolved paths, which begin with a letter on Windows. */
+function isPackage(name) {
+  return !/^[.\0]/.test(name) && !isAbsolute(name);
+}
+
 function resolveDependency(name, importer) {
   if (importer === undefined) return null;
   const index = LEFT_INSTALLED.findIndex((one) => one.name === name && one.importer.test(importer));
   if (index >= 0) return `${INSTALLED}${index}`;
-  if (/^[./\0]/.test(name) || packageDirectoryOf(importer) !== undefined) return null;
+  if (!isPackage(name) || packageDirectoryOf(importer) !== undefined) return null;
   return IN_COMMAND.has(/^(@[^/]+\/)?[^/]+/.exec(name)[0]) ? null : { id: name, external: true };
 }
 

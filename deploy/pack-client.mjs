@@ -6,9 +6,10 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { tmpdir } from "node:os";
-import { dirname, isAbsolute, join, relative, resolve } from "node:path";
+import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { rolldown } from "rolldown";
 import { BUNDLE_OPTIONS, bundleCommonJs, copyDeclarations, MANIFEST } from "./bundle.mjs";
+import { npmCommand } from "./npm.mjs";
 
 const EXPORTS = pick(MANIFEST.exports, [".", "./schema"]);
 /** Loaded on first use. The application installs those that it needs. */
@@ -35,8 +36,8 @@ try {
   cpSync("deploy/client/README.md", join(root, "README.md"));
   writeFileSync(join(root, "package.json"), `${JSON.stringify(manifestOf(packages), null, 2)}\n`);
   mkdirSync(destination, { recursive: true });
-  const words = ["pack", "--silent", "--pack-destination", destination];
-  const name = execFileSync("npm", words, { cwd: root, encoding: "utf8" }).trim();
+  const [npm, ...words] = npmCommand("pack", "--silent", "--pack-destination", destination);
+  const name = execFileSync(npm, words, { cwd: root, encoding: "utf8" }).trim();
   console.log(join(destination, name));
 } finally {
   rmSync(root, { recursive: true, force: true });
@@ -62,7 +63,7 @@ async function followImports(input) {
 }
 
 function copyModule(file) {
-  const vendored = `from "./${relative(dirname(file), PROTOBUF.file)}"`;
+  const vendored = `from "./${relative(dirname(file), PROTOBUF.file).replaceAll(sep, "/")}"`;
   const text = readFileSync(file, "utf8").replaceAll(`from "${PROTOBUF.specifier}"`, vendored);
   mkdirSync(join(root, dirname(file)), { recursive: true });
   writeFileSync(join(root, file), text);

@@ -5,6 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { npmCommand } from "./npm.mjs";
 
 const OUT = "dist-release";
 
@@ -19,8 +20,8 @@ if (revision.endsWith("-dirty")) console.warn("Warning: the release has uncommit
 
 rmSync(OUT, { recursive: true, force: true });
 mkdirSync(OUT);
-run(["npm", "run", "--silent", "pack:client", "--", OUT], "pipe");
-run(["npm", "pack", "--silent", "--pack-destination", OUT], "pipe");
+run(npmCommand("run", "--silent", "pack:client", "--", OUT), "pipe");
+run(npmCommand("pack", "--silent", "--pack-destination", OUT), "pipe");
 const labels = ["--build-arg", `VERSION=${version}`, "--build-arg", `REVISION=${revision}`];
 run(["docker", "build", "--tag", image, ...labels, ...process.argv.slice(2), "."], "inherit");
 

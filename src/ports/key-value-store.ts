@@ -112,6 +112,8 @@ export interface StoreOptions {
 export interface KeyValueStores {
   /** How many segments a broker keeps open. Default 1,000. */
   readonly openCountMax?: number | undefined;
+  /** The length that a store's path should stay within. Default: no limit. */
+  readonly pathCharactersMax?: number | undefined;
   /**
    * Opens the store in directory `path`. Rejects with DIRECTORY_LOCKED if another process has it,
    * DIRECTORY_DAMAGED if the store says that it is corrupt, DISK_FULL, or KAFKA_STORAGE_ERROR. An

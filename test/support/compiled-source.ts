@@ -4,7 +4,7 @@
  */
 import { execSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "vitest/config";
 
@@ -19,7 +19,7 @@ export const compiledSource: Plugin = {
     const path = relative(ROOT, source);
     // The output of a deleted file stays in `dist-tools`, and must not be found.
     if (!/^(src|tools|bench)[\\/].*\.[jt]s$/.test(path) || !existsSync(source)) return undefined;
-    return join(ROOT, "dist-tools", path.replace(/\.ts$/, ".js"));
+    return join(ROOT, "dist-tools", path.replace(/\.ts$/, ".js")).replaceAll(sep, "/");
   },
 };
 

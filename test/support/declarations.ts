@@ -1,5 +1,5 @@
 /** Finds the declarations behind a module's names, through imports and re-exports. */
-import { dirname, join } from "node:path";
+import { dirname, join } from "node:path/posix";
 import { type Node, type ParseResult, parseSync, type Span } from "oxc-parser";
 import { textOf } from "../tidy/source-files.ts";
 

@@ -1,3 +1,5 @@
+import { realpathSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { afterAll, vi } from "vitest";
 
 // Brokers take `KAFKA_...` for their settings and refuse what they do not know, as `KAFKA_PEER` in the
@@ -12,6 +14,9 @@ if (direct !== "*" && Object.keys(process.env).some((name) => /^https?_proxy$/i.
   const hosts = new Set([...(direct?.split(",") ?? []), "127.0.0.1", "localhost"]);
   process.env["no_proxy"] = [...hosts].join();
 }
+
+// On macOS the temporary directory is behind a link, and child processes report its real path.
+if (process.platform === "darwin") process.env["TMPDIR"] = realpathSync(tmpdir());
 
 // The next file may run in the same worker.
 afterAll(() => void vi.unstubAllEnvs().useRealTimers());

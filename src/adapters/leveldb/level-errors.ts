@@ -13,7 +13,8 @@ export function levelError(thrown: unknown, what: string): OttlaError {
 }
 
 function errorCode(code: unknown, message: string): ErrorCode {
-  if (/no space left on device|disk quota exceeded/i.test(message)) return "DISK_FULL";
+  if (/no space left on device|disk quota exceeded|not enough space on the disk/i.test(message))
+    return "DISK_FULL";
   if (code === "ENOSPC" || code === "EDQUOT") return "DISK_FULL";
   if (code === "LEVEL_LOCKED") return "DIRECTORY_LOCKED";
   if (code === "LEVEL_CORRUPTION") return "DIRECTORY_DAMAGED";

@@ -75,21 +75,12 @@ export function decodeWriteAheadLog(bytes: Uint8Array): WriteAheadLog {
 export function decodeManifest(bytes: Uint8Array): Manifest {
   const latest = new Map<number, number>();
   for (const fragments of recordsOf(bufferOf(bytes)).records) {
-    const record = concatBytes(fragments);
-    let at = 0;
-    const next = (): number => {
-      for (let value = 0, weight = 1; ; weight *= 128) {
-        const byte = record[at++] ?? 0;
-        value += (byte & 127) * weight;
-        if (byte < 128) return value;
-      }
-    };
-    while (at < record.length) {
-      const tag = next();
+    const fields = new FieldReader(fragments, 0);
+    while (fields.hasMore) {
+      const tag = fields.number();
       for (const kind of SHAPES[tag] ?? "") {
-        const value = next();
-        if (kind === "b") at += value;
-        else latest.set(tag, value);
+        if (kind === "b") fields.bytes();
+        else latest.set(tag, fields.number());
       }
     }
   }
@@ -97,6 +88,46 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
     logNumber: latest.get(TAGS.logNumber) ?? 0,
     lastSequence: latest.get(TAGS.lastSequence) ?? 0,
   };
+}
+
+/** The changes in a write-ahead log before its first bad byte, oldest first. */
+export function* decodeChanges(bytes: Uint8Array): Generator<WriteOperation> {
+  for (const fragments of recordsOf(bufferOf(bytes)).records) {
+    const fields = new FieldReader(fragments, WRITE_HEADER_BYTES);
+    while (fields.hasMore) {
+      yield fields.number() === CHANGE_TAGS.put
+        ? { type: "put", key: fields.bytes(), value: fields.bytes() }
+        : { type: "delete", key: fields.bytes() };
+    }
+  }
+}
+
+class FieldReader {
+  readonly #record: Uint8Array;
+  #at: number;
+
+  constructor(fragments: readonly Uint8Array[], at: number) {
+    this.#record = concatBytes(fragments);
+    this.#at = at;
+  }
+
+  get hasMore(): boolean {
+    return this.#at < this.#record.length;
+  }
+
+  number(): number {
+    for (let value = 0, weight = 1; ; weight *= 128) {
+      const byte = this.#record[this.#at++] ?? 0;
+      value += (byte & 127) * weight;
+      if (byte < 128) return value;
+    }
+  }
+
+  bytes(): Uint8Array {
+    const length = this.number();
+    this.#at += length;
+    return this.#record.subarray(this.#at - length, this.#at);
+  }
 }
 
 /** The record of one write (`db/write_batch.cc`). Each change takes one sequence number. */

@@ -6,17 +6,20 @@
  *
  * Before the database opens, each log with writes gets a second name, which LevelDB leaves alone:
  *
- *   <n>.log.saved     until LevelDB's info log shows that the log was read. If it was not, or the
+ *   <n>.log.saved     until it is certain that the log was read. If it was not, or the
  *                     process died first, the next opening hands the log to LevelDB again
  *   <n>.log.damaged   the log has lost writes. Every opening reports that, until the next write
  *   <n>.log.kept      the same log after that write, for inspection
  */
 import { readFile as readFileWithCallback } from "node:fs";
-import { link, readdir, rename, unlink, writeFile } from "node:fs/promises";
+import { link, readdir, unlink, writeFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { OttlaError } from "../../core/model/errors.ts";
+import type { WriteOperation } from "../../ports/key-value-store.ts";
+import { rename } from "../disk/busy-files.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 import {
+  decodeChanges,
   decodeManifest,
   decodeWriteAheadLog,
   fileName,
@@ -34,6 +37,10 @@ const DATA_NAME = /^(\d+\.(log|ldb|sst).*|values)$/;
 interface FoundLog extends WriteAheadLog {
   readonly number: number;
   readonly bytes: Uint8Array;
+}
+
+interface OpenDatabase {
+  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
 }
 
 export class LevelRecovery {
@@ -74,9 +81,18 @@ export class LevelRecovery {
    * Call it once LevelDB is open. Returns the error that LevelDB ignored, if any. The database must
    * then be closed without a write.
    */
-  async confirm(): Promise<string | undefined> {
+  async confirm(database: OpenDatabase): Promise<string | undefined> {
     if (this.#logs.length === 0) return undefined;
-    const lines = (await readFile(`${this.#path}/LOG`, "utf8")).split("\n");
+    const ignored = await readFile(`${this.#path}/LOG`, "utf8").then(
+      (text) => this.#findIgnoredError(text.split("\n")),
+      // On Windows, LevelDB writes no info log if its path has a character outside ASCII.
+      (thrown) => (isMissing(thrown) ? this.#findMissingWrite(database) : Promise.reject(thrown)),
+    );
+    if (ignored === undefined) await this.release();
+    return ignored;
+  }
+
+  #findIgnoredError(lines: readonly string[]): string | undefined {
     for (const { number, state } of this.#logs) {
       const name = fileName(number, LOG);
       const ignored = lines.find(
@@ -89,8 +105,27 @@ export class LevelRecovery {
       const wasRead = lines.some((line) => line.trimEnd().endsWith(`Recovering log #${number}`));
       if (!wasRead) return `${name} was not read`;
     }
-    await this.release();
     return undefined;
+  }
+
+  /** Compares the last change of each key in the logs with the database. */
+  async #findMissingWrite(database: OpenDatabase): Promise<string | undefined> {
+    const latest = new Map<string, WriteOperation>();
+    for (const log of this.#logs.toSorted((a, b) => a.lastSequence - b.lastSequence)) {
+      for (const change of decodeChanges(log.bytes)) {
+        latest.set(Buffer.from(change.key).toString("latin1"), change);
+      }
+    }
+    const changes = [...latest.values()];
+    const values = await database.getMany(changes.map(({ key }) => key));
+    const isWhole = changes.every((change, index) => {
+      const value = values[index];
+      if (change.type === "delete") return value === undefined;
+      return value !== undefined && Buffer.compare(value, change.value) === 0;
+    });
+    // LevelDB also applies the writes after a damaged place. The loss is reported in any case.
+    const isDamaged = this.#logs.some(({ state }) => state === "damaged");
+    return isWhole || isDamaged ? undefined : "a write is missing after an IO error";
   }
 
   /** Removes the second names, oldest first: an older log alone would undo the newer one's writes. */

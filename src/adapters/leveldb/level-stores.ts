@@ -33,6 +33,7 @@ import { IdleWriteBuffer } from "./idle-write-buffer.ts";
 import { openAppender } from "./level-appender.ts";
 import { levelError } from "./level-errors.ts";
 import { fileName } from "./level-format.ts";
+import { levelPath, WINDOWS_PATH_CHARACTERS } from "./level-path.ts";
 import { LevelRecovery, numbersOf } from "./level-recovery.ts";
 import { EXTERNAL_VALUE_BYTES, isPointer, pointedBytes, ValueFile } from "./value-file.ts";
 import { indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
@@ -57,6 +58,7 @@ type ProtectedIterator = { _nextv(size: number): Promise<unknown> };
 export const levelStores: KeyValueStores = {
   open: (path, options = {}) => openStore(path, options, LevelRecovery.prepare),
   openAppender,
+  pathCharactersMax: process.platform === "win32" ? WINDOWS_PATH_CHARACTERS : undefined,
 };
 
 /**
@@ -93,7 +95,8 @@ async function openOnce(
   // LevelDB takes any error on `CURRENT` for its absence, and would replace the database.
   const isNew = recovery.isNew && (options.createIfMissing ?? true);
   if (isNew) await makeDurableDirectory(path);
-  const level = new ClassicLevel<Uint8Array, Uint8Array>(path, {
+  const { location, release } = await levelPath(path);
+  const level = new ClassicLevel<Uint8Array, Uint8Array>(location, {
     keyEncoding: "view",
     valueEncoding: "view",
     compression: false,
@@ -106,7 +109,7 @@ async function openOnce(
   let store: KeyValueStore | undefined;
   try {
     await level.open();
-    const ignored = await recovery.confirm();
+    const ignored = await recovery.confirm(level);
     if (ignored !== undefined) return ignored;
     // LevelDB syncs its files, but syncs the directory only with each new manifest.
     if (isNew) await syncDirectory(path);
@@ -118,7 +121,8 @@ async function openOnce(
     throw thrown;
   } finally {
     // Otherwise the directory would stay locked.
-    if (store === undefined) await level.close();
+    if (store === undefined) await level.close().finally(release);
+    else level.once("closed", release);
   }
 }
 

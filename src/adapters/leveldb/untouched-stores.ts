@@ -4,7 +4,7 @@
  * Where no copy can be made, the original is opened. That changes its files, but not its content.
  */
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
+import { copyFile, link, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -15,6 +15,8 @@ import { levelStores, openEmptyStore } from "./level-stores.ts";
 
 /** Tables are never modified, and the kernel's lock must be on the original file. */
 const LINKED = /^LOCK$|\.ldb$/;
+/** On Windows, a symbolic link needs a privilege. */
+const makeLink = process.platform === "win32" ? link : symlink;
 
 export class UntouchedStores implements KeyValueStores {
   readonly #copies: string[] = [];
@@ -73,7 +75,7 @@ export class UntouchedStores implements KeyValueStores {
       throw thrown;
     });
     for (const name of names.filter(isWanted)) {
-      await (LINKED.test(name) ? symlink : copyFile)(resolve(path, name), join(copy, name));
+      await (LINKED.test(name) ? makeLink : copyFile)(resolve(path, name), join(copy, name));
     }
     return copy;
   }

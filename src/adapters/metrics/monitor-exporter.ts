@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { MONITOR_METRICS, type MonitorMetricName } from "../../core/model/monitor-metrics.ts";
+import { wouldSharePort } from "../network/shared-ports.ts";
 
 const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
@@ -40,6 +41,7 @@ export class MonitorExporter {
         (error: unknown) => response.writeHead(500).end(`${error}\n`),
       );
     });
+    if (await wouldSharePort({ host, port })) throw new Error("the port is in use");
     await once(server.listen(port, host), "listening");
     return {
       port: (server.address() as AddressInfo).port,

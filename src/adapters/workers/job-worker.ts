@@ -46,6 +46,8 @@ export class JobWorker<Job, Answer> {
         // The broker's flags would override the heap limit.
         execArgv: [],
         env: { ...process.env, NODE_OPTIONS: "" },
+        // Windows would open a console for the child of a detached broker. The types lack the option.
+        ...{ windowsHide: true },
       },
     );
     this.#process.on("message", (report) => this.#onReport(report as JobReport<Answer>));

@@ -29,6 +29,7 @@ export class DiskReserves {
       open: this.#openStore.bind(this),
       openAppender: async (path) => ports.stores.openAppender?.(path),
       openCountMax: ports.stores.openCountMax,
+      pathCharactersMax: ports.stores.pathCharactersMax,
     };
     this.ports = { ...ports, files: this.#files(), stores };
   }

@@ -23,7 +23,7 @@ import { type DataDirectory, FREE_SPACE_RESERVE_BYTES } from "../directory/data-
 import { DiskReserves } from "../directory/disk-reserves.ts";
 import { openDirectories } from "../directory/open-directories.ts";
 import { Quarantine } from "../directory/quarantine.ts";
-import { DELETED_SUFFIX, directoryName } from "../directory/replica-names.ts";
+import { DELETED_SUFFIX, newReplicaPath } from "../directory/replica-names.ts";
 import { inParallel } from "../in-parallel.ts";
 import { defaultJournalBytes } from "../journal/default-size.ts";
 import type { LevelPartitionLog } from "../log/level-partition-log.ts";
@@ -291,7 +291,7 @@ export class LevelLogs implements Logs {
     const directory = this.#directoryAt(path);
     if (slot === undefined || slot.directory === directory) return;
     const from = { directory: slot.directory, path: slot.path };
-    const to = { directory, path: `${path}/logs/${directoryName(replica)}` };
+    const to = { directory, path: newReplicaPath(this.#ports.stores, path, replica) };
     const log = (): LevelPartitionLog => {
       this.#assertOpen();
       const isOnline = slot.path === from.path && slot.log?.failure === undefined;
@@ -425,7 +425,7 @@ export class LevelLogs implements Logs {
     if (!isDead || directory.drive.failure !== undefined || !isRebuildable()) return false;
     const end = Math.max(dead.marks.get(key).end, slot.log?.durableEndOffset ?? 0);
     await slot.log?.abandon();
-    const path = `${directory.path}/logs/${directoryName(name)}`;
+    const path = newReplicaPath(this.#ports.stores, directory.path, name);
     await this.#remover.discard(key, { directory, path, differs: false });
     // The mark comes first, so that the empty log counts as lost until it has caught up.
     directory.marks.set(key, { end, epoch: -1 });

@@ -2,7 +2,7 @@ import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { DataDirectory } from "../directory/data-directory.ts";
 import type { ReplicaCopy, SpareCopy } from "../directory/replica-copies.ts";
-import { directoryName } from "../directory/replica-names.ts";
+import { newReplicaPath } from "../directory/replica-names.ts";
 import { defaultJournalBytes } from "../journal/default-size.ts";
 import type { LevelPartitionLog } from "../log/level-partition-log.ts";
 import type { ReplicaName } from "../log-api.ts";
@@ -70,7 +70,7 @@ export class ReplicaSlots {
     const directory =
       this.onlineDirectories().find(({ marks }) => marks.get(key).end > 0) ??
       this.leastLoadedDirectory();
-    const path = `${directory.path}/logs/${directoryName(replica)}`;
+    const path = newReplicaPath(this.#ports.stores, directory.path, replica);
     // Add the slot before any await, so that concurrent opens of one replica share it.
     const slot = this.add(replica, directory, path);
     try {

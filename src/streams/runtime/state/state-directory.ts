@@ -5,7 +5,7 @@
  *   stores/<name>/   one LevelDB
  *   trash/           stores that are being deleted
  */
-import { resolve } from "node:path";
+import { posix, resolve } from "node:path";
 import { nodeFiles } from "../../../adapters/disk/node-files.ts";
 import { unmappedLevelStores } from "../../../adapters/leveldb/level-mappings.ts";
 import { text, utf8 } from "../../../core/base/bytes.ts";
@@ -35,7 +35,7 @@ export class StateDirectory {
   constructor(clients: Clients, stateDir: string, name: string) {
     const { disk } = clients.environment;
     this.#clients = clients;
-    this.#path = disk === undefined ? resolve(stateDir, name) : resolve("/", stateDir, name);
+    this.#path = disk === undefined ? resolve(stateDir, name) : posix.resolve("/", stateDir, name);
     this.#disk = disk ?? {
       files: nodeFiles,
       // Mapped tables would also make the process's resident memory grow with its state.

@@ -6,10 +6,19 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { unmappedLevelStores } from "../../../../src/adapters/leveldb/level-mappings.ts";
 import { text, utf8 } from "../../../../src/core/base/bytes.ts";
 import type { KeyValueStore } from "../../../../src/ports/key-value-store.ts";
+import { IS_POSIX } from "../../../support/platform.ts";
 
 /** Each one hits a write-ahead log after it was saved, just before LevelDB reads it. */
 let faults: (((log: string) => void) | undefined)[] = [];
 let hasHardLinks = true;
+let hasInfoLog = true;
+
+vi.mock("node:fs", async (original) => {
+  const actual = await original<typeof fs>();
+  const readFile = (file: string, ...rest: [() => void]): void =>
+    actual.readFile(hasInfoLog ? file : file.replace(/LOG$/, "missing"), ...rest);
+  return { ...actual, readFile };
+});
 
 vi.mock("node:fs/promises", async (original) => {
   const actual = await original<typeof import("node:fs/promises")>();
@@ -26,12 +35,15 @@ vi.mock("node:fs/promises", async (original) => {
 
 const stores = unmappedLevelStores((reason) => expect.fail(reason));
 const cannotOpen = (log: string): void => fs.symlinkSync("nowhere", log);
+const readWrongly = (log: string): void =>
+  fs.writeFileSync(log, fs.readFileSync(`${log}.saved`).fill(9, 0, 4));
 let path = "";
 
 beforeEach(() => {
   path = fs.mkdtempSync(join(tmpdir(), "ottla-recovery-"));
   faults = [];
   hasHardLinks = true;
+  hasInfoLog = true;
 });
 afterEach(() => fs.rmSync(path, { recursive: true }));
 
@@ -67,67 +79,83 @@ function edit(pattern: RegExp, change: (bytes: Buffer) => Uint8Array): void {
   fs.writeFileSync(file, change(fs.readFileSync(file)));
 }
 
-describe("a write-ahead log that LevelDB fails to read", () => {
-  const WHOLE = { entries: "a=old b=new c=new", hasLostWrites: false };
-  beforeEach(async () => {
-    await write("ab");
-    await write("bc", "new");
-  });
+describe.each([true, false])(
+  "a write-ahead log that LevelDB fails to read (info log: %s)",
+  (has) => {
+    const WHOLE = { entries: "a=old b=new c=new", hasLostWrites: false };
+    beforeEach(async () => {
+      hasInfoLog = has;
+      await write("ab");
+      await write("bc", "new");
+    });
 
-  test.each<[string, (log: string) => void]>([
-    ["cannot be opened", cannotOpen],
-    ["cannot be read", (log) => fs.symlinkSync(".", log)],
-    ["is not listed", () => undefined],
-    [
-      "is read wrongly",
-      (log) => fs.writeFileSync(log, fs.readFileSync(`${log}.saved`).fill(9, 0, 4)),
-    ],
-  ])("loses nothing if it %s once", async (_, fault) => {
-    faults = [fault];
-    expect(await read()).toEqual(WHOLE);
-    expect(faults).toEqual([]);
-    expect(files(/\.log\./)).toEqual([]);
-  });
+    test.each<[string, (log: string) => void]>([
+      ...(IS_POSIX
+        ? Object.entries({
+            "cannot be opened": cannotOpen,
+            "cannot be read": (log: string) => fs.symlinkSync(".", log),
+          })
+        : []),
+      ["is not listed", () => undefined],
+      ["is read wrongly", readWrongly],
+    ])("loses nothing if it %s once", async (_, fault) => {
+      faults = [fault];
+      expect(await read()).toEqual(WHOLE);
+      expect(faults).toEqual([]);
+      expect(files(/\.log\./)).toEqual([]);
+    });
 
-  test("fails the opening while the error lasts, and is read afterwards", async () => {
-    faults = Array(4).fill(cannotOpen);
-    for (let attempt = 0; attempt < 2; attempt++) {
-      await expect(read()).rejects.toMatchObject({
-        code: "KAFKA_STORAGE_ERROR",
-        message: expect.stringMatching(/write-ahead log, which is kept: .*IO error/),
-      });
-    }
-    expect(await read()).toEqual(WHOLE);
-  });
+    test.runIf(IS_POSIX)(
+      "fails the opening while the error lasts, and is read afterwards",
+      async () => {
+        faults = Array(4).fill(cannotOpen);
+        for (let attempt = 0; attempt < 2; attempt++) {
+          await expect(read()).rejects.toMatchObject({
+            code: "KAFKA_STORAGE_ERROR",
+            message: expect.stringMatching(/write-ahead log, which is kept: .*IO error/),
+          });
+        }
+        expect(await read()).toEqual(WHOLE);
+      },
+    );
 
-  test("does not override a later log that was read", async () => {
-    const [log] = files(/\.log$/);
-    const bytes = fs.readFileSync(log!);
-    // Two records of equal size: the first stays, and the second becomes the next log.
-    fs.writeFileSync(log!, bytes.subarray(0, bytes.length / 2));
-    fs.writeFileSync(join(path, "000099.log"), bytes.subarray(bytes.length / 2));
-    faults = [cannotOpen];
-    expect(await read()).toEqual(WHOLE);
-  });
+    test("does not override a later log that was read", async () => {
+      const [log] = files(/\.log$/);
+      const bytes = fs.readFileSync(log!);
+      // Two records of equal size: the first stays, and the second becomes the next log.
+      fs.writeFileSync(log!, bytes.subarray(0, bytes.length / 2));
+      fs.writeFileSync(join(path, "000099.log"), bytes.subarray(bytes.length / 2));
+      faults = [IS_POSIX ? cannotOpen : readWrongly];
+      expect(await read()).toEqual(WHOLE);
+    });
 
-  test("is not read again after later writes", async () => {
-    const [log] = files(/\.log$/);
-    const bytes = fs.readFileSync(log!);
-    await write("b", "end");
-    await read();
-    fs.writeFileSync(`${log}.saved`, bytes);
-    await read();
-    const store = await stores.open(path);
-    expect(text((await store.get(utf8("b")))!)).toBe("end");
-    await store.close();
-    expect(files(/\.log\./)).toEqual([]);
-  });
+    test("loses no deletion", async () => {
+      const store = await stores.open(path);
+      await store.write([{ type: "delete", key: utf8("a") }], { sync: true });
+      await store.close();
+      faults = [readWrongly];
+      expect((await read()).entries).toBe("b=new c=new");
+    });
 
-  test("needs no hard links", async () => {
-    hasHardLinks = false;
-    expect(await read()).toEqual(WHOLE);
-  });
-});
+    test("is not read again after later writes", async () => {
+      const [log] = files(/\.log$/);
+      const bytes = fs.readFileSync(log!);
+      await write("b", "end");
+      await read();
+      fs.writeFileSync(`${log}.saved`, bytes);
+      await read();
+      const store = await stores.open(path);
+      expect(text((await store.get(utf8("b")))!)).toBe("end");
+      await store.close();
+      expect(files(/\.log\./)).toEqual([]);
+    });
+
+    test("needs no hard links", async () => {
+      hasHardLinks = false;
+      expect(await read()).toEqual(WHOLE);
+    });
+  },
+);
 
 describe("a damaged write-ahead log", () => {
   test("reports lost writes for any bad byte before a later write", async () => {

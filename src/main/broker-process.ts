@@ -11,6 +11,7 @@ import {
   openSync,
   readFileSync,
   renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
@@ -34,6 +35,11 @@ const LOG_FILE_BYTES = 16 * 1024 * 1024;
 export type BrokerMessage =
   | { readonly type: "ready" }
   | { readonly type: "failed"; readonly code: string; readonly message: string };
+
+/** Messages from the parent to a broker. They stand in for signals, which Windows lacks. */
+export type ParentMessage =
+  | { readonly type: "stop" }
+  | { readonly type: "freeze"; readonly whileExists: string };
 
 export interface BrokerProcessOptions {
   readonly id: BrokerId;
@@ -59,12 +65,14 @@ export class BrokerProcess {
   /** Never rejects. */
   readonly exited: Promise<BrokerExit>;
   readonly #child: ChildProcess;
+  readonly #frozenFile: string;
   #exit: BrokerExit | undefined;
   #refusal: OttlaError | undefined;
 
   private constructor(options: BrokerProcessOptions, child: ChildProcess, logFile: string) {
     this.id = options.id;
     this.#child = child;
+    this.#frozenFile = join(options.directory, "frozen");
     this.pid = child.pid as number;
     this.logFile = logFile;
     this.exited = new Promise((resolve) => {
@@ -135,9 +143,22 @@ export class BrokerProcess {
     if (this.running) this.#child.kill(signal);
   }
 
+  /** The broker keeps its connections open, but does not respond until `thaw`. */
+  freeze(): void {
+    if (process.platform === "win32") {
+      writeFileSync(this.#frozenFile, "");
+      this.#tell({ type: "freeze", whileExists: this.#frozenFile });
+    } else this.kill("SIGSTOP");
+  }
+
+  thaw(): void {
+    if (process.platform === "win32") rmSync(this.#frozenFile, { force: true });
+    else this.kill("SIGCONT");
+  }
+
   /** Asks for a controlled shutdown; after `timeoutMs` the broker is killed. */
   async stop(timeoutMs: number): Promise<BrokerExit> {
-    this.kill("SIGTERM");
+    this.#tell({ type: "stop" });
     const timer = setTimeout(() => this.kill("SIGKILL"), timeoutMs);
     try {
       return await this.exited;
@@ -149,6 +170,11 @@ export class BrokerProcess {
   /** The last lines of the log file, for error messages. */
   logTail(linesCount: number): string {
     return readFileSync(this.logFile, "utf8").trimEnd().split("\n").slice(-linesCount).join("\n");
+  }
+
+  /** The channel fails only if the broker has exited, which `exited` reports. */
+  #tell(message: ParentMessage): void {
+    this.#child.send(message, () => undefined);
   }
 
   #ended(exit: BrokerExit): OttlaError {

@@ -4,10 +4,11 @@
  * left behind.
  */
 import { access, readFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { posix } from "node:path";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import type { ConfigWarning, WarnedConfig } from "../config/warnings.ts";
 import { IN_IMAGE } from "./environment.ts";
+import { formatLogDirs, pathOfLogDir } from "./log-dirs.ts";
 
 /** `log.dirs` of deploy/image/broker.properties. */
 const IMAGE_DIRECTORY = "/var/lib/ottla";
@@ -46,10 +47,14 @@ export async function placeData(
   host: DataHost = thisHost,
 ): Promise<WarnedConfig> {
   const warnings: ConfigWarning[] = [];
-  const holdsData = (directory: string): Promise<boolean> =>
-    host.exists(join(directory, "meta.json"));
+  const holdsData = (directory: string): Promise<boolean> => host.exists(`${directory}/meta.json`);
   let logDirs: string[] = [];
-  for (const directory of config.logDirs) {
+  for (const directory of config.logDirs.map(pathOfLogDir)) {
+    if (/^[a-z]:[^\\/]/i.test(directory)) {
+      const message =
+        "a log directory has no slash after its drive letter; a properties file drops single backslashes, so write C:/data";
+      warnings.push({ message, fields: { directory } });
+    }
     // Version 0.1.0 reads a Latin-1 letter in the file as U+FFFD, and keeps its data under that name.
     const misread = directory.replace(/[\x80-\xff]/g, "\uFFFD");
     const keep =
@@ -65,7 +70,7 @@ export async function placeData(
   const [volume, inVolume] = [...KAFKA_VOLUMES].find(([mount]) => mounts.has(mount)) ?? [];
   if (
     inVolume !== undefined &&
-    !logDirs.some((each) => `${resolve(each)}/`.startsWith(`${volume}/`))
+    !logDirs.some((each) => `${posix.resolve(each)}/`.startsWith(`${volume}/`))
   ) {
     const isDefault = host.inImage && !given.overridesLogDirs && logDirs.join() === IMAGE_DIRECTORY;
     if (isDefault && !(await holdsData(IMAGE_DIRECTORY))) {
@@ -81,12 +86,12 @@ export async function placeData(
   }
 
   for (const directory of logDirs) {
-    if (!(await host.exists(join(directory, "meta.properties")))) continue;
+    if (!(await host.exists(`${directory}/meta.properties`))) continue;
     const message =
       "a log directory has files of Apache Kafka; Ottla leaves them alone and does not serve their topics";
     warnings.push({ message, fields: { directory } });
   }
   if (logDirs.join() === config.logDirs.join()) return { config, warnings };
-  const properties = new Map([...config.properties, ["log.dirs", logDirs.join()]]);
+  const properties = new Map([...config.properties, ["log.dirs", formatLogDirs(logDirs)]]);
   return { config: { ...config, logDirs, properties }, warnings };
 }

@@ -17,7 +17,7 @@ export async function readJaasFile(javaOptions = ""): Promise<JaasFile | undefin
   // Java also takes a second "=", and a URL.
   const given = systemProperties.get(JAAS_FILE_PROPERTY)?.replace(/^=/, "");
   if (!given) return undefined;
-  const path = given.replace(/^file:(?:\/\/)?/, "");
+  const path = given.replace(/^file:(?:\/\/)?(?:\/(?=[A-Za-z]:))?/, "");
   const field = JAVA_OPTIONS;
   const bytes = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
     const message = `${field}: the JAAS file ${path} cannot be read (${code}); provide it, or remove -D${JAAS_FILE_PROPERTY}`;

@@ -3,8 +3,10 @@
 import { createServer } from "node:net";
 import { resolve as absolute } from "node:path";
 import { pathToFileURL } from "node:url";
+import { wouldSharePort } from "../adapters/network/shared-ports.ts";
 import { OttlaError } from "../core/model/errors.ts";
 import type { BrokerId } from "../core/model/ids.ts";
+import { formatLogDirs } from "./log-dirs.ts";
 
 export interface LocalBroker {
   readonly id: BrokerId;
@@ -59,7 +61,7 @@ export function localBrokerProperties(options: {
   ];
   return new Map([
     ["node.id", String(broker.id)],
-    ["log.dirs", options.logDirs.join(",")],
+    ["log.dirs", formatLogDirs(options.logDirs)],
     ["listeners", listeners.join(",")],
     ["inter.broker.listener.name", "INTERNAL"],
     [
@@ -107,6 +109,7 @@ async function reserveBlock(): Promise<number> {
     FREE_PORT_FIRST + ((start + index) % BLOCKS_COUNT) * BLOCK_PORTS;
   for (let index = 0; index < BLOCKS_COUNT; index++) {
     const port = firstPortOf(index);
+    if (await wouldSharePort({ host: LOOPBACK, port })) continue;
     const isReserved = await new Promise<boolean>((resolve) => {
       const server = createServer((socket) => socket.destroy());
       server.on("error", () => resolve(false));
@@ -141,8 +144,9 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   );
 }
 
-export function isPortFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
+export async function isPortFree(port: number): Promise<boolean> {
+  if (await wouldSharePort({ host: LOOPBACK, port })) return false;
+  return await new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(false));
     server.listen({ port, host: LOOPBACK, exclusive: true }, () => {
@@ -154,5 +158,8 @@ export function isPortFree(port: number): Promise<boolean> {
 /** The object store that the brokers of a local cluster share. The caller creates its directory. */
 export function localStoreOf(clusterDirectory: string): { directory: string; url: string } {
   const directory = absolute(clusterDirectory, "object-store");
-  return { directory, url: pathToFileURL(directory).href };
+  const { host, href } = pathToFileURL(directory);
+  if (host === "") return { directory, url: href };
+  const message = `${clusterDirectory} is on a network share; expected a directory with a drive letter`;
+  throw new OttlaError("INVALID_ARGUMENT", message, { field: "directory" });
 }

@@ -8,6 +8,7 @@ import { probeFastPaths } from "../adapters/grpc/fast-paths-probe.ts";
 import { auditFile } from "../adapters/logging/audit-file.ts";
 import { registerProcessMetrics } from "../adapters/metrics/process-metrics.ts";
 import { NodeByteStreams } from "../adapters/network/node-byte-streams.ts";
+import { refuseSharedPorts } from "../adapters/network/shared-ports.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
@@ -36,12 +37,13 @@ import { JAVA_OPTIONS } from "./jaas-file.ts";
 import { loadTls } from "./listener-tls.ts";
 import { openAuthenticator } from "./logins.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
+import { onParentRequests } from "./parent-requests.ts";
 import { checkMachine } from "./preflight.ts";
 import { onStopSignals } from "./stop-signals.ts";
 import { version } from "./version.ts";
 
 export interface RunBrokerOptions {
-  /** Stop when the IPC channel to the parent process breaks. */
+  /** Stop when the parent process asks for it, or when the IPC channel to it breaks. */
   readonly exitWithParent: boolean;
   /** Settings that were given but have no effect, logged at startup. Default: none. */
   readonly withoutEffect?: readonly string[];
@@ -89,6 +91,7 @@ export async function runBroker(config: BrokerConfig, options: RunBrokerOptions)
     const level = await storedFormatVersion(ports.files, paths);
     checkPeerAuthentication(config, level ?? HIGHEST_METADATA_VERSION);
     warnOfAclBypass(logger, config);
+    await refuseSharedPorts(config.listeners);
     const running = await RunningBroker.start(ports, await resolveOwnBootstrapServer(config));
     const ready = running.announceReady();
     const reason = await stop.requested;
@@ -279,7 +282,7 @@ function apiContextOf(parts: ListenerParts): ApiContext | undefined {
   };
 }
 
-type StopReason = NodeJS.Signals | "parent";
+type StopReason = NodeJS.Signals | "request" | "parent";
 
 function stopRequests(
   logger: Logger,
@@ -292,6 +295,7 @@ function stopRequests(
     };
     onStopSignals({ onStop: resolve, onAgain });
     if (options.exitWithParent) {
+      onParentRequests(() => resolve("request"));
       process.once("disconnect", () => resolve("parent"));
       // The parent may have exited before the handler was registered.
       if (process.connected !== true) resolve("parent");

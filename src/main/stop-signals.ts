@@ -21,6 +21,8 @@ export function onStopSignals(listeners: StopListeners): void {
   const listener = stopListener(listeners, systemClock);
   process.on("SIGINT", listener);
   process.on("SIGTERM", listener);
+  // Ctrl-Break, on Windows.
+  process.on("SIGBREAK", listener);
   // A process without a terminal should survive SIGHUP, but Node resets the disposition that `nohup`
   // sets. Check at startup, because a closed terminal is no longer a TTY. Check the outputs, because
   // some versions of nohup leave the input unchanged.

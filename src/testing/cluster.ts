@@ -1,6 +1,8 @@
 import { rmSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { remove } from "../adapters/disk/busy-files.ts";
+import { makeTemporaryDirectory } from "../adapters/disk/temporary-directory.ts";
 import { describeValue, invalidArgument } from "../client/arguments.ts";
 import { HTTP_APIS } from "../config/http-config.ts";
 import { STORE_URL } from "../config/remote/store-url.ts";
@@ -16,6 +18,7 @@ import {
   localStoreOf,
   votersCountOf,
 } from "../main/local-cluster.ts";
+import { pathOfLogDir } from "../main/log-dirs.ts";
 import { type ClusterSecurity, localSecuritySettings } from "../main/security/local-security.ts";
 import {
   parseStartOptions,
@@ -24,7 +27,6 @@ import {
   type StopOptions,
 } from "./options.ts";
 import { prepareSecurity } from "./security.ts";
-import { makeTemporaryDirectory } from "./temporary-directory.ts";
 import { type ClusterClientOptions, createTopics } from "./topics.ts";
 
 const START_TIMEOUT_MS = 120_000;
@@ -72,8 +74,11 @@ export class Cluster implements AsyncDisposable {
   /** An exit handler can only run synchronous code. */
   readonly #onProcessExit = (): void => {
     for (const { process: broker } of this.#members.values()) broker?.kill("SIGKILL");
-    if (this.#temporary) {
-      rmSync(this.directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 20 });
+    if (!this.#temporary) return;
+    try {
+      rmSync(this.directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 20 });
+    } catch {
+      // Windows keeps the files of a broker that is still exiting. The next cluster removes them.
     }
   };
 
@@ -227,7 +232,7 @@ export class Cluster implements AsyncDisposable {
 
   /** The broker's `log.dirs`, in order. */
   logDirsOf(id: BrokerId): readonly string[] {
-    return (this.#member(id).properties.get("log.dirs") as string).split(",");
+    return (this.#member(id).properties.get("log.dirs") as string).split(",").map(pathOfLogDir);
   }
 
   /** Returns the last `linesCount` lines that the broker logged, across restarts. */
@@ -259,7 +264,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Sends SIGTERM for a graceful shutdown. Resolves with the exit code once the process has exited.
+   * Requests a graceful shutdown. Resolves with the exit code once the process has exited.
    */
   async stopBroker(id: BrokerId, options: StopOptions = {}): Promise<number | null> {
     const { timeoutMs = STOP_TIMEOUT_MS } = parseStopOptions(options);
@@ -267,21 +272,21 @@ export class Cluster implements AsyncDisposable {
     return exit.code;
   }
 
-  /** Sends SIGSTOP. The broker keeps its connections open but stops responding. */
+  /** The broker keeps its connections open but stops responding. */
   freezeBroker(id: BrokerId): void {
-    this.#running(id).kill("SIGSTOP");
+    this.#running(id).freeze();
   }
 
-  /** Sends SIGCONT to a frozen broker. */
+  /** Lets a frozen broker continue. */
   thawBroker(id: BrokerId): void {
-    this.#running(id).kill("SIGCONT");
+    this.#running(id).thaw();
   }
 
   /** Deletes all data of a stopped broker, as if its disk had been replaced. */
   async wipeBroker(id: BrokerId): Promise<void> {
     if (this.isRunning(id)) throw new OttlaError("INVALID_REQUEST", `stop broker ${id} first`);
     for (const directory of this.logDirsOf(id)) {
-      await rm(directory, { recursive: true, force: true });
+      await remove(directory);
     }
   }
 
@@ -293,7 +298,7 @@ export class Cluster implements AsyncDisposable {
     );
     await Promise.all(
       processes.map(async (broker) => {
-        broker.kill("SIGCONT");
+        broker.thaw();
         if (graceful) await broker.stop(timeoutMs);
         else {
           broker.kill("SIGKILL");
@@ -301,7 +306,7 @@ export class Cluster implements AsyncDisposable {
         }
       }),
     );
-    if (this.#temporary) await rm(this.directory, { recursive: true, force: true });
+    if (this.#temporary) await remove(this.directory);
     process.off("exit", this.#onProcessExit);
   }
 

@@ -63,7 +63,7 @@ export interface StartClusterOptions {
 }
 
 export interface StopOptions {
-  /** Sends SIGTERM, then SIGKILL after `timeoutMs`. Default: true only if `directory` was set. */
+  /** Shuts down, and kills after `timeoutMs`. Default: true only if `directory` was set. */
   readonly graceful?: boolean | undefined;
   /** How long a graceful shutdown may take, in ms. Default 45,000. */
   readonly timeoutMs?: number | undefined;

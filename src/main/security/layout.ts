@@ -1,8 +1,21 @@
 /** The files of a security directory. Broker and client files use cert-manager's names. */
-import { join } from "node:path";
+import paths from "node:path";
 import type { BrokerId } from "../../core/model/ids.ts";
 
 export const ADMIN_USERNAME = "admin";
+
+/** On Windows, a path without a drive may be meant for a Linux host, so it keeps its slashes. */
+function join(directory: string, ...names: readonly string[]): string {
+  return (isPosixPath(directory) ? paths.posix : paths).join(directory, ...names);
+}
+
+function isPosixPath(path: string): boolean {
+  return /^\/(?!\/)/.test(path);
+}
+
+export function resolveInstallDirectory(path: string): string {
+  return (isPosixPath(path) ? paths.posix : paths).resolve(path);
+}
 
 export function securityFiles(directory: string) {
   return {

@@ -1,23 +1,22 @@
-/** Builds `ottla` command lines that can be pasted into bash or zsh. */
+/** Builds `ottla` command lines that can be pasted into bash or zsh, or on Windows into PowerShell. */
+import { pipedLine, quoteWord, type Shell } from "../../src/core/base/shell-words.ts";
 
 /** An option that is undefined or false is left out, and a list repeats its flag. */
 export type Options = Readonly<
   Record<string, string | number | boolean | undefined | readonly string[]>
 >;
 
+export const SHELL: Shell = /Windows/.test(globalThis.navigator?.userAgent)
+  ? "powershell"
+  : "posix";
+
 export function quote(word: string): string {
-  // zsh expands a word that starts with "=".
-  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
-  if (!/[^\P{Cc}\n]|[\u202a-\u202e\u2066-\u2069]/u.test(word)) {
-    return `'${word.replaceAll("'", "'\\''")}'`;
-  }
-  // A pasted control character would act on the terminal, so it is written as an escape.
-  const escaped = word.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069'\\!]/gu, (character) =>
-    [...new TextEncoder().encode(character)]
-      .map((byte) => `\\x${byte.toString(16).padStart(2, "0")}`)
-      .join(""),
-  );
-  return `$'${escaped}'`;
+  return quoteWord(word, SHELL);
+}
+
+/** The start of a pipeline that gives one line to a command. The `echo` of zsh reads escapes. */
+export function piped(line: string): string {
+  return SHELL === "posix" ? `printf '%s\\n' ${quote(line)} |` : pipedLine(line, SHELL);
 }
 
 /** `command` is the subcommand, such as "topic create", and `names` are its arguments. */

@@ -5,6 +5,7 @@ import { count, printable } from "../api/services/inspect/wording.ts";
 import { ERRORS, type ErrorCode, OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { EXIT, type ExitCode, exitCodeOf } from "../main/exit-codes.ts";
 import { paint, type Style } from "./colour.ts";
+import { adaptAdvice } from "./suggestions.ts";
 
 export type OutputFormat = "table" | "json";
 
@@ -49,7 +50,7 @@ export function writeJson(value: unknown): Promise<void> {
 export function note(text: string): void {
   const label = (word: string) =>
     paint(word === "error:" ? "bad" : "warning", word, process.stderr);
-  const lines = text
+  const lines = adaptAdvice(text)
     .split("\n")
     .map((line) => printable(line).replace(/^(?:error|warning):/, label));
   process.stderr.write(`${lines.join("\n")}\n`);

@@ -6,6 +6,7 @@ import { version } from "../main/version.ts";
 import { hasColour, paint } from "./colour.ts";
 import { CREDENTIAL_OPTIONS } from "./credentials.ts";
 import { formatError, note } from "./output.ts";
+import { adaptExamples } from "./suggestions.ts";
 
 const SHARED_OPTIONS: ReadonlySet<string> = new Set([
   "timeoutMs",
@@ -42,6 +43,8 @@ export function rootCommand(subcommands: readonly ((program: Command) => void)[]
     .showHelpAfterError("Run it with --help for its options and examples.")
     .configureHelp(helpOptions())
     .configureOutput({
+      writeOut: (text) => process.stdout.write(adaptExamples(text)),
+      writeErr: (text) => process.stderr.write(adaptExamples(text)),
       outputError: (text) => note(text.trimEnd()),
       getOutHasColors: () => hasColour(process.stdout),
       getErrHasColors: () => hasColour(process.stderr),

@@ -1,5 +1,5 @@
 /** No file imports itself, directly or through others. Type imports count too. */
-import { dirname, join } from "node:path";
+import { dirname, join } from "node:path/posix";
 import { expect, it } from "vitest";
 import { filesBelow, importsOf } from "./source-files.ts";
 

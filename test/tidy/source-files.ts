@@ -1,10 +1,15 @@
 /** The repository as the tidy tests see it: files, their modules, their imports. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseSync } from "oxc-parser";
 
 export const ROOT: string = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
+
+/** With "/" on every system. */
+export function fromRoot(path: string): string {
+  return relative(ROOT, path).replaceAll(sep, "/");
+}
 
 /** Paths relative to the root, sorted, of all files below `folder` with that ending. */
 export function filesBelow(folder: string, ending: string): string[] {
@@ -14,7 +19,7 @@ export function filesBelow(folder: string, ending: string): string[] {
       const child = join(path, name);
       if (statSync(child).isDirectory()) {
         if (name !== "gen" && name !== "node_modules") walk(child);
-      } else if (name.endsWith(ending)) out.push(relative(ROOT, child));
+      } else if (name.endsWith(ending)) out.push(fromRoot(child));
     }
   };
   walk(join(ROOT, folder));
@@ -61,7 +66,7 @@ export function importsOf(path: string): Import[] {
     throw new Error(`${path} is empty`);
   return targets.map((target) => {
     if (!target.startsWith(".")) return { target, module: undefined };
-    const resolved = relative(ROOT, resolve(ROOT, dirname(path), target));
+    const resolved = fromRoot(resolve(ROOT, dirname(path), target));
     return { target, module: resolved.startsWith("src/") ? moduleOf(resolved) : resolved };
   });
 }

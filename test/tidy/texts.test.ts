@@ -1,7 +1,7 @@
 /** Checks the documentation against the code: links, settings, error codes, commands and their options. */
 
 import { existsSync, writeFileSync } from "node:fs";
-import { dirname, join, matchesGlob, normalize } from "node:path";
+import { dirname, join, matchesGlob, normalize } from "node:path/posix";
 import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 import { makeProgram } from "../../src/cli/program.ts";

@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { path, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import { type Options, quote } from "../../lib/command-line.ts";
+import { type Options, piped } from "../../lib/command-line.ts";
 import type { ProduceResponse, TopicRecord } from "../../lib/contract.ts";
 import { isJson } from "../../lib/json-text.ts";
 import { parsePairs } from "../../lib/pairs.ts";
@@ -264,7 +264,7 @@ function commandFor(topic: string, content: Content, flags: Options): string | u
     options: { input: "json" },
   };
   if (input.length > MAX_COMMAND_LENGTH) return undefined;
-  return `printf '%s\\n' ${quote(input)} | ${ottla("produce", [topic], { ...options, ...flags })}`;
+  return `${piped(input)} ${ottla("produce", [topic], { ...options, ...flags })}`;
 }
 
 /** Only `schedule create` takes an id, and it takes neither bytes nor a subject. */

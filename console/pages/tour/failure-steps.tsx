@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import type { Failover } from "../../../src/cli/dev/tour/contract.ts";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
+import { SHELL } from "../../lib/command-line.ts";
 import { count, number } from "../../lib/format.ts";
 import { Button } from "../../ui/button.tsx";
 import { Notice } from "../../ui/status.tsx";
@@ -36,7 +37,7 @@ export function FailoverStep(props: StepProps): VNode {
           onClick={() => action.run(() => send("POST", "/tour/kill-leader"))}
         />
       }
-      command={`kill -9 ${pid ?? "PID"}`}
+      command={`${SHELL === "posix" ? "kill -9" : "taskkill /F /PID"} ${pid ?? "PID"}`}
       action={action}
       hint={hint}
     >

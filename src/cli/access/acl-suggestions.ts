@@ -1,4 +1,6 @@
 /** Derives ACLs from the denials in an audit log. */
+
+import { isPlainOnWindows, quoteWord, type Shell } from "../../core/base/shell-words.ts";
 import {
   type AclBinding,
   type AclOperation,
@@ -7,6 +9,7 @@ import {
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from "../../core/security/acl/binding.ts";
+import { shortCommand } from "../suggestions.ts";
 import { operationNamed } from "./acl-selection.ts";
 
 /** The operations that imply another one. */
@@ -87,15 +90,13 @@ function isName(value: unknown): value is string {
   return typeof value === "string" && value.length <= NAME_LENGTH && /^\P{C}+$/u.test(value);
 }
 
-/** The command that adds an ACL of `acls()`, quoted for a POSIX shell. */
-export function addCommand({
-  operation,
-  principal,
-  resourceName,
-  resourceType,
-}: AclBinding): string {
-  const quoted = (word: string): string =>
-    /^\w[\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
-  const name = resourceType === "cluster" ? "" : ` ${quoted(resourceName)}`;
-  return `ottla acl add --user ${quoted(principal)} --${resourceType}${name} --operation ${operation}`;
+/** The command that adds an ACL of `acls()`. Undefined if a name cannot be quoted safely. */
+export function addCommand(
+  { operation, principal, resourceName, resourceType }: AclBinding,
+  shell: Shell,
+): string | undefined {
+  // Clients choose the names, and the quotes of one Windows shell do not protect in the other.
+  if (shell !== "posix" && ![principal, resourceName].every(isPlainOnWindows)) return undefined;
+  const name = resourceType === "cluster" ? "" : ` ${quoteWord(resourceName, shell)}`;
+  return `${shortCommand()} acl add --user ${quoteWord(principal, shell)} --${resourceType}${name} --operation ${operation}`;
 }

@@ -8,6 +8,7 @@ import { EXIT } from "../../main/exit-codes.ts";
 import { type OutputOptions, withAdmin } from "../common.ts";
 import { count, formatTable, note, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
 import { textLinesOf } from "../records/line-reader.ts";
+import { userShell } from "../suggestions.ts";
 import {
   type AclSelection,
   bindingsOf,
@@ -166,7 +167,12 @@ async function suggest(files: readonly string[], { output }: OutputOptions): Pro
     }
   }
   const acls = suggestions.acls();
-  for (const acl of acls) await (output === "json" ? writeJson(acl) : writeLine(addCommand(acl)));
+  for (const acl of acls) {
+    const command = addCommand(acl, userShell());
+    if (output === "json") await writeJson(acl);
+    else if (command !== undefined) await writeLine(command);
+    else note("warning: an ACL has a name that is not safe in this shell; --output json shows it");
+  }
   const { isIncomplete, skippedCount } = suggestions;
   if (skippedCount > 0) {
     note(

@@ -1,5 +1,5 @@
 /** `ottla log ...`: offline checks of data directories. */
-import { resolve } from "node:path";
+import { resolve, sep } from "node:path";
 import type { Command } from "commander";
 import { EXIT } from "../../main/exit-codes.ts";
 import type {
@@ -44,13 +44,18 @@ Examples:
       codecs: nativeCodecs,
       clock: systemClock,
     };
-    const path = resolve(directory);
+    const path = storagePath(directory);
     const sound =
       options.compare === undefined
         ? await verify(ports, path, options)
-        : await compare(ports, path, resolve(options.compare), options);
+        : await compare(ports, path, storagePath(options.compare), options);
     if (!sound) process.exitCode = EXIT.RECORDS_FAILED;
   });
+}
+
+/** Storage splits paths at "/", which Windows accepts too. */
+function storagePath(path: string): string {
+  return resolve(path).replaceAll(sep, "/");
 }
 
 async function verify(ports: VerifyPorts, path: string, options: VerifyOptions): Promise<boolean> {

@@ -1,6 +1,7 @@
 /** `ottla dev`: runs a local cluster with one command. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
+import { pipedLine } from "../../core/base/shell-words.ts";
 import { FIRST_GRPC_PORT, LOCAL_BROKERS_MAX, PORT_OFFSET_MAX } from "../../main/local-cluster.ts";
 import { parseAssignment } from "../../main/properties.ts";
 import { securityFiles } from "../../main/security/layout.ts";
@@ -11,7 +12,7 @@ import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";
 import { readProfiles } from "../profile/profile-file.ts";
-import { ownCommand, shellWord } from "./command-name.ts";
+import { ownCommand, shellWord, userShell } from "../suggestions.ts";
 import { type DevEvent, DevSupervisor } from "./dev-supervisor.ts";
 import { watchLeaders } from "./leader-watch.ts";
 
@@ -52,7 +53,8 @@ export function registerDev(program: Command): void {
       .addHelpText(
         "after",
         `
-Missing topics are auto-created on the first write. To see a failover, kill -9 one of the pids.
+Missing topics are auto-created on the first write. To see a failover, kill -9 one of the pids
+(on Windows: taskkill /F /PID).
 
 Examples:
   $ ottla dev
@@ -177,7 +179,7 @@ Java clients take ${files.java}. Browsers and curl must trust ${files.ca}.
   const isAutoCreated = settings.get("auto.create.topics.enable")?.toLowerCase() !== "false";
   const hints = [
     ...(isAutoCreated ? [] : [`${command} topic create greetings${server}`]),
-    `echo 'hello, world' | ${command} produce greetings${server}`,
+    `${pipedLine("hello, world", userShell())} ${command} produce greetings${server}`,
     `${command} consume greetings --from beginning${server}`,
     ...(files === undefined ? [] : [`kcat -F ${shellWord(files.librdkafka)} -L`]),
   ];

@@ -35,6 +35,7 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
+import { adaptAdvice } from "../suggestions.ts";
 import { watch } from "../watch.ts";
 import { type DescribeView, isRebalancing, printGroups } from "./group-describe.ts";
 import { type GroupOption, namedGroups, withGroups } from "./group-option.ts";
@@ -243,7 +244,8 @@ Examples:
           const explanation = explainGroup(facts, Date.now());
           if (options.output === "json") await writeJson(explanation);
           else {
-            for (const { sentence } of explanation.findings) await writeLine(printable(sentence));
+            for (const { sentence } of explanation.findings)
+              await writeLine(printable(adaptAdvice(sentence)));
           }
         }
       });

@@ -1,7 +1,8 @@
 /** The file of named connection profiles in the user's configuration directory. */
-import { mkdir, readFile, realpath, rename, writeFile } from "node:fs/promises";
+import { mkdir, readFile, realpath, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
+import { rename } from "../../adapters/disk/busy-files.ts";
 import { savedText } from "../../core/base/saved-text.ts";
 import { bootstrapServers, registryUrls, requestTimeout } from "../arguments.ts";
 import { UsageError } from "../output.ts";

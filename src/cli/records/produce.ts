@@ -148,7 +148,7 @@ some records failed. After Ctrl-C, in-flight records have ${STOP_WAIT_MS / 1_000
 
 Examples:
   $ echo 'hello' | ottla produce greetings
-  $ printf 'alice:2 apples\\nbob:1 pear\\n' | ottla produce orders --key-separator :
+  $ echo 'alice:2 apples' | ottla produce orders --key-separator :
   $ echo 'paid' | ottla produce orders --key alice -H source=shop
   $ echo 'remind' | ottla produce reminders --delay 10m
   $ echo '{"id":1}' | ottla produce orders --value-subject orders-value

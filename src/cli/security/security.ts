@@ -2,16 +2,22 @@
 import { join, resolve } from "node:path";
 import type { Command } from "commander";
 import { PORT_OFFSET_MAX, votersCountOf } from "../../main/local-cluster.ts";
+import { formatLogDirs } from "../../main/log-dirs.ts";
 import type { Issued } from "../../main/security/directory.ts";
 import { readManifest } from "../../main/security/files.ts";
 import { CERTIFICATE_DAYS } from "../../main/security/issuer.ts";
-import { brokerFiles, clientFiles, securityFiles } from "../../main/security/layout.ts";
+import {
+  brokerFiles,
+  clientFiles,
+  resolveInstallDirectory,
+  securityFiles,
+} from "../../main/security/layout.ts";
 import { bootstrapOf, type Manifest, placeBrokers } from "../../main/security/settings.ts";
 import { integer } from "../arguments.ts";
 import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
-import { ownCommand, shellWord } from "../dev/command-name.ts";
 import { writeJson, writeLine } from "../output.ts";
+import { adaptAdvice, ownCommand, shellWord } from "../suggestions.ts";
 import { certificateNames, clientName, clusterId, host, hosts } from "./names.ts";
 
 interface Options extends OutputOptions {
@@ -109,7 +115,7 @@ async function init(options: InitOptions): Promise<void> {
     hosts: options.hosts,
     extraHosts: options.extraHosts,
     votersCount: votersCountOf(options.hosts.length),
-    installDirectory: resolve(options.installDirectory ?? directory),
+    installDirectory: resolveInstallDirectory(options.installDirectory ?? directory),
     portOffset: options.portOffset,
   };
   await initSecurity(directory, manifest, options.days);
@@ -128,7 +134,7 @@ async function init(options: InitOptions): Promise<void> {
      ${paint("command", `kcat -F ${shellWord(files.librdkafka)} -L`)}
    Java clients and Kafka's tools take ${files.java}.
 3. Keep ${files.caKey} off the brokers: it can issue a certificate for any identity.
-4. Run ottla security renew before ${dayOf(issued[0] as Issued)}, when the certificates expire.`);
+4. ${adaptAdvice("Run ottla security renew")} before ${dayOf(issued[0] as Issued)}, when the certificates expire.`);
 }
 
 async function renew(options: Options & { readonly client?: string }): Promise<void> {
@@ -165,7 +171,7 @@ function startStep(directory: string, manifest: Manifest, id: number): string {
   const [own, installed] = [brokerFiles(directory, id), brokerFiles(manifest.installDirectory, id)];
   const isHere = resolve(own.directory) === installed.directory;
   const data = isHere ? resolve("data", `broker-${id}`) : "/var/lib/ottla";
-  const start = `${isHere ? ownCommand() : "ottla"} broker --config ${shellWord(installed.properties)} --set log.dirs=${shellWord(data)}`;
+  const start = `${isHere ? ownCommand() : "ottla"} broker --config ${shellWord(installed.properties)} --set ${shellWord(`log.dirs=${formatLogDirs([data])}`)}`;
   const copy = isHere ? "" : `, after copying ${own.directory} to ${installed.directory} there`;
   return `Start broker ${id} on ${manifest.hosts[id - 1]}${copy}:
      ${paint("command", start)}`;

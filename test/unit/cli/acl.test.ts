@@ -56,7 +56,13 @@ test("suggestions leave out what is implied, denied on purpose or a wildcard", (
   ]) {
     suggestions.add(line);
   }
-  expect(suggestions.acls().map(addCommand)).toEqual([
+  expect(
+    suggestions
+      .acls()
+      .map((acl) => addCommand(acl, "cmd"))
+      .join(),
+  ).not.toContain("$(x)");
+  expect(suggestions.acls().map((acl) => addCommand(acl, "posix"))).toEqual([
     "ottla acl add --user User:a --group 'it'\\''s $(x)' --operation read",
     "ottla acl add --user User:a --topic t --operation write",
   ]);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
+import { IS_POSIX } from "../../support/platform.ts";
 
 const LOADER = pathToFileURL(join(PACKAGE_ROOT, "dist/cli/load-parts.js")).href;
 
@@ -51,7 +52,7 @@ it("keeps compiled code for each set of V8 flags", () => {
 });
 
 it("does not run code that another binary with the same V8 compiled", () => {
-  const other = join(root, "node");
+  const other = join(root, "node.exe");
   fs.copyFileSync(process.execPath, other, fs.constants.COPYFILE_FICLONE);
   expect(start([], "", other)).toBe("one");
   const [file] = cachedFiles();
@@ -72,7 +73,9 @@ it.each<[string, (file: string) => void]>([
     (file) =>
       fs.writeFileSync(file, fs.readFileSync(file, "latin1").replace("one", "two"), "latin1"),
   ],
-  ["others can write", (file) => fs.chmodSync(file, 0o664)],
+  ...Object.entries(
+    IS_POSIX ? { "others can write": (file: string) => fs.chmodSync(file, 0o664) } : {},
+  ),
 ])("replaces a file that %s", (_how, spoil) => {
   start();
   const [file] = cachedFiles();

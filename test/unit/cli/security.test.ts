@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { readProfileFile } from "../../../src/cli/profile/profile-file.ts";
 import { certificateNames, clientName, hosts } from "../../../src/cli/security/names.ts";
+import { shellWord } from "../../../src/cli/suggestions.ts";
 import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
 import { localBrokers } from "../../../src/main/local-cluster.ts";
 import { parseProperties } from "../../../src/main/properties.ts";
@@ -27,6 +28,7 @@ import { createAuthority, issueCertificate } from "../../../src/main/security/is
 import { prepareLocalSecurity } from "../../../src/main/security/prepare-local.ts";
 import { EXPIRED } from "../../support/certificates.ts";
 import { type CommandResult, ottla } from "../../support/cli.ts";
+import { IS_POSIX } from "../../support/platform.ts";
 
 const root = mkdtempSync(join(tmpdir(), "ottla-security-"));
 const directory = join(root, "security");
@@ -55,11 +57,12 @@ describe("ottla security", () => {
 
   it("writes private files, and prints the next steps but no secret", () => {
     expect([result.code, result.stderr]).toEqual([0, ""]);
-    expect(result.stdout).toContain("--profile security/ottla.json");
+    expect(result.stdout).toContain(`--profile ${shellWord(join("security", "ottla.json"))}`);
     expect(result.stdout).not.toContain(read("admin.password").trim());
     const paths = readdirSync(directory, { recursive: true, encoding: "utf8" });
     expect(paths).toHaveLength(26);
     expect(read(".gitignore")).toBe("*\n");
+    if (!IS_POSIX) return;
     expect(paths.filter((path) => statSync(join(directory, path)).mode & 0o077)).toEqual([]);
   });
 

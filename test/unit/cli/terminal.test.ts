@@ -3,7 +3,6 @@ import { spawnSync } from "node:child_process";
 import { afterEach, expect, it, vi } from "vitest";
 import { hasColour, paint } from "../../../src/cli/colour.ts";
 import { completionScript } from "../../../src/cli/completion.ts";
-import { commandName } from "../../../src/cli/dev/command-name.ts";
 import { note, printable } from "../../../src/cli/output.ts";
 import { makeProgram } from "../../../src/cli/program.ts";
 import { formatSize } from "../../../src/cli/topic/topic-usage.ts";
@@ -42,20 +41,6 @@ it("escapes control characters in messages, and in JSON without changing its val
 it("shows a size as one word", () => {
   const sizes = [null, 0, 1_023, 1_536, 1_048_575, 5 * 2 ** 30].map(formatSize);
   expect(sizes).toEqual(["-", "0B", "1023B", "1.5KiB", "1.0MiB", "5.0GiB"]);
-});
-
-it.each([
-  ["/app/node_modules/.bin/ottla", { npm_command: "exec" }, "npx ottla"],
-  ["/usr/bin/ottla", { PATH: "/usr/bin" }, "ottla"],
-  [
-    "/app/node_modules/.bin/ottla",
-    { PATH: "/app/node_modules/.bin" },
-    "node node_modules/.bin/ottla",
-  ],
-  ["/app/dist/cli/ottla.cjs", { npm_command: "start" }, "node dist/cli/ottla.cjs"],
-  ["/my tools/ottla", {}, "node '/my tools/ottla'"],
-])("hints for %s with %j begin with %s", (script, environment, expected) => {
-  expect(commandName({ script, environment, directory: "/app" })).toBe(expected);
 });
 
 it.runIf(HAS_BASH).each([

@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
+import { refuseSharedPorts } from "../../../adapters/network/shared-ports.ts";
 import { checkHost, checkOrigin, SECURITY_HEADERS } from "../../../api/http/browser-checks.ts";
 import { errorBody, HttpError, shown, statusOf } from "../../../api/http/errors.ts";
 import { HTTP_LIMITS } from "../../../api/http/limits.ts";
@@ -60,6 +61,7 @@ export async function startConsoleServer(options: ConsoleServerOptions): Promise
 }
 
 async function listen(server: Server, port: number): Promise<void> {
+  await refuseSharedPorts([{ host: LOOPBACK, port }]);
   await once(server.listen({ port, host: LOOPBACK }), "listening");
 }
 

@@ -1,4 +1,6 @@
 /** SASL on the Kafka listener, over real sockets in front of a fake broker. */
+
+import { devNull } from "node:os";
 import { Kafka, logLevel, type SASLOptions } from "kafkajs";
 import { afterEach, describe, expect, it } from "vitest";
 import { NodeByteStreams } from "../../../../../src/adapters/network/node-byte-streams.ts";
@@ -264,7 +266,7 @@ it("does not start without a readable administrator's password", async () => {
   await expect(open({ "admin.password.file": "/nonexistent/password" })).rejects.toThrow(
     "admin.password.file: /nonexistent/password cannot be read (ENOENT)",
   );
-  await expect(open({ "admin.password.file": "/dev/null" })).rejects.toThrow("must hold one line");
+  await expect(open({ "admin.password.file": devNull })).rejects.toThrow("must hold one line");
 });
 
 it("knows a client of a listener without SASL by its certificate", async () => {

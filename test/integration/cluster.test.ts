@@ -164,7 +164,7 @@ describe("a broker process", () => {
   it("stops in order though the signal comes twice, as from npm", async () => {
     await using cluster = await startCluster({ brokers: 3 });
     // Two of a kind could arrive as one.
-    process.kill(cluster.pidOf(1) as number, "SIGINT");
+    for (const signal of ["SIGINT", "SIGTERM"]) process.kill(cluster.pidOf(1) as number, signal);
     expect(await cluster.stopBroker(1)).toBe(0);
     expect(cluster.logOf(1)).toContain("the broker has stopped");
   });

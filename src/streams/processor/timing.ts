@@ -208,7 +208,12 @@ export class Timing {
       .flatMap((sources) =>
         sources.flatMap((one) => sources.flatMap((other) => rules(one, other, 0))),
       );
-    return [...loops, ...lookups, ...merges, ...sensitive.flatMap((step) => rules(step, step, 0))];
+    // If one must give way, it is the lookup across the loop, and not a merge that no loop leads to.
+    const plainMerges = merges.filter((merge) =>
+      loops.every(({ later }) => later !== merge.earlier && later !== merge.later),
+    );
+    const meetings = sensitive.flatMap((step) => rules(step, step, 0));
+    return [...loops, ...plainMerges, ...lookups, ...merges, ...meetings];
   }
 }
 

@@ -223,6 +223,14 @@ it("keeps merged streams in one stage beside a loop", () => {
   expect(compile(topology, "app").racingSteps).toEqual([]);
 });
 
+it("names the lookup across a loop, and keeps the order of a merge beside it", () => {
+  const topology = new Topology();
+  const [left, right] = [topology.stream(one), topology.stream(two)];
+  left.join(right.keyBy("loop", String, NUMBERS).count("n"), Math.max).to(out);
+  left.merge(right).keyBy("on", String, NUMBERS).window({ sizeMs: 1 }).count("w");
+  expect(compile(topology, "app").racingSteps).toEqual(["join"]);
+});
+
 describe("idleness", () => {
   it("does not pass an open transaction that follows an aborted one", () => {
     const input = new TopicInput("one", () => false, true);

@@ -1,5 +1,5 @@
 /**
- * The configuration keys: every broker, topic and group key of Kafka 4.3, with Kafka's names, types and
+ * The configuration keys: every broker, topic and group key of Kafka 4.4, with Kafka's names, types and
  * ranges, and a few of Ottla's own. Every key is validated, stored and described. `effect` says whether
  * Ottla also acts on it.
  *

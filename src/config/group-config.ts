@@ -35,6 +35,8 @@ export interface ShareGroupConfig extends MembershipConfig {
   readonly isolationLevel: "read_uncommitted" | "read_committed";
   /** "" for none. */
   readonly deadLetterTopic: string;
+  /** Whether the broker creates the dead-letter topic if it is missing. */
+  readonly createsDeadLetterTopic: boolean;
   readonly copiesDeadRecords: boolean;
   readonly retentionHoldMs: number;
   readonly maxRetentionHoldMs: number;
@@ -72,6 +74,9 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
       maxRetentionHoldMs: boundOf("max", RETENTION_HOLD, sources),
       retentionHoldMs: retentionHoldOf(sources),
       deadLetterTopic: text(DEAD_LETTER_TOPIC),
+      createsDeadLetterTopic:
+        configBoolean("broker", "errors.deadletterqueue.auto.create.topics.enable", sources) &&
+        text(DEAD_LETTER_TOPIC).startsWith(brokerText("errors.deadletterqueue.topic.name.prefix")),
       copiesDeadRecords: configBoolean(
         "group",
         "errors.deadletterqueue.copy.record.enable",

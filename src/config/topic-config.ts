@@ -25,6 +25,8 @@ export interface TopicConfig {
   readonly flushMessages: number;
   readonly flushMs: number;
   readonly maxMessageBytes: number;
+  /** Of one record in a compressed batch. Default: unlimited. */
+  readonly maxDecompressedMessageBytes?: number;
   /** Maximum time that a record stays uncompacted. */
   readonly maxCompactionLagMs: number;
   readonly messageTimestampType: "CreateTime" | "LogAppendTime";

@@ -187,6 +187,7 @@ export function effectiveTopicConfig(sources: ConfigSources): TopicConfig {
     flushMessages: number("flush.messages"),
     flushMs: number("flush.ms"),
     maxCompactionLagMs: number("max.compaction.lag.ms"),
+    maxDecompressedMessageBytes: number("max.decompressed.message.bytes"),
     maxMessageBytes: number("max.message.bytes"),
     messageTimestampType: text("message.timestamp.type") as "CreateTime" | "LogAppendTime",
     messageTimestampBeforeMaxMs: number("message.timestamp.before.max.ms"),

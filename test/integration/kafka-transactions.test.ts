@@ -211,13 +211,13 @@ it("advertises its features, and no supported level 0 before version 4", async (
     supportedFeatures: [
       { name, minVersion: 0, maxVersion: 2 },
       { name: "group.version", minVersion: 0, maxVersion: 1 },
-      { name: "share.version", minVersion: 0, maxVersion: 1 },
+      { name: "share.version", minVersion: 0, maxVersion: 2 },
     ],
     finalizedFeaturesEpoch: HIGHEST_METADATA_VERSION,
     finalizedFeatures: [
       { name, maxVersionLevel: 2 },
       { name: "group.version", maxVersionLevel: 1 },
-      { name: "share.version", maxVersionLevel: 1 },
+      { name: "share.version", maxVersionLevel: 2 },
     ],
   });
   expect((await at(1).ask("ApiVersions", 3, request)).supportedFeatures).toEqual([]);

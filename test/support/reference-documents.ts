@@ -17,14 +17,14 @@ import { ERRORS } from "../../src/core/model/errors.ts";
 const SUBJECTS: Readonly<Record<string, RegExp>> = {
   "Nodes and the quorum": /^(?:broker|cluster|controlled|controller|metadata|node|process)\./,
   "Listeners and requests":
-    /^(?:advertised|connections\.max\.idle|fetch|http|inter\.broker\.listener|listener|max|queued|request|socket)/,
+    /^(?:advertised|connections\.max\.idle|fetch|http|inter\.broker\.listener|listener|max(?!\.decompressed)|queued|request|socket)/,
   "Topics and records":
-    /^(?:auto\.create|compress|default|delete|log\.message|message|num|producer)/,
+    /^(?:auto\.create|compress|default|delete|log\.message|max\.decompressed|message|num|producer)/,
   "Backups and tiered storage": /^(?:backup|remote|log\.local|follower\.fetch\.last)\./,
   Compaction: /^log\.clean/,
   "Storage and retention": /^log\.|\.log\.dirs\./,
   Replication: /^(?:auto\.leader|follower|leader|min\.insync|replica|unclean)\./,
-  "Groups and offsets": /^(?:group|offsets?)\./,
+  "Groups and offsets": /^(?:errors|group|offsets?)\./,
   Transactions: /^(?:internal\.)?transaction/,
   TLS: /^(?:inter\.broker|security|ssl)\./,
   Logins: /^(?:admin|connections?|sasl)\./,
@@ -49,7 +49,7 @@ export function renderConfigDocument(): string {
   );
   return `# Configuration
 
-Brokers recognize every setting of Kafka 4.3. The [topic](#topic-settings), [group](#group-settings) and
+Brokers recognize every setting of Kafka 4.4. The [topic](#topic-settings), [group](#group-settings) and
 [broker](#broker-settings) settings below take effect. The others are [refused](#refused) or [ignored](#ignored).
 [Deployment](deployment.md#settings) says how a broker gets its settings. [\`ottla config\`](command.md#settings),
 \`kafka-configs\` and the SDK's \`Admin\` change them at run time. A default is followed by the allowed

@@ -55,9 +55,10 @@ export function offsetCommitRequest(
   groupId: string,
   name: string,
   committedOffset: number,
+  topicId: string = ZERO_UUID,
 ): RequestInputs["TxnOffsetCommit"] {
   const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: "" }];
-  return { ...producer, groupId, topics: [{ name, partitions }] };
+  return { ...producer, groupId, topics: [{ name, topicId, partitions }] };
 }
 
 /** An operator's marker for one partition. */

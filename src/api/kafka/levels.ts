@@ -2,6 +2,7 @@
 import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  KAFKA_4_4_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
 } from "../../core/model/metadata-version.ts";
@@ -35,9 +36,12 @@ export const FEATURES: readonly Feature[] = [
   { name: "transaction.version", level: 2, since: TRANSACTIONS_METADATA_VERSION },
   { name: "group.version", level: 1, since: CONSUMER_GROUPS_METADATA_VERSION },
   { name: "share.version", level: 1, since: SHARE_GROUPS_METADATA_VERSION },
+  // Level 2 tells tools that share groups have dead letters and their settings (KIP-1191).
+  { name: "share.version", level: 2, since: KAFKA_4_4_METADATA_VERSION },
 ];
 
 /** metadata.version itself is not among them, because Ottla's levels are not Kafka's. */
 export function featuresAt(metadataVersion: number): readonly Feature[] {
-  return FEATURES.filter(({ since }) => metadataVersion >= since);
+  const reached = FEATURES.filter(({ since }) => metadataVersion >= since);
+  return [...new Map(reached.map((feature) => [feature.name, feature])).values()];
 }

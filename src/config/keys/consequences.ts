@@ -16,7 +16,7 @@ const HARMLESS = `
   kafka.metrics.polling.interval.secs unstable.* *ssl.keystore.type *ssl.truststore.type
   *ssl.protocol *ssl.keymanager.algorithm *ssl.trustmanager.algorithm *ssl.allow.*.changes
   group.consumer.regex.refresh.interval.ms group.share.initialize.retry.interval.ms
-  socket.sendfile.enable`;
+  socket.sendfile.enable *.assignor.offload.enable`;
 
 /** The first match counts. */
 const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[] = [
@@ -29,11 +29,15 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "There are no logins with Kerberos or delegation tokens.",
   ],
   [
+    "*sasl.oauthbearer.allow.unverified.*",
+    "The issuer and the audience of a token are always verified.",
+  ],
+  [
     "sasl.oauthbearer.scope.claim.name",
     "The scopes of a token are not used: ACLs decide what its subject may do.",
   ],
   [
-    "sasl.*.class *.sasl.*.class principal.builder.class *.policy.class.name",
+    "sasl.*.class *.sasl.*.class principal.builder.class *.policy.class.name group.share.dlq.manager.class.name",
     "Java plug-ins are not loaded.",
   ],
   [
@@ -45,6 +49,7 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "remote.log.storage.manager.* remote.log.metadata.* rlmm.config.* rsm.config.*",
     "Tiered storage is built in and loads no plug-in: remote.log.storage.url names the object store.",
   ],
+  ["*remote.copy.lag.*", "Uploads to the object store are not delayed."],
   ["remote.log.manager.task.retry.*", "Failed uploads are retried with a built-in backoff."],
   [
     "remote.log.index.file.cache.* remote.log.reader.max.pending.tasks",
@@ -71,6 +76,10 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "The cluster's metadata.version decides: classic groups always work, consumer groups from level 5 and share groups from level 6.",
   ],
   ["*share.*assignment.interval.ms", "A share group is assigned at once after every change."],
+  [
+    "errors.deadletterqueue.group.enable",
+    "Dead letters need no opt-in: a user with Write on a topic can make it a group's dead-letter topic.",
+  ],
   ["group.share.assignors", "Share groups always use the simple assignor."],
   [
     "share.coordinator.* group.share.persister.class.name",

@@ -1,4 +1,4 @@
-/** Defaults in which Ottla differs from Kafka 4.3, each with its reason. Topic and group keys inherit them. */
+/** Defaults in which Ottla differs from Kafka 4.4, each with its reason. Topic and group keys inherit them. */
 export const DEFAULT_DIFFERENCES: Readonly<
   Record<string, { readonly value: string | null; readonly reason: string }>
 > = {

@@ -1,4 +1,4 @@
-/** Keys in existing Kafka configurations that Kafka 4.3 does not define. */
+/** Keys in existing Kafka configurations that Kafka 4.4 does not define. */
 import { OttlaError } from "../../core/model/errors.ts";
 
 /** Removed from Kafka in or before 4.0. Kafka ignores them. */

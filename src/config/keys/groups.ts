@@ -1,10 +1,13 @@
 /**
- * Broker keys of Kafka 4.3: consumer, share and streams groups, transactions. Columns: see `definitions.ts`.
+ * Broker keys of Kafka 4.4: consumer, share and streams groups, transactions. Columns: see `definitions.ts`.
  */
 export const BROKER_CONFIGS_GROUPS = `
 add.partitions.to.txn.retry.backoff.max.ms | int | 100 | 0.. | read-only | no | Maximum wait between a broker's attempts to add a partition to a transaction.
 add.partitions.to.txn.retry.backoff.ms | int | 20 | 1.. | read-only | no | Initial wait between a broker's attempts to add a partition to a transaction.
+errors.deadletterqueue.auto.create.topics.enable | boolean | false | * | cluster-wide | yes | Whether a share group's missing dead-letter topic is auto-created when a letter needs it.
+errors.deadletterqueue.topic.name.prefix | string | dlq. | * | cluster-wide | yes | A dead-letter topic is auto-created only if its name has this prefix. Unlike on Kafka, an existing topic may have any name.
 group.consumer.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | yes | Minimum interval between assignments of a consumer group.
+group.consumer.assignor.offload.enable | boolean | true | * | cluster-wide | no | Whether a background thread computes the assignments of a consumer group.
 group.consumer.assignors | list | uniform,range | * | read-only | yes | Server-side assignors for consumer groups; the first is the default.
 group.consumer.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Heartbeat interval given to members of consumer groups.
 group.consumer.max.assignment.interval.ms | int | 15000 | 0.. | read-only | yes | Upper bound for the group-level consumer.assignment.interval.ms.
@@ -27,8 +30,10 @@ group.max.session.timeout.ms | int | 1800000 | * | read-only | yes | A classic m
 group.max.size | int | 2147483647 | 1.. | read-only | yes | Maximum members per classic group.
 group.min.session.timeout.ms | int | 6000 | * | read-only | yes | A classic member's minimum session timeout.
 group.share.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a share group.
+group.share.assignor.offload.enable | boolean | true | * | cluster-wide | no | Whether a background thread computes the assignments of a share group.
 group.share.assignors | list | simple | * | read-only | no | Server-side assignors for share groups.
 group.share.delivery.count.limit | int | 5 | 1..50 | read-only | yes | Delivery attempts for a record in a share group before it is abandoned.
+group.share.dlq.manager.class.name | string | org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager | * | read-only | no | Class that writes the dead letters of share groups.
 group.share.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Heartbeat interval given to members of share groups.
 group.share.initialize.retry.interval.ms | int | 30000 | 1.. | read-only | no | Wait before the state of a share partition is initialized again.
 group.share.max.assignment.interval.ms | int | 15000 | 0.. | read-only | no | Upper bound for the group-level share.assignment.interval.ms.
@@ -50,7 +55,10 @@ group.share.partition.max.record.locks | int | 2000 | 100..10000 | read-only | y
 group.share.persister.class.name | string | org.apache.kafka.server.share.persister.DefaultStatePersister | * | read-only | no | Class that keeps the state of share groups.
 group.share.record.lock.duration.ms | int | 30000 | 1000..3600000 | read-only | yes | How long a share consumer holds the lock on an acquired record.
 group.share.session.timeout.ms | int | 45000 | 1.. | read-only | yes | A member of a share group is removed after this long without a heartbeat.
+group.streams.acceptable.recovery.lag | long | 10000 | 0.. | read-only | no | Lag up to which a member of a streams group may take over a task.
 group.streams.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a streams group.
+group.streams.assignor.offload.enable | boolean | true | * | cluster-wide | no | Whether a background thread computes the assignments of a streams group.
+group.streams.assignors | list | sticky | * | read-only | no | Task assignors that streams groups may use.
 group.streams.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Heartbeat interval given to members of streams groups.
 group.streams.initial.rebalance.delay.ms | int | 3000 | 0.. | read-only | no | How long a new streams group waits for more members.
 group.streams.max.assignment.interval.ms | int | 15000 | 0.. | read-only | no | Upper bound for the group-level streams.assignment.interval.ms.
@@ -58,11 +66,17 @@ group.streams.max.heartbeat.interval.ms | int | 15000 | 1.. | read-only | no | U
 group.streams.max.session.timeout.ms | int | 60000 | 1.. | read-only | no | Upper bound for the group-level streams.session.timeout.ms.
 group.streams.max.size | int | 2147483647 | 1.. | read-only | no | Maximum members per streams group.
 group.streams.max.standby.replicas | int | 2 | 0.. | read-only | no | Upper bound for the group-level streams.num.standby.replicas.
+group.streams.max.warmup.replicas | int | 20 | 0.. | read-only | no | Upper bound of a group's streams.num.warmup.replicas.
 group.streams.min.assignment.interval.ms | int | 0 | 0.. | read-only | no | Lower bound for the group-level streams.assignment.interval.ms.
 group.streams.min.heartbeat.interval.ms | int | 5000 | 1.. | read-only | no | Lower bound for the group-level streams.heartbeat.interval.ms.
 group.streams.min.session.timeout.ms | int | 45000 | 1.. | read-only | no | Lower bound for the group-level streams.session.timeout.ms.
+group.streams.min.task.offset.interval.ms | int | 15000 | 1.. | read-only | no | Lower bound of a group's streams.task.offset.interval.ms.
 group.streams.num.standby.replicas | int | 0 | 0.. | read-only | no | Standby replicas of each task of a streams group.
+group.streams.num.warmup.replicas | int | 2 | 0.. | read-only | no | Tasks of a streams group that may warm up at a time.
+group.streams.rack.aware.assignment.tags | list |  | * | read-only | no | Client tags over which a streams group spreads its standby tasks.
 group.streams.session.timeout.ms | int | 45000 | 1.. | read-only | no | A member of a streams group is removed after this long without a heartbeat.
+group.streams.task.offset.interval.ms | int | 60000 | 1.. | read-only | no | Interval at which members of a streams group report their tasks' offsets.
+group.streams.topology.description.plugin.class | class | ~ | * | read-only | no | Plug-in that stores the topologies of streams groups.
 offset.metadata.max.bytes | int | 4096 | * | read-only | yes | Maximum size of the metadata stored with a committed offset.
 offsets.commit.timeout.ms | int | 5000 | 1.. | read-only | yes | Timeout for replicating an offset commit.
 offsets.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Read size for loading offsets.

@@ -1,5 +1,5 @@
 /**
- * Broker keys of Kafka 4.3: logs, replication, tiered storage. Columns: see `definitions.ts`.
+ * Broker keys of Kafka 4.4: logs, replication, tiered storage. Columns: see `definitions.ts`.
  */
 export const BROKER_CONFIGS_LOG = `
 compression.gzip.level | int | -1 | -1,1..9 | cluster-wide | yes | The broker's gzip level.
@@ -44,6 +44,8 @@ log.message.timestamp.after.max.ms | long | 3600000 | 0.. | cluster-wide | yes |
 log.message.timestamp.before.max.ms | long | 9223372036854775807 | 0.. | cluster-wide | yes | How far a record's timestamp may be behind the broker's clock.
 log.message.timestamp.type | string | CreateTime | CreateTime,LogAppendTime | cluster-wide | yes | Whether the producer or the leader sets timestamps.
 log.preallocate | boolean | false | * | cluster-wide | no | Whether segment files are allocated at full size.
+log.remote.copy.lag.bytes | long | -1 | -1.. | cluster-wide | no | Bytes that must follow a segment before it is uploaded; -1 means the local retention.
+log.remote.copy.lag.ms | long | 0 | -1.. | cluster-wide | no | Age that a segment must reach before it is uploaded; -1 means the local retention.
 log.retention.bytes | long | -1 | -1.. | cluster-wide | yes | Retention size per partition; -1 means unlimited.
 log.retention.check.interval.ms | long | 300000 | 1.. | read-only | yes | Interval between checks for segments past their retention.
 log.retention.hours | int | 168 | * | read-only | yes | Retention time in hours; used if neither log.retention.ms nor log.retention.minutes is set.
@@ -55,6 +57,7 @@ log.roll.jitter.ms | long | ~ | * | cluster-wide | no | Maximum random jitter su
 log.roll.ms | long | ~ | * | cluster-wide | yes | A segment is rolled after this time.
 log.segment.bytes | int | 1073741824 | 1048576.. | cluster-wide | yes | A segment is rolled at this size.
 log.segment.delete.delay.ms | long | 60000 | 0.. | cluster-wide | no | How long a removed segment stays on disk.
+max.decompressed.message.bytes | int | 2147483639 | 1..2147483639 | cluster-wide | yes | Maximum size of one record of a compressed batch, after decompression. It is checked when a client produces the batch.
 message.max.bytes | int | 1048588 | 0..15728640 | cluster-wide | yes | Maximum size of a record batch; it must fit in one replication message.
 min.insync.replicas | int | 1 | 1.. | cluster-wide | yes | In-sync replicas that an acks=all write needs; capped at the replication factor.
 num.partitions | int | 1 | 1.. | read-only | yes | Default number of partitions for new topics.

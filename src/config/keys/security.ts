@@ -1,5 +1,5 @@
 /**
- * Broker keys of Kafka 4.3: TLS, SASL, delegation tokens, principals. Columns: see `definitions.ts`.
+ * Broker keys of Kafka 4.4: TLS, SASL, delegation tokens, principals. Columns: see `definitions.ts`.
  */
 export const BROKER_CONFIGS_SECURITY = `
 authorizer.class.name | string |  | * | read-only | yes | The value org.apache.kafka.metadata.authorizer.StandardAuthorizer turns ACLs on. Empty allows everything.
@@ -31,6 +31,8 @@ sasl.login.retry.backoff.max.ms | long | 10000 | * | read-only | no | Maximum re
 sasl.login.retry.backoff.ms | long | 100 | * | read-only | no | Initial retry backoff for requests to the OAuth provider.
 sasl.mechanism.controller.protocol | string | GSSAPI | * | read-only | no | SASL mechanism between brokers and controllers.
 sasl.mechanism.inter.broker.protocol | string | GSSAPI | * | per-broker | no | SASL mechanism between brokers.
+sasl.oauthbearer.allow.unverified.audience | boolean | false | * | read-only | no | Whether an OAuth token may name any audience.
+sasl.oauthbearer.allow.unverified.issuer | boolean | false | * | read-only | no | Whether an OAuth token may name any issuer.
 sasl.oauthbearer.assertion.algorithm | string | RS256 | i:ES256,RS256 | read-only | no | Algorithm that signs OAuth assertions.
 sasl.oauthbearer.assertion.claim.aud | string | ~ | * | read-only | no | Audience claim of OAuth assertions.
 sasl.oauthbearer.assertion.claim.exp.seconds | int | 300 | 0..86400 | read-only | no | Lifetime of OAuth assertions.

@@ -1,5 +1,5 @@
 /**
- * Broker keys of Kafka 4.3: identity, network, quorum, metrics, quotas. Columns: see `definitions.ts`.
+ * Broker keys of Kafka 4.4: identity, network, quorum, metrics, quotas. Columns: see `definitions.ts`.
  */
 export const BROKER_CONFIGS_SERVER = `
 advertised.listeners | list | ~ | * | read-only | yes | Addresses that clients and other brokers connect to; defaults to listeners.

@@ -1,5 +1,5 @@
 /**
- * Topic keys of Kafka 4.3. Columns: see `definitions.ts`; the fifth names the broker keys that
+ * Topic keys of Kafka 4.4. Columns: see `definitions.ts`; the fifth names the broker keys that
  * give the default, in the order in which they are asked, with the factor of a coarser unit.
  */
 export const TOPIC_CONFIGS = `
@@ -10,6 +10,7 @@ compression.lz4.level | int | 9 | 1..17 | compression.lz4.level | no | Ignored: 
 compression.type | string | producer | uncompressed,zstd,lz4,snappy,gzip,producer | compression.type | yes | Codec that the leader recompresses batches to; producer keeps them unchanged.
 compression.zstd.level | int | 3 | -131072..22 | compression.zstd.level | yes | The broker's zstd level.
 delete.retention.ms | long | 86400000 | 0.. | log.cleaner.delete.retention.ms | yes | How long tombstones of a compacted topic are kept.
+errors.deadletterqueue.group.enable | boolean | false | * |  | no | Whether share groups may write dead letters to the topic.
 file.delete.delay.ms | long | 60000 | 0.. | log.segment.delete.delay.ms | no | How long a removed segment stays on disk.
 flush.messages | long | 9223372036854775807 | 1.. | log.flush.interval.messages | yes | Maximum unflushed records. 1 fsyncs before each acknowledgement; other values acknowledge first.
 flush.ms | long | 9223372036854775807 | 0.. | log.flush.interval.ms log.flush.scheduler.interval.ms | yes | Maximum time that a record stays unflushed if flush.messages is not 1.
@@ -21,6 +22,7 @@ leader.replication.throttled.replicas | list |  | * |  | yes | Replicas whose se
 local.retention.bytes | long | -2 | -2.. | log.local.retention.bytes | yes | Bytes of a tiered partition that stay on the brokers' disks; -2 means retention.bytes.
 local.retention.ms | long | -2 | -2.. | log.local.retention.ms | yes | How long records of a tiered partition stay on the brokers' disks; -2 means retention.ms.
 max.compaction.lag.ms | long | 9223372036854775807 | 1.. | log.cleaner.max.compaction.lag.ms | yes | Maximum time that a record stays uncompacted.
+max.decompressed.message.bytes | int | 2147483639 | 1..2147483639 | max.decompressed.message.bytes | yes | Maximum size of one record of a compressed batch, after decompression. It is checked when a client produces the batch.
 max.message.bytes | int | 1048588 | 0..15728640 | message.max.bytes | yes | Maximum size of a record batch; it must fit in one replication message.
 message.timestamp.after.max.ms | long | 3600000 | 0.. | log.message.timestamp.after.max.ms | yes | How far a record's timestamp may be ahead of the broker's clock.
 message.timestamp.before.max.ms | long | 9223372036854775807 | 0.. | log.message.timestamp.before.max.ms | yes | How far a record's timestamp may be behind the broker's clock.
@@ -29,6 +31,8 @@ min.cleanable.dirty.ratio | double | 0.5 | 0..1 | log.cleaner.min.cleanable.rati
 min.compaction.lag.ms | long | 0 | 0.. | log.cleaner.min.compaction.lag.ms | yes | Minimum time that a record stays uncompacted.
 min.insync.replicas | int | 1 | 1.. | min.insync.replicas | yes | In-sync replicas that an acks=all write needs; capped at the replication factor.
 preallocate | boolean | false | * | log.preallocate | no | Whether segment files are allocated at full size.
+remote.copy.lag.bytes | long | -1 | -1.. | log.remote.copy.lag.bytes | no | Bytes that must follow a segment before it is uploaded; -1 means the local retention.
+remote.copy.lag.ms | long | 0 | -1.. | log.remote.copy.lag.ms | no | Age that a segment must reach before it is uploaded; -1 means the local retention.
 remote.log.copy.disable | boolean | false | * |  | yes | Whether a tiered topic stops moving records to the object store. Records that were moved stay readable.
 remote.log.delete.on.disable | boolean | false | * |  | yes | Must be true to turn remote.storage.enable off, which deletes the records that are only in the object store.
 remote.storage.enable | boolean | false | * |  | yes | Whether old records move to the object store. If the cluster had no store when this was set, it has no effect until it is set again.

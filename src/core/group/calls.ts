@@ -128,6 +128,8 @@ export interface OffsetCommit {
    * kafkajs, for one, commits -1 or -2 after OFFSET_OUT_OF_RANGE.
    */
   readonly acceptsAnyValue?: boolean;
+  /** The producer gets GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH in place of ILLEGAL_GENERATION (KIP-1319). */
+  readonly knowsGroupErrors?: boolean;
   /** Makes this a TxnOffsetCommit: the offsets take effect only if that transaction commits. */
   readonly transaction?: OffsetsTransaction | undefined;
 }

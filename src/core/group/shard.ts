@@ -332,7 +332,8 @@ export class GroupShard implements StateMachine {
     let group = this.#groups.get(request.groupId);
     if (group === undefined) {
       if (request.generationId >= 0 && consumer === undefined) {
-        const error = noGroup("ILLEGAL_GENERATION", request.groupId);
+        const code = request.knowsGroupErrors ? "GROUP_ID_NOT_FOUND" : "ILLEGAL_GENERATION";
+        const error = noGroup(code, request.groupId);
         this.#answer(0, "commit", token, REFUSED.commit(error));
         return;
       }

@@ -28,7 +28,7 @@ export function isFlexible(api: ApiName, version: number): boolean {
 }
 
 /**
- * What ApiVersions says of an API: Kafka 4.3's range. Produce begins at 0 though 0 to 2 are refused:
+ * What ApiVersions says of an API: Kafka 4.4's range. Produce begins at 0 though 0 to 2 are refused:
  * librdkafka before 2.11.1 looks for those versions by name, and without them sends uncompressed
  * batches, or none at all (KAFKA-18659).
  */

@@ -600,6 +600,12 @@ export const ERRORS = {
     "ABORTED",
     "The group's offsets were reset or deleted. Fetch again.",
   ),
+  REBOOTSTRAP_REQUIRED: row(
+    129,
+    false,
+    "FAILED_PRECONDITION",
+    "The address belongs to another broker or cluster than the client expects. Connect to the bootstrap servers again.",
+  ),
   SHARE_SESSION_LIMIT_REACHED: row(
     133,
     true,

@@ -46,6 +46,9 @@ export const RUNS_METADATA_VERSION = 11;
 /** Journal files that are reused, with a generation in their names and frames. */
 export const REUSED_JOURNAL_METADATA_VERSION = 11;
 
+/** The settings that Kafka 4.4 added, in the metadata log. */
+export const KAFKA_4_4_METADATA_VERSION = 11;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

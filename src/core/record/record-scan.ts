@@ -7,7 +7,7 @@ import { Reader, varintSize, writeVarint } from "../base/varint.ts";
 import { DEDUPLICATION_PREFIX } from "../model/deduplication.ts";
 import { OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
-import type { Batch } from "./batch.ts";
+import { type Batch, compressionOf } from "./batch.ts";
 
 /** The timestamp of a record that has none. No limit applies to it. */
 export const NO_TIMESTAMP = -1;
@@ -24,6 +24,8 @@ export interface RecordRules {
   readonly keysRequired?: boolean;
   /** The topic would store a record that asks for deduplication without checking its id. */
   readonly refusesDeduplication?: boolean;
+  /** Of one record, if the batch is compressed. Default: unlimited. */
+  readonly maxDecompressedBytes?: number | undefined;
   /** Inclusive range of allowed timestamps, in ms. Default: unlimited. */
   readonly minTimestamp?: number;
   readonly maxTimestamp?: number;
@@ -68,11 +70,16 @@ export class RecordScan {
     const reader = this.#reader;
     const { baseTimestamp, recordsCount } = this.#batch.header;
     const { keysRequired, minTimestamp = -Infinity, maxTimestamp = Infinity } = this.#rules;
+    const maxBytes =
+      compressionOf(this.#batch.header) === "none"
+        ? Infinity
+        : (this.#rules.maxDecompressedBytes ?? Infinity);
     let leftCount = count;
     let index = this.#index;
     try {
       for (; index < recordsCount && leftCount > 0; index++) {
         const size = reader.varint();
+        if (size > maxBytes) throw tooLarge(index, size, maxBytes);
         const end = reader.position + size;
         reader.skip(1);
         const deltaAt = reader.position;
@@ -162,6 +169,12 @@ export class RecordScan {
     refused.recordErrors = this.#errors;
     throw refused;
   }
+}
+
+function tooLarge(index: number, size: number, maxBytes: number): OttlaError {
+  const field = "max.decompressed.message.bytes";
+  const message = `record ${index} has ${size} bytes after decompression; ${field} allows ${maxBytes}`;
+  return new OttlaError("INVALID_RECORD", message, { field });
 }
 
 function tooManyHeaders(index: number, count: number): OttlaError {

@@ -14,6 +14,7 @@ export interface ClaimOptions {
   readonly deliveryCountLimit: number;
   /** See `ShareAcknowledgeRequest.isWorker`. */
   readonly isWorker: boolean;
+  readonly isKafkaClient?: boolean | undefined;
   /** The highest `HOLDING` among the member's records, in any partition. */
   readonly holding: () => number;
 }

@@ -14,6 +14,7 @@ export interface Range {
   /** Of an acquired range. Only a worker's lock can be unstarted. */
   owner: string;
   isWorker: boolean;
+  isKafkaClient: boolean;
   isStarted: boolean;
   /** When a worker started the range, if this leader saw that. */
   startedMs: number | undefined;
@@ -37,6 +38,7 @@ export function newRange(first: Offset, last: Offset, state: Range["state"]): Ra
     suspicion: 0,
     owner: "",
     isWorker: false,
+    isKafkaClient: false,
     isStarted: false,
     startedMs: undefined,
     probationMs: Infinity,

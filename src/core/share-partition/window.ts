@@ -77,6 +77,9 @@ export type WindowEvent =
 
 /** Reasons are part of the stored state, which must fit into one record with 10,000 of them. */
 export const REASON_BYTES = 256;
+/** Kafka's applications tell the two causes of a dead letter apart by these exact texts. */
+const KAFKA_REJECTED = "Offset rejected by client.";
+const KAFKA_EXHAUSTED = "Offset delivery count exceeded the threshold.";
 
 /** Delayed records beyond this number take up places of `maxRecordLocks`, which bounds the state. */
 export const DELAYED_RECORDS = 10_000;
@@ -118,7 +121,8 @@ export class ShareWindow {
       range.deliveryCount = deliveryCount;
       range.reason = reason ?? "";
       range.suspicion = one.suspicion ?? SUSPICION.none;
-      if (lock !== undefined) this.#lock(range, { isWorker: true, ...lock }, now.monotonicMs);
+      if (lock !== undefined)
+        this.#lock(range, { isWorker: true, isKafkaClient: false, ...lock }, now.monotonicMs);
       if (delay === undefined) continue;
       const leftMs = Math.min(delay.dueAtMs - now.wallMs, delay.lengthMs);
       if (leftMs > 0) withhold(range, delay, now.monotonicMs + leftMs);
@@ -219,8 +223,14 @@ export class ShareWindow {
     into: Acquisition<Batch>,
   ): void {
     const ranges = this.#ranges;
-    const { owner, isWorker, deliveryCountLimit, batchSize = Infinity } = claim.options;
-    const holder = { owner, isWorker, isStarted: !isWorker };
+    const {
+      owner,
+      isWorker,
+      isKafkaClient = false,
+      deliveryCountLimit,
+      batchSize = Infinity,
+    } = claim.options;
+    const holder = { owner, isWorker, isKafkaClient, isStarted: !isWorker };
     let takenCount = 0;
     let isBatchTaken = false;
     const lock = (range: Range): void => {
@@ -368,13 +378,14 @@ export class ShareWindow {
 
   #lock(
     range: Range,
-    holder: Pick<Range, "owner" | "isWorker" | "isStarted">,
+    holder: Pick<Range, "owner" | "isWorker" | "isKafkaClient" | "isStarted">,
     nowMs: number,
   ): void {
     range.state = "acquired";
     range.deliveryCount++;
     range.owner = holder.owner;
     range.isWorker = holder.isWorker;
+    range.isKafkaClient = holder.isKafkaClient;
     range.isStarted = holder.isStarted;
     range.startedMs = undefined;
     this.#renew(range, nowMs);
@@ -465,7 +476,10 @@ export class ShareWindow {
         return;
       case ACKNOWLEDGE.reject:
         this.#count("rejected", sizeOf(range));
-        this.#giveUp(range, reason || "rejected by the consumer");
+        this.#giveUp(
+          range,
+          range.isKafkaClient ? KAFKA_REJECTED : reason || "rejected by the consumer",
+        );
         return;
       case ACKNOWLEDGE.accept:
         this.#count("accepted", sizeOf(range));
@@ -500,7 +514,10 @@ export class ShareWindow {
   #release(range: Range, cause: string): void {
     if (range.deliveryCount >= this.settings.deliveryCountLimit) {
       this.#count("exhausted", sizeOf(range));
-      this.#giveUp(range, `delivery count limit reached: ${cause}`);
+      this.#giveUp(
+        range,
+        range.isKafkaClient ? KAFKA_EXHAUSTED : `delivery count limit reached: ${cause}`,
+      );
       return;
     }
     range.state = "available";

@@ -21,9 +21,9 @@ function refusal(run: () => unknown): string {
 }
 
 describe("the tables", () => {
-  it("know every key of Kafka 4.3: 360 of brokers, 3 that are only dynamic, 34 of topics; and Ottla's own", () => {
-    expect(BROKER_CONFIG_KEYS.size).toBe(360 + 3 + 13 + 21);
-    expect(TOPIC_CONFIG_KEYS.size).toBe(34 + 2);
+  it("know every key of Kafka 4.4: 379 of brokers, 3 that are only dynamic, 38 of topics; and Ottla's own", () => {
+    expect(BROKER_CONFIG_KEYS.size).toBe(379 + 3 + 13 + 21);
+    expect(TOPIC_CONFIG_KEYS.size).toBe(38 + 2);
   });
 
   it("name only broker keys as synonyms and as differences", () => {

@@ -62,6 +62,7 @@ describe("effectiveTopicConfig", () => {
       flushMessages: 1,
       flushMs: Number.MAX_SAFE_INTEGER,
       maxCompactionLagMs: Number.MAX_SAFE_INTEGER,
+      maxDecompressedMessageBytes: 2_147_483_639,
       maxMessageBytes: 1_048_588,
       messageTimestampType: "CreateTime",
       messageTimestampBeforeMaxMs: Number.MAX_SAFE_INTEGER,

@@ -1,7 +1,9 @@
 /** ApiVersions: the supported APIs and their versions. */
 import { APIS, advertisedRange } from "../../../core/kafka-wire/api-keys.ts";
-import type { ResponseInputs } from "../../../core/kafka-wire/messages.ts";
-import type { Handler } from "../handler.ts";
+import type { Requests, ResponseInputs } from "../../../core/kafka-wire/messages.ts";
+import type { ErrorCode } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import type { Handler, RequestContext } from "../handler.ts";
 import { featuresAt, isAdvertised } from "../levels.ts";
 import { errorNumber } from "../wire-errors.ts";
 
@@ -26,6 +28,8 @@ export const apiVersions: Handler<"ApiVersions"> = (request, context) => {
     }
     context.connection.clientSoftware = `${name} ${version}`;
   }
+  const refusal = destinationRefusal(request, context);
+  if (refusal !== undefined) return { errorCode: errorNumber(refusal), apiKeys: [] };
   const { metadataVersion } = context.broker.image();
   const advertised = context.server.served.filter((api) => isAdvertised(api, metadataVersion));
   const apiKeys = advertised.map((api) => {
@@ -34,6 +38,17 @@ export const apiVersions: Handler<"ApiVersions"> = (request, context) => {
   });
   return { errorCode: 0, apiKeys, ...featureFields(metadataVersion, context.version) };
 };
+
+/** A client with stale metadata can reach another broker, or another cluster, at an address (KIP-1242). */
+function destinationRefusal(
+  { clusterId, nodeId }: Requests["ApiVersions"],
+  { broker }: RequestContext,
+): ErrorCode | undefined {
+  if (clusterId === null && nodeId === NONE) return undefined;
+  if (clusterId === null || nodeId === NONE) return "INVALID_REQUEST";
+  const isThisBroker = clusterId === broker.image().clusterId && nodeId === broker.brokerId;
+  return isThisBroker ? undefined : "REBOOTSTRAP_REQUIRED";
+}
 
 function featureFields(
   metadataVersion: number,

@@ -29,7 +29,7 @@ export function commitRefusal(
     return since !== undefined && since <= epoch;
   });
   if (epoch < member.current.epoch && ownsAllSince) return undefined;
-  return staleEpoch(group, member, epoch, transaction !== undefined);
+  return staleEpoch(group, member, epoch, transaction !== undefined && !request.knowsGroupErrors);
 }
 
 export function fetchRefusal(group: ConsumerGroup, request: OffsetFetch): GroupError | undefined {
@@ -57,15 +57,15 @@ export function offsetOwner(group: ConsumerGroup, offsets: OffsetTable): OffsetO
   };
 }
 
-/** Classic members and transactional producers know only ILLEGAL_GENERATION. */
+/** Classic members and producers before KIP-1319 know only ILLEGAL_GENERATION. */
 function staleEpoch(
   group: ConsumerGroup,
   { current, id, metadata }: ConsumerMember,
   epoch: number,
-  isTransactional: boolean,
+  isOlderProducer: boolean,
 ): GroupError {
   return {
-    code: isTransactional || metadata.classic ? "ILLEGAL_GENERATION" : "STALE_MEMBER_EPOCH",
+    code: isOlderProducer || metadata.classic ? "ILLEGAL_GENERATION" : "STALE_MEMBER_EPOCH",
     message: `member ${id} of group ${group.id} has the epoch ${current.epoch}, but the request has ${epoch}`,
     field: "member.epoch",
   };

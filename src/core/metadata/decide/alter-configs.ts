@@ -10,11 +10,13 @@ import {
   splitList,
   validateConfigValue,
 } from "../../../config/definitions.ts";
+import { levelOfKey } from "../../../config/keys/levels.ts";
 import { refuseDynamicSecurity } from "../../../config/security/check-security.ts";
 import { DORMANT_TIERING, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
+import { requireMetadataVersion } from "../../model/metadata-version.ts";
 import type { AlterConfigResult, AlterConfigs, ConfigOperation } from "../commands.ts";
 import { MetadataDelta } from "../delta.ts";
 import type { MetadataImage } from "../image.ts";
@@ -115,6 +117,7 @@ function changesOf(
       checkMutable(resource, name, key);
     const value = newValueOf(image, { resource, name }, operation, context);
     if (value !== null) validateConfigValue(resource, key, value);
+    if (value !== null) requireMetadataVersion(image.metadataVersion, levelOfKey(key), key);
     if (value !== null && resource === "broker") refuseDynamicSecurity(key, value);
     if (value === (present ?? null)) continue;
     changes.push({ type: "config", resource, name, key, value });

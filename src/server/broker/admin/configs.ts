@@ -2,6 +2,7 @@
 
 import type { BrokerConfig } from "../../../config/broker-config.ts";
 import type { ConfigScope } from "../../../config/definitions.ts";
+import { levelOfKey } from "../../../config/keys/levels.ts";
 import type { TopicConfig } from "../../../config/topic-config.ts";
 import {
   type ConfigSources,
@@ -110,14 +111,19 @@ export class Configs {
     resources: readonly DescribeConfigsOne[],
     isCurrent: boolean,
   ): readonly DescribedConfigs[] {
+    const { metadataVersion } = this.#image();
     return resources.map(({ resource, name, overrides }) => {
       try {
-        const entries =
+        const all =
           resource === "topic"
             ? this.#describeTopic(name, overrides)
             : resource === "group"
               ? this.#describeGroup(name, isCurrent)
               : this.#describeBroker(name);
+        // A tool that writes back what it has read must not get a default that it cannot store.
+        const entries = all.filter(
+          ({ key, source }) => source !== "DEFAULT_CONFIG" || levelOfKey(key) <= metadataVersion,
+        );
         return { resource, name, error: undefined, entries };
       } catch (thrown) {
         return { resource, name, error: itemError(toOttlaError(thrown)), entries: [] };

@@ -234,6 +234,8 @@ export class ProduceService {
       maxMessageBytes: one.isLetters
         ? LIMITS.letterBatchBytes
         : Math.min(allowedBytes, LIMITS.batchBytes),
+      maxDecompressedBytes:
+        one.isLetters || one.admit !== undefined ? undefined : config.maxDecompressedMessageBytes,
       refusesDeduplication: one.caller !== undefined && one.admit === undefined,
       minTimestamp: nowMs - limit(config.messageTimestampBeforeMaxMs),
       maxTimestamp: nowMs + limit(config.messageTimestampAfterMaxMs),

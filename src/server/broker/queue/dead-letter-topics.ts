@@ -1,6 +1,7 @@
 /**
- * Creates a deleted dead-letter topic again, as it was. A topic that this broker never saw is not
- * created, because naming a dead-letter topic does not need the right to create one.
+ * Creates a deleted dead-letter topic again, as it was. A topic that this broker never saw is created
+ * only with `errors.deadletterqueue.auto.create.topics.enable`, because naming a dead-letter topic does
+ * not need the right to create one.
  */
 import { DEAD_LETTER_TOPIC } from "../../../config/group-config.ts";
 import type { NewTopic } from "../../../core/metadata/commands.ts";
@@ -10,6 +11,13 @@ import { configResource } from "../../../core/metadata/image-configs.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Topics } from "../topics.ts";
+
+const AUTO_CREATED: Omit<NewTopic, "name"> = {
+  partitionsCount: -1,
+  replicationFactor: -1,
+  assignment: [],
+  configs: { "errors.deadletterqueue.group.enable": "true" },
+};
 
 export class DeadLetterTopics {
   readonly #ports: Pick<Ports, "logger">;
@@ -40,15 +48,18 @@ export class DeadLetterTopics {
   }
 
   /** Called while letters wait for the missing topic. */
-  recreate(topic: string): void {
+  create(topic: string, mayBeNew: boolean): void {
     const { logger } = this.#ports;
     const deleted = this.#deleted.get(topic);
-    if (deleted === undefined) return;
-    this.#topics.ensure(deleted).then(
-      () => logger.warn("a deleted dead-letter topic was created again", { topic }),
+    if (deleted === undefined && !mayBeNew) return;
+    this.#topics.ensure(deleted ?? { name: topic, ...AUTO_CREATED }).then(
+      () =>
+        deleted === undefined
+          ? logger.info("a dead-letter topic was auto-created", { topic })
+          : logger.warn("a deleted dead-letter topic was created again", { topic }),
       (thrown: unknown) => {
         const reason = toOttlaError(thrown).message;
-        logger.warn("a deleted dead-letter topic cannot be created again", { topic, reason });
+        logger.warn("a missing dead-letter topic cannot be created", { topic, reason });
       },
     );
   }

@@ -116,7 +116,7 @@ export class QueueMonitor {
     const isCompacted =
       image.topicIds.has(dead) && configOf(dead).cleanupPolicy.includes("compact");
     if (isMissing && partitions.some(({ report }) => report?.jobs?.archivingCount)) {
-      deadLetterTopics.recreate(dead);
+      deadLetterTopics.create(dead, settings.createsDeadLetterTopic);
     }
     const wallMs = this.#ports.clock.wallMs();
     const problems = diagnose({

@@ -53,6 +53,8 @@ export interface ShareAcknowledgeRequest {
    * leader. Kafka's consumers do neither.
    */
   readonly isWorker?: boolean | undefined;
+  /** The member cannot give reasons, so its dead letters get the ones that Kafka writes. */
+  readonly isKafkaClient?: boolean | undefined;
 }
 
 export interface ShareFetchRequest extends ShareAcknowledgeRequest {

@@ -117,6 +117,7 @@ export class ShareFetch {
       batchSize: request.batchSize,
       deliveryCountLimit: settings.deliveryCountLimit,
       isWorker: request.isWorker === true,
+      isKafkaClient: request.isKafkaClient,
       holding,
     });
     const results: SharePartitionResult[] = [];

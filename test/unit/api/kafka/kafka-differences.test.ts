@@ -175,6 +175,6 @@ describe("DeleteGroups", () => {
       deleteGroups: async (names) => names.map((groupId) => ({ groupId, error: undefined })),
     });
     const { results } = await call("DeleteGroups", 2, { groupsNames: ["g", "g"] });
-    expect(results).toEqual([{ groupId: "g", errorCode: 0 }]);
+    expect(results).toEqual([{ groupId: "g", errorCode: 0, errorMessage: null }]);
   });
 });

@@ -10,6 +10,7 @@ import { ERRORS, type ErrorCode } from "../../../../src/core/model/errors.ts";
 import { emptySharePartition } from "../../../../src/server/broker/share/share-api.ts";
 import { makeBatch } from "../../../support/storage.ts";
 import { GuardedBroker } from "../../server/broker/guard/guard-fixture.ts";
+import { DENIALS } from "../../server/broker/guard/request-cases.ts";
 
 const GROUP_RESOURCE = 32;
 const numberOf = (code: ErrorCode): number => ERRORS[code].kafka;
@@ -46,6 +47,18 @@ describe("the levels", () => {
       "group.version",
       "share.version",
     ]);
+    expect([10, 11].map((at) => featuresAt(at).map(({ level }) => level))).toEqual([
+      [2, 1, 1],
+      [2, 1, 2],
+    ]);
+  });
+
+  it.each([
+    [2, 0],
+    [1, numberOf("INVALID_UPDATE_VERSION")],
+  ])("answer share.version=%i with %i", async (maxVersionLevel, code) => {
+    const featureUpdates = [{ feature: "share.version", maxVersionLevel, allowDowngrade: false }];
+    expect((await ask("UpdateFeatures", 1, { featureUpdates })).errorCode).toBe(code);
   });
 });
 
@@ -265,3 +278,36 @@ describe("a share group", () => {
     expect(await offsets()).toEqual([]);
   });
 });
+
+it.each([
+  ["TxnOffsetCommit", 6, ["write transactional-id x", "read group g", "read topic t"]],
+  ["OffsetCommit", 10, ["read group g", "read topic t"]],
+] as const)(
+  "%s %i reports an unknown topic id only to a user who may commit",
+  async (api, version, rights) => {
+    const partitions = [{ partitionIndex: 0, committedOffset: 0, committedMetadata: "" }];
+    const topics = ["abcdefghijklmnopqrstuA", topicId].map((id) => ({
+      name: "",
+      topicId: id,
+      partitions,
+    }));
+    const body = {
+      transactionalId: "x",
+      producerId: 1,
+      producerEpoch: 0,
+      groupId: "g",
+      memberId: "",
+      topics,
+    };
+    for (const right of rights) {
+      const type = right.split(" ")[1]!;
+      const denied = DENIALS[type]!;
+      const response = await broker.kafka(api, api, version, body);
+      expect(response.topics.map((one) => one.partitions[0]!.errorCode)).toEqual([
+        numberOf(type === "topic" ? "UNKNOWN_TOPIC_ID" : denied),
+        numberOf(denied),
+      ]);
+      await broker.grant(api, right);
+    }
+  },
+);

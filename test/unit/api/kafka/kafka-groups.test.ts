@@ -579,13 +579,14 @@ describe("administration", () => {
     const groupsNames = ["g", "nobody"];
     for (const version of versions("DeleteGroups")) {
       const { results } = await asker.ask("DeleteGroups", version, { groupsNames });
+      const errorMessage = version < 3 ? null : expect.stringContaining("group");
       expect(results).toEqual([
-        { groupId: "g", errorCode: number("NON_EMPTY_GROUP") },
-        { groupId: "nobody", errorCode: number("GROUP_ID_NOT_FOUND") },
+        { groupId: "g", errorCode: number("NON_EMPTY_GROUP"), errorMessage },
+        { groupId: "nobody", errorCode: number("GROUP_ID_NOT_FOUND"), errorMessage },
       ]);
     }
     await asker.ask("LeaveGroup", 0, { groupId: "g", memberId, members: [] });
-    const { results } = await asker.ask("DeleteGroups", 2, { groupsNames: ["g"] });
-    expect(results).toEqual([{ groupId: "g", errorCode: 0 }]);
+    const { results } = await asker.ask("DeleteGroups", 3, { groupsNames: ["g"] });
+    expect(results).toEqual([{ groupId: "g", errorCode: 0, errorMessage: null }]);
   });
 });

@@ -137,9 +137,29 @@ describe("ApiVersions", () => {
     correlationId = 7;
     const { errorCode, apiKeys } = answered("ApiVersions", 0);
     expect(errorCode).toBe(35);
-    expect(apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
+    expect(apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 5 }]);
     expect(stream.ended).toBeUndefined();
   });
+
+  it.each([
+    [null, -1, 0],
+    ["ours", 1, 0],
+    ["ours", 2, 129],
+    ["theirs", 1, 129],
+    ["ours", -1, 42],
+    [null, 1, 42],
+  ])(
+    "answers a client that expects cluster %s and node %i with %i",
+    async (clusterId, nodeId, code) => {
+      await open({ brokerId: 1, image: () => ({ ...IMAGE, clusterId: "ours" }) });
+      const { apiKeys, errorCode } = await ask("ApiVersions", 5, {
+        ...SOFTWARE,
+        clusterId,
+        nodeId,
+      });
+      expect([errorCode, apiKeys.length > 0]).toEqual([code, code === 0]);
+    },
+  );
 
   it("refuses names that would break a log line", async () => {
     await open();

@@ -220,6 +220,12 @@ describe("offsets", () => {
     expect(world.commit("a", a.epoch, moved)).toBeUndefined();
     expect(world.commit("", -1, kept)).toBe("UNKNOWN_MEMBER_ID");
     expect(world.commit("a", first, moved, { transaction })).toBe("ILLEGAL_GENERATION");
+    const recent = { transaction, knowsGroupErrors: true };
+    expect(world.commit("a", first, moved, recent)).toBe("STALE_MEMBER_EPOCH");
+    expect(world.commit("a", first, kept, { ...recent, groupId: "h" })).toBe("GROUP_ID_NOT_FOUND");
+    expect(world.commit("a", first, kept, { transaction, groupId: "h" })).toBe(
+      "ILLEGAL_GENERATION",
+    );
     expect(world.commit("a", first, kept, { transaction })).toBeUndefined();
     expect(world.commit("", -1, kept, { transaction })).toBeUndefined();
   });

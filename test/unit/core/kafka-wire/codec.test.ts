@@ -131,7 +131,12 @@ describe("frames by hand", () => {
     });
     expect(decodeRequest("ApiVersions", 3, frame, 18)).toEqual({
       ok: true,
-      value: { clientSoftwareName: "librdkafka", clientSoftwareVersion: "2.0.2" },
+      value: {
+        clientSoftwareName: "librdkafka",
+        clientSoftwareVersion: "2.0.2",
+        clusterId: null,
+        nodeId: -1,
+      },
     });
   });
 

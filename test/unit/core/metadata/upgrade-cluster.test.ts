@@ -51,6 +51,7 @@ test.each([
 ])("UpdateFeatures of %s to %i", async (feature, maxVersionLevel, expected) => {
   const broker = {
     refusal: () => undefined,
+    image: () => ({ metadataVersion: 1 }),
     upgradeCluster: async (request) => decideUpgradeCluster(imageOf(3), request).reply,
   };
   const request = {

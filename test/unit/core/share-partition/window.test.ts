@@ -93,3 +93,15 @@ test.each([
 ])("invalid acknowledgements %j", (batches, problem) => {
   expect(acknowledgementsProblem(batches, reject)).toContain(problem);
 });
+
+test.each([
+  [true, "Offset rejected by client.", "Offset delivery count exceeded the threshold."],
+  [false, "rejected by the consumer", "delivery count limit reached: its consumer released it"],
+])("with isKafkaClient=%s, the reasons are %j and %j", (isKafkaClient, ...reasons) => {
+  const window = windowOver(log, { deliveryCountLimit: 1 });
+  for (const [offset, type] of [reject, ACKNOWLEDGE.release].entries()) {
+    acquireFrom(window, log, "a", { isKafkaClient });
+    window.acknowledge("a", [ack(offset, offset, type)], 0);
+  }
+  expect(window.deadRanges(window.version).map(({ reason }) => reason)).toEqual(reasons);
+});

@@ -95,6 +95,22 @@ const withCount = (bytes: Uint8Array, count: number): Uint8Array =>
   });
 
 describe.each(COMPRESSIONS)("compression %s", (codec) => {
+  test.each([true, false])(
+    "limits each compressed record, with validation %s",
+    async (validateCompressedBatches) => {
+      const bytes = await batchOf(codec, many(3, { value: new Uint8Array(1_000) }));
+      const outcome = (maxDecompressedBytes: number) =>
+        validate(bytes.slice(), { maxDecompressedBytes, validateCompressedBatches }).then(
+          () => "stored",
+          ({ field }) => field,
+        );
+      expect(await outcome(1_100)).toBe("stored");
+      expect(await outcome(1_000)).toBe(
+        codec === "none" ? "stored" : "max.decompressed.message.bytes",
+      );
+    },
+  );
+
   test.each([1, 3])("refuses two records that claim to be %i", async (count) => {
     const bytes = withCount(await batchOf(codec, many(2)), count);
     await expect(validate(bytes)).rejects.toMatchObject({ code: "INVALID_RECORD" });

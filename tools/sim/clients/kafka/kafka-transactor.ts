@@ -8,6 +8,7 @@ import type { TopicPartition } from "../../../../src/client/index.ts";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
 import type { RequestInputs, Responses } from "../../../../src/core/kafka-wire/messages.ts";
+import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import type { Compression } from "../../../../src/core/model/compression.ts";
 import { ERRORS, type ErrorCode, toOttlaError } from "../../../../src/core/model/errors.ts";
 import { readBatchHeader, writeBatchHeader } from "../../../../src/core/record/batch.ts";
@@ -191,6 +192,7 @@ export class KafkaTransactor {
     if (added.error !== undefined) return added;
     const topics = offsets.map(({ topic: name, partition, offset }) => ({
       name,
+      topicId: ZERO_UUID,
       partitions: [{ partitionIndex: partition, committedOffset: offset, committedMetadata: null }],
     }));
     const { error, inDoubt } = await this.#step(async () => {

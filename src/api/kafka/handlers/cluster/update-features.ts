@@ -1,7 +1,7 @@
 /** UpdateFeatures (KIP-584). The only feature is `metadata.version`, with Ottla's own levels. */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { RequestContext } from "../../handler.ts";
-import { FEATURES } from "../../levels.ts";
+import { FEATURES, featuresAt } from "../../levels.ts";
 import { errorFields, settled, waitOf } from "../common/admin-requests.ts";
 
 export async function updateFeatures(
@@ -10,8 +10,19 @@ export async function updateFeatures(
 ): Promise<ResponseInputs["UpdateFeatures"]> {
   const refusal = broker.refusal("UpdateFeatures", "alter", "cluster");
   if (refusal !== undefined) return { ...errorFields(refusal), results: [] };
-  const unknown = featureUpdates.find(({ feature }) => feature !== "metadata.version");
-  const fixed = FEATURES.find(({ name }) => name === unknown?.feature);
+  // Setup scripts for Kafka turn features on. Asking for a feature's present level changes nothing.
+  const present = featuresAt(broker.image().metadataVersion);
+  const changes = featureUpdates.filter(
+    (one) =>
+      !present.some(({ level, name }) => name === one.feature && level === one.maxVersionLevel),
+  );
+  const features = new Set(featureUpdates.map(({ feature }) => feature));
+  const done = {
+    ...errorFields(null),
+    results: [...features].map((feature) => ({ feature, ...errorFields(null) })),
+  };
+  const unknown = changes.find(({ feature }) => feature !== "metadata.version");
+  const fixed = FEATURES.findLast(({ name }) => name === unknown?.feature);
   if (fixed !== undefined) {
     const { level, name, since } = fixed;
     return refused(`${name} cannot be set: it is ${level} from metadata.version ${since} on`);
@@ -21,13 +32,11 @@ export async function updateFeatures(
     return refused(`the feature ${name} is unknown; the only feature is metadata.version`);
   }
   // As in Kafka, the last update of a feature wins.
-  const update = featureUpdates.at(-1);
-  if (update === undefined) return { ...errorFields(null), results: [] };
+  const update = changes.at(-1);
+  if (update === undefined) return done;
   const request = { metadataVersion: update.maxVersionLevel, validateOnly };
   const reply = await settled(broker.upgradeCluster(request, waitOf(timeoutMs)));
-  if (!("error" in reply)) {
-    return { ...errorFields(null), results: [{ feature: update.feature, ...errorFields(null) }] };
-  }
+  if (!("error" in reply)) return done;
   if (reply.error.code === "FEATURE_UPDATE_FAILED") return refused(reply.error.message);
   return { ...errorFields(reply.error), results: [] };
 }

@@ -2,7 +2,7 @@
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { inTurns } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
-import { errorNumber } from "../../wire-errors.ts";
+import { errorFields } from "../common/admin-requests.ts";
 
 export async function deleteGroups(
   { groupsNames }: Requests["DeleteGroups"],
@@ -11,6 +11,6 @@ export async function deleteGroups(
   const asked = [...new Set(groupsNames)];
   const deleted = await inTurns(ports, asked, (piece) => broker.deleteGroups(piece));
   return {
-    results: deleted.map(({ groupId, error }) => ({ groupId, errorCode: errorNumber(error) })),
+    results: deleted.map(({ groupId, error }) => ({ groupId, ...errorFields(error) })),
   };
 }

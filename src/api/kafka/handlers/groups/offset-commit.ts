@@ -56,6 +56,11 @@ export async function offsetCommit(
     },
     OFFSETS_AT_ONCE,
   );
+  // An unknown id reaches no guard, and a refusal of the whole request takes precedence over its error.
+  const refusal = named.some(({ name }) => name === undefined)
+    ? broker.refusal("OffsetCommit", "read", "group", request.groupId)
+    : undefined;
+  const unknownCode = refusal === undefined ? UNKNOWN_ID : errorNumber(refusal);
   let next = 0;
   return {
     topics: named.map(({ topic, name }) => ({
@@ -63,7 +68,7 @@ export async function offsetCommit(
       topicId: topic.topicId,
       partitions: topic.partitions.map(({ partitionIndex }) => ({
         partitionIndex,
-        errorCode: name === undefined ? UNKNOWN_ID : (committed[next++] ?? 0),
+        errorCode: name === undefined ? unknownCode : (committed[next++] ?? 0),
       })),
     })),
   };

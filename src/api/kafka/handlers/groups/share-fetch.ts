@@ -87,6 +87,7 @@ function sessionRequestOf(
     memberId: request.memberId ?? "",
     sessionEpoch: request.shareSessionEpoch,
     isRenewal: request.isRenewAck,
+    isKafkaClient: true,
     partitions: request.topics.flatMap(({ partitions, topicId }) =>
       partitions.map(({ acknowledgementBatches, partitionIndex }) => ({
         topicId,

@@ -6,11 +6,13 @@ import { NONE } from "../../../../core/model/ids.ts";
 import { inPieces } from "../../../../server/scheduling/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
-import { OFFSETS_AT_ONCE } from "../common/committed-offsets.ts";
+import { OFFSETS_AT_ONCE, UNKNOWN_ID } from "../common/committed-offsets.ts";
 import { numberInVersion } from "../common/transaction-errors.ts";
 
 /** The first version that adds the group to the transaction without AddOffsetsToTxn (KIP-890). */
 const ADDS_GROUP = 5;
+/** The first version that names topics by id, and knows the errors of consumer groups (KIP-1319). */
+const TOPIC_IDS = 6;
 /** Earlier clients fail on COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296). */
 const RETRIES_LOADING = 2;
 /**
@@ -27,18 +29,25 @@ export async function txnOffsetCommit(
   const { groupId, generationId, memberId, groupInstanceId } = request;
   const { transactionalId, producerId, producerEpoch } = request;
   const flow = version >= ADDS_GROUP ? 2 : 1;
-  const topics = request.topics.filter(({ partitions }) => partitions.length > 0);
-  const offsets = topics.flatMap(({ name, partitions }) =>
-    partitions.map(
-      (one): CommitOffset => ({
-        topic: name,
-        partition: one.partitionIndex,
-        ...wideOffset(one.committedOffset),
-        leaderEpoch: one.committedLeaderEpoch,
-        metadata: one.committedMetadata ?? "",
-        retentionMs: NONE,
-      }),
-    ),
+  const hasIds = version >= TOPIC_IDS;
+  const topics = request.topics
+    .filter(({ partitions }) => partitions.length > 0)
+    .map((topic) => ({ ...topic, name: hasIds ? broker.topicName(topic.topicId) : topic.name }));
+  const offsets = topics.flatMap(({ name, partitions, topicId }) =>
+    name === undefined
+      ? []
+      : partitions.map(
+          (one): CommitOffset => ({
+            topic: name,
+            // The topic can be recreated while the commit waits for the transaction coordinator.
+            topicId: hasIds ? topicId : undefined,
+            partition: one.partitionIndex,
+            ...wideOffset(one.committedOffset),
+            leaderEpoch: one.committedLeaderEpoch,
+            metadata: one.committedMetadata ?? "",
+            retentionMs: NONE,
+          }),
+        ),
   );
   const deadlineMs = ports.clock.monotonicMs() + (version < RETRIES_LOADING ? LOADING_WAIT_MS : 0);
   const errorCodes = await inPieces(offsets, OFFSETS_AT_ONCE, async (piece) => {
@@ -51,6 +60,7 @@ export async function txnOffsetCommit(
         groupInstanceId,
         offsets: piece,
         acceptsAnyValue: true,
+        knowsGroupErrors: hasIds,
         transaction: { transactionalId, producerId, producerEpoch, version: flow },
       });
       const errors = piece.map((_, index) => error ?? partitions[index]?.error);
@@ -61,13 +71,20 @@ export async function txnOffsetCommit(
       await ports.timers.sleep(RETRY_MS);
     }
   });
+  // An unknown id reaches no guard, and a refusal of the whole request takes precedence over its error.
+  const refusal = topics.some(({ name }) => name === undefined)
+    ? (broker.refusal("TxnOffsetCommit", "write", "transactional-id", transactionalId) ??
+      broker.refusal("TxnOffsetCommit", "read", "group", groupId))
+    : undefined;
+  const unknownCode = refusal === undefined ? UNKNOWN_ID : errorNumber(refusal);
   let next = 0;
   return {
-    topics: topics.map(({ name, partitions }) => ({
-      name,
+    topics: topics.map(({ name, partitions, topicId }) => ({
+      name: name ?? "",
+      topicId,
       partitions: partitions.map(({ partitionIndex }) => ({
         partitionIndex,
-        errorCode: errorCodes[next++] ?? 0,
+        errorCode: name === undefined ? unknownCode : (errorCodes[next++] ?? 0),
       })),
     })),
   };

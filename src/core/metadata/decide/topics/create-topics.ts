@@ -3,10 +3,12 @@
  * decided in parts.
  */
 import { validateConfigValue } from "../../../../config/definitions.ts";
+import { levelOfKey } from "../../../../config/keys/levels.ts";
 import { configNumber, resolveConfig } from "../../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { NONE, type TopicId } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
+import { requireMetadataVersion } from "../../../model/metadata-version.ts";
 import type { CreateTopicResult, CreateTopics, NewTopic } from "../../commands.ts";
 import type { MetadataImage } from "../../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
@@ -60,6 +62,7 @@ export function decideCreateTopics(
       collisions.check(topic.name);
       for (const [key, value] of Object.entries(topic.configs)) {
         validateConfigValue("topic", key, value);
+        requireMetadataVersion(image.metadataVersion, levelOfKey(key), key);
       }
       configs = configRecords(image, topic, context);
       const seed = (context.seed + index) >>> 0;

@@ -48,11 +48,11 @@ function sessionOf(user: string) {
   return {
     fetch: (maxWaitMs = 500) =>
       broker.as(user).shareFetch({ ...request([]), ...limits, maxWaitMs }).done,
-    reject: () =>
+    reject: (offset = 0) =>
       broker
         .as(user)
         .shareAcknowledge(
-          request([{ firstOffset: 0, lastOffset: 0, types: [ACKNOWLEDGE.reject] }]),
+          request([{ firstOffset: offset, lastOffset: offset, types: [ACKNOWLEDGE.reject] }]),
         ),
   };
 }
@@ -93,5 +93,32 @@ test("only the user that holds a record can reject it, and needs no right on the
   ]);
   await broker.sleep(500);
   const ends = broker.as("root").listOffsets([{ topic: "dead", partition: 0, timestamp: -1 }]);
+  expect(await broker.settle(ends)).toMatchObject([{ offset: 1 }]);
+});
+
+test("a missing dead-letter topic is auto-created only if that is enabled and it has the prefix", async () => {
+  const root = broker.as("root");
+  const topicsAfter = async (resource: "group" | "broker", key: string, value: string) => {
+    const operations = [{ key: `errors.deadletterqueue.${key}`, operation: "set", value }] as const;
+    const resources = [{ resource, name: resource === "group" ? "g" : "", operations }];
+    await broker.settle(
+      root.controller("alter-configs", { resources, validateOnly: false }, 5_000),
+    );
+    await broker.sleep(11_000);
+    return [...broker.bare.image().topicIds.keys()].filter((name) => name.endsWith(".new"));
+  };
+  await topicsAfter("group", "topic.name", "other.new");
+  const batch = makeBatch({ baseOffset: 0 }).bytes;
+  await broker.settle(
+    root.produce({ topic: "jobs", partition: 0, acks: -1, timeoutMs: 5_000, batch }),
+  );
+  const session = sessionOf("root");
+  const { partitions } = await broker.settle(session.fetch());
+  await broker.settle(session.reject(partitions[0]!.acquired[0]!.firstOffset));
+  expect(await topicsAfter("broker", "auto.create.topics.enable", "true")).toEqual([]);
+  await topicsAfter("broker", "auto.create.topics.enable", "false");
+  expect(await topicsAfter("group", "topic.name", "dlq.new")).toEqual([]);
+  expect(await topicsAfter("broker", "auto.create.topics.enable", "true")).toEqual(["dlq.new"]);
+  const ends = root.listOffsets([{ topic: "dlq.new", partition: 0, timestamp: -1 }]);
   expect(await broker.settle(ends)).toMatchObject([{ offset: 1 }]);
 });

@@ -10,6 +10,7 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-runtime</artifactId>
+      <!-- This Debezium needs a class that Kafka 4.4 does not have. -->
       <version>4.3.1</version>
     </dependency>
     <dependency>

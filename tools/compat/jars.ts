@@ -20,19 +20,31 @@ export function examplePath(example: string, file: string): string {
   return join(PACKAGE_ROOT, "examples", example, file);
 }
 
-export function installJars(example: string, cacheDirectory: string): Promise<string> {
-  return installPom(examplePath(example, "pom.xml"), cacheDirectory);
+export function installJars(
+  example: string,
+  cacheDirectory: string,
+  ...flags: string[]
+): Promise<string> {
+  return installPom(examplePath(example, "pom.xml"), cacheDirectory, ...flags);
 }
 
-/** Returns the class path. Rejects if the JDK, Maven or a jar is missing. */
-export async function installPom(pom: string, cacheDirectory: string): Promise<string> {
+/** Returns the class path. `flags` go to Maven. Rejects if the JDK, Maven or a jar is missing. */
+export async function installPom(
+  pom: string,
+  cacheDirectory: string,
+  ...flags: string[]
+): Promise<string> {
   await run(["javac", "-version"]);
-  const digest = createHash("sha256").update(readFileSync(pom)).digest("hex").slice(0, 12);
+  const digest = createHash("sha256")
+    .update(readFileSync(pom))
+    .update(flags.join())
+    .digest("hex")
+    .slice(0, 12);
   const directory = join(cacheDirectory, `${basename(dirname(pom))}-${digest}`);
   const done = join(directory, "done");
   if (!existsSync(done)) {
     const copy = ["dependency:copy-dependencies", `-DoutputDirectory=${directory}`];
-    await run(["mvn", "-q", "-B", "-f", pom, ...copy], { timeoutMs: INSTALL_MS });
+    await run(["mvn", "-q", "-B", "-f", pom, ...flags, ...copy], { timeoutMs: INSTALL_MS });
     writeFileSync(done, "");
   }
   return join(directory, "*");

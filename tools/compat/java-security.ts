@@ -14,7 +14,7 @@ import { check, type SuiteContext } from "./suite.ts";
 const SECURITY = "org.apache.kafka.common.security";
 const STORE_PASSWORD = "compat-store";
 const ACLS = "org.apache.kafka.tools.AclCommand";
-const CONFIGS = "kafka.admin.ConfigCommand";
+const CONFIGS = "org.apache.kafka.tools.ConfigCommand";
 
 type Properties = Readonly<Record<string, string>>;
 

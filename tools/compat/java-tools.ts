@@ -1,12 +1,13 @@
 /** The command-line tools of Kafka itself, and with them its Java clients. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { KAFKA_VERSION } from "../support/kafka-version.ts";
 import type { ClientFacts, CompatClient, Found, ReadRecord, Workshop } from "./client.ts";
 import { longMember } from "./program-client.ts";
 import { CACHE_DIRECTORY, run } from "./programs.ts";
 
 const TOPICS = "org.apache.kafka.tools.TopicCommand";
-const CONFIGS = "kafka.admin.ConfigCommand";
+const CONFIGS = "org.apache.kafka.tools.ConfigCommand";
 const GROUPS = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand";
 const PRODUCER = "org.apache.kafka.tools.ConsoleProducer";
 const CONSUMER = "org.apache.kafka.tools.consumer.ConsoleConsumer";
@@ -42,7 +43,7 @@ export function toolCommand(): readonly string[] | undefined {
   const home = process.env["KAFKA_HOME"];
   if (home !== undefined) return ["java", "-cp", join(home, "libs", "*")];
   const peer = process.env["KAFKA_PEER"];
-  return peer === undefined ? undefined : [peer, "tool"];
+  return peer === undefined ? undefined : ["env", `KAFKA_VERSION=${KAFKA_VERSION}`, peer, "tool"];
 }
 
 async function find(workshop: Workshop): Promise<Found> {

@@ -10,11 +10,12 @@ const MISSING_FEATURES: readonly Reason[] = [
     path: /^apiKeys\[\d+\]$/,
     ottla: /^absent$/,
     because:
-      "APIs that are not implemented are not advertised: delegation tokens, telemetry, changes of voters, streams groups (KIP-1071), and the requests that Kafka's brokers send to its share coordinator",
+      "APIs that are not implemented are not advertised: delegation tokens, telemetry, changes of voters, UnregisterController, streams groups (KIP-1071), and the requests that Kafka's brokers send to its share coordinator",
   },
   {
     api: "ApiVersions",
     path: /^(supported|finalized)Features/,
+    ottla: /^absent$/,
     because:
       "Ottla advertises transaction.version, group.version and share.version. Kafka's other features describe its own metadata and protocols that are not implemented",
   },
@@ -64,6 +65,26 @@ const MISSING_FEATURES: readonly Reason[] = [
 ];
 
 const DETAILS: readonly Reason[] = [
+  {
+    api: ["CreateTopics", "DescribeConfigs"],
+    path: /configs\[(backup\.enable|share\.(paused|retention\..*|retry\..*))\]$/,
+    kafka: /^absent$/,
+    because: "Ottla also describes its own settings",
+  },
+  {
+    api: "DescribeConfigs",
+    path: /configs\[(.*\.offload\.enable|streams\.(acceptable|num\.warmup|task)\..*)\]$/,
+    kafka: /^absent$/,
+    because:
+      "Both accept these group settings. Kafka treats them as internal and hides their defaults",
+  },
+  {
+    api: "TxnOffsetCommit",
+    label: /an unknown topic and a later epoch$/,
+    path: /^topics\[nowhere\].*errorCode$/,
+    because:
+      "If the group refuses a commit, a topic with an unknown name gets the group's error too. Neither stores an offset",
+  },
   {
     api: "any",
     path: /message$/i,
@@ -323,6 +344,32 @@ const NEW_GROUPS: readonly Reason[] = [
   },
 ];
 
+const DEAD_LETTERS: readonly Reason[] = [
+  {
+    api: ["DescribeConfigs", "Fetch"],
+    label: /^(all of a group|dead letters, default)$/,
+    path: /(copy\.record\.enable\]\.value|^\[\d\]\.(key|value))$/,
+    kafka: /^(false|null)$/,
+    because:
+      "By default a dead letter holds its record, so that the job outlives its topic's retention. Kafka copies the record only on request",
+  },
+  {
+    api: "Fetch",
+    label: /^dead letters, (copied|default|auto-created)$/,
+    path: /^\[[01]\]\.(headerOrder|headers\[(trace|empty)=.*)$/,
+    because:
+      "A copied record keeps its own headers, before the six that both add. Kafka drops them",
+  },
+  {
+    api: "DescribeConfigs",
+    path: /deadletterqueue\.topic\.name\]\.value$/,
+    ottla: /^null$/,
+    kafka: /^""$/,
+    because:
+      "A group without a dead-letter topic has null, and an empty string in Kafka. Both accept an empty string for none",
+  },
+];
+
 export const REASONS: readonly Reason[] = [
   ...MISSING_FEATURES,
   ...DETAILS,
@@ -330,4 +377,5 @@ export const REASONS: readonly Reason[] = [
   ...OTHER_ERROR_CODES,
   ...NEW_PRODUCERS,
   ...NEW_GROUPS,
+  ...DEAD_LETTERS,
 ];

@@ -14,6 +14,7 @@ import { execFile } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { startCluster } from "../../src/testing/index.ts";
+import { KAFKA_VERSION } from "../support/kafka-version.ts";
 import { scriptCommand } from "../support/script-command.ts";
 import { ACL_REASONS } from "./acl-reasons.ts";
 import { aclAnswersOf, KAFKA_ACL_PROPERTIES, OTTLA_ACL_PROPERTIES } from "./acls.ts";
@@ -21,6 +22,7 @@ import { REASONS } from "./reasons.ts";
 import { clusterScript } from "./script/cluster.ts";
 import { configsScript } from "./script/configs.ts";
 import { dataScript } from "./script/data.ts";
+import { deadLettersScript } from "./script/dead-letters.ts";
 import { extremesScript } from "./script/extremes.ts";
 import { groupsScript } from "./script/groups.ts";
 import { newGroupsScript } from "./script/new-groups.ts";
@@ -41,6 +43,7 @@ const SCRIPTS: Readonly<Record<string, (target: Target) => Promise<void>>> = {
   extremes: extremesScript,
   transactions: transactionsScript,
   "new-groups": newGroupsScript,
+  "dead-letters": deadLettersScript,
 };
 /** What both need for equal answers. */
 const PROPERTIES = {
@@ -51,6 +54,7 @@ const PROPERTIES = {
   "transaction.state.log.replication.factor": "3",
   "group.initial.rebalance.delay.ms": "0",
   "auto.create.topics.enable": "true",
+  "errors.deadletterqueue.auto.create.topics.enable": "true",
 };
 const PEER_ADDRESS = `127.0.0.1:${process.env["KAFKA_PORT"] ?? 29092}`;
 const UP_MS = 300_000;
@@ -140,10 +144,13 @@ async function startedOttla(more: object = {}): Promise<string> {
 }
 
 async function startedKafka(peer: string, more: object = {}): Promise<string> {
-  say("Kafka starts");
-  cleanups.push(() => run(peer, ["down"]));
-  const properties = Object.entries(more).map(([key, value]) => `${key}=${value}`);
-  await run(peer, ["up", "auto.create.topics.enable=true", ...properties], { timeout: UP_MS });
+  say(`Kafka ${KAFKA_VERSION} starts`);
+  const env = { ...process.env, KAFKA_VERSION };
+  cleanups.push(() => run(peer, ["down"], { env }));
+  const properties = Object.entries({ ...PROPERTIES, ...more }).map(
+    ([key, value]) => `${key}=${value}`,
+  );
+  await run(peer, ["up", ...properties], { env, timeout: UP_MS });
   return PEER_ADDRESS;
 }
 

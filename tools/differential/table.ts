@@ -1,5 +1,6 @@
 /** From what two clusters answered to the table of what differs, and why it may. */
 import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
+import { KAFKA_VERSION } from "../support/kafka-version.ts";
 import { compare } from "./compare.ts";
 import type { Observation } from "./target.ts";
 
@@ -79,7 +80,7 @@ const ROWS_SHOWN = 12;
 
 export function documentOf({ explained }: Judged, reasons: readonly Reason[]): string {
   const parts = [
-    "# Where Ottla's answers differ from Kafka 4.3.1",
+    `# Where Ottla's answers differ from Kafka ${KAFKA_VERSION}`,
     "",
     "Ottla differs from Kafka only where no released client can be hurt by it. The differential test sends",
     "the same requests to both. It masks ids, addresses, times and message texts, and compares the answers",

@@ -27,6 +27,7 @@ export const CLOSED = "the connection is closed";
 export const SILENT = "no answer";
 /** Both clusters have brokers of these ids; partition `p` of a topic made here has its own order. */
 export const BROKER_IDS = [1, 2, 3] as const;
+export const UNKNOWN_ID = "abcdefghijklmnopqrstuA";
 const WITHIN_MS = 60_000;
 const CORRELATION_ID_BYTES = 4;
 const SHORT_BYTES = 16;

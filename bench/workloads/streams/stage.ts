@@ -105,7 +105,8 @@ export class Stage implements AsyncDisposable {
         root,
       ];
     }
-    const jars = await installJars("kafka-streams", CACHE_DIRECTORY);
+    const version = `-Dkafka.version=${process.env["KAFKA_VERSION"] ?? "4.3.1"}`;
+    const jars = await installJars("kafka-streams", CACHE_DIRECTORY, version);
     await run([
       "javac",
       "-cp",

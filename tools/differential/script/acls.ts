@@ -11,7 +11,14 @@ import {
   offsetCommitRequest,
   produceRequest,
 } from "../../support/transaction-requests.ts";
-import { assignmentsOf, BROKER_IDS, metadataOf, type Target, versionsOf } from "../target.ts";
+import {
+  assignmentsOf,
+  BROKER_IDS,
+  metadataOf,
+  type Target,
+  UNKNOWN_ID,
+  versionsOf,
+} from "../target.ts";
 
 const [TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID] = [2, 3, 4, 5];
 const [ANY, ALL, DESCRIBE, ALLOW, LITERAL] = [1, 2, 8, 3, 3];
@@ -176,13 +183,16 @@ function transactionCases({
   const marker = { topic: name, partition: 7, coordinatorEpoch: 0 };
   const produce = produceRequest(producer, { topic: name, partition: 7, sequence: 0 });
   const topicData = produce.topicData.map((topic) => ({ ...topic, topicId: rest.topicId }));
-  const offsets = offsetCommitRequest(producer, name, name, 1);
+  const offsets = offsetCommitRequest(producer, name, name, 1, rest.topicId);
+  const unknown = offsetCommitRequest(producer, name, `${name}-missing`, 1, UNKNOWN_ID);
   return [
     ["transactional id", "FindCoordinator", findRequest(name, 1)],
     ["its id", "DescribeTransactions", { transactionalIds: [name] }, to],
     ["wrong producer", "AddPartitionsToTxn", addPartitionsRequest(producer, name, [0]), to],
     ["wrong producer", "AddOffsetsToTxn", { ...producer, groupId: name }, to],
     ["wrong producer", "TxnOffsetCommit", offsets, rest.groupCoordinator],
+    ["missing topic", "TxnOffsetCommit", unknown, rest.groupCoordinator],
+    ["missing topic", "OffsetCommit", { ...unknown, memberId: "" }, rest.groupCoordinator],
     ["transactional, missing partition", "Produce", { ...produce, topicData }],
     ["wrong producer", "EndTxn", { ...producer, committed: false }, to],
     ["missing partition", "WriteTxnMarkers", markerRequest(producer, marker)],

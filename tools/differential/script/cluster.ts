@@ -25,6 +25,19 @@ async function versions(target: Target): Promise<void> {
       await target.observe(label, 1, "ApiVersions", version, { ...good, clientSoftwareName });
     }
   }
+  const { clusterId } = await target.ask(1, "Metadata", 9, metadataOf([]));
+  for (const [label, destination] of Object.entries({
+    "this broker": { clusterId, nodeId: 1 },
+    "another broker": { clusterId, nodeId: 2 },
+    "a negative node id": { clusterId, nodeId: -2 },
+    "another cluster": { clusterId: "other", nodeId: 1 },
+    "an empty cluster id": { clusterId: "", nodeId: 1 },
+    "only a cluster id": { clusterId },
+    "only a node id": { nodeId: 1 },
+    "another broker and an empty name": { clusterId, nodeId: 2, clientSoftwareName: "" },
+  })) {
+    await target.observe(label, 1, "ApiVersions", 5, { ...good, ...destination });
+  }
   await target.observeFrame("an unknown version", "ApiVersions", 99, bytes("00"));
   await target.observeFrame("a negative version", "ApiVersions", -1, new Uint8Array(0));
 }

@@ -101,6 +101,15 @@ async function change(target: Target): Promise<void> {
     await asked("an empty value", TOPIC, name, [one("retention.ms", SET, "")], true);
     await asked("a value that is no number", TOPIC, name, [one("retention.ms", SET, "x")], true);
     await asked("a value out of range", TOPIC, name, [one("retention.ms", SET, "-9")], true);
+    for (const [key, values] of Object.entries({
+      "errors.deadletterqueue.group.enable": ["true", "1"],
+      "max.decompressed.message.bytes": ["0", "1", "2147483639", "2147483640"],
+      "remote.copy.lag.bytes": ["-2", "-1", "1000000000000"],
+      "remote.copy.lag.ms": ["-2", "-1", "1000000000000"],
+    })) {
+      for (const value of values)
+        await asked(`${key} = ${value}`, TOPIC, name, [one(key, SET, value)], true);
+    }
     await asked("an unknown key", TOPIC, name, [one("no.such.key", SET, "1")], true);
     await asked(
       "an unknown key, back to its default",

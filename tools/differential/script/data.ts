@@ -6,10 +6,9 @@ import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
 import { eventually } from "../../support/eventually.ts";
 import { alteredBatch } from "../../support/raw-client.ts";
-import { type Target, versionsOf } from "../target.ts";
+import { type Target, UNKNOWN_ID, versionsOf } from "../target.ts";
 
 const TIMEOUT_MS = 30_000;
-const UNKNOWN_ID = "abcdefghijklmnopqrstuA";
 const DAY_MS = 86_400_000;
 const EMPTY = new Uint8Array(0);
 

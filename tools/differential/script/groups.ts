@@ -1,10 +1,9 @@
 /** Consumer groups: members that come, stay and go, offsets that they commit, what administrators ask. */
 import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
-import { type Target, versionsOf } from "../target.ts";
+import { type Target, UNKNOWN_ID, versionsOf } from "../target.ts";
 
 const SESSION_MS = 30_000;
-const UNKNOWN_ID = "abcdefghijklmnopqrstuA";
 const EMPTY = new Uint8Array(0);
 const NOTE = Buffer.from("note");
 

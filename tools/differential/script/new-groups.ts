@@ -40,6 +40,9 @@ export async function newGroupsScript(target: Target): Promise<void> {
 }
 
 async function settings(target: Target, group: Group): Promise<void> {
+  await target.observe("all of a group", 1, "DescribeConfigs", 4, {
+    resources: [{ resourceType: GROUP_RESOURCE, resourceName: group.id, configurationKeys: null }],
+  });
   for (const [name, value] of [
     ["share.auto.offset.reset", "earliest"],
     ["share.auto.offset.reset", "sometimes"],
@@ -47,6 +50,10 @@ async function settings(target: Target, group: Group): Promise<void> {
     ["share.record.lock.duration.ms", "1"],
     ["share.delivery.count.limit", "1000"],
     ["consumer.session.timeout.ms", "1"],
+    ["errors.deadletterqueue.topic.name", "__letters"],
+    ["errors.deadletterqueue.topic.name", "no-prefix"],
+    ["errors.deadletterqueue.topic.name", ""],
+    ["errors.deadletterqueue.copy.record.enable", "maybe"],
     ["no.such.setting", "1"],
   ] as const) {
     const configs = [{ name, value, configOperation: 0 }];
@@ -110,7 +117,9 @@ async function otherTypes(target: Target, groups: Groups): Promise<void> {
       groupId,
       topics: [{ topicName: groups.missingTopic }],
     });
-    await target.observe(label, broker, "DeleteGroups", 2, { groupsNames: [groupId] });
+    for (const version of [2, 3]) {
+      await target.observe(label, broker, "DeleteGroups", version, { groupsNames: [groupId] });
+    }
     await target.observe(`a stale epoch, ${label}`, broker, "OffsetFetch", 9, {
       groupId: "",
       topics: null,

@@ -18,6 +18,7 @@ const PRODUCE_VERSION = 8;
 
 export async function recordsScript(target: Target): Promise<void> {
   await recordErrors(target);
+  await recordSizes(target);
   await malformedBatches(target);
   await topicCompression(target);
   await forgottenProducer(target);
@@ -97,6 +98,21 @@ function deleteAll(target: Target, label: string, topic: string) {
     topics: [{ name: target.name(topic), partitions: [{ partitionIndex: 0, offset: -1 }] }],
     timeoutMs: TIMEOUT_MS,
   });
+}
+
+async function recordSizes(target: Target): Promise<void> {
+  for (const type of ["producer", "gzip", "uncompressed"]) {
+    const topic = `bounded-${type}`;
+    const configs = { "max.decompressed.message.bytes": "50", "compression.type": type };
+    await target.topic(topic, { configs });
+    for (const size of [50, 51]) {
+      // The key and the other fields of a record take 9 bytes.
+      const records = batch(target, [{}, { value: "v".repeat(size - 9) }]);
+      const label = `a record of ${size} bytes, a limit of 50, compression.type=${type}`;
+      await produce(target, label, topic, records);
+      await produce(target, `${label}, gzip`, topic, gzipped(records));
+    }
+  }
 }
 
 async function recordErrors(target: Target): Promise<void> {

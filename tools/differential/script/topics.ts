@@ -1,12 +1,11 @@
 /** Topics: made, told, widened, emptied, moved, deleted. */
 import type { RequestInputs } from "../../../src/core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
-import { assignmentsOf, metadataOf, type Target, versionsOf } from "../target.ts";
+import { assignmentsOf, metadataOf, type Target, UNKNOWN_ID, versionsOf } from "../target.ts";
 
 type NewTopic = RequestInputs["CreateTopics"]["topics"][number];
 
 const TIMEOUT_MS = 30_000;
-const UNKNOWN_ID = "abcdefghijklmnopqrstuA";
 const LONG = "n".repeat(250);
 
 export async function topicsScript(target: Target): Promise<void> {

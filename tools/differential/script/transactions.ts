@@ -1,4 +1,5 @@
 /** Transactions: both flows, fencing, repeated and late requests, and what operators ask. */
+import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { ERRORS } from "../../../src/core/model/errors.ts";
 import { eventually } from "../../support/eventually.ts";
 import {
@@ -9,7 +10,7 @@ import {
   produceRequest,
   type RawProducer,
 } from "../../support/transaction-requests.ts";
-import { type Target, versionsOf } from "../target.ts";
+import { type Target, UNKNOWN_ID, versionsOf } from "../target.ts";
 
 const TIMEOUT_MS = 60_000;
 const NOT_FOUND = ERRORS.TRANSACTIONAL_ID_NOT_FOUND.kafka;
@@ -20,6 +21,7 @@ class Case {
   readonly #plain: string;
   readonly name: string;
   coordinator = -1;
+  topicId = ZERO_UUID;
 
   private constructor(target: Target, plain: string) {
     this.#target = target;
@@ -29,7 +31,7 @@ class Case {
 
   static async create(target: Target, plain: string): Promise<Case> {
     const created = new Case(target, plain);
-    await target.topic(plain, { partitions: 2 });
+    created.topicId = await target.topic(plain, { partitions: 2 });
     await eventually(`a coordinator of ${plain}`, async () => {
       const request = { key: created.name, keyType: 1, coordinatorKeys: [] };
       const { errorCode, nodeId } = await target.ask(1, "FindCoordinator", 3, request);
@@ -65,10 +67,10 @@ class Case {
     return this.#observe(label, partition + 1, "Produce", version, request);
   }
 
-  async commitOffset(label: string, version: number, producer: RawProducer) {
+  async commitOffset(label: string, version: number, producer: RawProducer, change: object = {}) {
     const broker = await this.#target.coordinatorOf(this.name);
-    const request = offsetCommitRequest(producer, this.name, this.name, 5);
-    return this.#observe(label, broker, "TxnOffsetCommit", version, request);
+    const request = offsetCommitRequest(producer, this.name, this.name, 5, this.topicId);
+    return this.#observe(label, broker, "TxnOffsetCommit", version, { ...request, ...change });
   }
 
   async fetchOffset(label: string) {
@@ -112,6 +114,7 @@ class Case {
 export async function transactionsScript(target: Target): Promise<void> {
   await classicFlow(target);
   await implicitFlow(target);
+  await groupOffsets(target);
   await fencing(target);
   await administration(target);
 }
@@ -171,6 +174,44 @@ async function implicitFlow(target: Target): Promise<void> {
   await test.stableOffset("after both");
 }
 
+async function groupOffsets(target: Target): Promise<void> {
+  const test = await Case.create(target, "offsets-by-id");
+  const producer = await test.init();
+  const commit = async (label: string, change: object): Promise<void> => {
+    for (const version of [5, 6]) await test.commitOffset(label, version, producer, change);
+  };
+  const topic = (name: string, topicId: string, partitionIndex = 0) => ({
+    name,
+    topicId,
+    partitions: [{ partitionIndex, committedOffset: 5, committedMetadata: null }],
+  });
+  const memberId = "member";
+  await commit("an unknown group", { memberId, generationId: 1 });
+  const coordinator = await target.coordinatorOf(test.name);
+  const { memberEpoch } = await target.ask(coordinator, "ConsumerGroupHeartbeat", 1, {
+    groupId: test.name,
+    memberId,
+    memberEpoch: 0,
+    rebalanceTimeoutMs: TIMEOUT_MS,
+    subscribedTopicNames: [test.name],
+    topicPartitions: [],
+  });
+  await commit("the member's epoch", { memberId, generationId: memberEpoch });
+  await commit("an earlier epoch", { memberId, generationId: 0 });
+  await commit("a later epoch", { memberId, generationId: 99 });
+  await commit("an unknown member", { memberId: "other", generationId: memberEpoch });
+  const unknown = topic("nowhere", UNKNOWN_ID);
+  const mixed = [unknown, topic(test.name, test.topicId)];
+  await commit("an unknown topic", { topics: [unknown] });
+  await commit("an unknown topic and a known one", { topics: mixed });
+  await commit("an unknown topic and a later epoch", { topics: mixed, memberId, generationId: 99 });
+  await commit("an unknown partition", { topics: [topic(test.name, test.topicId, 9)] });
+  await commit("neither name nor id", { topics: [topic("", ZERO_UUID)] });
+  await commit("no topics", { topics: [] });
+  await test.end("a commit", 5, producer, true);
+  await test.fetchOffset("after the commit");
+}
+
 async function fencing(target: Target): Promise<void> {
   const test = await Case.create(target, "fenced");
   await test.init();
@@ -185,7 +226,7 @@ async function fencing(target: Target): Promise<void> {
     }
     for (const version of [1, 2, 5]) await test.end(label, version, producer, true);
     for (const version of [9, 12]) await test.produce(label, version, producer);
-    for (const version of [3, 5]) await test.commitOffset(label, version, producer);
+    for (const version of [3, 5, 6]) await test.commitOffset(label, version, producer);
     for (const version of [3, 4]) {
       const request = { ...producer, transactionTimeoutMs: TIMEOUT_MS };
       await target.observe(label, test.coordinator, "InitProducerId", version, request);

@@ -9,6 +9,15 @@ export const ACL_REASONS: readonly Reason[] = [
       "Kafka keeps versions 4 and 5 for its brokers, and demands only ClusterAction. Some clients send them too, so Ottla checks the transactional id and the topics, as in earlier versions",
   },
   {
+    api: "TxnOffsetCommit",
+    label: /^allowed: missing topic$/,
+    path: /errorCode$/,
+    ottla: /^49$/,
+    kafka: /^3$/,
+    because:
+      "Both authorize the request. Ottla then reports the wrong producer, and Kafka the unknown topic name",
+  },
+  {
     api: "DescribeUserScramCredentials",
     path: /^results\[\]\.user$/,
     kafka: /^""$/,

@@ -15,6 +15,8 @@ export interface Format<Model> {
   parse(text: string, references: readonly ResolvedReference[]): Model;
   /** Throws if the schema breaks a rule that applies only to new schemas. */
   check?(model: Model): void;
+  /** The imports or `$ref`s that lead nowhere. Only the work that needs one of them fails. */
+  unresolved?(model: Model): readonly SchemaError[];
   describe(model: Model): SchemaDescription;
   inline?(model: Model): string;
   isRaw?(model: Model): boolean;

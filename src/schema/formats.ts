@@ -52,8 +52,15 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
     isRaw: format.isRaw?.(model) ?? false,
     inlined: () => failAs("INVALID_SCHEMA", () => format.inline?.(model)),
     describe(options) {
-      if (options?.lenient !== true) failAs("INVALID_SCHEMA", () => format.check?.(model));
-      description ??= failAs("INVALID_SCHEMA", () => format.describe(model));
+      const unresolved = format.unresolved?.(model) ?? [];
+      if (options?.lenient !== true) {
+        if (unresolved.length > 0) throw unresolved[0];
+        failAs("INVALID_SCHEMA", () => format.check?.(model));
+      }
+      description ??= {
+        ...failAs("INVALID_SCHEMA", () => format.describe(model)),
+        unresolved: unresolved.map(({ message }) => message),
+      };
       return description;
     },
     encode: (value, options) => failAs("INVALID_VALUE", () => codec().encode(value, options)),
@@ -63,6 +70,20 @@ export function parseSchema(source: SchemaSource): ParsedSchema {
   };
   models.set(parsed, model);
   return parsed;
+}
+
+/** For a schema that a record names. JSON is decoded without its schema, so any imported one will do. */
+export function parseForDecoding(source: SchemaSource, parse = parseSchema): ParsedSchema {
+  try {
+    return parse(source);
+  } catch (thrown) {
+    if (source.type !== "JSON") throw thrown;
+    const fail = (): never => {
+      throw thrown;
+    };
+    const anything = parse({ type: "JSON", schema: "true" });
+    return { ...anything, describe: fail, encode: fail, encodeJson: fail };
+  }
 }
 
 /** Lists the reasons why `reader` cannot read what `writer` wrote. None means compatible. */

@@ -1,14 +1,17 @@
 /** Does the work that `SchemaWorker` hands out. */
 import { SCHEMA_LIMITS } from "../core/model/schema-limits.ts";
 import { SchemaError } from "../core/model/schema-types.ts";
-import { canRead } from "./formats.ts";
+import { canRead, parseForDecoding } from "./formats.ts";
 import type { Outcome, SchemaJob } from "./jobs.ts";
 import { SchemaCache } from "./schema-cache.ts";
 
 const cache = new SchemaCache(SCHEMA_LIMITS.workerCachedSchemas, SCHEMA_LIMITS.workerCachedBytes);
 
 function run(job: SchemaJob): unknown {
-  const schema = cache.parse(job.source);
+  const schema =
+    job.kind === "decode"
+      ? parseForDecoding(job.source, (source) => cache.parse(source))
+      : cache.parse(job.source);
   switch (job.kind) {
     case "describe":
       return schema.describe(job.options);

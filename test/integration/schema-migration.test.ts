@@ -38,7 +38,7 @@ const unit = (...symbols: string[]) => ({ type: "enum", name: "Unit", symbols })
 const USES_UNIT = record("Load", { name: "unit", type: "Unit" });
 const references = [{ name: "Unit", subject: "unit", version: 1 }];
 const LOOSE = record("Row", { name: "a-b", type: "string", default: null });
-const QUIET = { progress: () => {}, failure: () => {} };
+const QUIET = { progress: () => {}, failure: () => {}, warning: () => {} };
 const put = (registry: SchemaRegistry, scope: string, config: object) =>
   registry.request("PUT", `/config/${scope}`, config);
 const everything = async (registry: SchemaRegistry) => [
@@ -179,6 +179,95 @@ describe("a registry", () => {
   });
 });
 
+describe("an imported schema with a fault", () => {
+  const json = (schema: object): Schema => avro(schema, { schemaType: "JSON" });
+  const proto = (text: string) => avro(`syntax = "proto3"; ${text}`, { schemaType: "PROTOBUF" });
+  const to = (subject: string) => ({ references: [{ name: "Unit", subject, version: 1 }] });
+  const decoded = async (id: number, bytes: string) =>
+    await schemaDeserializer(source)(frame(id, Buffer.from(bytes)));
+
+  it.each([
+    [100, avro(USES_UNIT)],
+    [101, avro(USES_UNIT, to("nowhere"))],
+    [102, avro(USES_UNIT, to("odd-100"))],
+    [103, proto("message {")],
+    [104, proto('import "a.proto"; message Row { A a = 1; }')],
+    [105, json({ properties: { a: "string" } })],
+    [106, json({ $ref: "https://example.invalid/a.json" })],
+    [107, json({ title: "x".repeat(1_100_000) })],
+  ])("keeps its id %i, is found, and can be replaced", async (id, schema) => {
+    const subject = `odd-${id}`;
+    const invalid = { code: "INVALID_SCHEMA" };
+    await expect(source.register(subject, schema)).rejects.toMatchObject(invalid);
+    await imported(subject, schema, id);
+    for (const format of ["", "serialized", "resolved"])
+      expect(await source.request("GET", `/schemas/ids/${id}?format=${format}`)).toMatchObject(
+        schema,
+      );
+    expect((await source.lookUp(subject, schema)).id).toBe(id);
+    expect(await source.register(subject, schema)).toBe(id);
+    expect((await source.checkCompatibility(subject, schema)).isCompatible).toBe(true);
+    if (schema.schemaType === "JSON") expect(await decoded(id, "[1]")).toEqual([1]);
+    else await expect(decoded(id, "\0")).rejects.toThrow(/^schema 10\d: |nowhere/);
+    await expect(source.register(subject, json({ type: "string" }))).rejects.toThrow(
+      /Version 1 cannot be compared, because it cannot be parsed: .* NONE/,
+    );
+    await source.deleteVersion(subject, 1);
+    await source.register(subject, avro('"bytes"'));
+  });
+
+  it("is decoded for the console as far as possible, also after a restart", async () => {
+    const cluster = clusters[0] as Cluster;
+    await using producer = new Producer({ bootstrapServers: cluster.bootstrapServers });
+    for (const id of [103, 105])
+      await producer.send({ topic: "pay", value: frame(id, Buffer.from("[1]")) });
+    await cluster.stopBroker(1);
+    await cluster.startBroker(1);
+    expect((await source.lookUp("odd-103", proto("message {"), { deleted: true })).id).toBe(103);
+    const page = async () =>
+      (await fetch(`${cluster.httpUrl}/api/v1/topics/pay/records?last=2`)).json();
+    await expect.poll(page).toMatchObject({
+      records: [{ valueSchema: { id: 103, error: expect.any(String) } }, { decodedValue: [1] }],
+    });
+  });
+
+  it("works as any other if nothing uses the part that is missing", async () => {
+    const row = (type: string) => `message Row { ${type} id = 1; }`;
+    const hinted = proto(`import "hints.proto"; ${row("int32")}`);
+    const stale = json({ type: "integer", definitions: { old: { $ref: "#/removed" } } });
+    await imported("hinted", hinted, 110);
+    await imported("stale", stale, 111);
+    expect(await decoded(110, "\0\x08\x07")).toEqual({ id: 7 });
+    const serialized = await source.request<Schema>("GET", "/schemas/ids/110?format=serialized");
+    expect((await source.lookUp("hinted", serialized)).id).toBe(110);
+    for (const [subject, stored, good, bad] of [
+      ["hinted", hinted, proto(row("int64")), proto(row("string"))],
+      ["stale", stale, json({ type: "number" }), json({ type: "string" })],
+    ] as const) {
+      await expect(source.register("new", stored)).rejects.toThrow(/hints.proto|#\/removed/);
+      await expect(source.register(subject, bad)).rejects.toThrow("cannot read data of version 1");
+      await source.register(subject, good);
+    }
+  });
+
+  it("becomes complete when its reference arrives", async () => {
+    const early = avro(USES_UNIT, to("late"));
+    await imported("early", early, 120);
+    expect((await source.lookUp("early", early)).id).toBe(120);
+    await imported("late", avro(unit("T")), 121);
+    expect((await source.lookUp("early", early)).id).toBe(120);
+    expect(await decoded(120, "\0")).toEqual({ unit: "T" });
+  });
+
+  it("can be deleted from a circle of references", async () => {
+    await imported("hen", avro(USES_UNIT, to("egg")), 122);
+    await imported("egg", avro(USES_UNIT, to("hen")), 123);
+    for (const permanent of [false, true])
+      for (const subject of ["hen", "egg"])
+        expect(await source.deleteSubject(subject, { permanent })).toEqual([1]);
+  });
+});
+
 describe("an import", () => {
   it("resumes after an interruption, and then the registries are equal", async () => {
     const metadata = { properties: { owner: "depot" } };
@@ -201,7 +290,10 @@ describe("an import", () => {
     await target.setMode("IMPORT", undefined, { force: true });
     await target.setMode("IMPORT", "row", { force: true });
 
-    const result = await importSchemas(source, target, QUIET);
+    const warnings: string[] = [];
+    const warning = (text: string) => warnings.push(text);
+    const result = await importSchemas(source, target, { ...QUIET, warning });
+    expect(warnings.join()).toMatch(/odd-104 version 1 was imported, but .*"a.proto" is unknown/);
     expect(result).toMatchObject({ present: 3, failed: 0, differences: [], mode: "READWRITE" });
     expect(await everything(target)).toEqual(await everything(source));
     expect(await target.register("next", avro(record("Next")))).toBe(lastId + 1);
@@ -231,6 +323,17 @@ describe("an import", () => {
       [1, 3],
       "READONLY",
     ]);
+  });
+
+  it("leaves out a version whose reference the target has refused", async () => {
+    const refused = [{ name: "Load", subject: "load", version: 2 }];
+    await source.register("truck", avro('["Load"]', { references: refused }));
+    const failures: string[] = [];
+    await importSchemas(source, target, { ...QUIET, failure: (text) => failures.push(text) });
+    expect(failures.at(-1)).toContain(
+      "truck version 1 was not imported: it refers to load version 2",
+    );
+    expect(await target.subjects()).not.toContain("truck");
   });
 
   it("finds the aliases of Confluent's registry, and keeps the effect of its configs", async () => {

@@ -212,6 +212,7 @@ export async function importFrom(
   let shownMs = performance.now();
   const result = await importSchemas(source, registry, {
     failure: (message) => note(`error: ${message}`),
+    warning: (message) => note(`warning: ${message}`),
     progress: (phase, done, total) => {
       if (done < total && performance.now() - shownMs < PROGRESS_MS) return;
       shownMs = performance.now();

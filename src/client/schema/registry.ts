@@ -191,7 +191,7 @@ function segment(field: string, text: string): string {
   throw invalidArgument(field, text, "text that is not empty");
 }
 
-function subjectPath(subject: string): string {
+export function subjectPath(subject: string): string {
   return `/subjects/${segment("subject", subject)}`;
 }
 

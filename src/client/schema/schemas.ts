@@ -8,7 +8,7 @@ import type {
   SchemaSource,
 } from "../../core/model/schema-types.ts";
 import { keyOf } from "../../schema/format.ts";
-import { parseSchema } from "../../schema/formats.ts";
+import { parseForDecoding, parseSchema } from "../../schema/formats.ts";
 import { invalidArgument } from "../arguments.ts";
 import { LookupCache } from "./cache.ts";
 import { contextPrefix, inContextOf } from "./contexts.ts";
@@ -66,7 +66,7 @@ export class Schemas {
 
   /** `label` names the schema in errors. References without a context are in that of `subject`. */
   async parse(schema: Schema, label: string, subject: string): Promise<ParsedSchema> {
-    return parse(await this.#sourceOf(schema, subject), label);
+    return parse(await this.#sourceOf(schema, subject), label, parseSchema);
   }
 
   #cached(
@@ -135,10 +135,10 @@ export class Schemas {
   }
 }
 
-function parse(source: SchemaSource, label: string): ParsedSchema {
+function parse(source: SchemaSource, label: string, parser = parseForDecoding): ParsedSchema {
   checkCanRead(source.type);
   try {
-    return parseSchema(source);
+    return parser(source);
   } catch (thrown) {
     throw codecError(thrown, label);
   }

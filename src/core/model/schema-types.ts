@@ -30,6 +30,8 @@ export interface SchemaDescription {
   readonly meaningKey?: string;
   /** Set if the given text has syntax that not all parsers of the format accept. */
   readonly needsReprint?: boolean;
+  /** One message for each import or `$ref` that leads nowhere. A new schema may have none. */
+  readonly unresolved?: readonly string[];
   /** The full name of the Avro type or of the first Protobuf message, or JSON Schema's title. */
   readonly name: string | undefined;
   /** Protobuf only: `normalized` without the entry types of maps, if that moves a message. */

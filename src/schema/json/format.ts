@@ -13,6 +13,7 @@ const UTF8 = new TextDecoder("utf-8", { fatal: true });
 export const JSON_SCHEMA: Format<JsonSchema> = {
   parse: parseJsonSchema,
   compare: compareJsonSchema,
+  unresolved: ({ unresolved }) => unresolved,
 
   check({ draft, patterns, text }) {
     checkAgainstDraft(JSON.parse(text), draft);

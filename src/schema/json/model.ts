@@ -1,4 +1,5 @@
 /** A JSON Schema of any draft, restated in the keywords of 2020-12 and without annotations. */
+import type { SchemaError } from "../../core/model/schema-types.ts";
 
 export type Draft = 4 | 6 | 7 | 2019 | 2020;
 
@@ -6,7 +7,7 @@ export type Node = boolean | Keywords;
 
 export interface Keywords {
   readonly [keyword: string]: unknown;
-  /** A function, because schemas can be recursive. */
+  /** A function, because schemas can be recursive. Throws if the reference leads nowhere. */
   readonly $ref?: () => Node;
   readonly type?: readonly string[];
   readonly enum?: readonly unknown[];
@@ -29,4 +30,5 @@ export interface JsonSchema {
   readonly root: Node;
   /** Each pattern of the schema itself, with a path where it is used. */
   readonly patterns: ReadonlyMap<string, string>;
+  readonly unresolved: readonly SchemaError[];
 }

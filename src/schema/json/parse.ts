@@ -1,6 +1,6 @@
 /** Reads a JSON Schema into its model, and resolves every `$ref` among the given documents. */
 
-import { errorAt, type ResolvedReference } from "../../core/model/schema-types.ts";
+import { errorAt, type ResolvedReference, SchemaError } from "../../core/model/schema-types.ts";
 import { inReference } from "../format.ts";
 import { isObject, type JsonObject, parseJson, shown } from "../json-text.ts";
 import type { Draft, JsonSchema, Node } from "./model.ts";
@@ -69,11 +69,19 @@ export function parseJsonSchema(
   for (const { name, schema } of references) inReference(name, () => parser.document(name, schema));
   const { draft, root } = parser.document("", text);
   parser.link();
-  return { text, draft, root, patterns: parser.patterns };
+  return {
+    text,
+    draft,
+    root,
+    patterns: parser.patterns,
+    unresolved: [...parser.unresolved.values()],
+  };
 }
 
 class Parser {
   readonly patterns = new Map<string, string>();
+  /** By the node whose `$ref` leads nowhere. */
+  readonly unresolved = new Map<Node, SchemaError>();
   /** Documents, `$id`s and anchors by address. */
   readonly #resources = new Map<string, Resource>();
   readonly #nodes = new Map<unknown, Node>();
@@ -95,6 +103,7 @@ class Parser {
     for (const [, node] of this.#nodes) {
       const seen = new Set<Node>();
       for (let at = node; typeof at === "object" && at.$ref !== undefined; at = at.$ref()) {
+        if (this.unresolved.has(at)) break;
         if (seen.has(at))
           throw errorAt(
             "INVALID_SCHEMA",
@@ -130,11 +139,15 @@ class Parser {
     // Dynamic references are resolved statically, which differs only if another document extends this one.
     const ref = json["$ref"] ?? json["$dynamicRef"] ?? json["$recursiveRef"];
     if (typeof ref === "string") {
-      let target: Node;
+      let target: Node | SchemaError;
       this.#links.push(() => {
         target = this.#resolve(ref, place);
+        if (target instanceof SchemaError) this.unresolved.set(node, target);
       });
-      node["$ref"] = () => target;
+      node["$ref"] = () => {
+        if (target instanceof SchemaError) throw target;
+        return target;
+      };
       if (place.draft <= 7) return node;
     }
     for (const key of PLAIN) if (json[key] !== undefined) node[key] = json[key];
@@ -173,7 +186,7 @@ class Parser {
     return place;
   }
 
-  #resolve(ref: string, from: Place): Node {
+  #resolve(ref: string, from: Place): Node | SchemaError {
     // A reference's name is matched as written too, even if an `$id` has changed the base.
     for (const address of [addressOf(ref, from.base), addressOf(ref, BASE)]) {
       const [document = "", fragment = ""] = address.split("#");
@@ -189,7 +202,7 @@ class Parser {
       break;
     }
     const problem = `"$ref" names ${shown(ref)}, which is not in the schema or its references; nothing is fetched from the network`;
-    throw errorAt("INVALID_SCHEMA", from.path, problem);
+    return errorAt("INVALID_SCHEMA", from.path, problem);
   }
 }
 

@@ -17,6 +17,7 @@ const END_OF_MINUS_ZERO = Buffer.of(0, 0, 0, 0x80);
 export const PROTOBUF: Format<ProtobufSchema> = {
   parse: parseProtobuf,
   compare: compareProtobuf,
+  unresolved: ({ unresolved }) => unresolved,
 
   describe({ file, registry, spellings }) {
     const print = (style: PrintStyle): string => printFile(file.proto, registry, style);

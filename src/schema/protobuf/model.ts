@@ -1,5 +1,7 @@
 /** A Protobuf schema is a `FileDescriptorProto`, whichever form it arrived in. */
+
 import type { DescExtension, DescField, DescFile, FileRegistry } from "@bufbuild/protobuf";
+import type { SchemaError } from "../../core/model/schema-types.ts";
 
 export interface ProtobufSchema {
   readonly file: DescFile;
@@ -7,6 +9,8 @@ export interface ProtobufSchema {
   readonly registry: FileRegistry;
   /** Type names as the text spells them, by the field or method that uses them. */
   readonly spellings: ReadonlyMap<object, readonly string[]>;
+  /** The unknown imports. The schema uses no type of theirs. */
+  readonly unresolved: readonly SchemaError[];
 }
 
 export type Field = DescField | DescExtension;

@@ -17,13 +17,20 @@ export function parseProtobuf(
   references: readonly ResolvedReference[],
 ): ProtobufSchema {
   const loader = new Loader(new Map(references.map(({ name, schema }) => [name, schema])));
-  loader.load(MAIN_FILE, text);
+  const { linker, unresolved } = loader;
+  try {
+    loader.load(MAIN_FILE, text);
+  } catch (thrown) {
+    // An unknown import is the likely cause of an undefined type.
+    throw unresolved[0] ?? thrown;
+  }
   const registry = loader.registry();
-  return { registry, file: registry.getFile(MAIN_FILE)!, spellings: loader.linker.spellings };
+  return { registry, file: registry.getFile(MAIN_FILE)!, spellings: linker.spellings, unresolved };
 }
 
 class Loader {
   readonly linker = new Linker();
+  readonly unresolved: SchemaError[] = [];
   readonly #references: ReadonlyMap<string, string>;
   /** Each file comes after its imports. */
   readonly #files = new Map<string, FileDescriptorProto>();
@@ -85,7 +92,13 @@ class Loader {
         this.linker.declare(wellKnown);
         this.#files.set(name, wellKnown);
       } else if (source !== undefined) inReference(name, () => this.load(name, source));
-      else throw refusal("is unknown; register that file, and add a reference with this name");
+      else {
+        const place = proto.name === MAIN_FILE ? "" : `of the reference ${proto.name} `;
+        this.unresolved.push(
+          refusal(`${place}is unknown; register that file, and add a reference with this name`),
+        );
+        this.load(name, 'syntax = "proto3";');
+      }
     }
   }
 }

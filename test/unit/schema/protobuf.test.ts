@@ -88,7 +88,7 @@ describe("parsing Protobuf", () => {
     ['import "a.proto";', /in the reference a.proto: .*circular/],
     ["message A {".repeat(300), /more than 200 levels/],
   ])("refuses bad schema %#", (body, message) => {
-    expect(() => proto3(body, { "a.proto": 'import "a.proto";' })).toThrow(message);
+    expect(() => proto3(body, { "a.proto": 'import "a.proto";' }).describe()).toThrow(message);
   });
 });
 

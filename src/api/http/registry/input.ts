@@ -1,7 +1,6 @@
 /** Reads the registry's parameters and bodies. Unknown fields are ignored. */
 import { z } from "zod";
 import { toOttlaError } from "../../../core/model/errors.ts";
-import { SCHEMA_LIMITS } from "../../../core/model/schema-limits.ts";
 import { SCHEMA_TYPES } from "../../../core/model/schema-types.ts";
 import { RegistryError, type RegistryProblem } from "../../../core/registry/errors.ts";
 import { REGISTRY_LIMITS } from "../../../core/registry/limits.ts";
@@ -84,13 +83,11 @@ export async function readSubmission(exchange: Exchange, subject: string): Promi
     schemaType = "AVRO",
     ...rest
   } = await readBody(exchange, SUBMISSION, "invalidSchema");
-  checkSize("metadata", rest.metadata);
-  checkSize("ruleSet", rest.ruleSet);
-  checkSize("references", references);
-  if (Buffer.byteLength(schema) > SCHEMA_LIMITS.schemaBytes) {
-    const message = `schema has ${Buffer.byteLength(schema)} bytes; the limit is ${SCHEMA_LIMITS.schemaBytes}`;
-    throw new RegistryError("tooLarge", message);
-  }
+  // An import keeps whatever fits in a record.
+  const characters = rest.id === undefined ? undefined : REGISTRY_LIMITS.recordBytes;
+  checkSize("metadata", rest.metadata, characters);
+  checkSize("ruleSet", rest.ruleSet, characters);
+  checkSize("references", references, characters);
   // Clients send normalize=false by default, which does not override the subject's config.
   const normalize = flag(exchange, "normalize") || undefined;
   const guid = rest.id === undefined ? undefined : guidIn(rest.guid);
@@ -157,13 +154,14 @@ async function readBody<Type extends z.ZodType>(
   }
 }
 
-function checkSize(field: string, value: unknown): void {
-  const { annotationCharacters, annotationDepth } = REGISTRY_LIMITS;
-  if (
-    isDeeper(value, annotationDepth) ||
-    (JSON.stringify(value) ?? "").length > annotationCharacters
-  ) {
-    const message = `${field} is too large; the limits are ${annotationCharacters} characters and ${annotationDepth} levels`;
+function checkSize(
+  field: string,
+  value: unknown,
+  characters: number = REGISTRY_LIMITS.annotationCharacters,
+): void {
+  const { annotationDepth } = REGISTRY_LIMITS;
+  if (isDeeper(value, annotationDepth) || (JSON.stringify(value) ?? "").length > characters) {
+    const message = `${field} is too large; the limits are ${characters} characters and ${annotationDepth} levels`;
     throw new RegistryError("tooLarge", message);
   }
 }

@@ -1,4 +1,5 @@
 /** The routes of Confluent's Schema Registry API. */
+
 import { compareText } from "../../../core/base/text.ts";
 import { SCHEMA_TYPES } from "../../../core/model/schema-types.ts";
 import { RegistryError } from "../../../core/registry/errors.ts";
@@ -18,6 +19,7 @@ import {
 import { contextOf, DEFAULT_CONTEXT, qualify } from "../../../core/registry/subjects.ts";
 import type { Scope, Version } from "../../../core/registry/types.ts";
 import type { Operation, Registry, RegistrySession } from "../../services/registry/registry.ts";
+import { isFault } from "../../services/registry/schema-checks.ts";
 import type { Exchange } from "../exchange.ts";
 import { flag, paged, readConfig, readMode, readSubmission, versionName } from "./input.ts";
 
@@ -130,7 +132,15 @@ function clusterId({ exchange }: Call): unknown {
   return { scope: { path: [], clusters } };
 }
 
-async function textOf({ exchange, registry, session }: Call, version: Version): Promise<string> {
+/** A schema that cannot be parsed here has only its stored form, which the client may understand. */
+function textOf(call: Call, version: Version): Promise<string> {
+  return formatted(call, version).catch((thrown: unknown) => {
+    if (!isFault(thrown)) throw thrown;
+    return version.schema;
+  });
+}
+
+async function formatted({ exchange, registry, session }: Call, version: Version): Promise<string> {
   const { references, schema, type } = version;
   const format = exchange.query.get("format")?.toLowerCase();
   if (format === "resolved" && type === "AVRO" && references.length > 0)
@@ -311,7 +321,8 @@ async function register(call: Call): Promise<unknown> {
   const sent = await readSubmission(call.exchange, call.subject);
   const { subject } = await resolved(call, "write");
   const change = { kind: "register", submission: { ...sent, subject } } as const;
-  return await entityOf(call, (await call.session.change(change)) as Version);
+  const stored = (await call.session.change(change)) as Version & { readonly warning?: string };
+  return { ...(await entityOf(call, stored)), warning: stored.warning };
 }
 
 async function lookUp(call: Call): Promise<unknown> {

@@ -17,7 +17,12 @@ import {
   VERSION_PROPERTY,
   withProperty,
 } from "../../../core/registry/identity.ts";
-import { effectiveConfig, latestOf, sourceOf } from "../../../core/registry/queries.ts";
+import {
+  effectiveConfig,
+  effectiveMode,
+  latestOf,
+  sourceOf,
+} from "../../../core/registry/queries.ts";
 import type { RegistryState, Subject } from "../../../core/registry/state.ts";
 import { contextOf, qualify } from "../../../core/registry/subjects.ts";
 import type {
@@ -36,6 +41,8 @@ export interface Candidate extends Submission {
   readonly keys: Keys;
   /** The annotations as they were sent, without those that it inherits. */
   readonly sent: Annotations;
+  /** Why it cannot be parsed completely. Only a schema from another registry has a fault. */
+  readonly fault: string | undefined;
 }
 
 type Keys = Required<Pick<SchemaDescription, "key" | "normalizedKey" | "meaningKey">>;
@@ -45,6 +52,8 @@ type Placed = Content & { readonly subject: string };
 interface FormIndex {
   readonly rewritesCount: number;
   readonly versions: Map<string, Version[]>;
+  /** The versions that were imported before their references. Their form changes when those arrive. */
+  readonly incomplete: Version[];
   count: number;
 }
 
@@ -103,16 +112,15 @@ export class SchemaChecks {
       );
     const pinned = given.map((reference) => pin(state, subject, reference));
     const references = normalize ? sorted(pinned) : pinned;
-    const isStored = (each: Version): boolean => each.type === type && each.schema === text;
-    const description = await this.#describe(state, {
-      subject,
-      type,
-      references,
-      schema: text,
-    }).catch((thrown: unknown) => {
-      if (isFault(thrown) && state.versionsOf(subject).some(isStored)) return asText(state, text);
-      throw thrown;
-    });
+    const content = { subject, type, references, schema: text };
+    const takesAny = isImport && effectiveMode(state, subject) === "IMPORT";
+    const { description, fault } = await this.#describeAny(state, content);
+    const keys = keysIn(description);
+    if (fault !== undefined && !takesAny) {
+      const stored = await this.#versions(state, subject, meaningOf(content, keys));
+      const hasText = (each: Version): boolean => each.type === type && each.schema === text;
+      if (stored.length === 0 && !state.versionsOf(subject).some(hasText)) throw fault;
+    }
     if (normalize && submission.skipsMapEntries && description.withoutMapEntries !== undefined)
       return await this.prepare(state, { ...submission, schema: description.withoutMapEntries });
     // Imported text is kept, because the GUID depends on it. A base64 descriptor is not text.
@@ -121,8 +129,8 @@ export class SchemaChecks {
     const schema = keeps ? text : normalize ? description.normalized : description.text;
     const sent = { metadata: unlessEmpty(metadata), ruleSet: unlessEmpty(ruleSet) };
     const annotations = isImport ? sent : annotate(submission, previous, config);
-    const keys = keysIn(description);
-    return { ...submission, type, schema, references, ...annotations, normalize, keys, sent };
+    const found = { normalize, keys, sent, fault: fault?.message };
+    return { ...submission, ...content, schema, ...annotations, ...found };
   }
 
   /** Applies the rules for new schemas, unless the schema is imported or the subject has it. */
@@ -196,38 +204,51 @@ export class SchemaChecks {
     candidate: Candidate,
     versions: readonly Version[],
   ): Promise<string[]> {
+    if (effectiveConfig(state, candidate.subject).compatibilityLevel === "NONE") return [];
+    for (const version of versions) {
+      const lines = await this.#compare(state, candidate, version).catch(
+        async (thrown: unknown) => {
+          const fault = isFault(thrown) && (await this.#describeAny(state, version)).fault;
+          if (!fault) throw thrown;
+          if (await this.hasSameKey(state, candidate, version)) return [];
+          return [
+            `Version ${version.version} cannot be compared, because it cannot be parsed: ${fault.message}. Soft-delete that version, or set the compatibility level to NONE.`,
+          ];
+        },
+      );
+      if (lines.length > 0) return lines.slice(0, SCHEMA_LIMITS.differences);
+    }
+    return [];
+  }
+
+  async #compare(state: RegistryState, candidate: Candidate, version: Version): Promise<string[]> {
     const { compatibilityLevel: level, compatibilityPolicy: policy } = effectiveConfig(
       state,
       candidate.subject,
     );
-    if (level === "NONE") return [];
-    const source = sourceOf(state, candidate);
-    for (const version of versions) {
-      const old = sourceOf(state, version);
-      const lines: string[] = [];
-      if (!level.startsWith("FORWARD")) {
-        const found = await this.#worker.canRead(
-          source,
-          old,
-          { newer: "reader", policy },
-          this.#owner,
-        );
-        const lead = `The new schema cannot read data of version ${version.version}`;
-        lines.push(...found.map((each) => `${lead}: ${formatDifference(each)}`));
-      }
-      if (!level.startsWith("BACKWARD")) {
-        const found = await this.#worker.canRead(
-          old,
-          source,
-          { newer: "writer", policy },
-          this.#owner,
-        );
-        const lead = `Version ${version.version} cannot read data of the new schema`;
-        lines.push(...found.map((each) => `${lead}: ${formatDifference(each)}`));
-      }
-      if (lines.length > 0) return lines.slice(0, SCHEMA_LIMITS.differences);
+    const [source, old] = [sourceOf(state, candidate), sourceOf(state, version)];
+    const lines: string[] = [];
+    if (!level.startsWith("FORWARD")) {
+      const found = await this.#worker.canRead(
+        source,
+        old,
+        { newer: "reader", policy },
+        this.#owner,
+      );
+      const lead = `The new schema cannot read data of version ${version.version}`;
+      lines.push(...found.map((each) => `${lead}: ${formatDifference(each)}`));
     }
-    return [];
+    if (!level.startsWith("BACKWARD")) {
+      const found = await this.#worker.canRead(
+        old,
+        source,
+        { newer: "writer", policy },
+        this.#owner,
+      );
+      const lead = `Version ${version.version} cannot read data of the new schema`;
+      lines.push(...found.map((each) => `${lead}: ${formatDifference(each)}`));
+    }
+    return lines;
   }
 
   async #versions(state: RegistryState, name: string, form: string): Promise<Version[]> {
@@ -238,15 +259,26 @@ export class SchemaChecks {
 
   /** Each stored version is parsed once. The subject may change while the worker parses. */
   async #indexOf(state: RegistryState, subject: Subject): Promise<FormIndex> {
+    if (this.#indexes.get(subject)?.incomplete.some((each) => hasReferences(state, each)))
+      this.#indexes.delete(subject);
     for (;;) {
       let index = this.#indexes.get(subject);
       if (index?.rewritesCount !== subject.rewritesCount) {
-        index = { rewritesCount: subject.rewritesCount, versions: new Map(), count: 0 };
+        index = {
+          rewritesCount: subject.rewritesCount,
+          versions: new Map(),
+          incomplete: [],
+          count: 0,
+        };
         this.#indexes.set(subject, index);
       }
       const version = subject.versions[index.count];
       if (version === undefined) return index;
-      const keys = this.#keys.get(version);
+      let keys = this.#keys.get(version);
+      if (keys === undefined && !hasReferences(state, version)) {
+        index.incomplete.push(version);
+        keys = keysIn(asText(state, version.schema));
+      }
       if (keys === undefined) {
         await this.#keysOf(state, version);
         continue;
@@ -262,17 +294,36 @@ export class SchemaChecks {
   async #keysOf(state: RegistryState, version: Version): Promise<Keys> {
     const known = this.#keys.get(version);
     if (known !== undefined) return known;
-    const description = await this.#describe(state, version).catch((thrown: unknown) => {
-      if (isFault(thrown)) return asText(state, version.schema);
-      throw thrown;
-    });
+    const { description, fault } = await this.#describeAny(state, version);
     const keys = keysIn(description);
-    this.#keys.set(version, keys);
+    // A missing reference may still be imported.
+    if (!(fault instanceof RegistryError)) this.#keys.set(version, keys);
     return keys;
   }
 
-  async #describe(state: RegistryState, content: Placed): Promise<SchemaDescription> {
-    return await this.#worker.describe(sourceOf(state, content), { lenient: true }, this.#owner);
+  async #describeAny(
+    state: RegistryState,
+    content: Placed,
+  ): Promise<{ readonly description: SchemaDescription; readonly fault?: Error }> {
+    try {
+      const source = sourceOf(state, content);
+      const description = await this.#worker.describe(source, { lenient: true }, this.#owner);
+      const [problem] = description.unresolved ?? [];
+      if (problem === undefined) return { description };
+      return { description, fault: new SchemaError("INVALID_SCHEMA", problem) };
+    } catch (thrown) {
+      if (!isFault(thrown)) throw thrown;
+      return { description: asText(state, content.schema), fault: thrown };
+    }
+  }
+}
+
+function hasReferences(state: RegistryState, version: Version): boolean {
+  try {
+    sourceOf(state, version);
+    return true;
+  } catch {
+    return false;
   }
 }
 
@@ -285,7 +336,7 @@ export function refersWithin(part: Placed, whole: Placed): boolean {
 }
 
 /** Whether the schema is to blame, so that another attempt would fail too. */
-function isFault(thrown: unknown): boolean {
+export function isFault(thrown: unknown): thrown is Error {
   return thrown instanceof SchemaError ? thrown.kind !== "BUSY" : thrown instanceof RegistryError;
 }
 
@@ -302,8 +353,14 @@ function asText(state: RegistryState, text: string): SchemaDescription {
   };
 }
 
-function keysIn({ key, meaningKey = key, normalizedKey }: SchemaDescription): Keys {
-  return { key, normalizedKey, meaningKey };
+function keysIn({
+  key,
+  meaningKey = key,
+  normalizedKey,
+  unresolved = [],
+}: SchemaDescription): Keys {
+  // A schema that lacks one of its references must not pass for the complete one.
+  return { key, normalizedKey, meaningKey: `${meaningKey} ${unresolved.length}` };
 }
 
 function meaningOf({ type }: Content, { meaningKey }: Keys): string {

@@ -153,8 +153,11 @@ export class Writer {
     }
     await checks.validate(state, candidate);
     checkMode(state, submission);
-    if (id !== undefined)
-      return register(state, await this.#asImported(state, candidate, id, checks));
+    if (id !== undefined) {
+      const imported = await this.#asImported(state, candidate, id, checks);
+      const { records, result } = register(state, imported);
+      return { records, result: { ...result, warning: candidate.fault } };
+    }
     const lines = await checks.differences(
       state,
       candidate,

@@ -2,10 +2,12 @@
  * Copies one registry into another through the API. It keeps no state: each run writes what the
  * target lacks, so running it again resumes an interrupted import.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { contextPrefix, inContextOf } from "../../../client/schema/contexts.ts";
 import { unlessMissing } from "../../../client/schema/errors.ts";
 import type { RegistryMode, SchemaRegistry } from "../../../client/schema/index.ts";
+import { subjectPath } from "../../../client/schema/registry.ts";
 import { type Contents, nameOf, readContents, type Version } from "./contents.ts";
 import { conflictOf, type Difference, differencesOf, finalMode } from "./differences.ts";
 import { type Config, REGISTRY, scopeName, settingPath } from "./settings.ts";
@@ -147,17 +149,14 @@ async function copy(steps: Steps, plan: Plan): Promise<number> {
         compatibility: compatibilityLevel,
       }),
     );
-  const refused = new Set<Version>();
+  const refused = new Set<string>();
   for (const subject of plan.aliased) {
     await registry.request("PUT", settingPath("config", subject), { alias: "" });
   }
   await steps.inOrder("importing versions", plan.missing, async (each) => {
-    const { guid, id, subject, version } = each;
-    const registering = registry.register(subject, each, { id, version, guid });
-    const done = await steps.attempt(`${nameOf(each)} was not imported`, registering);
-    if (done === undefined) refused.add(each);
+    if (!(await copyVersion(steps, each, refused))) refused.add(nameOf(each));
   });
-  const deletions = plan.deletions.filter((each) => !refused.has(each));
+  const deletions = plan.deletions.filter((each) => !refused.has(nameOf(each)));
   await steps.inOrder("importing soft deletions", deletions, (each) =>
     steps.attempt(
       `the deletion of ${nameOf(each)} was not imported`,
@@ -172,6 +171,45 @@ async function copy(steps: Steps, plan: Plan): Promise<number> {
     );
   }
   return plan.missing.length - refused.size;
+}
+
+/** Returns whether the target has stored it. */
+async function copyVersion(
+  steps: Steps,
+  from: Version,
+  refused: ReadonlySet<string>,
+): Promise<boolean> {
+  const failure = `${nameOf(from)} was not imported`;
+  // The target would accept it, and another schema could later take the reference's place.
+  const lost = targetsOf(from)
+    .map(nameOf)
+    .find((name) => refused.has(name));
+  if (lost !== undefined) {
+    steps.reporter.failure(`${failure}: it refers to ${lost}, which was not imported`);
+    return false;
+  }
+  const { guid, id, metadata, references, ruleSet, schema, schemaType, subject, version } = from;
+  const body = { schemaType, schema, references, metadata, ruleSet, id, version, guid };
+  const post = async () =>
+    await steps.registry.request<{ readonly warning?: string }>(
+      "POST",
+      `${subjectPath(subject)}/versions`,
+      body,
+    );
+  const stored = await steps.attempt(failure, post());
+  if (stored?.warning !== undefined)
+    steps.reporter.warning(
+      `${nameOf(from)} was imported, but cannot be parsed completely: ${stored.warning}`,
+    );
+  return stored !== undefined;
+}
+
+/** The versions that it refers to, with their contexts. */
+function targetsOf(from: Version): Pick<Version, "subject" | "version">[] {
+  return (from.references ?? []).map(({ subject, version }) => ({
+    subject: inContextOf(from.subject, subject).replace(/^:\.:/, ""),
+    version,
+  }));
 }
 
 /** Old records can carry a deleted schema's id. A new schema with that id would misread them. */
@@ -226,8 +264,7 @@ function referencesFirst(versions: ReadonlyMap<string, Version>): Version[] {
   const visit = (from: Version | undefined): void => {
     if (from === undefined || seen.has(from)) return;
     seen.add(from);
-    for (const { subject: given, version } of from.references ?? []) {
-      const subject = inContextOf(from.subject, given).replace(/^:\.:/, "");
+    for (const { subject, version } of targetsOf(from)) {
       visit(version === -1 ? latest.get(subject) : versions.get(nameOf({ subject, version })));
     }
     ordered.push(from);

@@ -6,6 +6,7 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 export interface Reporter {
   progress(phase: string, done: number, total: number): void;
   failure(message: string): void;
+  warning(message: string): void;
 }
 
 /** As many as the client has connections. */
@@ -13,11 +14,11 @@ const PARALLEL_READS = 8;
 
 export class Steps {
   readonly registry: SchemaRegistry;
-  readonly #reporter: Reporter;
+  readonly reporter: Reporter;
 
   constructor(registry: SchemaRegistry, reporter: Reporter) {
     this.registry = registry;
-    this.#reporter = reporter;
+    this.reporter = reporter;
   }
 
   /** Resolves to undefined after a failure. Only an outage of the whole registry rejects. */
@@ -28,7 +29,7 @@ export class Steps {
       const { message, retriable } = toOttlaError(thrown);
       // A registry also answers with a server error if one stored schema is broken.
       if (retriable) await this.registry.subjects({ prefix: ":.ottla:" });
-      this.#reporter.failure(`${failure}: ${message}`);
+      this.reporter.failure(`${failure}: ${message}`);
       return undefined;
     }
   }
@@ -55,7 +56,7 @@ export class Steps {
     const loop = async (): Promise<void> => {
       for (const item of queue) {
         await work(item);
-        this.#reporter.progress(phase, ++done, items.length);
+        this.reporter.progress(phase, ++done, items.length);
       }
     };
     await Promise.all(Array.from({ length: width }, loop));

@@ -107,11 +107,9 @@ describe("alone", () => {
       expect(line).toMatch(/^offset \d+: Hello, world!$/);
     });
 
-    it("names the package of each missing codec", async () => {
+    it("has every codec but zstd, whose package it names", async () => {
       expect(await linesOf(commandOf("codecs"))).toEqual([
-        ...EVERY_CODEC.slice(0, 2),
-        expect.stringMatching(/^snappy: UNSUPPORTED_COMPRESSION_TYPE: .*npm install snappy/),
-        expect.stringMatching(/^lz4: UNSUPPORTED_COMPRESSION_TYPE: .*npm install lz4-napi/),
+        ...EVERY_CODEC.slice(0, 4),
         // Node has its own zstd from 22.15.
         expect.stringMatching(/^zstd: (?:2000 bytes|.*npm install @bokuweb\/zstd-wasm)/),
       ]);

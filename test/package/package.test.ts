@@ -324,12 +324,7 @@ describe("an application with the package", () => {
 
       for (const flags of [[], ["--read"]]) {
         const lines = (await output([process.execPath, file("codecs"), ...flags])).split("\n");
-        expect(lines.slice(0, 4)).toEqual([
-          "none: 2000 bytes",
-          "gzip: 2000 bytes",
-          expect.stringMatching(/^snappy: UNSUPPORTED_COMPRESSION_TYPE: .*npm install snappy/),
-          expect.stringMatching(/^lz4: UNSUPPORTED_COMPRESSION_TYPE: .*npm install lz4-napi/),
-        ]);
+        expect(lines.slice(0, 4)).toEqual(EVERY_CODEC.slice(0, 4));
       }
 
       // A bundle uses the codec packages once they are installed beside it.

@@ -1,54 +1,86 @@
-/** The packages behind the codecs. Each loads on first use, so the SDK also runs where they are missing. */
-import type { Compression } from "../../core/model/compression.ts";
+/**
+ * The packages behind the codecs. Each loads on first use. A native binary is an optional dependency,
+ * which an installation may lack, so each has a substitute in JavaScript.
+ */
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Crc32c } from "../../ports/codecs.ts";
 import { loadPackage } from "../system/load-package.ts";
 import { createPortableCrc32c } from "./portable-crc32c.ts";
+import { compressLz4, decompressLz4 } from "./portable-lz4.ts";
+import { compressSnappy, decompressSnappy } from "./portable-snappy.ts";
 import { canRunNativeCrc } from "./processor-support.ts";
 
-export const snappyPackage = onFirstUse<typeof import("snappy")>("snappy", "snappy");
-export const lz4Package = onFirstUse<typeof import("lz4-napi")>("lz4", "lz4-napi");
-export const zstdPackage = onFirstUse<typeof import("@bokuweb/zstd-wasm")>(
-  "zstd",
-  "@bokuweb/zstd-wasm",
-);
+interface NativePackages {
+  "@node-rs/crc32": typeof import("@node-rs/crc32");
+  snappy: typeof import("snappy");
+  "lz4-napi": typeof import("lz4-napi");
+}
+
+type Codec = Record<
+  "compress" | "decompress",
+  (bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
+>;
 
 /** A native call has a fixed cost, because it pins its input and releases it in a later callback. */
 const NATIVE_LEAST_BYTES = 512;
+const ZSTD = "@bokuweb/zstd-wasm";
 
+const loaded: Partial<NativePackages> = {};
+const missing = new Set<string>();
 let chosenCrc32c: Crc32c | undefined;
+let zstd: typeof import("@bokuweb/zstd-wasm") | undefined;
 
-/** Native where `@node-rs/crc32` loads, and portable otherwise. */
+/** For raw blocks. */
+export const snappy: Codec = {
+  compress: (bytes) => native("snappy")?.compress(bytes) ?? compressSnappy(bytes),
+  decompress: (bytes) =>
+    (native("snappy")?.uncompress(bytes, { asBuffer: true }) as Promise<Uint8Array> | undefined) ??
+    decompressSnappy(bytes),
+};
+
+/** For frames. */
+export const lz4: Codec = {
+  compress: (bytes) => native("lz4-napi")?.compressFrame(bytes) ?? compressLz4(bytes),
+  decompress: (bytes) => native("lz4-napi")?.decompressFrame(bytes) ?? decompressLz4(bytes),
+};
+
 export const crc32c: Crc32c = (bytes, seed = 0) => {
   chosenCrc32c ??= chooseCrc32c();
   return chosenCrc32c(bytes, seed);
 };
 
-function chooseCrc32c(): Crc32c {
-  const portable = createPortableCrc32c();
+/** Loads all native packages, and names those that cannot be loaded. */
+export function missingNativePackages(): string[] {
+  return (["@node-rs/crc32", "snappy", "lz4-napi"] as const).filter((name) => !native(name));
+}
+
+export function zstdPackage(): NonNullable<typeof zstd> {
   try {
-    if (!canRunNativeCrc()) return portable;
-    const native = loadPackage<typeof import("@node-rs/crc32")>("@node-rs/crc32").crc32c;
-    return (bytes, seed) =>
-      bytes.length < NATIVE_LEAST_BYTES ? portable(bytes, seed) : native(bytes, seed);
-  } catch {
-    return portable;
+    zstd ??= loadPackage<NonNullable<typeof zstd>>(ZSTD);
+    return zstd;
+  } catch (cause) {
+    throw new OttlaError(
+      "UNSUPPORTED_COMPRESSION_TYPE",
+      `zstd compression needs the package ${ZSTD}, which cannot be loaded. ` +
+        `Install it where the program runs (npm install ${ZSTD}), or write the topic with gzip`,
+      { field: "compression", cause },
+    );
   }
 }
 
-function onFirstUse<Exports>(compression: Compression, name: string): () => Exports {
-  let loaded: Exports | undefined;
-  return () => {
-    try {
-      loaded ??= loadPackage<Exports>(name);
-      return loaded;
-    } catch (cause) {
-      throw new OttlaError(
-        "UNSUPPORTED_COMPRESSION_TYPE",
-        `${compression} compression needs the package ${name}, which cannot be loaded. ` +
-          `Install it where the program runs (npm install ${name}), or write the topic with gzip`,
-        { field: "compression", cause },
-      );
-    }
-  };
+function chooseCrc32c(): Crc32c {
+  const portable = createPortableCrc32c();
+  const fast = native("@node-rs/crc32")?.crc32c ?? portable;
+  return (bytes, seed) =>
+    bytes.length < NATIVE_LEAST_BYTES ? portable(bytes, seed) : fast(bytes, seed);
+}
+
+function native<Name extends keyof NativePackages>(name: Name): NativePackages[Name] | undefined {
+  if (name in loaded || missing.has(name)) return loaded[name];
+  try {
+    if (name !== "@node-rs/crc32" || canRunNativeCrc()) loaded[name] = loadPackage(name);
+  } catch {
+    missing.add(name);
+  }
+  return loaded[name];
 }

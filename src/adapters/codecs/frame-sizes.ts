@@ -32,7 +32,7 @@ function checkParts(parts: readonly unknown[], what: string): void {
 }
 
 /** The uncompressed length that a raw Snappy block begins with. */
-function snappyBlockSize(block: Uint8Array): number {
+export function snappyBlockSize(block: Uint8Array): number {
   let size = 0;
   for (let index = 0; index < 5; index++) {
     const byte = block[index];
@@ -44,7 +44,7 @@ function snappyBlockSize(block: Uint8Array): number {
 }
 
 const LZ4_MAGIC = 0x184d2204;
-const LZ4_UNCOMPRESSED_BLOCK = 0x8000_0000;
+export const LZ4_UNCOMPRESSED_BLOCK = 0x8000_0000;
 
 /** Walks an LZ4 frame (lz4_Frame_format.md): most Kafka clients declare no size. */
 export function checkLz4Frame(frame: Uint8Array, maxBytes: number): void {
@@ -91,7 +91,7 @@ export function checkLz4Frame(frame: Uint8Array, maxBytes: number): void {
   }
 }
 
-function lz4BlockSize(block: Uint8Array, maxBytes: number): number {
+export function lz4BlockSize(block: Uint8Array, maxBytes: number): number {
   let at = 0;
   let size = 0;
   const extended = (): number => {
@@ -205,7 +205,7 @@ function zstdContentSize(reader: Reader, flag: number, singleSegment: boolean): 
   return littleEndian(reader, flag === 2 ? 4 : 8);
 }
 
-function littleEndian(reader: Reader, size: number): number {
+export function littleEndian(reader: Reader, size: number): number {
   let value = 0;
   for (let index = 0; index < size; index++) value += reader.byte() * 2 ** (8 * index);
   return value;

@@ -8,7 +8,7 @@ import { concatBytes, writeInt32 } from "../../core/base/bytes.ts";
 import type { Compression } from "../../core/model/compression.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { crc32c, lz4Package, snappyPackage } from "./codec-packages.ts";
+import { crc32c, lz4, snappy } from "./codec-packages.ts";
 import {
   checkLz4Frame,
   checkSize,
@@ -46,20 +46,11 @@ const { zstdCompress, zstdDecompress } = zlib as unknown as {
   readonly zstdDecompress?: Zlib;
 };
 
-/** For clients and tools. Each package loads when its codec is first used. */
-export const nativeCodecs: Codecs = codecsWith(wasmZstd);
+/** For clients and tools. */
+export const nativeCodecs: Codecs = createNativeCodecs(wasmZstd);
 
-/**
- * For brokers, which must accept every codec: a package that cannot load fails the start instead of
- * a request. `fallback` handles zstd where Node lacks it.
- */
+/** `fallback` handles zstd where Node lacks it. */
 export function createNativeCodecs(fallback: ZstdEngine): Codecs {
-  snappyPackage();
-  lz4Package();
-  return codecsWith(fallback);
-}
-
-function codecsWith(fallback: ZstdEngine): Codecs {
   const zstd = nodeZstd() ?? fallback;
   return {
     crc32c,
@@ -73,7 +64,7 @@ function codecsWith(fallback: ZstdEngine): Codecs {
         case "snappy":
           return snappyFrame(bytes);
         case "lz4":
-          return plain(await lz4Package().compressFrame(bytes));
+          return plain(await lz4.compress(bytes));
         case "zstd":
           return zstd.compress(bytes, zstdLevel(bytes, level));
       }
@@ -110,7 +101,7 @@ async function decompressed(
       return unframeSnappy(bytes, maxBytes);
     case "lz4":
       checkLz4Frame(bytes, maxBytes);
-      return plain(await lz4Package().decompressFrame(bytes));
+      return plain(await lz4.decompress(bytes));
     case "zstd":
       return zstd.decompress(zstdFrames(bytes, maxBytes), maxBytes);
   }
@@ -134,7 +125,7 @@ function bounded(maxBytes: number): { readonly maxOutputLength: number } {
 async function snappyFrame(bytes: Uint8Array): Promise<Uint8Array> {
   const parts: Uint8Array[] = [XERIAL_HEAD];
   for (let at = 0; at < bytes.length; at += SNAPPY_BLOCK_BYTES) {
-    const block = await snappyPackage().compress(bytes.subarray(at, at + SNAPPY_BLOCK_BYTES));
+    const block = await snappy.compress(bytes.subarray(at, at + SNAPPY_BLOCK_BYTES));
     const length = new Uint8Array(4);
     writeInt32(length, 0, block.length);
     parts.push(length, block);
@@ -145,8 +136,7 @@ async function snappyFrame(bytes: Uint8Array): Promise<Uint8Array> {
 async function unframeSnappy(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   for (const block of snappyBlocks(bytes, maxBytes)) {
-    const part = await snappyPackage().uncompress(block, { asBuffer: true });
-    parts.push(plain(part as Uint8Array));
+    parts.push(plain(await snappy.decompress(block)));
   }
   return concatBytes(parts);
 }

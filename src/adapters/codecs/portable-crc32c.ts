@@ -41,6 +41,6 @@ export function createPortableCrc32c(): Crc32c {
 }
 
 /** Little-endian. Creating a `DataView` would take as long as checking a short input. */
-function wordAt(bytes: Uint8Array, at: number): number {
+export function wordAt(bytes: Uint8Array, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }

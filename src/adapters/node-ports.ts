@@ -5,16 +5,19 @@ import type { BrokerId } from "../core/model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
 import { FairTurns } from "../server/scheduling/fair-turns.ts";
 import { MemoryBudget } from "../server/scheduling/memory-budget.ts";
+import { missingNativePackages } from "./codecs/codec-packages.ts";
 import { createNativeCodecs } from "./codecs/native-codecs.ts";
 import { ThreadedZstd } from "./codecs/threaded-zstd.ts";
 import { cronerCalendar } from "./cron/croner-calendar.ts";
 import { nodeFiles } from "./disk/node-files.ts";
+import { boundedStores } from "./leveldb/bounded-stores.ts";
 import { unmappedLevelStores } from "./leveldb/level-mappings.ts";
 import { PinoLogger, type PinoLoggerOptions } from "./logging/pino-logger.ts";
 import { NODE_HASHES } from "./login/node-hashes.ts";
 import { PrometheusMeter } from "./metrics/prometheus-meter.ts";
 import { re2Patterns } from "./patterns/re2-patterns.ts";
 import { GrpcPeerNetwork } from "./peers/grpc-peer-network.ts";
+import { openFilesBudget } from "./system/open-files.ts";
 import { systemClock } from "./system/system-clock.ts";
 import { systemRandom } from "./system/system-random.ts";
 import { systemTimers } from "./system/system-timers.ts";
@@ -49,17 +52,25 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
   const logger = PinoLogger.create({ ...options.log, fields: { nodeId: options.brokerId } });
   const meter = new PrometheusMeter();
   const onFatal = options.onFatal ?? (() => process.exit(FATAL_EXIT_CODE));
+  const packages = missingNativePackages();
+  if (packages.length > 0) {
+    logger.warn("native packages cannot be loaded, so checksums or compression use more CPU", {
+      packages,
+      action: "Install Ottla on this machine, with its optional dependencies.",
+    });
+  }
+  const stores = unmappedLevelStores((reason) =>
+    logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {
+      reason,
+      action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
+    }),
+  );
   return {
     clock: systemClock,
     timers: systemTimers,
     turns: TURNS,
     random: systemRandom,
-    stores: unmappedLevelStores((reason) =>
-      logger.warn("LevelDB maps its tables, so an unreadable page ends the broker with SIGBUS", {
-        reason,
-        action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
-      }),
-    ),
+    stores: boundedStores(stores, openFilesBudget().storesCount),
     files: nodeFiles,
     codecs: createNativeCodecs(new ThreadedZstd()),
     cleaners: cleanerThreads,

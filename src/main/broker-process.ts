@@ -3,6 +3,7 @@
  * process group, so that Ctrl-C reaches only the supervisor. It exits when the IPC channel closes, so
  * that it never outlives a killed parent.
  */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import {
   closeSync,
@@ -17,6 +18,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
+import { nodeExecutable } from "../adapters/system/runtime.ts";
 import { isErrorCode, OttlaError } from "../core/model/errors.ts";
 import type { BrokerId } from "../core/model/ids.ts";
 import { isBrokerVariable } from "./environment.ts";
@@ -99,11 +101,13 @@ export class BrokerProcess {
     writeFileSync(configFile, formatProperties(options.properties));
     const logFile = join(options.directory, "broker.log");
     setLargeLogAside(logFile);
-    nodeFlags ??= knownNodeFlags(NODE_FLAGS);
+    const execPath = nodeExecutable();
+    const { argv, argv0, env, execArgv, platform } = process;
+    nodeFlags ??= knownNodeFlags(NODE_FLAGS, { argv, argv0, env, execArgv, execPath, platform });
     const log = openSync(logFile, "a");
     try {
       const child = spawn(
-        process.execPath,
+        execPath,
         [
           ...nodeFlags,
           ...(options.nodeArguments ?? []),

@@ -2,10 +2,13 @@
  * Checks the machine before the broker opens anything, so that an error names the cause that an
  * operator can fix instead of the first file that could not be written.
  */
+
 import { constants } from "node:fs";
 import { access, readdir, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { existingAncestor, isMissing } from "../adapters/disk/durable-directory.ts";
+import { OPEN_FILES_LEAST, openFilesLimit } from "../adapters/system/open-files.ts";
+import { requireNode } from "../adapters/system/runtime.ts";
 import { type ErrorCode, OttlaError } from "../core/model/errors.ts";
 import { FREE_SPACE_RESERVE_BYTES } from "../server/storage/directory/data-directory.ts";
 import { RESERVE_NAME } from "../server/storage/directory/disk-reserve.ts";
@@ -25,6 +28,7 @@ const OF_FILE_SYSTEM = "lost+found";
 export interface Machine {
   /** The container's memory limit, or the machine's memory. */
   readonly memoryBytes: number;
+  readonly openFilesLimit: number;
   readonly userId: number | undefined;
   freeBytes(path: string): Promise<number>;
 }
@@ -32,6 +36,9 @@ export interface Machine {
 export const thisMachine: Machine = {
   get memoryBytes(): number {
     return process.constrainedMemory() || Number.POSITIVE_INFINITY;
+  },
+  get openFilesLimit(): number {
+    return openFilesLimit();
   },
   userId: process.getuid?.(),
   async freeBytes(path) {
@@ -41,18 +48,25 @@ export const thisMachine: Machine = {
 };
 
 /**
- * Rejects with NOT_ENOUGH_MEMORY, DIRECTORY_READ_ONLY, DIRECTORY_DENIED or DISK_FULL. Other problems
- * are reported later, when the directory is opened.
+ * Rejects with UNSUPPORTED_RUNTIME, NOT_ENOUGH_MEMORY, NOT_ENOUGH_OPEN_FILES, DIRECTORY_READ_ONLY,
+ * DIRECTORY_DENIED or DISK_FULL. Other problems are reported later, when the directory is opened.
  */
 export async function checkMachine(
   config: { readonly logDirs: readonly string[] },
   machine: Machine = thisMachine,
 ): Promise<void> {
+  requireNode("a broker");
   const { memoryBytes } = machine;
   if (memoryBytes < MEMORY_LEAST_BYTES) {
     throw new OttlaError(
       "NOT_ENOUGH_MEMORY",
       `this broker may use ${mebibytes(memoryBytes)} of memory; it needs ${mebibytes(MEMORY_LEAST_BYTES)}`,
+    );
+  }
+  if (machine.openFilesLimit < OPEN_FILES_LEAST) {
+    throw new OttlaError(
+      "NOT_ENOUGH_OPEN_FILES",
+      `the limit on open files (ulimit -n) is ${machine.openFilesLimit}; a broker needs at least ${OPEN_FILES_LEAST} file descriptors`,
     );
   }
   const refusals: unknown[] = [];

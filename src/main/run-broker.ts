@@ -10,6 +10,7 @@ import { registerProcessMetrics } from "../adapters/metrics/process-metrics.ts";
 import { NodeByteStreams } from "../adapters/network/node-byte-streams.ts";
 import { refuseSharedPorts } from "../adapters/network/shared-ports.ts";
 import { createNodePorts, FATAL_EXIT_CODE, type NodePorts } from "../adapters/node-ports.ts";
+import { openFilesBudget } from "../adapters/system/open-files.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
@@ -30,7 +31,7 @@ import { type Authenticator, loginOf } from "../server/broker/login/authenticato
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
 import { openCheckedStore } from "./check-store.ts";
-import { boundConnections, connectionsBound } from "./descriptors.ts";
+import { boundConnections } from "./descriptors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "./exit-codes.ts";
 import { GatewayHost } from "./gateway-host.ts";
 import { JAVA_OPTIONS } from "./jaas-file.ts";
@@ -204,16 +205,13 @@ function warnOfAclBypass(logger: Logger, config: BrokerConfig): void {
 }
 
 function leaveFilesToLogs({ logger, meter }: NodePorts, { listeners }: BrokerConfig): void {
-  const most = connectionsBound();
+  const most = openFilesBudget().connectionsCount;
   if (most < CONNECTIONS_EXPECTED_COUNT) {
     const message =
       "the open files limit restricts the number of client connections: raise ulimit -n";
     logger.warn(message, { connectionsCount: most });
   }
-  // HTTP listeners are exempt: they have their own limit and serve the health checks.
-  const bounded = listeners.filter(
-    ({ protocol }) => protocol === "PLAINTEXT" || protocol === "GRPC",
-  );
+  const bounded = listeners.filter(({ protocol }) => protocol !== "INTERNAL");
   const reason = "open files limit";
   const count = (listener: string, refused: number): void =>
     meter.count("ottla_connections_refused_total", { listener, reason }, refused);

@@ -1,4 +1,5 @@
 /** Runs a test for each seed, checks that it repeats, and shrinks the first failure. */
+import { requireNode } from "../adapters/system/runtime.ts";
 import { OttlaError } from "../core/model/errors.ts";
 import { drawFaults, drawWarmUpMs, type Fault } from "./faults/plan.ts";
 import { shrinkFaults } from "./faults/shrink.ts";
@@ -24,6 +25,7 @@ export async function simulate(
   options: SimulateOptions,
   test: (sim: Simulation) => unknown,
 ): Promise<SeedResult[]> {
+  requireNode("ottla/simulation");
   const parsed = parseSimulateOptions(options);
   checkFunction("test", test);
   if (currentGuest() !== undefined) {

@@ -1,7 +1,10 @@
 /** Directory operations that survive a power loss. */
-import { mkdir, open, stat } from "node:fs/promises";
+
+import { mkdir, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { type ErrorCode, OttlaError } from "../../core/model/errors.ts";
+import { briefFiles } from "./brief-files.ts";
+import { open } from "./open-file.ts";
 
 /**
  * Makes the entries of a directory durable: new files, renames, removals. Windows cannot sync a
@@ -12,12 +15,14 @@ export async function syncDirectory(path: string): Promise<void> {
     await stat(path);
     return;
   }
-  const handle = await open(path, "r");
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await briefFiles.run(async () => {
+    const handle = await open(path, "r");
+    try {
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+  });
 }
 
 /**

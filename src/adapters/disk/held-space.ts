@@ -1,9 +1,9 @@
 /** A file whose only purpose is to occupy disk space. */
 import { randomFill } from "node:crypto";
 import { constants } from "node:fs";
-import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 import { storageError } from "./durable-directory.ts";
+import { open } from "./open-file.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 

@@ -2,11 +2,14 @@
  * A journal file on the operating system's disk. A new one is filled with zeros, so that an append
  * changes no metadata, and it is opened with O_DSYNC, so that an append is one system call.
  */
+
 import { constants, write } from "node:fs";
-import { type FileHandle, open, rename, rm } from "node:fs/promises";
+import { type FileHandle, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { JournalFile } from "../../ports/files.ts";
+import { rename } from "./busy-files.ts";
 import { storageError, syncDirectory } from "./durable-directory.ts";
+import { open } from "./open-file.ts";
 
 /** On macOS O_DSYNC leaves the data in the drive's cache, and Windows has no such flag. */
 const WRITES_SYNC = process.platform === "linux";

@@ -1,6 +1,8 @@
-import { open, readdir, readFile, rename as renameFile, rm, stat, statfs } from "node:fs/promises";
+import { readdir, readFile, rm, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { FileLock, Files, JournalFile, SlotFile } from "../../ports/files.ts";
+import { briefFiles } from "./brief-files.ts";
+import { remove, rename as renameFile } from "./busy-files.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import {
   existingAncestor,
@@ -11,6 +13,7 @@ import {
 } from "./durable-directory.ts";
 import { holdSpace } from "./held-space.ts";
 import { createJournalFile } from "./journal-file.ts";
+import { open } from "./open-file.ts";
 import { openSlotFile } from "./slot-file.ts";
 
 /** The temporary file of `replace`. The next call in the same directory overwrites a leftover. */
@@ -26,7 +29,7 @@ class NodeFiles implements Files {
 
   async read(path: string): Promise<Uint8Array | undefined> {
     try {
-      const content = await readFile(path);
+      const content = await briefFiles.run(() => readFile(path));
       return new Uint8Array(content.buffer, content.byteOffset, content.length);
     } catch (thrown) {
       if (isMissing(thrown)) return undefined;
@@ -85,7 +88,7 @@ class NodeFiles implements Files {
 
   async remove(path: string): Promise<void> {
     try {
-      await rm(path, { recursive: true, force: true });
+      await remove(path);
     } catch (thrown) {
       throw storageError(thrown, `cannot remove ${path}`);
     }
@@ -139,13 +142,15 @@ export const nodeFiles: Files = new NodeFiles();
 async function replaceFile(path: string, content: Uint8Array): Promise<void> {
   const draft = `${dirname(path)}/${DRAFT_NAME}`;
   try {
-    const handle = await open(draft, "w");
-    try {
-      await handle.writeFile(content);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await briefFiles.run(async () => {
+      const handle = await open(draft, "w");
+      try {
+        await handle.writeFile(content);
+        await handle.sync();
+      } finally {
+        await handle.close();
+      }
+    });
     await renameFile(draft, path);
     await syncDirectory(dirname(path));
   } catch (thrown) {

@@ -4,14 +4,15 @@
  *
  *   0 magic u32 · 4 sequence u64 · 12 length u32 · 16 CRC-32C u32 of sequence, length, value · 20 value
  */
-import { type FileHandle, open } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
-import { crc32c } from "@node-rs/crc32";
 import { assert } from "../../core/base/assert.ts";
 import { readInt64, readUint32, writeInt32, writeInt64 } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { SlotFile } from "../../ports/files.ts";
+import { crc32c } from "../codecs/codec-packages.ts";
 import { storageError, syncDirectory } from "./durable-directory.ts";
+import { open } from "./open-file.ts";
 
 const SLOT_BYTES = 4_096;
 const HEAD_BYTES = 20;

@@ -3,11 +3,13 @@
  * LevelDB would. The next opening recovers them like any others. Opening a database costs milliseconds
  * and five file descriptors, whereas this keeps three numbers and no descriptor.
  */
+
 import fs, { constants } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { promisify } from "node:util";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { StoreAppender, WriteOperation } from "../../ports/key-value-store.ts";
+import { briefFiles } from "../disk/brief-files.ts";
 import { levelError } from "./level-errors.ts";
 import { decodeWriteAheadLog, encodeRecord, encodeWrite, fileName } from "./level-format.ts";
 import { needsRecovery, numbersOf, readManifest } from "./level-recovery.ts";
@@ -90,13 +92,15 @@ class LevelAppender implements StoreAppender {
 /** The sync also covers the earlier writes to the file, whichever descriptor made them. */
 async function append(end: End, parts: readonly Uint8Array[], sync: boolean): Promise<void> {
   try {
-    const fd = await open(end.path, constants.O_WRONLY);
-    try {
-      end.bytes = await writeAll(fd, parts, end.bytes);
-      if (sync) await datasync(fd);
-    } finally {
-      await close(fd);
-    }
+    await briefFiles.run(async () => {
+      const fd = await open(end.path, constants.O_WRONLY);
+      try {
+        end.bytes = await writeAll(fd, parts, end.bytes);
+        if (sync) await datasync(fd);
+      } finally {
+        await close(fd);
+      }
+    });
   } catch (thrown) {
     throw levelError(thrown, `cannot write ${end.path}`);
   }

@@ -13,7 +13,7 @@
  *
  * An append-only store keeps its large values in a separate file (`value-file.ts`).
  */
-import { open, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { ClassicLevel } from "classic-level";
 import { EMPTY_BYTES } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -29,6 +29,7 @@ import type {
   WriteOperation,
 } from "../../ports/key-value-store.ts";
 import { isMissing, makeDurableDirectory, syncDirectory } from "../disk/durable-directory.ts";
+import { open } from "../disk/open-file.ts";
 import { IdleWriteBuffer } from "./idle-write-buffer.ts";
 import { openAppender } from "./level-appender.ts";
 import { levelError } from "./level-errors.ts";

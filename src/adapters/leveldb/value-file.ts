@@ -8,12 +8,13 @@
  * may be damaged or truncated, whereas LevelDB would have lost it entirely.
  */
 import fs, { constants } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { readInt64, readUint32, writeInt32, writeInt64 } from "../../core/base/bytes.ts";
 import type { WriteOperation } from "../../ports/key-value-store.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
+import { open } from "../disk/open-file.ts";
 
 export const VALUES_NAME = "values";
 /**

@@ -5,9 +5,8 @@
  */
 import { randomUUID } from "node:crypto";
 import type { Dirent } from "node:fs";
-import { mkdir, open, readdir, rename, rm, rmdir, stat, unlink } from "node:fs/promises";
+import { mkdir, open, readdir, rm, rmdir, stat, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { OttlaError } from "../../core/model/errors.ts";
 import type {
   ByteRange,
@@ -16,7 +15,9 @@ import type {
   ObjectPage,
   ObjectStore,
 } from "../../ports/object-store.ts";
+import { rename } from "../disk/busy-files.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
+import { directoryOfUrl } from "../disk/file-url.ts";
 import { CallLimit } from "./call-limit.ts";
 import {
   checkFolder,
@@ -47,7 +48,7 @@ export class DirectoryStore implements ObjectStore {
   constructor(url: string, pageCount: number = PAGE_COUNT) {
     this.#pageCount = pageCount;
     this.url = url;
-    this.#root = fileURLToPath(url);
+    this.#root = directoryOfUrl(url, "remote.log.storage.url");
   }
 
   /** Each step is a call of its own, so a paced put holds no thread and meets no deadline while it waits. */

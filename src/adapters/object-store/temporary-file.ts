@@ -1,5 +1,6 @@
 /** The file of a directory store's object while it is written. One call runs at a time. */
-import { type FileHandle, open, rm } from "node:fs/promises";
+import { type FileHandle, rm } from "node:fs/promises";
+import { open } from "../disk/open-file.ts";
 import { sizeOf } from "./store-calls.ts";
 
 /** Syncing a large object in steps keeps the fsyncs of logs on the same disk short. */

@@ -45,7 +45,7 @@ export class JobWorker<Job, Answer> {
         stdio: ["ignore", "ignore", "ignore", "ipc"],
         // The broker's flags would override the heap limit.
         execArgv: [],
-        env: { ...process.env, NODE_OPTIONS: "" },
+        env: { ...process.env, NODE_OPTIONS: yarnOptions() },
         // Windows would open a console for the child of a detached broker. The types lack the option.
         ...{ windowsHide: true },
       },
@@ -97,6 +97,18 @@ export class JobWorker<Job, Answer> {
     this.close();
     done?.(isJobsFault && this.#isReady ? "failed" : "unavailable");
   }
+}
+
+/** Under Yarn's Plug'n'Play, a process finds packages only through the hooks that Yarn preloads. */
+function yarnOptions(): string {
+  const quoted = process.execArgv.map((word) => JSON.stringify(word));
+  const given = [process.env["NODE_OPTIONS"], ...quoted].join(" ");
+  const words: string[] = given.match(/(?:"(?:\\.|[^"\\])*"|[^\s"])+/g) ?? [];
+  const hooks = words.flatMap((word, at) => {
+    if (!/\.pnp\.(?:cjs|loader\.mjs)"?$/.test(word)) return [];
+    return /^"?--/.test(word) ? [word] : [words[at - 1], word];
+  });
+  return hooks.join(" ");
 }
 
 /** The worker's side: answers each job in turn. */

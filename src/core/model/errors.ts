@@ -771,6 +771,13 @@ export const ERRORS = {
     "RESOURCE_EXHAUSTED",
     "Raise the memory limit of the container (docker --memory, mem_limit, resources.limits.memory).",
   ),
+  NOT_ENOUGH_OPEN_FILES: row(
+    -1,
+    false,
+    "RESOURCE_EXHAUSTED",
+    "Raise the hard limit to 16384 (ulimit -n, docker --ulimit nofile, LimitNOFILE in systemd).",
+  ),
+  UNSUPPORTED_RUNTIME: row(-1, false, "FAILED_PRECONDITION", "Use Node 20.19 or later."),
   CLOCK_OUT_OF_STEP: row(
     -1,
     false,

@@ -1,5 +1,7 @@
 /** Installs the replaced globals and the search for escapes, for as long as any run is in progress. */
+
 import nodeModule from "node:module";
+import { IS_NODE } from "../../adapters/system/runtime.ts";
 import { replaceClocks, replaceClocksForGood } from "./clocks.ts";
 import { guardContinuations } from "./continuations.ts";
 import { detectEscapes } from "./escapes.ts";
@@ -18,8 +20,10 @@ const patches = new Patches();
 const probes = new Probes([...SAVED_CLOCK_PROBES, ...ID_LIBRARY_PROBES]);
 let runsCount = 0;
 
-replaceClocksForGood();
-replaceRandomnessForGood();
+if (IS_NODE) {
+  replaceClocksForGood();
+  replaceRandomnessForGood();
+}
 
 export async function withSandbox<Result>(run: () => Promise<Result>): Promise<Result> {
   try {

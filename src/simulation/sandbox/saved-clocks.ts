@@ -10,8 +10,8 @@ const CLOCKS = {
   "process.hrtime": process.hrtime,
   "process.hrtime.bigint": process.hrtime.bigint,
 };
-/** Node and the test runners mean to measure real time. */
-const EXEMPT = /^node:|[\\/]node_modules[\\/]@?(vitest|jest|mocha|sinon)/;
+/** Node, Yarn's loader and the test runners mean to measure real time. */
+const EXEMPT = /^node:|[\\/]\.pnp\.|[\\/]node_modules[\\/]@?(vitest|jest|mocha|sinon)/;
 
 const warnedPlaces = new Set<string>();
 

@@ -27,8 +27,9 @@ export function placesOf(thrown: unknown): string[] {
     .filter((place) => !OWN_FOLDERS.some((folder) => place.startsWith(folder)));
 }
 
+/** Yarn's module loader is in the application's folder, as `.pnp.cjs`. */
 export function isApplication(place: string): boolean {
-  return !/^node:|[\\/]node_modules[\\/]/.test(place);
+  return !/^node:|[\\/](?:node_modules[\\/]|\.pnp\.)/.test(place);
 }
 
 export function isApplicationRunning(): boolean {

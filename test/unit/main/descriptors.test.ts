@@ -1,35 +1,33 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, test } from "vitest";
-import {
-  boundConnections,
-  connectionsBound,
-  openFilesLimit,
-} from "../../../src/main/descriptors.ts";
+import { openFilesBudget } from "../../../src/adapters/system/open-files.ts";
+import { boundConnections } from "../../../src/main/descriptors.ts";
 
-const limits = (soft: string): string => `Limit                     Soft Limit           Hard Limit
-Max processes             63000                63000                processes
-Max open files            ${soft}                 1048576              files
-`;
+test.each([
+  [256, 12, 76],
+  [1_024, 45, 512],
+  [16_384, 957, 8_192],
+  [65_536, Number.POSITIVE_INFINITY, 47_028],
+  [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY],
+])(
+  "a limit of %d open files allows %d databases and %d clients",
+  (limit, storesCount, connectionsCount) => {
+    expect(openFilesBudget(limit)).toMatchObject({ storesCount, connectionsCount });
+  },
+);
 
-test("clients get what the logs do not need of the files that the process may open", () => {
-  expect(openFilesLimit(limits("1024"))).toBe(1024);
-  expect(connectionsBound(limits("1024"))).toBe(512);
-  expect(connectionsBound(limits("20000"))).toBe(11_904);
-});
-
-test("where the system sets no limit, or tells of none, there is none", () => {
-  for (const text of [limits("unlimited"), ""]) {
-    expect(connectionsBound(text)).toBe(Number.POSITIVE_INFINITY);
-  }
-});
-
-test("clients of all listeners together are not more than that", async () => {
-  const servers = [createServer(), createServer()];
+test("the bound counts the clients of all listeners, and leaves some for health checks", async () => {
+  const protocols = ["PLAINTEXT", "GRPC", "HTTP"] as const;
+  const servers = protocols.map(() => createServer());
   for (const server of servers) await once(server.listen(0, "127.0.0.1"), "listening");
   const listeners = servers.map((server, index) => {
     server.on("connection", (socket) => socket.on("error", () => undefined));
-    return { name: `LISTENER-${index}`, port: (server.address() as AddressInfo).port };
+    return {
+      name: `LISTENER-${index}`,
+      protocol: protocols[index]!,
+      port: (server.address() as AddressInfo).port,
+    };
   });
   const refused: string[] = [];
   const bound = boundConnections({ listeners, most: 2, onRefused: (name) => refused.push(name) });
@@ -49,7 +47,10 @@ test("clients of all listeners together are not more than that", async () => {
   await once(first.socket, "close");
   const fourth = await join(0);
   expect(refused).toHaveLength(1);
+  const checks = [];
+  for (let count = 0; count < 17; count++) checks.push(await join(2));
+  expect(refused).toEqual(["LISTENER-1", "LISTENER-2"]);
   bound.stop();
-  for (const { client } of [second, fourth]) client.destroy();
+  for (const { client } of [second, fourth, ...checks]) client.destroy();
   for (const server of servers) server.close();
 });

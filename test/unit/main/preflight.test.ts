@@ -20,7 +20,12 @@ afterEach(async () => {
 
 function machine(given: { readonly memoryBytes?: number; readonly freeBytes?: number }): Machine {
   const { memoryBytes = Number.POSITIVE_INFINITY, freeBytes = 1024 * MIB } = given;
-  return { memoryBytes, userId: process.getuid?.(), freeBytes: async () => freeBytes };
+  return {
+    memoryBytes,
+    openFilesLimit: 1_024,
+    userId: process.getuid?.(),
+    freeBytes: async () => freeBytes,
+  };
 }
 
 /** The error of the check, or null. Root may write anywhere, so a child process first gives that up. */
@@ -68,12 +73,12 @@ describe("checkMachine", () => {
     await checkMachine(config, full);
   });
 
-  it("takes the root of a file system", async () => {
+  it.runIf(process.platform !== "win32")("takes the root of a file system", async () => {
     await mkdir(join(directory, "lost+found"), { mode: 0 });
     expect(await refusalOfPlainUser()).toBeNull();
   });
 
-  it("names what belongs to somebody else", async () => {
+  it.runIf(process.platform !== "win32")("names what belongs to somebody else", async () => {
     await mkdir(join(directory, "raft"));
     await chmod(join(directory, "raft"), 0o555);
     expect(await refusalOfPlainUser()).toMatchObject({

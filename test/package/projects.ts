@@ -15,7 +15,7 @@ import { COMPRESSIONS } from "../../src/client/index.ts";
 import { run } from "../../tools/compat/programs.ts";
 import { ROOT } from "../tidy/source-files.ts";
 
-const INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
+export const INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
 /** TypeScript 5 resolves `--module commonjs` without `exports`; the project's own version uses them. */
 export const TYPESCRIPT_5 = "typescript@5.9.3";
 const TOOLS = ["jest@30.5.2", TYPESCRIPT_5];

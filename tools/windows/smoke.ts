@@ -29,7 +29,7 @@ async function node(words: readonly string[], cwd = home): Promise<string> {
   return (await promisify(execFile)(process.execPath, words, { cwd })).stdout.trim();
 }
 
-/** `fetch` sets a TCP keepalive option that Wine 8 refuses. */
+/** `fetch` cannot connect under Wine 8. */
 function isLive(origin: string): Promise<boolean> {
   const options = { agent: false, signal: AbortSignal.timeout(1_000) };
   return once(get(`${origin}/health/live`, options), "response").then(

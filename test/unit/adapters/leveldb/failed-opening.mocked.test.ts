@@ -43,7 +43,10 @@ afterAll(async () => {
   await rm(root, { recursive: true, force: true });
 });
 
-test.each(["store", "values"])("of a failed sync of %s", async (name) => {
+/** Windows cannot sync a directory. */
+const SYNCED = process.platform === "win32" ? ["values"] : ["store", "values"];
+
+test.each(SYNCED)("of a failed sync of %s", async (name) => {
   const path = join(root, `of-${name}`, "store");
   const value = new Uint8Array(100_000);
   if (name === "values") {

@@ -532,3 +532,21 @@ describe("sequences after a loss", () => {
 function lost() {
   return new OttlaError("NETWORK_EXCEPTION", "the stream broke");
 }
+
+it("with thousands of unanswered batches, sends only those that are full or first in their partition", () => {
+  const bench = new Bench({ bufferBytes: 1e7 }, 2_001);
+  for (let partition = 0; partition < 2_000; partition++) bench.append("first", partition);
+  bench.drain(10);
+  const first = bench.sent.splice(0).find(({ batch }) => batch.queue.partition === 0);
+  bench.send("a");
+  bench.send("b");
+  bench.append("idle", 2_000);
+  bench.drain(10);
+  const large = "x".repeat(600);
+  bench.append(large, 1);
+  bench.append(large, 1);
+  bench.drain(10);
+  bench.answer(first?.batch as Batch, 0);
+  bench.drain();
+  expect(bench.sent.map(({ batch }) => values(batch))).toEqual([["idle"], [large], ["a", "b"]]);
+});

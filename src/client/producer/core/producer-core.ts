@@ -127,6 +127,11 @@ const SEQUENCE_MODULUS = 0x8000_0000;
 /** Upper bound for a record's varints, attributes and deltas. */
 const RECORD_OVERHEAD_BYTES = 36;
 const SMALLEST_BATCH_BYTES = 1024;
+/**
+ * With more unanswered batches than this, a batch that is not full waits for its partition's earlier
+ * ones. Brokers work per batch, so five tiny ones for each of thousands of partitions only delay them.
+ */
+const CROWDED_BATCHES_COUNT = 1_000;
 
 /** Estimates a record's size in a batch. It is an upper bound unless a string is not ASCII. */
 export function recordBytes(
@@ -475,7 +480,8 @@ export class ProducerCore<Attachment> {
     if (batch === undefined) return Number.POSITIVE_INFINITY;
     // While the in-flight window is full, the batch cannot be sent anyway, so let it fill.
     const waiting = queue.windowCount + queue.retry.length + queue.sealed.length;
-    if (waiting >= this.#options.maxInFlightBatches) return Number.POSITIVE_INFINITY;
+    const isCrowded = this.#unsettled.size > CROWDED_BATCHES_COUNT;
+    if (waiting >= (isCrowded ? 1 : this.#options.maxInFlightBatches)) return Number.POSITIVE_INFINITY;
     const dueMs = batch.place.createdMs + this.#options.lingerMs;
     const due = nowMs >= dueMs || pressed || (this.#options.sendWhenIdle && queue.isIdle);
     if (!due) return dueMs;

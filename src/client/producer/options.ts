@@ -52,7 +52,8 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
   readonly transactionTimeoutMs?: number | undefined;
   /**
    * How long a batch waits for more records unless it fills up, in ms. If unset, a record is sent
-   * at once when its partition has no batch in flight, and otherwise waits up to 5 ms.
+   * at once when its partition has no batch in flight, and otherwise waits up to 5 ms. While over
+   * 1,000 batches are unanswered, it also waits for the answers to its partition's earlier batches.
    */
   readonly lingerMs?: number | undefined;
   /**

@@ -41,6 +41,12 @@ const WAIT_MOST_MS = 300_000;
 const EMPTY_TAIL_GRACE_MS = 5;
 /** A response with this many batches is sent, because each takes time to encode however small it is. */
 const BATCHES_COUNT = 50_000;
+/**
+ * What one round reads from partitions that are far behind. The buffers of a larger response outlive
+ * V8's young generation, which costs a full collection for every other fetch. As with `fetch.max.bytes`,
+ * the rotation of partitions (KIP-74) lets the others go next.
+ */
+const BACKLOG_BYTES = 8 * 1024 * 1024;
 const NO_BATCHES: readonly Batch[] = [];
 
 /** The limits of one read, and the aborted transactions as of its start. */
@@ -73,6 +79,14 @@ class Part {
 
   get isFull(): boolean {
     return this.hasBacklog || this.bytesCount >= Math.max(1, this.one.maxBytes);
+  }
+
+  /** Whether the unread records would fill `limitBytes`, judging by the log's average record. */
+  isBehindBy(limitBytes: number): boolean {
+    if (this.reader === undefined || this.ended !== undefined || this.isFull) return false;
+    const { logEndOffset, logStartOffset, sizeBytes } = this.reader.replica.log;
+    const share = (this.reader.endOffset - this.offset) / (logEndOffset - logStartOffset);
+    return share * sizeBytes >= limitBytes;
   }
 
   /**
@@ -218,6 +232,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     this.#maxBytes = Math.min(maxBytes, this.#bytesCount + (memory?.freeBytes() ?? maxBytes));
     const bytesBefore = this.#bytesCount;
     let freeBytes = this.#maxBytes - bytesBefore;
+    let backlogBytes = 0;
     this.#leftUnread = false;
     for (const part of this.#parts) {
       // KIP-74: the first batch ignores the limits, or a large one would block its consumer.
@@ -228,6 +243,10 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       }
       const before = part.bytesCount;
       const limit = Math.max(1, Math.min(part.one.maxBytes - before, freeBytes));
+      if (backlogBytes >= BACKLOG_BYTES && part.isBehindBy(limit)) {
+        this.#leftUnread = true;
+        continue;
+      }
       const isFirst = this.#bytesCount === 0 && reads.length === 0;
       const read = this.#read(part, limit, isFirst);
       if (read !== undefined || part.bytesCount > before) this.#first ??= part;
@@ -235,6 +254,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
         freeBytes -= part.bytesCount - before;
       } else {
         freeBytes -= limit;
+        if (part.isBehindBy(limit)) backlogBytes += limit;
         reads.push(read);
       }
     }

@@ -434,3 +434,19 @@ describe("what is wrong is told at once, beside what is right", () => {
     ]);
   });
 });
+
+test("a fetch reads 8 MiB of backlogs, and more only for minBytes or from partitions near their end", async () => {
+  fixture = await BrokerFixture.start(image([partition(), partition(), partition()]));
+  for (const [index, sizeBytes] of [1e9, 1e9, 100].entries()) {
+    await fill(1, 10, { partition: index });
+    fixture.cluster.log(1, index).cold = true;
+    Object.defineProperty(fixture.cluster.log(1, index), "sizeBytes", { value: sizeBytes });
+  }
+  const fetched = async (order: number[], minBytes: number) => {
+    const ones = order.map((index) => one({ partition: index, maxBytes: 8 * 1024 * 1024 }));
+    return (await done(fixture.fetchOnce(ones, { maxBytes: 50e6, minBytes }))).map(offsets);
+  };
+  expect(await fetched([0, 1, 2], 1)).toEqual([[0], [], [0]]);
+  expect(await fetched([1, 0, 2], 1)).toEqual([[0], [], [0]]);
+  expect(await fetched([0, 1, 2], 200)).toEqual([[0], [0], [0]]);
+});

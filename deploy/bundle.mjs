@@ -15,7 +15,7 @@ export const BUNDLE_OPTIONS = { platform: "node", external: isPackage };
 const IN_COMMAND = new Set([
   ...["@grpc/grpc-js", "classic-level", "cli-progress", "commander", "lossless-json", "pino"],
   ...["prom-client", "protobufjs", "string-width", "zod", "@marcbachmann/cel-js", "jose"],
-  ...["http-proxy-agent", "https-proxy-agent"],
+  ...["http-proxy-agent", "https-proxy-agent", "@peculiar/x509"],
 ]);
 /** Imports of those packages that stay installed files: the way to each, from this package. */
 const LEFT_INSTALLED = [
@@ -54,6 +54,10 @@ export async function bundleCommand() {
     writeFileSync(join(PARTS, fileName), withPlainExports(code).replace(/^#!.*\n/, ""));
   }
   writeFileSync(join(PARTS, "LICENSES.txt"), licenses(output.flatMap((part) => part.moduleIds)));
+  // The certificate library lacks peer dependencies, without which Yarn does not load it.
+  const file = "dist/main/security/prepare-local-script.js";
+  const script = await rolldown({ platform: "node", input: file });
+  await script.write({ file, codeSplitting: false });
   const loader = await rolldown({ ...BUNDLE_OPTIONS, input: "dist/cli/load-parts.js" });
   await loader.write({ file: "dist/cli/load-parts.cjs", format: "cjs", strict: true });
   // These replace the compiler's output, so the command keeps its paths.

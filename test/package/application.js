@@ -31,9 +31,7 @@ async function streams() {
 
 async function testing() {
   // The certificates come from a process of their own.
-  // Their library does not load under Yarn's Plug'n'Play.
-  const secure = !("pnp" in process.versions);
-  const cluster = await startCluster({ brokers: 1, secure, topics: ["orders"] });
+  const cluster = await startCluster({ brokers: 1, secure: true, topics: ["orders"] });
   await cluster.stop();
   return "started";
 }

@@ -97,7 +97,21 @@ function itRunsEverything(project: Project, manager: string): void {
     expect((await project.run(manager, "ottla", "topic", "list")).stdout).toContain("codec-lz4");
   });
 
-  it("runs streams, a cluster and the simulation", async () => {
+  it("issues certificates with the command", async () => {
+    await project.run(
+      manager,
+      "ottla",
+      "security",
+      "init",
+      "--hosts",
+      "a.test",
+      "--directory",
+      "ca",
+    );
+    expect((await project.lines("ls", "ca")).join()).toContain("broker");
+  });
+
+  it("runs streams, a secure cluster and the simulation", async () => {
     expect(await project.lines(manager, "exec", "node", "application.js")).toEqual([
       "streams: a=1",
       "testing: started",

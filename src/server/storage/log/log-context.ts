@@ -11,7 +11,6 @@ import type { StorePool } from "../segments/store-pool.ts";
 import type { ReadAhead } from "./read/read-ahead.ts";
 import type { SegmentIndexes } from "./read/segment-indexes.ts";
 import type { TailBudget } from "./read/tail-cache.ts";
-import type { CommitPacer } from "./write/commit-pacer.ts";
 
 export type LogPorts = Pick<
   Ports,
@@ -67,7 +66,6 @@ export interface SharedResources {
   readonly tailBudget: TailBudget;
   readonly readAhead: ReadAhead;
   readonly indexes: SegmentIndexes;
-  readonly pacer: CommitPacer;
   /** Called when a log is configured for compaction. */
   readonly onCompacted: () => void;
   /** Called with the size of each batch that is appended to a compacted log. */

@@ -31,7 +31,6 @@ import type { SharedResources } from "../log/log-context.ts";
 import { ReadAhead } from "../log/read/read-ahead.ts";
 import { SegmentIndexes } from "../log/read/segment-indexes.ts";
 import { TailBudget } from "../log/read/tail-cache.ts";
-import { CommitPacer } from "../log/write/commit-pacer.ts";
 import type {
   DirectorySpace,
   LocalReplica,
@@ -112,7 +111,6 @@ export class LevelLogs implements Logs {
       tailBudget: new TailBudget(),
       readAhead: new ReadAhead(),
       indexes: new SegmentIndexes(),
-      pacer: new CommitPacer(ports.clock),
       jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
       onCompacted: () => this.#cleaner.begin(),
       onDirtied: (bytes) => this.#cleaner.onDirtied(bytes),

@@ -301,9 +301,7 @@ export class LogWriter {
   async #drain(): Promise<void> {
     while (!this.#queue.isEmpty || this.#flushes.isDue) {
       if (!this.#health.isUsable) break;
-      const waitMs = this.#fitsJournal() ? 0 : this.#shared.pacer.waitMs(this.#queue.bytes);
       try {
-        if (waitMs > 0) await this.#context.ports.timers.sleep(waitMs);
         await this.#serial.run(() => this.writeNext());
       } catch (error) {
         if (error instanceof AssertionError) throw error;

@@ -38,6 +38,10 @@ export async function bundleCommand() {
     plugins: [
       { name: "dependencies", resolveId: resolveDependency, load: loadInstalled },
       { name: "grpc-files", transform: { filter: { id: /grpc-js/ }, handler: withGrpcDirectory } },
+      {
+        name: "reflection",
+        transform: { filter: { id: /x509\.cjs\.js$/ }, handler: withReflection },
+      },
     ],
   });
   const { output } = await bundle.generate({
@@ -81,6 +85,11 @@ loadParts(fileURLToPath(new URL("../..", import.meta.url)), "${PARTS}/main.cjs")
 /** The bundler also asks about resolved paths, which begin with a letter on Windows. */
 function isPackage(name) {
   return !/^[.\0]/.test(name) && !isAbsolute(name);
+}
+
+/** The certificate library needs this loaded first, and any part may be the first to load. */
+function withReflection(code) {
+  return `require("reflect-metadata");\n${code}`;
 }
 
 function resolveDependency(name, importer) {

@@ -1,5 +1,6 @@
 /** Binds and closes a gRPC server. Used for both the client listener and the internal listener. */
 import { lookup } from "node:dns/promises";
+import type { Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { type Server, ServerCredentials } from "@grpc/grpc-js";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
@@ -89,17 +90,22 @@ function bind(server: Server, address: HostPort): Promise<number> {
 
 /** The internals of grpc-js that list a server's connections. */
 interface Below {
-  readonly http2Servers: ReadonlyMap<object, { readonly sessions: Iterable<{ destroy(): void }> }>;
+  readonly http2Servers: ReadonlyMap<object, { readonly sessions: Set<Http2Session> }>;
 }
 
 /** Settles when the port is free and no connection is left; what still runs is cut off. */
 export function closeServer(server: Server): Promise<void> {
   acceptorPorts.get(server)?.close();
+  const { http2Servers } = server as unknown as Below;
+  // `tryShutdown` waits for the callback of each session's `close`, which a destroyed one never calls.
+  for (const { sessions } of http2Servers.values()) {
+    for (const session of sessions) if (session.destroyed) sessions.delete(session);
+  }
   return new Promise((resolve) => {
     const cut = setTimeout(() => {
       // Without channelz, `forceShutdown` finds no connections, and a health watcher would block
       // the shutdown.
-      for (const { sessions } of (server as unknown as Below).http2Servers.values()) {
+      for (const { sessions } of http2Servers.values()) {
         for (const session of [...sessions]) session.destroy();
       }
     }, CLOSE_GRACE_MS);

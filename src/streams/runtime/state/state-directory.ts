@@ -5,7 +5,7 @@
  *   stores/<name>/   one LevelDB
  *   trash/           stores that are being deleted
  */
-import { posix, resolve } from "node:path";
+import { basename, dirname, posix, resolve } from "node:path";
 import { nodeFiles } from "../../../adapters/disk/node-files.ts";
 import { unmappedLevelStores } from "../../../adapters/leveldb/level-mappings.ts";
 import { text, utf8 } from "../../../core/base/bytes.ts";
@@ -21,6 +21,7 @@ const CLEANUP_DELAY_MS = 600_000;
 interface Disk {
   readonly files: Files;
   readonly stores: KeyValueStores;
+  readonly mayIgnoreCase?: boolean;
 }
 
 export class StateDirectory {
@@ -38,6 +39,7 @@ export class StateDirectory {
     this.#path = disk === undefined ? resolve(stateDir, name) : posix.resolve("/", stateDir, name);
     this.#disk = disk ?? {
       files: nodeFiles,
+      mayIgnoreCase: true,
       // Mapped tables would also make the process's resident memory grow with its state.
       stores: unmappedLevelStores((reason) => clients.warn({ reason }, "LevelDB maps its tables")),
     };
@@ -52,6 +54,7 @@ export class StateDirectory {
   /** Rejects with DIRECTORY_LOCKED. */
   async lock(): Promise<void> {
     const { files } = this.#disk;
+    if (this.#disk.mayIgnoreCase) await this.#makeOwnDirectory(this.#path);
     await files.makeDirectory(`${this.#path}/stores`);
     this.#lock = await files.lock(this.#path).catch((cause: unknown) => {
       if (toOttlaError(cause).code !== "DIRECTORY_LOCKED") throw cause;
@@ -85,7 +88,9 @@ export class StateDirectory {
   async open(name: string): Promise<KeyValueStore> {
     this.#closedMs.set(name, Number.POSITIVE_INFINITY);
     await this.#removals.get(name);
-    return await this.#disk.stores.open(`${this.#path}/stores/${name}`);
+    const path = `${this.#path}/stores/${name}`;
+    if (this.#disk.mayIgnoreCase) await this.#makeOwnDirectory(path);
+    return await this.#disk.stores.open(path);
   }
 
   onClosed(name: string): void {
@@ -103,6 +108,18 @@ export class StateDirectory {
     for (const [name, closedMs] of this.#closedMs) {
       if (this.#clients.nowMs() - closedMs >= CLEANUP_DELAY_MS) await this.remove(name);
     }
+  }
+
+  /** On Windows and macOS, `counts` would otherwise open the rows of `Counts`. */
+  async #makeOwnDirectory(path: string): Promise<void> {
+    const { files } = this.#disk;
+    await files.makeDirectory(path);
+    const [parent, name] = [dirname(path), basename(path)];
+    const names = await files.list(parent);
+    const other = names.find((each) => each.toLowerCase() === name.toLowerCase());
+    if (other === undefined || names.includes(name)) return;
+    const message = `${name} would share the directory of ${other} in ${parent}, because the file system ignores case; use a name that differs in more than case, or delete that directory if it is unused`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "stateDir" });
   }
 
   /** The rename keeps a crash from leaving a checkpoint without its rows. */

@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs";
 import { copyFile, link, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { KeyValueStore, KeyValueStores, StoreOptions } from "../../ports/key-value-store.ts";
 import { LOCK_NAME } from "../disk/directory-lock.ts";
@@ -75,7 +75,11 @@ export class UntouchedStores implements KeyValueStores {
       throw thrown;
     });
     for (const name of names.filter(isWanted)) {
-      await (LINKED.test(name) ? makeLink : copyFile)(resolve(path, name), join(copy, name));
+      const [from, to] = [resolve(path, name), join(copy, name)];
+      if (!LINKED.test(name)) await copyFile(from, to);
+      else if (basename(path) === LOCK_NAME) await makeLink(from, to);
+      // A hard link cannot cross drives. The directory's lock still keeps a broker out.
+      else await makeLink(from, to).catch(() => copyFile(from, to));
     }
     return copy;
   }

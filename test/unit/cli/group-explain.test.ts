@@ -193,3 +193,17 @@ describe("that it does move", () => {
     ]);
   });
 });
+
+test.each([
+  ["ledger-1", "ledger-1"],
+  ["José's ledger; 1", `"José's ledger; 1"`],
+  ["ledger-$HOST", "with that id"],
+  ["--help", "with that id"],
+])("the command that aborts the transaction of %s suits every shell", (transactionalId, end) => {
+  const open = { transactionalId, timeoutMs: MINUTE_MS };
+  const blockedBy = { ...open, producerId: 1, startOffset: 0, startedAtMs: 0 };
+  const facts = { offsetsHolder: { ...open, startTimestampMs: 0 } } as Partial<GroupFacts>;
+  const findings = explained({}, [partition({ blockedBy })], facts);
+  const ends = findings.flatMap(({ sentence }) => sentence.split("transaction abort ").slice(1));
+  expect(ends).toEqual([`${end}.`, `${end}.`]);
+});

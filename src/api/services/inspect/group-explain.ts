@@ -1,5 +1,6 @@
 /** Explains in sentences whether a group is making progress, and if not, why. */
 import type { GroupDescription, GroupMemberDescription } from "../../../client/index.ts";
+import { isPlainOnWindows } from "../../../core/base/shell-words.ts";
 import { type GroupFacts, type GroupPartition, shownGroup } from "./group-facts.ts";
 import {
   ago,
@@ -207,10 +208,18 @@ function transactions({ partitions: all }: GroupFacts, nowMs: number): Finding[]
       return { kind: "open-transaction", sentence };
     }
     const id = printable(transactionalId);
-    const sentence = `${waits} ${id}, which began at ${ago(startedAtMs, nowMs)} and times out after ${span(timeoutMs)}. To end it sooner, run ottla transaction abort ${id}.`;
+    const sentence = `${waits} ${id}, which began at ${ago(startedAtMs, nowMs)} and times out after ${span(timeoutMs)}. ${abortAdvice(transactionalId)}`;
     return { kind: "open-transaction", sentence };
   });
   return [...findings, ...more("open-transaction", byProducer.size, "transaction")];
+}
+
+/** A client chooses the id, and the reader's shell is unknown, so the command must suit every shell. */
+function abortAdvice(id: string): string {
+  const advice = "To end it sooner, run ottla transaction abort";
+  if (/^[a-z_][\w.:-]*$/i.test(id)) return `${advice} ${id}.`;
+  const canBeQuoted = isPlainOnWindows(id) && !/^-|\\/.test(id);
+  return canBeQuoted ? `${advice} "${id}".` : `${advice} with that id.`;
 }
 
 /** A working pipeline has offsets pending at every commit, for less time than this. */
@@ -221,7 +230,7 @@ function pendingOffsets({ offsetsHolder }: GroupFacts, nowMs: number): Finding[]
   const { startTimestampMs: startMs, timeoutMs, transactionalId } = offsetsHolder;
   if (startMs === null || nowMs - startMs < PENDING_OFFSETS_MS) return [];
   const id = printable(transactionalId);
-  const sentence = `Offsets of the group are pending in the open transaction of ${id}, which began at ${ago(startMs, nowMs)} and times out after ${span(timeoutMs)}. A consumer that is assigned one of their partitions waits until it ends. To end it sooner, run ottla transaction abort ${id}.`;
+  const sentence = `Offsets of the group are pending in the open transaction of ${id}, which began at ${ago(startMs, nowMs)} and times out after ${span(timeoutMs)}. A consumer that is assigned one of their partitions waits until it ends. ${abortAdvice(transactionalId)}`;
   return [{ kind: "open-transaction", sentence }];
 }
 

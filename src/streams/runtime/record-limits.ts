@@ -10,7 +10,9 @@ import { LIMITS } from "../../core/model/limits.ts";
 import { BATCH_HEADER_BYTES } from "../../core/record/batch.ts";
 import type { RecordLimit } from "../plan.ts";
 
-const REFUSAL = /^([\w.-]+)-\d+: batch of .* max\.message\.bytes allows (\d+)/;
+const REFUSAL =
+  /^([\w.-]+)-\d+: (?:batch of|record) .* (max\.(?:decompressed\.)?message\.bytes) allows (\d+)/;
+const BATCH_KEY = "max.message.bytes";
 /** The most that a batch adds to the content of its only record. */
 const FRAME_BYTES = BATCH_HEADER_BYTES + 32;
 /** The content compresses a little differently inside its record, and may even grow. */
@@ -19,6 +21,7 @@ const COMPRESSION_MARGIN = 1.01;
 const KEEP_MS = 60_000;
 
 interface Learned {
+  readonly key: string;
   readonly bytes: number;
   readonly compression: Compression;
   readonly atMs: number;
@@ -29,7 +32,7 @@ type Environment = Pick<ClientEnvironment, "clock" | "codecs">;
 export class RecordLimits {
   readonly #environment: Environment;
   readonly #compression: Compression;
-  readonly #learned = new Map<string, Learned>();
+  readonly #learned = new Map<string, readonly Learned[]>();
 
   constructor(environment: Environment, compression: Compression) {
     this.#environment = environment;
@@ -40,8 +43,9 @@ export class RecordLimits {
     const learned = this.#learned;
     return {
       get safeBytes(): number {
-        const limit = learned.size === 0 ? undefined : learned.get(topic);
-        return (limit?.bytes ?? LIMITS.batchBytes) / COMPRESSION_MARGIN - FRAME_BYTES;
+        const limits = learned.size === 0 ? undefined : learned.get(topic);
+        const least = limits ? Math.min(...limits.map(({ bytes }) => bytes)) : LIMITS.batchBytes;
+        return least / COMPRESSION_MARGIN - FRAME_BYTES;
       },
       check: (content, extraBytes) => this.#check(topic, content, extraBytes + FRAME_BYTES),
     };
@@ -50,39 +54,41 @@ export class RecordLimits {
   /** Returns whether the error of a transaction has tightened a limit. */
   learn(error: unknown): boolean {
     const outer = toOttlaError(error);
-    const { code, message } =
-      outer.code === "TRANSACTION_ABORTED" ? toOttlaError(outer.cause) : outer;
-    const [, topic, allowed] = REFUSAL.exec(message) ?? [];
-    if (code !== "MESSAGE_TOO_LARGE" || topic === undefined) return false;
+    const { message } = outer.code === "TRANSACTION_ABORTED" ? toOttlaError(outer.cause) : outer;
+    const [, topic, key, allowed] = REFUSAL.exec(message) ?? [];
+    if (topic === undefined || key === undefined) return false;
     const bytes = Number(allowed);
-    const known = this.#learned.get(topic);
+    const limits = this.#learned.get(topic) ?? [];
+    const known = limits.find((each) => each.key === key);
     if (known?.bytes === bytes && known.compression === "none") return false;
     // A second refusal shows that the topic does not keep the producer's compression.
-    const compression = known?.bytes === bytes ? "none" : this.#compression;
-    this.#learned.set(topic, { bytes, compression, atMs: this.#environment.clock.monotonicMs() });
+    const compression = key !== BATCH_KEY || known?.bytes === bytes ? "none" : this.#compression;
+    const limit = { key, bytes, compression, atMs: this.#environment.clock.monotonicMs() };
+    this.#learned.set(topic, [...limits.filter((each) => each !== known), limit]);
     return true;
   }
 
   /** Call it after a commit, so that a limit outlasts the restoration that follows its refusal. */
   forgetOld(): void {
     const nowMs = this.#environment.clock.monotonicMs();
-    for (const [topic, { atMs }] of this.#learned) {
-      if (nowMs - atMs > KEEP_MS) this.#learned.delete(topic);
+    for (const [topic, limits] of this.#learned) {
+      if (limits.every(({ atMs }) => nowMs - atMs > KEEP_MS)) this.#learned.delete(topic);
     }
   }
 
   async #check(topic: string, content: Uint8Array, extraBytes: number): Promise<void> {
-    let bytes = content.length + extraBytes;
-    if (bytes > LIMITS.batchBytes)
-      throw tooLarge(topic, bytes, `no topic allows more than ${LIMITS.batchBytes}`);
-    const limit = this.#learned.get(topic);
-    if (limit === undefined) return;
-    if (limit.compression !== "none") {
-      const { length } = await this.#environment.codecs.compress(limit.compression, content);
-      bytes = Math.ceil(length * COMPRESSION_MARGIN) + extraBytes;
+    const plainBytes = content.length + extraBytes;
+    if (plainBytes > LIMITS.batchBytes)
+      throw tooLarge(topic, plainBytes, `no topic allows more than ${LIMITS.batchBytes}`);
+    for (const limit of this.#learned.get(topic) ?? []) {
+      let bytes = limit.key === BATCH_KEY ? plainBytes : plainBytes - BATCH_HEADER_BYTES;
+      if (limit.compression !== "none") {
+        const { length } = await this.#environment.codecs.compress(limit.compression, content);
+        bytes = Math.ceil(length * COMPRESSION_MARGIN) + extraBytes;
+      }
+      if (bytes > limit.bytes)
+        throw tooLarge(topic, bytes, `its ${limit.key} allows ${limit.bytes}`, limit.key);
     }
-    if (bytes > limit.bytes)
-      throw tooLarge(topic, bytes, `its max.message.bytes allows ${limit.bytes}`);
   }
 }
 
@@ -90,7 +96,7 @@ export function isTooLargeFor(topic: string, error: unknown): boolean {
   return REFUSAL.exec(toOttlaError(error).message)?.[1] === topic;
 }
 
-function tooLarge(topic: string, bytes: number, limit: string): OttlaError {
+function tooLarge(topic: string, bytes: number, limit: string, field = BATCH_KEY): OttlaError {
   const message = `a record for ${topic} takes about ${bytes} bytes, but ${limit}`;
-  return new OttlaError("MESSAGE_TOO_LARGE", message, { field: "max.message.bytes" });
+  return new OttlaError("MESSAGE_TOO_LARGE", message, { field });
 }

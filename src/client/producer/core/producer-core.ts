@@ -162,6 +162,12 @@ const OF_ONE_SCHEDULE: ReadonlySet<string> = new Set([
   "TOPIC_AUTHORIZATION_FAILED",
 ]);
 
+/** Whether only the send at fault may fail, and not the others that share its batch. */
+function concernsOneRecord(topic: string, { code, message }: OttlaError): boolean {
+  if (topic === SCHEDULED_TOPIC) return OF_ONE_SCHEDULE.has(code);
+  return code === "INVALID_RECORD" && message.includes("max.decompressed.message.bytes allows");
+}
+
 export class ProducerCore<Attachment> {
   readonly #options: ProducerCoreOptions;
   readonly #prng: Prng;
@@ -363,13 +369,13 @@ export class ProducerCore<Attachment> {
       }
       this.#retryLater(batch, refusal, false, nowMs);
     } else if (error.code === "MESSAGE_TOO_LARGE" && batch.recordsCount > 1) {
+      // In `__scheduled` it is one record's target that refuses, so smaller batches would not help.
+      if (queue.topic !== SCHEDULED_TOPIC) {
+        queue.batchSizeBytes = Math.max(SMALLEST_BATCH_BYTES, batch.builder.sizeBytes >> 1);
+        queue.capacityHintBytes = Math.min(queue.capacityHintBytes, queue.batchSizeBytes);
+      }
       this.#split(batch);
-    } else if (
-      queue.topic === SCHEDULED_TOPIC &&
-      OF_ONE_SCHEDULE.has(error.code) &&
-      batch.recordsCount > 1
-    ) {
-      // Sends to many topics share this batch, and only the one at fault may fail.
+    } else if (batch.recordsCount > 1 && concernsOneRecord(queue.topic, refusal)) {
       this.#split(batch);
     } else if (refusal.retriable) {
       this.#retryLater(batch, refusal, AMBIGUOUS.has(error.code), nowMs);
@@ -481,7 +487,8 @@ export class ProducerCore<Attachment> {
     // While the in-flight window is full, the batch cannot be sent anyway, so let it fill.
     const waiting = queue.windowCount + queue.retry.length + queue.sealed.length;
     const isCrowded = this.#unsettled.size > CROWDED_BATCHES_COUNT;
-    if (waiting >= (isCrowded ? 1 : this.#options.maxInFlightBatches)) return Number.POSITIVE_INFINITY;
+    if (waiting >= (isCrowded ? 1 : this.#options.maxInFlightBatches))
+      return Number.POSITIVE_INFINITY;
     const dueMs = batch.place.createdMs + this.#options.lingerMs;
     const due = nowMs >= dueMs || pressed || (this.#options.sendWhenIdle && queue.isIdle);
     if (!due) return dueMs;
@@ -665,15 +672,10 @@ export class ProducerCore<Attachment> {
     }
   }
 
-  /** The batch is larger than the topic's `max.message.bytes`: two halves take its sequences. */
+  /** Replaces a refused batch with two halves, which take its sequences. */
   #split(batch: ProducerBatch<Attachment>): void {
     const { queue } = batch;
     queue.remove(batch);
-    // In `__scheduled` it is one record's target that refuses, so smaller batches would not help.
-    if (queue.topic !== SCHEDULED_TOPIC) {
-      queue.batchSizeBytes = Math.max(SMALLEST_BATCH_BYTES, batch.builder.sizeBytes >> 1);
-      queue.capacityHintBytes = Math.min(queue.capacityHintBytes, queue.batchSizeBytes);
-    }
     let sequence = batch.baseSequence;
     for (const half of batch.split()) {
       if (sequence >= 0) {

@@ -14,10 +14,12 @@ import {
   afterRestore,
   checkChanges,
   configIn,
+  dependsOnLevel,
   inheritedValue,
   pinsOf,
   RETENTION_KEYS,
   type Settings,
+  storableAt,
 } from "./core/topic-settings.ts";
 import type { RestoreTarget } from "./target.ts";
 
@@ -56,13 +58,18 @@ export async function configureTopics(
   const effective = new Map<string, TopicConfig>();
   const outdated: string[] = [];
   const notes: [string, string][] = [];
-  const topics = options.topics.map((topic) => {
+  const pins = options.topics.map((topic) => {
+    const { replicationFactor } = checked.get(topic.name)!;
+    return pinsOf(point, topic, { brokers, replicationFactor });
+  });
+  const metadataVersion = pins.some(dependsOnLevel) ? await target.metadataVersion() : 0;
+  const topics = options.topics.map((topic, index) => {
     const { name } = topic;
     const { replicationFactor, topicId } = checked.get(name)!;
     const isOfUsers =
       isSingle || !(name === SCHEMAS_TOPIC || isInternalTopic(name, point.image.metadataVersion));
     const changes = isOfUsers ? options.changes : {};
-    const { pinned, refused } = pinsOf(point, topic, { brokers, replicationFactor });
+    const { pinned, refused } = storableAt(pins[index]!, metadataVersion);
     const own = described.topics.get(name) ?? { ...pinned, ...topic.configs };
     checkChanges(point, { ...topic, configs: own }, changes, brokers[0]);
     const configs = { ...own, ...changes };

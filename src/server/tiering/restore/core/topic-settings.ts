@@ -1,5 +1,6 @@
 /** Gives each restored topic the settings that it had in effect, whatever the target's defaults are. */
 import { TOPIC_CONFIG_KEYS, validateConfigValue } from "../../../../config/definitions.ts";
+import { levelOfKey } from "../../../../config/keys/levels.ts";
 import type { TopicConfig } from "../../../../config/topic-config.ts";
 import {
   type ConfigSources,
@@ -59,7 +60,7 @@ export function inheritedValue(
 export interface Pins {
   /** Inherited values that become the topic's own, because a broker of the target has another default. */
   readonly pinned: Settings;
-  /** One sentence for each such value that no topic can have. */
+  /** One sentence for each such value that no topic of the target can have. */
   readonly refused: readonly string[];
 }
 
@@ -95,6 +96,22 @@ export function pinsOf(
     else pins.refused.push(error.message);
   }
   return pins;
+}
+
+export function dependsOnLevel({ pinned }: Pins): boolean {
+  return Object.keys(pinned).some((key) => levelOfKey(key) > 0);
+}
+
+/** A broker's properties can hold a key that its cluster cannot store yet. Level 0 means unknown. */
+export function storableAt(pins: Pins, metadataVersion: number): Pins {
+  if (metadataVersion === 0) return pins;
+  const pinned: Record<string, string> = {};
+  const refused = [...pins.refused];
+  for (const [key, value] of Object.entries(pins.pinned)) {
+    if (levelOfKey(key) <= metadataVersion) pinned[key] = value;
+    else refused.push(`${key}=${value} needs metadata.version ${levelOfKey(key)}`);
+  }
+  return { pinned, refused };
 }
 
 /** The topic's settings in the target, with the shortest retention that any broker applies. */

@@ -11,6 +11,7 @@ interface Case {
   readonly brokers?: readonly Settings[];
   readonly changes?: Settings;
   readonly replicationFactor?: number;
+  readonly level?: number;
   readonly name?: string;
 }
 
@@ -20,6 +21,7 @@ async function configure({
   brokers = [{}],
   changes = {},
   replicationFactor = 3,
+  level = 11,
   name = "t",
 }: Case) {
   const point = pointOf({
@@ -31,7 +33,7 @@ async function configure({
     topics: new Map(),
   };
   const { notes, topics } = await configureTopics(
-    { describeSettings: async () => described } as never,
+    { describeSettings: async () => described, metadataVersion: async () => level } as never,
     {
       point,
       topics: [{ ...planCluster(point)[0], configs: own }],
@@ -45,6 +47,7 @@ async function configure({
 }
 
 const FOREVER = { "retention.ms": "-1" };
+const LIMITED = { "max.decompressed.message.bytes": "5000" };
 const TIERED = { "remote.storage.enable": "true" };
 const ALL_IN_SYNC = { "min.insync.replicas": "3" };
 
@@ -57,6 +60,8 @@ test.each<[string, Case, Settings, RegExp]>([
     { "cleanup.policy": "delete" },
     /become/,
   ],
+  ["a default of level 11", { inherited: LIMITED }, LIMITED, /become/],
+  ["a target below that level", { inherited: LIMITED, level: 10 }, {}, /needs metadata.version 11/],
   ["a cluster of the same size", { inherited: ALL_IN_SYNC }, ALL_IN_SYNC, /become/],
   [
     "a smaller cluster",

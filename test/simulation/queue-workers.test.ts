@@ -309,9 +309,25 @@ test.each([
   });
 });
 
+async function* relayed<Item>(source: AsyncIterable<Item>): AsyncGenerator<Item> {
+  for await (const item of source) yield item;
+}
+
+test("close gives up a job that awaits it in a loop over generators", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 1);
+    const loop = async () => {
+      for await (const _ of relayed(relayed(queue))) await queue.close();
+      return true;
+    };
+    expect(await Promise.race([loop(), sim.runFor(45_000)])).toBe(true);
+  });
+});
+
 test.each([
   ["the consumer", (queue: QueueConsumer) => queue],
   ["messages()", (queue: QueueConsumer) => queue.messages()],
+  ["a generator", (queue: QueueConsumer) => relayed(queue)],
 ])("close waits for a long job of a loop over %s", async (_, source) => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 1);

@@ -13,13 +13,34 @@ export function isAwaitedBy(name: string): boolean {
  * It is empty if the runtime does not tell.
  */
 export function callersOf(callee: CallableFunction): string[] {
+  return sitesBelow(callee).map(placeOf);
+}
+
+/** Where the function that calls `callee` is defined. If it is a generator, so are those that iterate it. */
+export function loopsOver(callee: CallableFunction): string[] {
+  const sites = sitesBelow(callee);
+  const loops = sites.slice(0, 1);
+  // A built-in `next` lies between a generator and the function that resumes it.
+  for (let at = 2; at < sites.length; at += 2) {
+    const between = sites[at - 1]!;
+    if (between.getFunctionName() !== "next" || between.getFileName()) break;
+    loops.push(sites[at]!);
+  }
+  return loops.map(placeOf);
+}
+
+function sitesBelow(callee: CallableFunction): NodeJS.CallSite[] {
   const sites = stackBelow(callee, (_, all) => all);
   if (!Array.isArray(sites)) return [];
-  return (sites as NodeJS.CallSite[])
-    .filter((site) => "getEnclosingLineNumber" in site)
-    .map((site) =>
-      [site.getFileName(), site.getEnclosingLineNumber(), site.getEnclosingColumnNumber()].join(),
-    );
+  return (sites as NodeJS.CallSite[]).filter((site) => "getEnclosingLineNumber" in site);
+}
+
+function placeOf(site: NodeJS.CallSite): string {
+  return [
+    site.getFileName(),
+    site.getEnclosingLineNumber(),
+    site.getEnclosingColumnNumber(),
+  ].join();
 }
 
 function stackBelow(callee: CallableFunction, format: typeof Error.prepareStackTrace): unknown {

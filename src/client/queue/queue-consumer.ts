@@ -10,7 +10,7 @@ import { abortedError, closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
-import { callersOf, isAwaitedBy, SeparatelyAwaited } from "./awaiters.ts";
+import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
 import type { HeldRecord } from "./core/held-record.ts";
 import { QueueDriver } from "./driver.ts";
 import { frameName, HandlerPool } from "./handler-pool.ts";
@@ -39,8 +39,8 @@ export interface QueueCloseOptions {
 }
 
 interface Loop {
-  /** Where the function with the `for await` is defined. Undefined if `next` is called by hand. */
-  place: string | undefined;
+  /** Where the functions with the `for await` are defined. Empty if `next` is called by hand. */
+  places: readonly string[];
   /** The latest record, until the loop asks for the next. */
   record?: HeldRecord | undefined;
 }
@@ -131,11 +131,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   messages(options: IterationOptions = {}): AsyncIterableIterator<QueueMessage<Key, Value>> {
     checkQueueCall("messages()", options, { signal: true }, this.#settings);
     checkSignal(options.signal);
-    return this.#iterate({ place: undefined }, options.signal);
+    return this.#iterate({ places: [] }, options.signal);
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<QueueMessage<Key, Value>> {
-    return this.#iterate({ place: callersOf(this[Symbol.asyncIterator])[0] }, undefined);
+    return this.#iterate({ places: loopsOver(this[Symbol.asyncIterator]) }, undefined);
   }
 
   #iterate(
@@ -154,13 +154,13 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     // A generator would queue `return` behind a `next` that waits for a message.
     const iterator: AsyncIterableIterator<QueueMessage<Key, Value>> = {
       [Symbol.asyncIterator]: () => {
-        loop.place = callersOf(iterator[Symbol.asyncIterator])[0];
+        loop.places = loopsOver(iterator[Symbol.asyncIterator]);
         return iterator;
       },
       next: async () => {
         if (isDone) return done;
         end ??= this.#begin(iterator, signal);
-        if (loop.place !== undefined) this.#loops.add(loop);
+        if (loop.places.length > 0) this.#loops.add(loop);
         loop.record = undefined;
         const taken = signal?.aborted === true ? undefined : await this.#driver.take(iterator);
         loop.record = taken?.delivery.record;
@@ -242,8 +242,10 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   #isAwaitedByJob(): boolean {
-    const callers = new Set<string | undefined>(callersOf(callersOf));
-    const isLoop = this.#busyLoops().some(({ place }) => callers.has(place));
+    const callers = new Set(callersOf(callersOf));
+    const isLoop = this.#busyLoops().some(({ places }) =>
+      places.some((place) => callers.has(place)),
+    );
     return isLoop || isAwaitedBy(frameName(this.#driver.membership.memberId));
   }
 

@@ -40,7 +40,7 @@ export async function bundleCommand() {
       { name: "grpc-files", transform: { filter: { id: /grpc-js/ }, handler: withGrpcDirectory } },
       {
         name: "reflection",
-        transform: { filter: { id: /x509\.cjs\.js$/ }, handler: withReflection },
+        transform: { filter: { id: /tsyringe.dist.cjs.index\.js$/ }, handler: withReflection },
       },
     ],
   });

@@ -1,7 +1,7 @@
 /** Creates a security directory, and issues and renews the certificates in it. */
 import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, realpathSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import type { BrokerId } from "../../core/model/ids.ts";
 import {
   createFiles,
@@ -111,6 +111,11 @@ export async function issueClient(
 ): Promise<Issued> {
   const authority = readAuthority(directory);
   const files = clientFiles(directory, name);
+  const owner = existsSync(files.cert) ? basename(realpathSync.native(dirname(files.cert))) : name;
+  if (owner !== name && owner.toLowerCase() === name.toLowerCase()) {
+    const problem = `${name} would share the files of ${owner}, because the file system ignores case`;
+    throw refusal(`${problem}; use a name that differs in more than case`, "name");
+  }
   if (isRenewal !== existsSync(files.cert)) {
     throw refusal(
       isRenewal

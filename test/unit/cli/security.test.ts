@@ -1,14 +1,6 @@
 /** `ottla security`, which needs no cluster. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import {
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -110,6 +102,15 @@ describe("ottla security", () => {
       before.subjectAltName,
       authority.validTo,
     ]);
+  });
+
+  it("keeps the certificate of a name that differs only in case", async () => {
+    await issueClient(directory, "carol", { days: 1, isRenewal: false });
+    const alias = join(directory, "clients", "Carol");
+    if (!existsSync(alias)) symlinkSync("carol", alias);
+    const renewed = issueClient(directory, "Carol", { days: 1, isRenewal: true });
+    await expect(renewed).rejects.toThrow("Carol would share the files of carol");
+    expect(certificateAt("clients/carol/tls.crt").subject).toBe("CN=carol");
   });
 
   it("issues a client certificate once, which cannot serve as a broker's", async () => {

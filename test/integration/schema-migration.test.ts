@@ -250,6 +250,14 @@ describe("an imported schema with a fault", () => {
     }
   });
 
+  it("can be referred to by a new schema that does not use the missing part", async () => {
+    const load = proto('import "Unit"; message Load { Row row = 1; }');
+    await source.register("uses-hinted", { ...load, ...to("hinted") });
+    await source.register("uses-stale", { ...json({ items: { $ref: "Unit" } }), ...to("stale") });
+    const broken = { ...json({ items: { $ref: "Unit#/definitions/old" } }), ...to("stale") };
+    await expect(source.register("new", broken)).rejects.toThrow("#/removed");
+  });
+
   it("becomes complete when its reference arrives", async () => {
     const early = avro(USES_UNIT, to("late"));
     await imported("early", early, 120);

@@ -74,7 +74,7 @@ export function parseJsonSchema(
     draft,
     root,
     patterns: parser.patterns,
-    unresolved: [...parser.unresolved.values()],
+    unresolved: parser.faults(),
   };
 }
 
@@ -85,6 +85,8 @@ class Parser {
   /** Documents, `$id`s and anchors by address. */
   readonly #resources = new Map<string, Resource>();
   readonly #nodes = new Map<unknown, Node>();
+  /** The nodes that are not in a reference. */
+  readonly #own: Node[] = [];
   readonly #links: (() => void)[] = [];
 
   document(name: string, text: string): { draft: Draft; root: Node } {
@@ -115,6 +117,18 @@ class Parser {
     }
   }
 
+  /** The `$ref`s that lead nowhere, except in the unused parts of references. */
+  faults(): SchemaError[] {
+    if (this.unresolved.size === 0) return [];
+    const used = new Set<unknown>(this.#own);
+    for (const part of used) {
+      if (typeof part === "function") used.add(part());
+      else if (typeof part === "object" && part !== null && !this.unresolved.has(part as Node))
+        for (const child of Object.values(part)) used.add(child);
+    }
+    return [...this.unresolved].filter(([node]) => used.has(node)).map(([, error]) => error);
+  }
+
   #node(json: unknown, outer: Place): Node {
     if (typeof json === "boolean") return json;
     if (!isObject(json)) {
@@ -128,6 +142,7 @@ class Parser {
     if (known !== undefined) return known;
     const node: JsonObject = {};
     this.#nodes.set(json, node);
+    if (outer.path.startsWith("#")) this.#own.push(node);
     const place = this.#register(json, outer);
     const child = (value: unknown, ...steps: (string | number)[]): Node =>
       this.#node(value, { ...place, path: [place.path, ...steps].join("/") });

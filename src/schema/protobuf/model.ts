@@ -9,7 +9,7 @@ export interface ProtobufSchema {
   readonly registry: FileRegistry;
   /** Type names as the text spells them, by the field or method that uses them. */
   readonly spellings: ReadonlyMap<object, readonly string[]>;
-  /** The unknown imports. The schema uses no type of theirs. */
+  /** The file's own unknown imports. The schema uses no type of theirs. */
   readonly unresolved: readonly SchemaError[];
 }
 

@@ -17,12 +17,12 @@ export function parseProtobuf(
   references: readonly ResolvedReference[],
 ): ProtobufSchema {
   const loader = new Loader(new Map(references.map(({ name, schema }) => [name, schema])));
-  const { linker, unresolved } = loader;
+  const { linker, unresolved, unresolvedInReferences } = loader;
   try {
     loader.load(MAIN_FILE, text);
   } catch (thrown) {
     // An unknown import is the likely cause of an undefined type.
-    throw unresolved[0] ?? thrown;
+    throw unresolved[0] ?? unresolvedInReferences[0] ?? thrown;
   }
   const registry = loader.registry();
   return { registry, file: registry.getFile(MAIN_FILE)!, spellings: linker.spellings, unresolved };
@@ -31,6 +31,8 @@ export function parseProtobuf(
 class Loader {
   readonly linker = new Linker();
   readonly unresolved: SchemaError[] = [];
+  /** They are no fault of the main file, whose author cannot change a registered reference. */
+  readonly unresolvedInReferences: SchemaError[] = [];
   readonly #references: ReadonlyMap<string, string>;
   /** Each file comes after its imports. */
   readonly #files = new Map<string, FileDescriptorProto>();
@@ -93,8 +95,9 @@ class Loader {
         this.#files.set(name, wellKnown);
       } else if (source !== undefined) inReference(name, () => this.load(name, source));
       else {
-        const place = proto.name === MAIN_FILE ? "" : `of the reference ${proto.name} `;
-        this.unresolved.push(
+        const isOwn = proto.name === MAIN_FILE;
+        const place = isOwn ? "" : `of the reference ${proto.name} `;
+        (isOwn ? this.unresolved : this.unresolvedInReferences).push(
           refusal(`${place}is unknown; register that file, and add a reference with this name`),
         );
         this.load(name, 'syntax = "proto3";');

@@ -8,12 +8,12 @@
 import { existsSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { openFilesBudget } from "../../src/adapters/system/open-files.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { concatBytes, writeInt32 } from "../../src/core/base/bytes.ts";
 import { encodeRequest } from "../../src/core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { LIMITS } from "../../src/core/model/limits.ts";
-import { connectionsBound } from "../../src/main/descriptors.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { rawBatch } from "../../tools/support/raw-client.ts";
@@ -24,7 +24,7 @@ const HONEST_COUNT = 8;
 /** As many as the broker takes beside the honest ones: it inherits the limit of this process. */
 const SLOW_COUNT = Math.min(
   Number(process.env["SLOW_CLIENTS"] ?? 600),
-  connectionsBound() - 2 * HONEST_COUNT,
+  openFilesBudget().connectionsCount - 2 * HONEST_COUNT,
 );
 /** Longer than the others' deadline, so that each comes to its own. */
 const IDLE_MS = LIMITS.slowReaderMs + 5_000;

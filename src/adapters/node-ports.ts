@@ -3,8 +3,8 @@
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
 import type { BrokerId } from "../core/model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
-import { FairTurns } from "../server/scheduling/fair-turns.ts";
-import { MemoryBudget } from "../server/scheduling/memory-budget.ts";
+import { FairTurns } from "../server/concurrency/fair-turns.ts";
+import { MemoryBudget } from "../server/concurrency/memory-budget.ts";
 import { missingNativePackages } from "./codecs/codec-packages.ts";
 import { createNativeCodecs } from "./codecs/native-codecs.ts";
 import { ThreadedZstd } from "./codecs/threaded-zstd.ts";

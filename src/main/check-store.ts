@@ -1,7 +1,7 @@
 /** Opens a broker's object store, and finds a wrong URL, key or bucket before anything is stored. */
 import { openObjectStore } from "../adapters/object-store/open-object-store.ts";
-import type { BrokerConfig } from "../config/broker-config.ts";
-import { STORE_URL } from "../config/remote/store-url.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
+import { STORE_URL } from "../core/config/remote/store-url.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { Ports } from "../ports/ports.ts";

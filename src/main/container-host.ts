@@ -4,9 +4,9 @@
  * In the image the broker then advertises the container's host name, as Kafka does.
  */
 import { hostname } from "node:os";
-import type { BrokerConfig } from "../config/broker-config.ts";
-import { splitList } from "../config/definitions.ts";
-import { isLoopback } from "../config/quorum-bootstrap.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
+import { splitList } from "../core/config/definitions.ts";
+import { isLoopback } from "../core/config/quorum-bootstrap.ts";
 import { thisHost } from "./data-location.ts";
 
 /** `container` is the host name, or null outside the image. */

@@ -5,8 +5,8 @@
  */
 import { access, readFile } from "node:fs/promises";
 import { posix } from "node:path";
-import type { BrokerConfig } from "../config/broker-config.ts";
-import type { ConfigWarning, WarnedConfig } from "../config/warnings.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
+import type { ConfigWarning, WarnedConfig } from "../core/config/warnings.ts";
 import { IN_IMAGE } from "./environment.ts";
 import { formatLogDirs, pathOfLogDir } from "./log-dirs.ts";
 

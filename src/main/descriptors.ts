@@ -2,7 +2,7 @@
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { Socket } from "node:net";
-import type { Listener } from "../config/broker-config.ts";
+import type { Listener } from "../core/config/broker-config.ts";
 
 /** HTTP listeners may exceed the bound by this many, so that a full broker answers health checks. */
 const HEALTH_CHECKS_COUNT = 16;

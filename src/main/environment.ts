@@ -9,9 +9,9 @@ import {
   isOpenKey,
   nearestOf,
   validateConfigValue,
-} from "../config/definitions.ts";
-import { protectionOf } from "../config/protection.ts";
-import { mayHoldSecret, quoteValue } from "../config/secrets.ts";
+} from "../core/config/definitions.ts";
+import { protectionOf } from "../core/config/protection.ts";
+import { mayHoldSecret, quoteValue } from "../core/config/secrets.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { JAAS_FILE_PROPERTY, JAVA_OPTIONS } from "./jaas-file.ts";
 

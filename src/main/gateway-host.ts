@@ -5,12 +5,12 @@
 import { ForwardedCalls } from "../api/grpc/forwarded-calls.ts";
 import type { Gateway } from "../api/services/gateway/gateway.ts";
 import type { Registry } from "../api/services/registry/registry.ts";
-import type { BrokerConfig } from "../config/broker-config.ts";
 import { assert } from "../core/base/assert.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
 import type { PeerHandlers, PeerNetwork } from "../ports/peer-network.ts";
 import type { Ports } from "../ports/ports.ts";
 import type { Broker } from "../server/broker/broker.ts";
-import type { Caller } from "../server/broker/caller.ts";
+import type { Caller } from "../server/operations/caller.ts";
 
 export class GatewayHost {
   /** The network for the broker: its listener also accepts the gateway channel. */

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import type { BrokerConfig, Listener } from "../config/broker-config.ts";
+import type { BrokerConfig, Listener } from "../core/config/broker-config.ts";
 
 /**
  * Gives a standalone broker's internal listener a free port if it has port 0. The broker connects to

@@ -1,7 +1,7 @@
 /** The JAAS file that `KAFKA_OPTS` names, in which Kafka's examples define their PLAIN users. */
 import { readFile } from "node:fs/promises";
-import type { JaasFile } from "../config/security/jaas.ts";
 import { savedText } from "../core/base/saved-text.ts";
+import type { JaasFile } from "../core/config/security/jaas.ts";
 import { OttlaError } from "../core/model/errors.ts";
 
 export const JAVA_OPTIONS = "KAFKA_OPTS";

@@ -2,10 +2,10 @@
 import type { GrpcPeerNetwork } from "../adapters/peers/grpc-peer-network.ts";
 import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import type { TlsPorts } from "../adapters/tls/credentials.ts";
-import type { BrokerConfig } from "../config/broker-config.ts";
-import { interBrokerSettingsOf } from "../config/security/inter-broker-config.ts";
-import { tlsSettingsOf } from "../config/security/tls-config.ts";
 import { assert } from "../core/base/assert.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
+import { interBrokerSettingsOf } from "../core/config/security/inter-broker-config.ts";
+import { tlsSettingsOf } from "../core/config/security/tls-config.ts";
 
 const ALPN = { PLAINTEXT: undefined, GRPC: "h2", HTTP: "http/1.1" } as const;
 

@@ -1,20 +1,20 @@
 /** Builds a broker's `Authenticator` from its configuration. */
 import { readFile } from "node:fs/promises";
 import { NODE_HASHES } from "../adapters/login/node-hashes.ts";
-import type { BrokerConfig, Listener } from "../config/broker-config.ts";
-import { adminPasswordFileOf } from "../config/security/access-config.ts";
-import { usersOfJaasFile } from "../config/security/jaas.ts";
+import { onlyLine, savedText } from "../core/base/saved-text.ts";
+import type { BrokerConfig, Listener } from "../core/config/broker-config.ts";
+import { adminPasswordFileOf } from "../core/config/security/access-config.ts";
+import { usersOfJaasFile } from "../core/config/security/jaas.ts";
 import {
   type LoginSettings,
   loginSettingsOf,
   type OAuthSettings,
-} from "../config/security/login-config.ts";
-import { onlyLine, savedText } from "../core/base/saved-text.ts";
+} from "../core/config/security/login-config.ts";
 import { OttlaError } from "../core/model/errors.ts";
 import type { TokenVerifier } from "../ports/login-crypto.ts";
 import type { Ports } from "../ports/ports.ts";
-import { Authenticator, type AuthenticatorOptions } from "../server/broker/login/authenticator.ts";
-import { LOGIN_OUTCOMES } from "../server/broker/login/listener-login.ts";
+import { Authenticator, type AuthenticatorOptions } from "../server/access/login/authenticator.ts";
+import { LOGIN_OUTCOMES } from "../server/access/login/listener-login.ts";
 import { readJaasFile } from "./jaas-file.ts";
 
 /**

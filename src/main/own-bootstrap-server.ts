@@ -5,13 +5,13 @@
  */
 import { lookup } from "node:dns/promises";
 import { networkInterfaces } from "node:os";
-import type { BrokerConfig } from "../config/broker-config.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
 import {
   asOnlyVoter,
   isLoopback,
   isOwnServer,
   mayBeController,
-} from "../config/quorum-bootstrap.ts";
+} from "../core/config/quorum-bootstrap.ts";
 
 export interface HostAddresses {
   /** Empty if the name does not resolve. */

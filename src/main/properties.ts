@@ -3,7 +3,7 @@
  * this refuses a line with a key and no separator. No message repeats text that may be a secret.
  */
 import { isUtf8 } from "node:buffer";
-import { mayHoldSecret } from "../config/secrets.ts";
+import { mayHoldSecret } from "../core/config/secrets.ts";
 import { OttlaError } from "../core/model/errors.ts";
 
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };

@@ -3,15 +3,11 @@
 import { UntouchedStores } from "../adapters/leveldb/untouched-stores.ts";
 import { createNodePorts } from "../adapters/node-ports.ts";
 import { openObjectStore } from "../adapters/object-store/open-object-store.ts";
-import type { BrokerConfig } from "../config/broker-config.ts";
-import { STORE_URL } from "../config/remote/store-url.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
+import { STORE_URL } from "../core/config/remote/store-url.ts";
 import type { BrokerId } from "../core/model/ids.ts";
-import {
-  executeRecovery,
-  planRecovery,
-  type RecoveryPlan,
-} from "../server/broker/recovery/recovery.ts";
-import { directoriesOf } from "../server/broker/recovery/stored-metadata.ts";
+import { executeRecovery, planRecovery, type RecoveryPlan } from "../server/recovery/recovery.ts";
+import { directoriesOf } from "../server/recovery/stored-metadata.ts";
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import { loadTls } from "./listener-tls.ts";
 

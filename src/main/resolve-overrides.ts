@@ -1,9 +1,9 @@
 /** Resolves the hosts of `max.connections.per.ip.overrides` once at start, as Kafka does. */
 import { lookup } from "node:dns/promises";
 import { isIP, isIPv6, SocketAddress } from "node:net";
-import type { BrokerConfig } from "../config/broker-config.ts";
-import { connectionOverrides } from "../config/connection-overrides.ts";
-import type { ConfigWarning, WarnedConfig } from "../config/warnings.ts";
+import type { BrokerConfig } from "../core/config/broker-config.ts";
+import { connectionOverrides } from "../core/config/connection-overrides.ts";
+import type { ConfigWarning, WarnedConfig } from "../core/config/warnings.ts";
 
 type Resolver = (host: string) => Promise<readonly string[]>;
 

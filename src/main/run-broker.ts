@@ -18,16 +18,19 @@ import type { ApiContext } from "../api/http/exchange.ts";
 import { HTTP_LIMITS } from "../api/http/limits.ts";
 import { startHttpServer } from "../api/http/server.ts";
 import { KafkaServer } from "../api/kafka/server.ts";
-import type { BrokerConfig, Listener } from "../config/broker-config.ts";
-import { httpApisOf } from "../config/http-config.ts";
-import { auditSettingsOf } from "../config/security/access-config.ts";
-import { aclBypassOf, checkPeerAuthentication } from "../config/security/peer-authentication.ts";
-import { configNumber } from "../config/values.ts";
+import type { BrokerConfig, Listener } from "../core/config/broker-config.ts";
+import { httpApisOf } from "../core/config/http-config.ts";
+import { auditSettingsOf } from "../core/config/security/access-config.ts";
+import {
+  aclBypassOf,
+  checkPeerAuthentication,
+} from "../core/config/security/peer-authentication.ts";
+import { configNumber } from "../core/config/values.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
+import { type Authenticator, loginOf } from "../server/access/login/authenticator.ts";
 import { Broker } from "../server/broker/broker.ts";
-import { type Authenticator, loginOf } from "../server/broker/login/authenticator.ts";
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
 import { openCheckedStore } from "./check-store.ts";

@@ -4,9 +4,9 @@ import type { BrokerAddress } from "../../src/client/cluster/core/metadata-cache
 import type { ProduceRequest, ProduceResponse } from "../../src/client/cluster/messages.ts";
 import type { Transport } from "../../src/client/cluster/transport.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
-import type { ListenerApi } from "../../src/server/broker/broker-api.ts";
-import type { FetchSink } from "../../src/server/broker/fetch/fetch-api.ts";
-import type { ProduceOne } from "../../src/server/broker/produce/produce-api.ts";
+import type { ListenerApi } from "../../src/server/access/broker-api.ts";
+import type { FetchSink } from "../../src/server/operations/fetch/fetch-api.ts";
+import type { ProduceOne } from "../../src/server/operations/produce/produce-api.ts";
 import { fakeBroker } from "../unit/api/listener-fixture.ts";
 
 export interface ClientTransportSubject {

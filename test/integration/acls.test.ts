@@ -9,7 +9,7 @@ import { Admin } from "../../src/client/index.ts";
 import { ottla } from "../../src/gen/ottla.js";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { metadataApplied } from "../support/metadata-applied.ts";
-import { aclOf } from "../unit/server/broker/guard/guard-fixture.ts";
+import { aclOf } from "../unit/server/access/guard/guard-fixture.ts";
 
 const PASSWORD = "a long enough password";
 const SCHEMA = { schema: '"string"' };

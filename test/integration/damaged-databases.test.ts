@@ -8,7 +8,7 @@ import { nodeFiles } from "../../src/adapters/disk/node-files.ts";
 import { levelStores } from "../../src/adapters/leveldb/level-stores.ts";
 import { systemClock } from "../../src/adapters/system/system-clock.ts";
 import { systemTimers } from "../../src/adapters/system/system-timers.ts";
-import type { TopicConfig } from "../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../src/core/config/topic-config.ts";
 import { JOURNAL_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
 import type { Ports } from "../../src/ports/ports.ts";
 import type { PartitionLog, ReplicaName } from "../../src/server/storage/log-api.ts";

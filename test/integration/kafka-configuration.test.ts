@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { BROKER_CONFIG_KEYS } from "../../src/config/definitions.ts";
+import { BROKER_CONFIG_KEYS } from "../../src/core/config/definitions.ts";
 import { BrokerProcess } from "../../src/main/broker-process.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
 

@@ -1,7 +1,7 @@
-/** The requests of no-rights.test.ts that test/unit/server/broker/guard/request-cases.ts does not have. */
+/** The requests of no-rights.test.ts that test/unit/server/access/guard/request-cases.ts does not have. */
 import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
 import { makeBatch } from "../support/storage.ts";
-import { GRPC_CASES } from "../unit/server/broker/guard/request-cases.ts";
+import { GRPC_CASES } from "../unit/server/access/guard/request-cases.ts";
 
 const batch = makeBatch({ baseOffset: 0 }).bytes;
 

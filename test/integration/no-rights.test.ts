@@ -16,20 +16,20 @@ import { ROUTES as PROXY_ROUTES } from "../../src/api/http/rest-proxy/api.ts";
 import { ROUTES as API_ROUTES } from "../../src/api/http/v1/api.ts";
 import { HANDLERS } from "../../src/api/kafka/handlers/all.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { HTTP_APIS } from "../../src/config/http-config.ts";
+import { HTTP_APIS } from "../../src/core/config/http-config.ts";
 import type { ApiName } from "../../src/core/kafka-wire/api-keys.ts";
 import { BrokerProcess } from "../../src/main/broker-process.ts";
 import { freePorts } from "../../src/main/local-cluster.ts";
 import { LoggedInClient } from "../../tools/differential/logged-in-client.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { type TestAuthority, testAuthority, writeCertificate } from "../support/certificates.ts";
-import { aclOf } from "../unit/server/broker/guard/guard-fixture.ts";
+import { aclOf } from "../unit/server/access/guard/guard-fixture.ts";
 import {
   denialsIn,
   GRPC_CASES,
   KAFKA_CASES,
   LOGIN_APIS,
-} from "../unit/server/broker/guard/request-cases.ts";
+} from "../unit/server/access/guard/request-cases.ts";
 import {
   GRPC_LISTINGS,
   grpcStreamCases,

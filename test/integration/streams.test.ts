@@ -25,7 +25,7 @@ import {
 } from "../../src/streams/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { metadataApplied } from "../support/metadata-applied.ts";
-import { aclOf } from "../unit/server/broker/guard/guard-fixture.ts";
+import { aclOf } from "../unit/server/access/guard/guard-fixture.ts";
 
 const numbers = (name: string) => topic(name, { key: codecs.string, value: codecs.json<number>() });
 const KEYS = [..."abcdefgh"];

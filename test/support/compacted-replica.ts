@@ -1,6 +1,6 @@
 /** A replica of a compacted log on a simulated machine of its own, with its log cleaner running. */
 import { expect } from "vitest";
-import type { TopicConfig } from "../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../src/core/config/topic-config.ts";
 import type { Offset } from "../../src/core/model/ids.ts";
 import { DEFAULT_LOG_CLEANER_CONFIG } from "../../src/server/storage/cleaner/log-cleaner.ts";
 import type { PartitionLog, ReplicaName } from "../../src/server/storage/log-api.ts";

@@ -1,10 +1,10 @@
 /** In-memory brokers with voters 1, 2 and 3, and what an operator does to them after a disaster. */
 import { expect } from "vitest";
-import { parseBrokerConfig } from "../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../src/core/config/parse-broker-config.ts";
 import { topicByName } from "../../src/core/metadata/image.ts";
 import type { PartitionState } from "../../src/core/metadata/records.ts";
-import { planRecovery, type RecoveryPlan } from "../../src/server/broker/recovery/recovery.ts";
-import { replaceStoredMetadata } from "../../src/server/broker/recovery/stored-metadata.ts";
+import { planRecovery, type RecoveryPlan } from "../../src/server/recovery/recovery.ts";
+import { replaceStoredMetadata } from "../../src/server/recovery/stored-metadata.ts";
 import { copyOnDisk } from "../../tools/support/copy-on-disk.ts";
 import { MemoryBrokers, type Settings } from "./memory-brokers.ts";
 import { makeBatch } from "./storage.ts";

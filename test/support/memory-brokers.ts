@@ -1,6 +1,6 @@
 /** Whole brokers on simulated machines `node-<id>` that share a network and a virtual clock. */
 import { expect } from "vitest";
-import { parseBrokerConfig } from "../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../src/core/config/parse-broker-config.ts";
 import { Broker } from "../../src/server/broker/broker.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../tools/support/memory-ports.ts";
 

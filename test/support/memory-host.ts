@@ -13,7 +13,7 @@ import type { SlotFile } from "../../src/ports/files.ts";
 import type { Entry, KeyValueStore } from "../../src/ports/key-value-store.ts";
 import type { PeerAddress, PeerStream } from "../../src/ports/peer-network.ts";
 import type { Ports } from "../../src/ports/ports.ts";
-import { MemoryBudget } from "../../src/server/scheduling/memory-budget.ts";
+import { MemoryBudget } from "../../src/server/concurrency/memory-budget.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, index) => {

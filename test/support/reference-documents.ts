@@ -6,11 +6,11 @@ import {
   describeAllowed,
   GROUP_CONFIG_KEYS,
   TOPIC_CONFIG_KEYS,
-} from "../../src/config/definitions.ts";
-import { consequenceOf } from "../../src/config/keys/consequences.ts";
-import { DEFAULT_DIFFERENCES } from "../../src/config/keys/default-differences.ts";
-import { PROTECTION_KEYS } from "../../src/config/protection.ts";
-import { DORMANT_TIERING } from "../../src/config/values.ts";
+} from "../../src/core/config/definitions.ts";
+import { consequenceOf } from "../../src/core/config/keys/consequences.ts";
+import { DEFAULT_DIFFERENCES } from "../../src/core/config/keys/default-differences.ts";
+import { PROTECTION_KEYS } from "../../src/core/config/protection.ts";
+import { DORMANT_TIERING } from "../../src/core/config/values.ts";
 import { ERRORS } from "../../src/core/model/errors.ts";
 
 /** A broker setting belongs to the first subject that matches its name. */

@@ -1,6 +1,6 @@
 /** Batches and configurations for tests of partition logs. */
 
-import type { TopicConfig } from "../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../src/core/config/topic-config.ts";
 import type { LeaderEpoch, Offset } from "../../src/core/model/ids.ts";
 import { type Batch, placeBatch, splitBatches } from "../../src/core/record/batch.ts";
 import { BatchBuilder } from "../../src/core/record/records.ts";

@@ -28,6 +28,6 @@ it("the source and the tools have no import cycle", () => {
       .filter(({ target }) => target.startsWith("."))
       .map(({ target }) => join(dirname(file), target));
   const graph = new Map(files.map((file) => [file, targetsOf(file)]));
-  expect(graph.get("src/server/broker/broker.ts")).toContain("src/server/broker/lifecycle.ts");
+  expect(graph.get("src/server/broker/broker.ts")).toContain("src/server/lifecycle/lifecycle.ts");
   expect(cyclesOf(graph)).toEqual([]);
 });

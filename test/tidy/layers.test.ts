@@ -14,12 +14,14 @@ function layer(modules: string, outside = "") {
 const within = (folder: string) => (names: string) => names.replace(/\S+/g, `${folder}/$&`);
 const [core, server, services] = ["core", "server", "api/services"].map(within);
 
-const COMMON = `${core("base model security")} config`;
-const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition queue tier")}`;
-const DATA = `${PURE} ports ${server("scheduling storage")}`;
-const BROKER = `${DATA} ${server("quorum replication controller coordinator tiering broker")}`;
+const COMMON = core("base model config security");
+const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition queue schedule tier")}`;
+const DATA = `${PURE} ports ${server("concurrency storage")}`;
+/** What queues, schedules, backup and recovery build on. None of the four imports another. */
+const NODE = `${DATA} ${server("quorum replication coordinator tiering links operations lifecycle")}`;
+const BROKER = `${NODE} ${server("controller queues schedules backup recovery access broker")}`;
 const PROCESS = `${BROKER} adapters api/kafka ${services("gateway registry")} api/grpc api/http`;
-const API = `${COMMON} ${core("record metadata group transaction share-partition")} ports server/broker`;
+const API = `${COMMON} ${core("record metadata group transaction share-partition")} ports ${server("operations queues schedules backup access")}`;
 /** The SDK is also a package of its own, which must not contain a broker's adapters. */
 const CLIENT_ADAPTERS = "adapters/codecs adapters/system adapters/tls";
 const GRPC = "node: @grpc/grpc-js protobufjs";
@@ -29,7 +31,7 @@ const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
 const LAYERS = {
   "core/base": layer(""),
   "core/model": layer("core/base"),
-  config: layer(core("base model")),
+  "core/config": layer(core("base model")),
   "core/security": layer(core("base model")),
   "core/record": layer(COMMON),
   "core/raft": layer(COMMON),
@@ -41,20 +43,33 @@ const LAYERS = {
   "core/transaction": layer(`${COMMON} ${core("kafka-wire coordinator")}`),
   "core/share-partition": layer(COMMON),
   "core/queue": layer(`${COMMON} ${core("metadata group share-partition")}`),
+  "core/schedule": layer(`${COMMON} ${core("record metadata")}`),
   "core/tier": layer(`${COMMON} ${core("record metadata replica")}`),
   "core/registry": layer(core("base model")),
   ports: layer(`${COMMON} ${core("record raft metadata replica queue tier")}`),
-  "server/scheduling": layer("core/model ports"),
-  "server/storage": layer(`${COMMON} ${core("record raft replica queue")} ports server/scheduling`),
+  "server/concurrency": layer("core/model ports"),
+  "server/storage": layer(
+    `${COMMON} ${core("record raft replica queue")} ports server/concurrency`,
+  ),
   "server/quorum": layer(DATA),
   "server/replication": layer(DATA),
-  "server/controller": layer(`${COMMON} core/metadata ports ${server("scheduling quorum")}`),
+  "server/controller": layer(`${COMMON} core/metadata ports ${server("concurrency quorum")}`),
   "server/coordinator": layer(`${DATA} server/replication`),
-  "server/tiering": layer(`${DATA} core/registry server/replication`),
-  "server/broker": layer(`${DATA} ${server("quorum replication controller coordinator tiering")}`),
+  "server/tiering": layer(`${DATA} server/replication`),
+  "server/links": layer(`${COMMON} core/metadata ports`),
+  "server/operations": layer(`${DATA} ${server("quorum replication coordinator tiering links")}`),
+  "server/lifecycle": layer(
+    `${DATA} ${server("quorum replication controller coordinator tiering operations")}`,
+  ),
+  "server/queues": layer(NODE),
+  "server/schedules": layer(NODE),
+  "server/backup": layer(`${NODE} core/registry`),
+  "server/recovery": layer(NODE),
+  "server/access": layer(`${DATA} ${server("coordinator operations queues schedules backup")}`),
+  "server/broker": layer(`${NODE} ${server("controller queues schedules backup access")}`),
   "adapters/grpc": layer(COMMON, GRPC),
   adapters: layer(
-    `${COMMON} ${core("record raft metadata replica queue")} ports server/scheduling adapters/grpc gen`,
+    `${COMMON} ${core("record raft metadata replica queue")} ports server/concurrency adapters/grpc gen`,
     `${GRPC} ${CODECS} classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose`,
   ),
   schema: layer(
@@ -70,19 +85,19 @@ const LAYERS = {
     `${COMMON} ${core("record kafka-wire group")} ports adapters client client/schema`,
     "node:",
   ),
-  "api/kafka": layer(`${API} server/scheduling core/kafka-wire`),
+  "api/kafka": layer(`${API} server/concurrency core/kafka-wire`),
   "api/services/inspect": layer(`${COMMON} client`, "node:buffer"),
   "api/services/gateway": layer(
-    `${API} server/scheduling adapters gen client`,
+    `${API} server/concurrency adapters gen client`,
     "node: @marcbachmann/cel-js lossless-json",
   ),
   "api/services/registry": layer(`${API} core/registry schema api/services/gateway`, "node:crypto"),
   "api/grpc": layer(
-    `${API} server/scheduling adapters/grpc gen client api/services/gateway`,
+    `${API} server/concurrency adapters/grpc gen client api/services/gateway`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
   "api/http": layer(
-    `${API} core/registry server/scheduling adapters schema client ${services("inspect gateway registry")}`,
+    `${API} core/registry server/concurrency adapters schema client ${services("inspect gateway registry")}`,
     "node: zod",
   ),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
@@ -99,7 +114,7 @@ const LAYERS = {
 
 /** A file's path says what it may do. A folder named `core` is pure wherever it is. */
 function kindOf(path: string): "pure" | "host" | "edge" {
-  if (/\/core\/|^src\/config\//.test(path)) return "pure";
+  if (path.includes("/core/")) return "pure";
   return /^src\/(?:ports|server|api\/kafka)\//.test(path) ? "host" : "edge";
 }
 

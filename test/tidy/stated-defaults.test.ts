@@ -5,7 +5,7 @@ import {
   type ConfigDefinition,
   GROUP_CONFIG_KEYS,
   TOPIC_CONFIG_KEYS,
-} from "../../src/config/definitions.ts";
+} from "../../src/core/config/definitions.ts";
 import { filesBelow, textOf } from "./source-files.ts";
 
 const PAGES = ["README.md", "ARCHITECTURE.md", ...filesBelow("docs", ".md")].filter(

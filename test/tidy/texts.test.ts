@@ -9,8 +9,8 @@ import {
   BROKER_CONFIG_KEYS,
   GROUP_CONFIG_KEYS,
   TOPIC_CONFIG_KEYS,
-} from "../../src/config/definitions.ts";
-import { PROTECTION_KEYS } from "../../src/config/protection.ts";
+} from "../../src/core/config/definitions.ts";
+import { PROTECTION_KEYS } from "../../src/core/config/protection.ts";
 import { API_NAMES } from "../../src/core/kafka-wire/api-keys.ts";
 import { ERRORS } from "../../src/core/model/errors.ts";
 import { renderConfigDocument, renderErrorDocument } from "../support/reference-documents.ts";

@@ -7,9 +7,9 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { KafkaServer } from "../../src/api/kafka/server.ts";
-import { parseBrokerConfig } from "../../src/config/parse-broker-config.ts";
 import { concatBytes, readInt32, writeInt32 } from "../../src/core/base/bytes.ts";
 import { Prng } from "../../src/core/base/prng.ts";
+import { parseBrokerConfig } from "../../src/core/config/parse-broker-config.ts";
 import { APIS } from "../../src/core/kafka-wire/api-keys.ts";
 import {
   decodeRequestHeader,

@@ -1,4 +1,4 @@
-import { Semaphore } from "../../server/scheduling/semaphore.ts";
+import { Semaphore } from "../../server/concurrency/semaphore.ts";
 import { openFilesBudget } from "../system/open-files.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Keeps a broker's databases within a low limit on open files. */
 import type { KeyValueStores } from "../../ports/key-value-store.ts";
-import { Semaphore } from "../../server/scheduling/semaphore.ts";
+import { Semaphore } from "../../server/concurrency/semaphore.ts";
 
 /** The databases that the pool may not keep when they are idle, so that a waiting one gets its turn. */
 const IN_TRANSIT_COUNT = { least: 5, most: 64 } as const;

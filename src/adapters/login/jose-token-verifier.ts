@@ -5,7 +5,7 @@
 import { createReadStream } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { createLocalJWKSet, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
-import type { OAuthSettings } from "../../config/security/login-config.ts";
+import type { OAuthSettings } from "../../core/config/security/login-config.ts";
 import type { TokenResult, TokenVerifier } from "../../ports/login-crypto.ts";
 import type { Ports } from "../../ports/ports.ts";
 

@@ -1,4 +1,4 @@
-import { Semaphore } from "../../server/scheduling/semaphore.ts";
+import { Semaphore } from "../../server/concurrency/semaphore.ts";
 
 /** Bounds calls that cannot be cancelled. One that is late keeps its permit until it really ends. */
 export class CallLimit {

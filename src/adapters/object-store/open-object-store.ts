@@ -1,5 +1,5 @@
 /** Opens the object store that a URL names. An adapter's code is loaded only when it is needed. */
-import { parseStoreUrl } from "../../config/remote/store-url.ts";
+import { parseStoreUrl } from "../../core/config/remote/store-url.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 
 export interface OpenStoreOptions {

@@ -1,6 +1,6 @@
 /** `ssl.cipher.suites` as options for Node. */
 import { getCiphers, type SecureContextOptions } from "node:tls";
-import type { TlsSettings } from "../../config/security/tls-config.ts";
+import type { TlsSettings } from "../../core/config/security/tls-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 
 export interface CipherChoice {

@@ -2,7 +2,7 @@
 import { constants, createHash, type X509Certificate } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
-import type { Source, StoreSettings, TlsSettings } from "../../config/security/tls-config.ts";
+import type { Source, StoreSettings, TlsSettings } from "../../core/config/security/tls-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { chooseCiphers } from "./cipher-suites.ts";
 import { chainOf, isIssuedBy, readStore, type StoreContent } from "./key-stores.ts";

@@ -4,8 +4,8 @@
  */
 import { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
-import { userOfSubject } from "../../config/security/principal-rules.ts";
-import type { TlsSettings } from "../../config/security/tls-config.ts";
+import { userOfSubject } from "../../core/config/security/principal-rules.ts";
+import type { TlsSettings } from "../../core/config/security/tls-config.ts";
 import type { VerifiedCertificate } from "../../core/model/certificate.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";

@@ -5,7 +5,7 @@
 import { isIP, type Socket } from "node:net";
 import { checkServerIdentity, connect, type TLSSocket } from "node:tls";
 import { CallCredentials, ChannelCredentials, type experimental } from "@grpc/grpc-js";
-import type { InterBrokerSettings } from "../../config/security/inter-broker-config.ts";
+import type { InterBrokerSettings } from "../../core/config/security/inter-broker-config.ts";
 import { attachCertificate, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, ClusterId } from "../../core/model/ids.ts";

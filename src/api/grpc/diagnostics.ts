@@ -16,7 +16,7 @@ import { readOneAhead } from "../../adapters/grpc/request-memory.ts";
 import { FILE_DESCRIPTORS } from "../../gen/ottla.descriptor.js";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { BrokerAccess } from "../../server/broker/caller-api.ts";
+import type { BrokerAccess } from "../../server/access/caller-api.ts";
 
 /** How often the broker's health is polled for clients that watch it. */
 const POLL_MS = 250;

@@ -4,7 +4,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { type HttpApi, httpAllowedHosts } from "../../config/http-config.ts";
+import { type HttpApi, httpAllowedHosts } from "../../core/config/http-config.ts";
 import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { checkHost, checkOrigin, SECURITY_HEADERS } from "./browser-checks.ts";

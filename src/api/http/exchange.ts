@@ -1,14 +1,14 @@
 /** One API request and its response, with the limits on bodies, streams and slow readers. */
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import type { JobOwner } from "../../adapters/workers/job-queue.ts";
-import type { BrokerConfig } from "../../config/broker-config.ts";
-import type { HttpApi } from "../../config/http-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { HttpApi } from "../../core/config/http-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Turns } from "../../ports/turns.ts";
-import { anonymousCaller, type Caller } from "../../server/broker/caller.ts";
-import type { BrokerAccess, CallerApi } from "../../server/broker/caller-api.ts";
+import type { BrokerAccess, CallerApi } from "../../server/access/caller-api.ts";
+import { anonymousCaller, type Caller } from "../../server/operations/caller.ts";
 import { ClientSpeed } from "../services/gateway/client-speed.ts";
 import type { Gateway } from "../services/gateway/gateway.ts";
 import { ownerOf } from "../services/gateway/reader.ts";

@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import type { z } from "zod";
 import { partsOf } from "../../core/base/json-spans.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { runInTurns } from "../../server/scheduling/in-turns.ts";
+import { runInTurns } from "../../server/concurrency/in-turns.ts";
 import { HttpError, invalid, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
 import { type JsonShape, scanJson } from "./json-scan.ts";

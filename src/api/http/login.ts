@@ -1,15 +1,15 @@
 /** Logs in each HTTP request: by its `Authorization` header, else its cookie, else its certificate. */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
-import { tlsSettingsOf } from "../../config/security/tls-config.ts";
+import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
+import { tlsSettingsOf } from "../../core/config/security/tls-config.ts";
 import { certificateOf } from "../../core/model/certificate.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { anonymousCaller, type Caller } from "../../server/broker/caller.ts";
-import type { BrokerAccess } from "../../server/broker/caller-api.ts";
-import { type Authenticator, loginOf } from "../../server/broker/login/authenticator.ts";
-import { HeaderLogin, type Scheme } from "../../server/broker/login/header-login.ts";
-import type { ListenerLogin } from "../../server/broker/login/listener-login.ts";
+import type { BrokerAccess } from "../../server/access/caller-api.ts";
+import { type Authenticator, loginOf } from "../../server/access/login/authenticator.ts";
+import { HeaderLogin, type Scheme } from "../../server/access/login/header-login.ts";
+import type { ListenerLogin } from "../../server/access/login/listener-login.ts";
+import { anonymousCaller, type Caller } from "../../server/operations/caller.ts";
 import { statusOf } from "./errors.ts";
 import { SessionCookies } from "./session-cookies.ts";
 

@@ -5,11 +5,11 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import type { TlsAcceptor } from "../../adapters/tls/acceptor.ts";
-import type { Listener } from "../../config/broker-config.ts";
+import type { Listener } from "../../core/config/broker-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { BrokerHealth } from "../../server/broker/broker-api.ts";
+import type { BrokerHealth } from "../../server/access/broker-api.ts";
 import type { Apis } from "./apis.ts";
 import { boundConnections } from "./connections.ts";
 import type { ApiContext } from "./exchange.ts";

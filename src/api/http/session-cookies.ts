@@ -6,8 +6,8 @@ import type { IncomingMessage } from "node:http";
 import { base64Url, utf8 } from "../../core/base/bytes.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { ListenerLogin } from "../../server/broker/login/listener-login.ts";
-import { REVOKED, type Session } from "../../server/broker/login/session.ts";
+import type { ListenerLogin } from "../../server/access/login/listener-login.ts";
+import { REVOKED, type Session } from "../../server/access/login/session.ts";
 
 export const COOKIE_LIFETIME_MS = 60 * 60 * 1_000;
 /** Beyond these counts, the oldest session ends. */

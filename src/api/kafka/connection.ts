@@ -18,8 +18,8 @@ import { LIMITS } from "../../core/model/limits.ts";
 import type { ByteStream } from "../../ports/byte-streams.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { AnswerReader } from "../../server/broker/answer-memory.ts";
-import { ANONYMOUS } from "../../server/broker/caller.ts";
+import type { AnswerReader } from "../../server/operations/answer-memory.ts";
+import { ANONYMOUS } from "../../server/operations/caller.ts";
 import { type FrameRefusal, FrameSplitter, type LoginFrames } from "./frames.ts";
 
 /** The outcome of a request. */

@@ -3,8 +3,8 @@
 import type { BrokerRegistration } from "../../core/metadata/image.ts";
 import type { Endpoint } from "../../core/metadata/records.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
-import type { CallerApi } from "../../server/broker/caller-api.ts";
-import type { LeaderHint } from "../../server/broker/leader-hint.ts";
+import type { CallerApi } from "../../server/access/caller-api.ts";
+import type { LeaderHint } from "../../server/operations/leader-hint.ts";
 
 /** A broker's address, in the form that several responses share. */
 export interface NodeEndpoint {

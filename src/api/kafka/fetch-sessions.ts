@@ -7,7 +7,7 @@ import { ZERO_UUID } from "../../core/kafka-wire/reader.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
-import { ANONYMOUS } from "../../server/broker/caller.ts";
+import { ANONYMOUS } from "../../server/operations/caller.ts";
 
 /** What a client asks of one partition. */
 export interface FetchTarget {

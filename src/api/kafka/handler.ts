@@ -3,8 +3,8 @@
 import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import type { Requests, ResponseInputs } from "../../core/kafka-wire/messages.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { AnswerMemory } from "../../server/broker/answer-memory.ts";
-import type { CallerApi } from "../../server/broker/caller-api.ts";
+import type { CallerApi } from "../../server/access/caller-api.ts";
+import type { AnswerMemory } from "../../server/operations/answer-memory.ts";
 import type { Connection } from "./connection.ts";
 import type { FetchSessions } from "./fetch-sessions.ts";
 import type { KafkaServerConfig } from "./server-config.ts";

@@ -8,7 +8,7 @@ import type { ErrorCode } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { type BatchHeader, lastSequence, readBatchHeader } from "../../core/record/batch.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { ProduceOne, ProduceResult } from "../../server/broker/produce/produce-api.ts";
+import type { ProduceOne, ProduceResult } from "../../server/operations/produce/produce-api.ts";
 
 /** Beyond this, the oldest refusal is forgotten. */
 const REMEMBERED_COUNT = 10_000;

@@ -14,9 +14,9 @@ import {
 import { MalformedFrame, WireReader, WireUsage } from "../../core/kafka-wire/reader.ts";
 import type { ByteRateKey } from "../../core/security/quota/rates.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { ANONYMOUS, anonymousCaller } from "../../server/broker/caller.ts";
-import type { BrokerAccess } from "../../server/broker/caller-api.ts";
-import { admitLarge, type Weighed } from "../../server/scheduling/admission.ts";
+import type { BrokerAccess } from "../../server/access/caller-api.ts";
+import { admitLarge, type Weighed } from "../../server/concurrency/admission.ts";
+import { ANONYMOUS, anonymousCaller } from "../../server/operations/caller.ts";
 import type { Answer, Connection, RequestServer } from "./connection.ts";
 import { Disconnect, type Handler, type Handlers, type ServerState } from "./handler.ts";
 import { apiVersionsRefusal } from "./handlers/api-versions.ts";

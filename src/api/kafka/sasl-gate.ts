@@ -4,8 +4,8 @@
  * client may re-authenticate on the same connection (KIP-368).
  */
 
-import type { LoginSettings, SaslMechanism } from "../../config/security/login-config.ts";
 import { EMPTY_BYTES, readInt16, writeInt32 } from "../../core/base/bytes.ts";
+import type { LoginSettings, SaslMechanism } from "../../core/config/security/login-config.ts";
 import { APIS } from "../../core/kafka-wire/api-keys.ts";
 import {
   decodeRequest,
@@ -16,16 +16,16 @@ import {
 } from "../../core/kafka-wire/messages.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { anonymousCaller } from "../../server/broker/caller.ts";
-import { LOGIN_LIMITS } from "../../server/broker/login/limits.ts";
+import { LOGIN_LIMITS } from "../../server/access/login/limits.ts";
 import type {
   Attempt,
   ListenerLogin,
   LoginRefusal,
   ScramChallenge,
-} from "../../server/broker/login/listener-login.ts";
-import { beginSasl } from "../../server/broker/login/sasl-exchange.ts";
-import { EXPIRED, type Session } from "../../server/broker/login/session.ts";
+} from "../../server/access/login/listener-login.ts";
+import { beginSasl } from "../../server/access/login/sasl-exchange.ts";
+import { EXPIRED, type Session } from "../../server/access/login/session.ts";
+import { anonymousCaller } from "../../server/operations/caller.ts";
 import type { Answer, Connection, RequestServer } from "./connection.ts";
 import { errorNumber } from "./wire-errors.ts";
 

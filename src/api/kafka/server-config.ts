@@ -1,7 +1,7 @@
 /** The settings of the Kafka listeners, read when the broker starts. */
-import type { BrokerConfig } from "../../config/broker-config.ts";
-import { connectionOverrides } from "../../config/connection-overrides.ts";
-import { configNumber } from "../../config/values.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { connectionOverrides } from "../../core/config/connection-overrides.ts";
+import { configNumber } from "../../core/config/values.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 
 export interface KafkaServerConfig {

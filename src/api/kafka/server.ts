@@ -3,17 +3,17 @@
  * to the whole broker.
  */
 
-import type { BrokerConfig, Listener } from "../../config/broker-config.ts";
+import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
 import { API_NAMES, APIS } from "../../core/kafka-wire/api-keys.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { ByteListener, ByteStream, ByteStreams } from "../../ports/byte-streams.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { AnswerMemory } from "../../server/broker/answer-memory.ts";
-import { anonymousCaller } from "../../server/broker/caller.ts";
-import type { BrokerAccess } from "../../server/broker/caller-api.ts";
-import { type Authenticator, loginOf } from "../../server/broker/login/authenticator.ts";
-import type { ListenerLogin } from "../../server/broker/login/listener-login.ts";
+import type { BrokerAccess } from "../../server/access/caller-api.ts";
+import { type Authenticator, loginOf } from "../../server/access/login/authenticator.ts";
+import type { ListenerLogin } from "../../server/access/login/listener-login.ts";
+import { AnswerMemory } from "../../server/operations/answer-memory.ts";
+import { anonymousCaller } from "../../server/operations/caller.ts";
 import { type CloseReason, Connection, type ConnectionHost } from "./connection.ts";
 import { FetchSessions } from "./fetch-sessions.ts";
 import type { ServerState } from "./handler.ts";

@@ -4,8 +4,8 @@ import { openObjectStore } from "../../adapters/object-store/open-object-store.t
 import { verifyInSteps } from "../../client/admin/backup-admin.ts";
 import type { Admin } from "../../client/index.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { listPoints } from "../../server/tiering/backup/points.ts";
-import { verifyStep } from "../../server/tiering/backup/verify.ts";
+import { listPoints } from "../../server/backup/points.ts";
+import { verifyStep } from "../../server/backup/verify.ts";
 import { Bucket } from "../../server/tiering/bucket.ts";
 import { UsageError } from "../output.ts";
 

@@ -1,8 +1,8 @@
 /** Reads a broker's configuration from the command line and the environment. */
 import { readFile } from "node:fs/promises";
 import type { Command } from "commander";
-import type { BrokerConfig } from "../../config/broker-config.ts";
-import type { ConfigWarning } from "../../config/warnings.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { ConfigWarning } from "../../core/config/warnings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { SUPPORTED_METADATA_VERSIONS } from "../../core/model/metadata-version.ts";
 import { brokerEnvironment } from "../../main/environment.ts";
@@ -52,9 +52,9 @@ export async function brokerConfig(options: BrokerOptions): Promise<GivenConfig>
     ...options.set.map((text) => parseAssignment(text, "--set")),
   ]);
   const { keysWithoutEffect, parseBrokerConfig } = await import(
-    "../../config/parse-broker-config.ts"
+    "../../core/config/parse-broker-config.ts"
   );
-  const { configWarnings } = await import("../../config/warnings.ts");
+  const { configWarnings } = await import("../../core/config/warnings.ts");
   // The level of the cluster is not known yet. A starting broker reads it, and applies its rules.
   const [lowestLevel] = SUPPORTED_METADATA_VERSIONS;
   const config = parseBrokerConfig(new Map([...inFile, ...overrides]), lowestLevel);

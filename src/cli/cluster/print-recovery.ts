@@ -2,7 +2,7 @@
 
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../core/model/internal-topics.ts";
 import type { Recovery } from "../../main/recover-cluster.ts";
-import type { PartitionOutcome } from "../../server/broker/recovery/recovered-image.ts";
+import type { PartitionOutcome } from "../../server/recovery/recovered-image.ts";
 import { count, formatTable, printable, styledIf } from "../output.ts";
 import { formatTieredData, tieredReport } from "./print-tiered-data.ts";
 

@@ -1,5 +1,5 @@
 /** What the plan of a recovery says of tiered records. */
-import type { TieredData } from "../../server/broker/recovery/tiered-data.ts";
+import type { TieredData } from "../../server/recovery/tiered-data.ts";
 import { formatTable, printable, styledIf } from "../output.ts";
 
 type Report = ReturnType<typeof tieredReport>;

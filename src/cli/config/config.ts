@@ -1,7 +1,7 @@
 /** `ottla config ...`: the settings of topics, groups and brokers. */
 import { type Command, Option } from "commander";
 import type { Admin, ConfigChange, ConfigEntry, ConfigResource } from "../../client/index.ts";
-import { nearestOf } from "../../config/definitions.ts";
+import { nearestOf } from "../../core/config/definitions.ts";
 import { parseAssignment } from "../../main/properties.ts";
 import { collect, integer } from "../arguments.ts";
 import {

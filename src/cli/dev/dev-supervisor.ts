@@ -4,8 +4,8 @@ import { constants } from "node:fs";
 import { access, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { ClusterUpgrade } from "../../client/index.ts";
-import { HTTP_APIS, httpAllowedHosts, httpApisOf } from "../../config/http-config.ts";
-import { STORE_URL } from "../../config/remote/store-url.ts";
+import { HTTP_APIS, httpAllowedHosts, httpApisOf } from "../../core/config/http-config.ts";
+import { STORE_URL } from "../../core/config/remote/store-url.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import { type BrokerExit, BrokerProcess } from "../../main/broker-process.ts";
@@ -255,7 +255,7 @@ export class DevSupervisor {
    */
   async #serveConsole(): Promise<string | null> {
     const [first] = this.#members as [Member];
-    const { parseBrokerConfig } = await import("../../config/parse-broker-config.ts");
+    const { parseBrokerConfig } = await import("../../core/config/parse-broker-config.ts");
     const config = parseBrokerConfig(this.#propertiesOf(first));
     const apis = httpApisOf(config, { name: this.#options.secure ? "HTTPS" : "HTTP" });
     if (!apis.includes("console")) return null;
@@ -295,7 +295,7 @@ export class DevSupervisor {
       );
     }
     const { keysWithoutEffect, parseBrokerConfig } = await import(
-      "../../config/parse-broker-config.ts"
+      "../../core/config/parse-broker-config.ts"
     );
     for (const member of this.#members.slice(0, 1)) {
       const { properties } = parseBrokerConfig(this.#propertiesOf(member));

@@ -1,6 +1,6 @@
 /** Resolves the effective configuration of groups from a metadata image. */
-import { effectiveGroupConfig, type GroupConfig } from "../../config/group-config.ts";
-import type { ConfigSources } from "../../config/values.ts";
+import { effectiveGroupConfig, type GroupConfig } from "../config/group-config.ts";
+import type { ConfigSources } from "../config/values.ts";
 import type { BrokerId } from "../model/ids.ts";
 import type { MetadataImage } from "./image.ts";
 import { configResource } from "./image-configs.ts";

@@ -1,6 +1,6 @@
 /** Resolves the effective configuration from a metadata image. */
-import type { ConfigSources } from "../../config/values.ts";
-import { configBoolean, configNumber } from "../../config/values.ts";
+import type { ConfigSources } from "../config/values.ts";
+import { configBoolean, configNumber } from "../config/values.ts";
 import type { MetadataImage } from "./image.ts";
 import type { ConfigResourceType, PartitionState } from "./records.ts";
 

@@ -1,14 +1,14 @@
 /** The settings of backups and tiered storage that can change while a broker runs. */
-import { splitList } from "../../config/definitions.ts";
-import { allowsTiering } from "../../config/remote/remote-config.ts";
-import type { Tiering } from "../../config/topic-config.ts";
+import { splitList } from "../config/definitions.ts";
+import { allowsTiering } from "../config/remote/remote-config.ts";
+import type { Tiering } from "../config/topic-config.ts";
 import {
   type ConfigSources,
   configBoolean,
   configNumber,
   DORMANT_TIERING,
   resolveConfig,
-} from "../../config/values.ts";
+} from "../config/values.ts";
 import type { BrokerId } from "../model/ids.ts";
 import { isInternalTopic } from "../model/internal-topics.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../model/metadata-version.ts";

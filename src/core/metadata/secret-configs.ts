@@ -2,7 +2,7 @@
  * Keeps secrets out of the metadata log. Brokers read passwords only from their own properties.
  * The log records that the key is set, which DescribeConfigs shows, and never its value.
  */
-import { BROKER_CONFIG_KEYS, isOpenKey } from "../../config/definitions.ts";
+import { BROKER_CONFIG_KEYS, isOpenKey } from "../config/definitions.ts";
 import type { ConfigOperation } from "./commands.ts";
 import type { ConfigResourceType } from "./records.ts";
 

@@ -47,3 +47,6 @@ export function uuidFrom(random: Uint8Array): string {
   bytes[0] = (bytes[0] as number) & 0x7f;
   return base64Url(bytes);
 }
+
+/** A restore adds this to the producer ids of a backup. No cluster hands out ids this high. */
+export const RETIRED_PRODUCER_IDS: number = 2 ** 52;

@@ -1,6 +1,6 @@
 /**
  * Limits that no configuration key governs. Each name ends with its unit. Configurable limits are in
- * the tables of `config/keys`.
+ * the tables of `core/config/keys`.
  */
 import { assert } from "../base/assert.ts";
 

@@ -1,6 +1,6 @@
 /** Decides whether a queue is stuck or losing jobs, and words the reasons. */
-import type { ShareGroupConfig } from "../../config/group-config.ts";
-import type { TopicConfig } from "../../config/topic-config.ts";
+import type { ShareGroupConfig } from "../config/group-config.ts";
+import type { TopicConfig } from "../config/topic-config.ts";
 import {
   QUEUE_REASONS,
   type QueueProblem,

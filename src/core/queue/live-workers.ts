@@ -1,5 +1,5 @@
 /** Counts a queue's workers without those that died, whose sessions last much longer. */
-import type { ShareGroupConfig } from "../../config/group-config.ts";
+import type { ShareGroupConfig } from "../config/group-config.ts";
 import type { ShareMember } from "../group/share/group.ts";
 
 const SILENT_INTERVALS = 2;

@@ -1,6 +1,6 @@
 /** A queue's partitions as its coordinator knows them: those with state, and those that workers want. */
-import type { ShareGroupConfig } from "../../config/group-config.ts";
-import type { TopicConfig } from "../../config/topic-config.ts";
+import type { ShareGroupConfig } from "../config/group-config.ts";
+import type { TopicConfig } from "../config/topic-config.ts";
 import type { DescribedShareOffset } from "../group/share/calls.ts";
 import type { ShareGroup } from "../group/share/group.ts";
 import { longestDelayOf } from "../group/share/longest-delay.ts";

@@ -1,4 +1,4 @@
-import { DEAD_LETTER_TOPIC } from "../../config/group-config.ts";
+import { DEAD_LETTER_TOPIC } from "../config/group-config.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { configResource } from "../metadata/image-configs.ts";
 

@@ -1,6 +1,6 @@
 /** A catalog describes a cluster's tiered topics in the store, for a cluster that has older metadata. */
 
-import { configNumber } from "../../config/values.ts";
+import { configNumber } from "../config/values.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { configResource, topicSources } from "../metadata/image-configs.ts";
 import { remoteLogOf } from "../metadata/remote-logs.ts";

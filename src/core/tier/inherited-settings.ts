@@ -1,6 +1,6 @@
 /** The settings that topics take from their brokers. A restore needs them, because its target has others. */
-import { splitList, TOPIC_CONFIG_KEYS } from "../../config/definitions.ts";
-import { type ConfigSources, resolveConfig } from "../../config/values.ts";
+import { splitList, TOPIC_CONFIG_KEYS } from "../config/definitions.ts";
+import { type ConfigSources, resolveConfig } from "../config/values.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { configResource } from "../metadata/image-configs.ts";
 import type { BrokerId, TopicId } from "../model/ids.ts";

@@ -1,5 +1,5 @@
 /** Decides whether a leader continues its partition's remote log, when it uploads, and what has expired. */
-import type { TopicConfig } from "../../config/topic-config.ts";
+import type { TopicConfig } from "../config/topic-config.ts";
 import type { StoredRemoteLog } from "../metadata/remote-logs.ts";
 import type { Offset } from "../model/ids.ts";
 import type { LeaderEpochs } from "../replica/leader-epochs.ts";

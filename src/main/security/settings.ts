@@ -1,5 +1,5 @@
 /** The settings of a secure cluster's brokers, and of its administrator's clients. */
-import { HTTP_APIS } from "../../config/http-config.ts";
+import { HTTP_APIS } from "../../core/config/http-config.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import {
   FIRST_GRPC_PORT,

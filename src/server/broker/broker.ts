@@ -1,9 +1,9 @@
 /** A broker: the operations that listeners call, on top of the components that `Lifecycle` runs. */
 
-import type { BrokerConfig } from "../../config/broker-config.ts";
-import { groupsConfig } from "../../config/groups-config.ts";
-import { transactionsConfig } from "../../config/transactions-config.ts";
 import { utf8 } from "../../core/base/bytes.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { groupsConfig } from "../../core/config/groups-config.ts";
+import { transactionsConfig } from "../../core/config/transactions-config.ts";
 import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type {
   ControllerRequests,
@@ -18,10 +18,22 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../core/model/ids.ts";
 import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { newScheduledTopic } from "../../core/schedule/scheduled-topic.ts";
 import type { TrafficTotals } from "../../ports/gateway-messages.ts";
 import type { PeerAddress } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { ProbedReplica, ReplicaProbe } from "../../ports/replica-probe.ts";
+import type {
+  AdminRequestName,
+  BrokerApi,
+  BrokerHealth,
+  ListenerApi,
+} from "../access/broker-api.ts";
+import type { BrokerAccess, CallerApi } from "../access/caller-api.ts";
+import type { Audit } from "../access/guard/audit.ts";
+import { Guard, guardSettingsOf } from "../access/guard/guard.ts";
+import type { BackupApi } from "../backup/backup-api.ts";
+import { BrokerBackups } from "../backup/broker-backups.ts";
 import type { GroupApi } from "../coordinator/groups/group-api.ts";
 import { GroupCoordinator } from "../coordinator/groups/group-coordinator.ts";
 import { GroupMetrics } from "../coordinator/groups/group-metrics.ts";
@@ -30,9 +42,7 @@ import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
 import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
-import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
-import { StoreGate } from "../tiering/store-gate.ts";
-import { startTiering, type Tiering } from "../tiering/tiering.ts";
+import { Lifecycle } from "../lifecycle/lifecycle.ts";
 import type {
   DeleteRecordsOne,
   DeleteRecordsResult,
@@ -40,23 +50,18 @@ import type {
   DescribedConfigs,
   DescribedLogDirectory,
   DescribedProducers,
-} from "./admin/admin-api.ts";
-import { deleteRecordsOf } from "./admin/delete-records.ts";
-import { describeProducersOf } from "./admin/descriptions.ts";
-import { probeReplicas } from "./admin/replica-probe.ts";
+} from "../operations/admin/admin-api.ts";
+import { deleteRecordsOf } from "../operations/admin/delete-records.ts";
+import { describeProducersOf } from "../operations/admin/descriptions.ts";
+import { probeReplicas } from "../operations/admin/replica-probe.ts";
 import {
   type RestoreBatches,
   type RestoredBatches,
   restoreBatches,
-} from "./admin/restore-batches.ts";
-import { upgradeCluster } from "./admin/upgrade-cluster.ts";
-import type { BackupApi } from "./backup/backup-api.ts";
-import { BrokerBackups } from "./backup/broker-backups.ts";
-import type { AdminRequestName, BrokerApi, BrokerHealth, ListenerApi } from "./broker-api.ts";
-import type { Caller } from "./caller.ts";
-import type { BrokerAccess, CallerApi } from "./caller-api.ts";
-import { CaughtUp } from "./caught-up.ts";
-import { DelayedFetch } from "./fetch/delayed-fetch.ts";
+} from "../operations/admin/restore-batches.ts";
+import { upgradeCluster } from "../operations/admin/upgrade-cluster.ts";
+import type { Caller } from "../operations/caller.ts";
+import { DelayedFetch } from "../operations/fetch/delayed-fetch.ts";
 import type {
   FetchMemory,
   FetchOptions,
@@ -64,42 +69,42 @@ import type {
   FetchStreamControl,
   PartitionFetch,
   PendingFetch,
-} from "./fetch/fetch-api.ts";
-import { leaderEpochEnd, listOffset } from "./fetch/offset-lookup.ts";
+} from "../operations/fetch/fetch-api.ts";
+import { leaderEpochEnd, listOffset } from "../operations/fetch/offset-lookup.ts";
 import type {
   LeaderEpochOne,
   LeaderEpochResult,
   ListOffsetOne,
   ListOffsetResult,
-} from "./fetch/offsets-api.ts";
+} from "../operations/fetch/offsets-api.ts";
 import {
   LEADER_SELECTOR,
   RackAwareSelector,
   type ReplicaSelector,
-} from "./fetch/replica-selector.ts";
-import { StreamingFetch } from "./fetch/streaming-fetch.ts";
-import type { Audit } from "./guard/audit.ts";
-import { Guard, guardSettingsOf } from "./guard/guard.ts";
-import { Lifecycle } from "./lifecycle.ts";
-import { MetadataBarrier } from "./metadata-barrier.ts";
+} from "../operations/fetch/replica-selector.ts";
+import { StreamingFetch } from "../operations/fetch/streaming-fetch.ts";
+import { MetadataBarrier } from "../operations/metadata-barrier.ts";
+import { Partitions } from "../operations/partitions.ts";
+import { ProduceService } from "../operations/produce/produce.ts";
+import type { ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import { ProducerIds } from "../operations/produce/producer-ids.ts";
+import { SCHEMAS_TOPIC, SchemaLog } from "../operations/schema-log.ts";
+import { type FoundTopic, Topics } from "../operations/topics.ts";
+import { Traffic } from "../operations/traffic.ts";
+import { QueueOperations } from "../queues/monitor/queue-operations.ts";
+import { WorkerObstacles } from "../queues/monitor/worker-obstacles.ts";
+import { brokerShares } from "../queues/share/broker-shares.ts";
+import type { ShareApi } from "../queues/share/share-api.ts";
+import { ShareCoordination } from "../queues/share/share-coordination.ts";
+import type { ShareService } from "../queues/share/share-service.ts";
+import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
+import type { CancelSchedule, ListSchedules, ScheduleList } from "../schedules/schedule-api.ts";
+import { Schedules } from "../schedules/schedules.ts";
+import { StoreGate } from "../tiering/store-gate.ts";
+import { startTiering, type Tiering } from "../tiering/tiering.ts";
+import { CaughtUp } from "./caught-up.ts";
 import { registerBrokerMetrics } from "./metrics/broker-metrics.ts";
-import { Traffic } from "./metrics/traffic.ts";
-import { Partitions } from "./partitions.ts";
-import { ProduceService } from "./produce/produce.ts";
-import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
-import { ProducerIds } from "./produce/producer-ids.ts";
-import { QueueOperations } from "./queue/queue-operations.ts";
-import { WorkerObstacles } from "./queue/worker-obstacles.ts";
-import type { CancelSchedule, ListSchedules, ScheduleList } from "./schedule/schedule-api.ts";
-import { newScheduledTopic } from "./schedule/scheduled-topic.ts";
-import { Schedules } from "./schedule/schedules.ts";
-import { SCHEMAS_TOPIC, SchemaLog } from "./schema-log.ts";
-import { brokerShares } from "./share/broker-shares.ts";
-import type { ShareApi } from "./share/share-api.ts";
-import { ShareCoordination } from "./share/share-coordination.ts";
-import type { ShareService } from "./share/share-service.ts";
-import { type FoundTopic, Topics } from "./topics.ts";
-import { PartitionTransactions } from "./transactions/partition-transactions.ts";
+import { PartitionTransactions } from "./partition-transactions.ts";
 
 export interface ShutdownOptions {
   /** Moves leaders away first, up to `controlled.shutdown.max.ms`. Default true. */

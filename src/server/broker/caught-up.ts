@@ -4,7 +4,7 @@
  * brokers may be behind at once.
  */
 import { NONE } from "../../core/model/ids.ts";
-import type { BrokerApi, BrokerHealth } from "./broker-api.ts";
+import type { BrokerApi, BrokerHealth } from "../access/broker-api.ts";
 
 export class CaughtUp {
   readonly #broker: Pick<BrokerApi, "brokerId" | "health" | "image">;

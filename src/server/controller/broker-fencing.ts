@@ -2,7 +2,7 @@
  * Decides during one term which brokers may lead. It fences dead brokers, relieves those whose
  * storage is stuck, unfences those that are back, and elects leaders for their partitions.
  */
-import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { decideFenceBrokers } from "../../core/metadata/decide/brokers/fence-brokers.ts";
 import { decideStuckBroker } from "../../core/metadata/decide/brokers/stuck-broker.ts";
 import { decideUnfenceBroker } from "../../core/metadata/decide/brokers/unfence-broker.ts";

@@ -4,7 +4,7 @@
  * reply. This file keeps the brokers' sessions and the timers.
  */
 
-import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { hasLeadersToMove } from "../../core/metadata/decide/brokers/controlled-shutdown.ts";
 import { decideFoundCluster } from "../../core/metadata/decide/found-cluster.ts";
 import type {

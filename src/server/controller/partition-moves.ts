@@ -3,7 +3,7 @@
  * shutdown, leader balancing and the reassignment job.
  */
 
-import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import {
   decideControlledShutdown,
   hasLeadersToMove,

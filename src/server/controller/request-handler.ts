@@ -1,6 +1,6 @@
 /** Answers the requests that brokers send to the controller: decide, await the commit, reply. */
 
-import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type {
   ControllerRequestName,
   ControllerRequests,

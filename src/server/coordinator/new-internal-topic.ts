@@ -1,6 +1,6 @@
 /** The settings with which each internal topic is created on first use. */
-import type { GroupsConfig } from "../../config/groups-config.ts";
-import type { TransactionsConfig } from "../../config/transactions-config.ts";
+import type { GroupsConfig } from "../../core/config/groups-config.ts";
+import type { TransactionsConfig } from "../../core/config/transactions-config.ts";
 import type { NewTopic } from "../../core/metadata/commands.ts";
 import { type OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../../core/model/internal-topics.ts";
 

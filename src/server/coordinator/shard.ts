@@ -18,9 +18,9 @@ import type { Offset, PartitionIndex } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { splitBatches } from "../../core/record/batch.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 import type { LeaderListener } from "../replication/readable-replica.ts";
-import { OncePerTurn } from "../scheduling/once-per-turn.ts";
 import { sealBatches } from "./batches.ts";
 import { readRecords } from "./log-reader.ts";
 

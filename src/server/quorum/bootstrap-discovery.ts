@@ -4,12 +4,12 @@
  * finds its own entry the same way. Nothing is stored: a cluster forms only when every address has
  * answered, and after that the metadata log says who votes.
  */
-import type { VoterAddress } from "../../config/broker-config.ts";
+import type { VoterAddress } from "../../core/config/broker-config.ts";
 import {
   BOOTSTRAP_SERVERS,
   formatServer,
   type ServerAddress,
-} from "../../config/quorum-bootstrap.ts";
+} from "../../core/config/quorum-bootstrap.ts";
 import { type RaftNode, sameNode } from "../../core/raft/messages.ts";
 import { nodeKey } from "../../core/raft/node.ts";
 import type { Timer } from "../../ports/clock.ts";

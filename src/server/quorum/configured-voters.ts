@@ -1,6 +1,6 @@
 /** The voters that the configuration names, and how a leader brings the quorum in line with them. */
 
-import type { VoterAddress } from "../../config/broker-config.ts";
+import type { VoterAddress } from "../../core/config/broker-config.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import { sameNode } from "../../core/raft/messages.ts";
 import type { Raft } from "../../core/raft/raft.ts";

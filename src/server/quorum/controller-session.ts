@@ -6,7 +6,7 @@
  * therefore does not have to grant them a grace period of one session timeout.
  */
 
-import type { VoterAddress } from "../../config/broker-config.ts";
+import type { VoterAddress } from "../../core/config/broker-config.ts";
 import type {
   ControllerRequestName,
   ControllerRequests,

@@ -10,7 +10,7 @@ import { decodeRecords, textOfRecords } from "../../core/metadata/record-codec.t
 import { isRecoveryBetween, recoveriesOf } from "../../core/metadata/recoveries.ts";
 import type { BrokerId, DirectoryId, LogIndex, Term } from "../../core/model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { TimeSlices } from "../scheduling/time-slices.ts";
+import { TimeSlices } from "../concurrency/time-slices.ts";
 import type { CommittedEntry, MetadataStateMachine } from "./metadata-log.ts";
 import type { ReplicaHistory } from "./replica-history.ts";
 

@@ -4,10 +4,10 @@
  * that inputs that arrive together share messages and fsyncs.
  */
 
-import type { VoterAddress } from "../../config/broker-config.ts";
-import { BOOTSTRAP_SERVERS } from "../../config/quorum-bootstrap.ts";
 import { assert } from "../../core/base/assert.ts";
 import { EMPTY_BYTES } from "../../core/base/bytes.ts";
+import type { VoterAddress } from "../../core/config/broker-config.ts";
+import { BOOTSTRAP_SERVERS } from "../../core/config/quorum-bootstrap.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
   type BrokerId,
@@ -30,7 +30,7 @@ import { Raft } from "../../core/raft/raft.ts";
 import type { PersistedState, RaftWrite, SnapshotInstall } from "../../core/raft/state.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { OncePerTurn } from "../scheduling/once-per-turn.ts";
+import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import { RaftLog } from "../storage/raft/raft-log.ts";
 import { nextFormationStep } from "./cluster-formation.ts";
 import { committedDigest, contradicts } from "./committed-digest.ts";

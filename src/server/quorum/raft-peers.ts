@@ -4,7 +4,7 @@
  * observers without knowing their addresses. A message without a stream is dropped. Raft tolerates
  * loss, and a queue would only deliver stale messages.
  */
-import type { VoterAddress } from "../../config/broker-config.ts";
+import type { VoterAddress } from "../../core/config/broker-config.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import type { BrokerId, LogIndex } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";

@@ -3,7 +3,7 @@
  * requests, and keeps the voter's last status.
  */
 
-import type { VoterAddress } from "../../config/broker-config.ts";
+import type { VoterAddress } from "../../core/config/broker-config.ts";
 import type { ControllerRequestName, ItemError } from "../../core/metadata/commands.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerChannels, PeerStream } from "../../ports/peer-network.ts";

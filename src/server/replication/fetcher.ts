@@ -16,7 +16,7 @@ import type {
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerAddress, PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { OncePerTurn } from "../scheduling/once-per-turn.ts";
+import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import type { FollowerReplica, LogChange } from "./follower-replica.ts";
 
 /** Both ends send a message at least this often, so that silence means that the peer is gone. */

@@ -24,7 +24,7 @@ import type {
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { OncePerTurn } from "../scheduling/once-per-turn.ts";
+import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import { STREAM_KEEPALIVE_MS, STREAM_SILENCE_MS } from "./fetcher.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 import { type FeedOwner, PartitionFeed } from "./partition-feed.ts";

@@ -12,7 +12,7 @@ import { type BrokerEpoch, type BrokerId, partitionKey } from "../../core/model/
 import { LIMITS } from "../../core/model/limits.ts";
 import type { IsrMember } from "../../core/replica/partition-leader.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { OncePerTurn } from "../scheduling/once-per-turn.ts";
+import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 
 export interface IsrProposalsOptions {

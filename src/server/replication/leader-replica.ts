@@ -3,7 +3,7 @@
  * progress, and notifies waiting producers, follower feeds and consumers when offsets advance.
  */
 
-import type { TopicConfig } from "../../config/topic-config.ts";
+import type { TopicConfig } from "../../core/config/topic-config.ts";
 import { effectiveMinIsr } from "../../core/metadata/image-configs.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";

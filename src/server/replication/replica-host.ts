@@ -7,8 +7,8 @@
  * replica has no role while one runs, and metadata changes are applied afterwards.
  */
 
-import type { TopicConfig } from "../../config/topic-config.ts";
 import { assert } from "../../core/base/assert.ts";
+import type { TopicConfig } from "../../core/config/topic-config.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {

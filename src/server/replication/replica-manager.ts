@@ -4,7 +4,7 @@
  * were made for a previous incarnation.
  */
 
-import type { TopicConfig } from "../../config/topic-config.ts";
+import type { TopicConfig } from "../../core/config/topic-config.ts";
 import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";

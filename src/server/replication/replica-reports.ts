@@ -18,7 +18,7 @@ import {
 } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { OncePerTurn } from "../scheduling/once-per-turn.ts";
+import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 
 export interface ReplicaReportsOptions {
   readonly self: BrokerId;

@@ -1,6 +1,6 @@
 /** The rules of tiered storage for one replica: what it may delete, and where its log may restart. */
 
-import type { TopicConfig } from "../../config/topic-config.ts";
+import type { TopicConfig } from "../../core/config/topic-config.ts";
 import { isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError } from "../../core/model/errors.ts";

@@ -7,7 +7,7 @@
  * next one (group commit). `durableEndOffset` advances when a write completes.
  */
 
-import type { TopicConfig } from "../../config/topic-config.ts";
+import type { TopicConfig } from "../../core/config/topic-config.ts";
 import type { OttlaError } from "../../core/model/errors.ts";
 import type {
   BrokerEpoch,

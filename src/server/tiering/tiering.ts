@@ -1,6 +1,6 @@
 /** A broker's work on the object store. A broker without a store has none of it. */
 
-import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import type { MetadataDelta } from "../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";

@@ -1,6 +1,6 @@
 /** The addresses and settings of simulated brokers. */
-import type { BrokerConfig } from "../../config/broker-config.ts";
-import { parseBrokerConfig } from "../../config/parse-broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { parseBrokerConfig } from "../../core/config/parse-broker-config.ts";
 
 export const GRPC_PORT = 9_192;
 export const INTERNAL_PORT = 9_392;

@@ -1,8 +1,8 @@
 /** What the simulator uses of a started broker. */
-import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { ListenerApi } from "../../server/broker/broker-api.ts";
-import type { BrokerAccess } from "../../server/broker/caller-api.ts";
+import type { ListenerApi } from "../../server/access/broker-api.ts";
+import type { BrokerAccess } from "../../server/access/caller-api.ts";
 import type { MetadataLogStatus } from "../../server/quorum/metadata-log.ts";
 
 export interface RunningBroker {

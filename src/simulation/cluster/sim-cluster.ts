@@ -2,8 +2,9 @@
  * Production brokers on simulated machines. A broker that is killed stays down until it is started
  * again. A supervisor restarts one that ends itself. The protected methods let observers look in.
  */
-import type { BrokerConfig } from "../../config/broker-config.ts";
+
 import type { Prng } from "../../core/base/prng.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { openSimGrpcListener, type SimListener } from "../transport/sim-grpc-listener.ts";
 import { SimNetwork } from "../world/network/sim-network.ts";

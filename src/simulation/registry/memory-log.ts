@@ -1,6 +1,6 @@
 /** Stands in for the topic `_schemas`. */
 import type { PartitionImage, TopicImage } from "../../core/metadata/image.ts";
-import { type LogPage, SCHEMAS_TOPIC, type SchemaLog } from "../../server/broker/schema-log.ts";
+import { type LogPage, SCHEMAS_TOPIC, type SchemaLog } from "../../server/operations/schema-log.ts";
 
 export function memoryLog(leader: number): Omit<SchemaLog, "produce"> {
   const partition = { leader, leaderEpoch: 0 } as PartitionImage;

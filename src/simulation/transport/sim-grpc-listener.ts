@@ -18,15 +18,15 @@ import { serveFetch } from "../../api/grpc/streams/fetch-stream.ts";
 import { serveGroups } from "../../api/grpc/streams/group-stream.ts";
 import { serveProduce } from "../../api/grpc/streams/produce-stream.ts";
 import { serveShare } from "../../api/grpc/streams/share-stream.ts";
-import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { ottla } from "../../gen/ottla.js";
 import type { PeerListener } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { AnswerMemory } from "../../server/broker/answer-memory.ts";
-import type { ListenerApi } from "../../server/broker/broker-api.ts";
-import { anonymousCaller } from "../../server/broker/caller.ts";
-import { CallerApi } from "../../server/broker/caller-api.ts";
+import type { ListenerApi } from "../../server/access/broker-api.ts";
+import { CallerApi } from "../../server/access/caller-api.ts";
+import { AnswerMemory } from "../../server/operations/answer-memory.ts";
+import { anonymousCaller } from "../../server/operations/caller.ts";
 import {
   type ClientUp,
   listenForClients,

@@ -1,6 +1,6 @@
 /** All ports of one life of a process on a simulated machine. */
 import type { Ports } from "../../ports/ports.ts";
-import { MemoryBudget } from "../../server/scheduling/memory-budget.ts";
+import { MemoryBudget } from "../../server/concurrency/memory-budget.ts";
 import { SimFiles } from "./disk/sim-files.ts";
 import { SimStores } from "./disk/sim-stores.ts";
 import type { SimNetwork } from "./network/sim-network.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../src/server/access/broker-api.ts";
 import { ExposedWatermarks, tappedBroker } from "../../../tools/sim/clients/tapped-broker.ts";
 import { bytesOf, type Fixture, play, TOPIC } from "../../../tools/sim/invariants/fixture.ts";
 import { PositionMap } from "../../../tools/sim/observers/position-map.ts";

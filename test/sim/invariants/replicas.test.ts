@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { type Batch, readBatchHeader } from "../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
 import type { FetchRefusal } from "../../../src/core/replica/messages.ts";
-import type { StreamedPartition } from "../../../src/server/broker/fetch/fetch-api.ts";
-import type { ProduceResult } from "../../../src/server/broker/produce/produce-api.ts";
+import type { StreamedPartition } from "../../../src/server/operations/fetch/fetch-api.ts";
+import type { ProduceResult } from "../../../src/server/operations/produce/produce-api.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
 import {
   bytesOf,

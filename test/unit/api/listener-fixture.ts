@@ -6,11 +6,11 @@ import { createNodePorts, type NodePorts } from "../../../src/adapters/node-port
 import { type GrpcServer, startGrpcServer } from "../../../src/api/grpc/server.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../src/core/metadata/image.ts";
 import type { Timer, Timers } from "../../../src/ports/clock.ts";
-import type { BrokerHealth, ListenerApi } from "../../../src/server/broker/broker-api.ts";
-import { anonymousCaller, type Caller } from "../../../src/server/broker/caller.ts";
-import { type BrokerAccess, CallerApi } from "../../../src/server/broker/caller-api.ts";
+import type { BrokerHealth, ListenerApi } from "../../../src/server/access/broker-api.ts";
+import { type BrokerAccess, CallerApi } from "../../../src/server/access/caller-api.ts";
 import { CaughtUp } from "../../../src/server/broker/caught-up.ts";
-import type { PartitionFetchResult } from "../../../src/server/broker/fetch/fetch-api.ts";
+import { anonymousCaller, type Caller } from "../../../src/server/operations/caller.ts";
+import type { PartitionFetchResult } from "../../../src/server/operations/fetch/fetch-api.ts";
 
 export const IMAGE: MetadataImage = {
   ...EMPTY_IMAGE,

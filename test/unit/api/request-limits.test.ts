@@ -25,8 +25,8 @@ import {
 import { ZERO_UUID } from "../../../src/core/kafka-wire/reader.ts";
 import { LIMITS } from "../../../src/core/model/limits.ts";
 import { ottla } from "../../../src/gen/ottla.js";
-import { AnswerMemory } from "../../../src/server/broker/answer-memory.ts";
-import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../src/server/access/broker-api.ts";
+import { AnswerMemory } from "../../../src/server/operations/answer-memory.ts";
 import { createMemoryPorts } from "../../../tools/support/memory-ports.ts";
 import { fakeBroker } from "./listener-fixture.ts";
 import { MemoryStream } from "./memory-stream.ts";

@@ -17,7 +17,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { readProfileFile } from "../../../src/cli/profile/profile-file.ts";
 import { certificateNames, clientName, hosts } from "../../../src/cli/security/names.ts";
 import { shellWord } from "../../../src/cli/suggestions.ts";
-import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../src/core/config/parse-broker-config.ts";
 import { localBrokers } from "../../../src/main/local-cluster.ts";
 import { parseProperties } from "../../../src/main/properties.ts";
 import {

@@ -14,8 +14,8 @@ import { Service } from "kubernetes-models/v1/Service";
 import { describe, expect, it } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
-import { httpApisOf } from "../../../src/config/http-config.ts";
-import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import { httpApisOf } from "../../../src/core/config/http-config.ts";
+import { parseBrokerConfig } from "../../../src/core/config/parse-broker-config.ts";
 import { brokerEnvironment } from "../../../src/main/environment.ts";
 import { podSettings } from "../../support/pod-settings.ts";
 

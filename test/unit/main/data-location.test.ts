@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../src/core/config/parse-broker-config.ts";
 import { placeData } from "../../../src/main/data-location.ts";
 
 const KAFKA = "/var/lib/kafka/data";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../src/core/config/parse-broker-config.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
 import { brokerEnvironment, isBrokerVariable } from "../../../src/main/environment.ts";
 

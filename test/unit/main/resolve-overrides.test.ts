@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { kafkaServerConfig } from "../../../src/api/kafka/server-config.ts";
-import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../src/core/config/parse-broker-config.ts";
 import { resolveOverrides } from "../../../src/main/resolve-overrides.ts";
 
 test("connection limits apply to host names and to every spelling of an address", async () => {

@@ -10,7 +10,7 @@ import {
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
 import { type Offset, partitionKey, type TopicId } from "../../../src/core/model/ids.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
-import { prepareRestore } from "../../../src/server/tiering/restore/restore.ts";
+import { prepareRestore } from "../../../src/server/backup/restore/restore.ts";
 import { bootstrapServers } from "../../../src/simulation/cluster/broker-settings.ts";
 import { startProductionBroker } from "../../../src/simulation/cluster/production-broker.ts";
 import { simEnvironment } from "../../../src/simulation/transport/sim-environment.ts";

@@ -9,13 +9,16 @@ import { NONE, type Offset } from "../../../src/core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../../../src/core/model/internal-topics.ts";
 import { type BatchHeader, readBatchHeader } from "../../../src/core/record/batch.ts";
 import { splitRuns } from "../../../src/core/record/runs.ts";
-import type { BrokerApi, ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { BrokerApi, ListenerApi } from "../../../src/server/access/broker-api.ts";
 import type {
   FetchStreamControl,
   PartitionStreamStart,
   StreamedPartition,
-} from "../../../src/server/broker/fetch/fetch-api.ts";
-import type { ProduceOne, ProduceResult } from "../../../src/server/broker/produce/produce-api.ts";
+} from "../../../src/server/operations/fetch/fetch-api.ts";
+import type {
+  ProduceOne,
+  ProduceResult,
+} from "../../../src/server/operations/produce/produce-api.ts";
 import type { Incarnation } from "../../../src/simulation/world/sim-node.ts";
 import type { InvariantHooks } from "../observers/observation.ts";
 import type { PositionMap } from "../observers/position-map.ts";

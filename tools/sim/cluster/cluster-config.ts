@@ -1,9 +1,9 @@
 /** Configuration of the simulated brokers: the defaults, with what a seed draws otherwise. */
 
-import type { BrokerConfig, Listener } from "../../../src/config/broker-config.ts";
-import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
-import { remoteConfig } from "../../../src/config/remote/remote-config.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
+import type { BrokerConfig, Listener } from "../../../src/core/config/broker-config.ts";
+import { parseBrokerConfig } from "../../../src/core/config/parse-broker-config.ts";
+import { remoteConfig } from "../../../src/core/config/remote/remote-config.ts";
 import {
   brokerName,
   GRPC_PORT,

@@ -1,8 +1,8 @@
 /** The simulated cluster, with the observers that feed the invariants. */
 
-import type { BrokerConfig } from "../../../src/config/broker-config.ts";
-import { remoteConfig } from "../../../src/config/remote/remote-config.ts";
 import { AssertionError } from "../../../src/core/base/assert.ts";
+import type { BrokerConfig } from "../../../src/core/config/broker-config.ts";
+import { remoteConfig } from "../../../src/core/config/remote/remote-config.ts";
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";

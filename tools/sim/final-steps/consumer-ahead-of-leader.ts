@@ -7,7 +7,7 @@
 
 import type { ItemError } from "../../../src/core/metadata/commands.ts";
 import { NONE } from "../../../src/core/model/ids.ts";
-import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../src/server/access/broker-api.ts";
 import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 

@@ -5,7 +5,7 @@
 import type { Prng } from "../../../src/core/base/prng.ts";
 import type { PartitionImage } from "../../../src/core/metadata/image.ts";
 import { isTransactional, lastSequence, readBatchHeader } from "../../../src/core/record/batch.ts";
-import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../src/server/access/broker-api.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { keyByName, partitionByKey } from "../observers/run-context.ts";
 import {

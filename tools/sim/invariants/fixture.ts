@@ -19,7 +19,7 @@ import {
 } from "../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../src/core/record/dense-batches.ts";
 import { BatchBuilder } from "../../../src/core/record/records.ts";
-import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../src/server/access/broker-api.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
 import { encodeChecked } from "../../../src/server/storage/directory/checked-value.ts";
 import { encodeMarks } from "../../../src/server/storage/directory/durable-marks.ts";

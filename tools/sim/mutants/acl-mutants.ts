@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const ACL_MUTANTS: readonly Mutant[] = [
   {
     name: "decisions-outlive-their-acls",
-    file: "src/server/broker/guard/authorizer.ts",
+    file: "src/server/access/guard/authorizer.ts",
     find: "    this.#decisions.clear();\n",
     replace: "",
     scenario: "revoked-right",
@@ -12,7 +12,7 @@ export const ACL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stream-outlives-its-right",
-    file: "src/server/broker/guard/rules/records.ts",
+    file: "src/server/access/guard/rules/records.ts",
     find: "rights.onChanged(() => stream.revoke(refusalOf));",
     replace: "rights.onChanged(() => {});",
     scenario: "revoked-right",
@@ -20,7 +20,7 @@ export const ACL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "starting-broker-trusts-old-acls",
-    file: "src/server/broker/guard/rights.ts",
+    file: "src/server/access/guard/rights.ts",
     find: "if (!authorizer.metadata.isCurrent()) {",
     replace: "if (false) {",
     scenario: "stale-acls-at-start",

@@ -22,7 +22,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "cut-reads-positions-last",
-    file: "src/server/tiering/backup/cut.ts",
+    file: "src/server/backup/cut.ts",
     find: "[...positions, ...records, ...schemas]",
     replace: "[...(await readEnds(cluster, positionPartitions(before))), ...records, ...schemas]",
     scenario: "backup-reads-positions-first",
@@ -30,7 +30,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "backup-keeps-asking-the-old-leader",
-    file: "src/server/tiering/backup/capture.ts",
+    file: "src/server/backup/capture.ts",
     find: "upload.leader = topics",
     replace: "upload.leader ??= topics",
     scenario: "backup-survives-failovers",
@@ -55,7 +55,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "backup-waits-for-its-store-for-ever",
-    file: "src/server/tiering/backup/capture.ts",
+    file: "src/server/backup/capture.ts",
     find: "++upload.storeFailuresCount >=",
     replace: "upload.storeFailuresCount >=",
     scenario: "backup-without-its-store",
@@ -120,7 +120,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "point-lacks-a-deleted-topic",
-    file: "src/server/tiering/backup/capture.ts",
+    file: "src/server/backup/capture.ts",
     find: "captured.problems.push(problem);",
     replace: "if (!isDeleted) captured.problems.push(problem);",
     scenario: "backup-of-deleted-topics",
@@ -144,7 +144,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "point-hides-lost-objects",
-    file: "src/server/tiering/backup/capture.ts",
+    file: "src/server/backup/capture.ts",
     find: "captured.problems.push(...missingProblems(upload.label, result));",
     replace: "",
     scenario: "backup-names-lost-tiered-records",
@@ -184,7 +184,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "point-lacks-deleted-records",
-    file: "src/server/tiering/backup/capture.ts",
+    file: "src/server/backup/capture.ts",
     find: "captured.problems.push(...deletionProblems(upload, result, starts));",
     replace: "",
     scenario: "backup-overtaken-by-deletions",
@@ -192,7 +192,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "point-lacks-broker-defaults",
-    file: "src/server/tiering/backup/cut.ts",
+    file: "src/server/backup/cut.ts",
     find: "defaults.set(id, reply.topic)",
     replace: "defaults.set(id, {})",
     scenario: "backup-stores-inherited-settings",

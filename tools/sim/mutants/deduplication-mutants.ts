@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: "id-is-looked-up-only-in-the-index",
-    file: "src/server/broker/schedule/intake.ts",
+    file: "src/server/schedules/intake.ts",
     find: "        stored.onAppended(decision.holders);\n",
     replace: "",
     scenario: "deduplication-uncommitted-original",
@@ -12,7 +12,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "duplicate-is-acknowledged-before-its-commit",
-    file: "src/server/broker/schedule/intake.ts",
+    file: "src/server/schedules/intake.ts",
     find: "mustCommit: lookups.holders.size > 0",
     replace: "mustCommit: false",
     scenario: "deduplication-uncommitted-original",
@@ -20,7 +20,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "retried-batch-is-judged-again",
-    file: "src/server/broker/schedule/intake.ts",
+    file: "src/server/schedules/intake.ts",
     find: "await this.#duplicatesAt(result.baseOffset)",
     replace: "write.duplicates",
     scenario: "deduplication-retried-request",
@@ -28,7 +28,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "retry-is-its-own-duplicate",
-    file: "src/server/broker/schedule/core/reservations.ts",
+    file: "src/core/schedule/reservations.ts",
     find: 'return "retry";',
     replace: 'return "duplicate";',
     scenario: "deduplication-retried-request",
@@ -36,7 +36,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "late-record-frees-a-reused-id",
-    file: "src/server/broker/schedule/core/reservations.ts",
+    file: "src/core/schedule/reservations.ts",
     find: "current.serial <= serial",
     replace: "true",
     scenario: "deduplication-expiry",
@@ -44,7 +44,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "expired-id-stays-on-disk",
-    file: "src/server/broker/schedule/expiry.ts",
+    file: "src/server/schedules/expiry.ts",
     find: "tombstones.length > 0",
     replace: "false",
     scenario: "deduplication-expiry",
@@ -52,7 +52,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "recreated-topic-inherits-ids",
-    file: "src/server/broker/schedule/stored-state.ts",
+    file: "src/server/schedules/stored-state.ts",
     find: "bound !== undefined && bound !== topicId",
     replace: "false",
     scenario: "deduplication-restored",
@@ -60,7 +60,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "changed-schedule-drops-a-due-run",
-    file: "src/server/broker/schedule/core/next-run.ts",
+    file: "src/core/schedule/next-run.ts",
     find: "isSame || dueMs <= nowMs",
     replace: "isSame",
     scenario: "schedule-recreated-while-overdue",
@@ -68,7 +68,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "changed-schedule-repeats-a-run",
-    file: "src/server/broker/schedule/core/next-run.ts",
+    file: "src/core/schedule/next-run.ts",
     find: "wanted.dueMs <= ranMs",
     replace: "false",
     scenario: "schedule-recreated-on-a-slow-clock",
@@ -76,7 +76,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "recreations-starve-the-lane",
-    file: "src/server/broker/schedule/stored-state.ts",
+    file: "src/server/schedules/stored-state.ts",
     find: "keys.length === 0 ||",
     replace: "true ||",
     scenario: "schedule-recreated-constantly",
@@ -84,7 +84,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "recreation-overlooks-a-claim",
-    file: "src/server/broker/schedule/stored-state.ts",
+    file: "src/server/schedules/stored-state.ts",
     find: "this.#read(logEndOffset,",
     replace: "this.#read(0,",
     scenario: "schedule-recreated-while-claimed",

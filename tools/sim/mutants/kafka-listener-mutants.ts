@@ -12,7 +12,7 @@ export const KAFKA_LISTENER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "kafka-fetch-above-the-high-watermark",
-    file: "src/server/broker/fetch/delayed-fetch.ts",
+    file: "src/server/operations/fetch/delayed-fetch.ts",
     find: "{ maxBytes, upTo: endOffset,",
     replace: "{ maxBytes, upTo: reader.replica.log.logEndOffset,",
     scenario: "read-bound",

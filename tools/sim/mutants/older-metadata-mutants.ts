@@ -52,7 +52,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "recovery-keeps-the-old-retention",
-    file: "src/server/broker/recovery/catalog-topics.ts",
+    file: "src/server/recovery/catalog-topics.ts",
     find: "longerRetention(image, topic, config.properties)",
     replace: "{}",
     scenario: "recover-old-metadata",
@@ -60,7 +60,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "recovery-revives-deleted-records",
-    file: "src/server/broker/recovery/catalog-topics.ts",
+    file: "src/server/recovery/catalog-topics.ts",
     find: "startOffset <= log.startOffset",
     replace: "true",
     scenario: "recover-lagging-survivor",
@@ -84,7 +84,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "plan-hides-missing-objects",
-    file: "src/server/broker/recovery/tiered-data.ts",
+    file: "src/server/recovery/tiered-data.ts",
     find: "endOffset < Math.max(row.knownEndOffset, localStart)",
     replace: "false",
     scenario: "recover-without-objects",
@@ -148,7 +148,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lost-cluster-point-expires",
-    file: "src/server/broker/recovery/recovered-image.ts",
+    file: "src/server/recovery/recovered-image.ts",
     find: ", firstStartedMs: wallMs",
     replace: "",
     scenario: "backup-after-a-recovery",

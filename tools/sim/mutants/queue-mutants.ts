@@ -28,7 +28,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "retry-delay-never-ends",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "      window.endDelays(nowMs);\n",
     replace: "",
     scenario: "queue-retry-delay",
@@ -44,7 +44,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "clock-jump-ends-a-retry-delay",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "    if (window.nextDueMs <= nowMs) {\n      window.endDelays(nowMs);",
     replace:
       "    if (window.stored().ranges.some(({ delay }) => (delay?.dueAtMs ?? Infinity) <= this.#context.ports.clock.wallMs())) {\n      window.endDelays(Infinity);",
@@ -53,7 +53,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "locks-outlive-their-connection",
-    file: "src/server/broker/share/share-service.ts",
+    file: "src/server/queues/share/share-service.ts",
     find: "else void this.#end(session);",
     replace: "else this.#remove(session);",
     scenario: "queue-locks",
@@ -69,7 +69,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "leader-confirms-before-its-write",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "    return this.#commit(window);",
     replace: "    this.changed();\n    return Promise.resolve(undefined);",
     scenario: "queue-outcomes-wait-for-the-log",
@@ -93,7 +93,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-leader-forgets-dead-letters",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "      this.#startLetters(window);\n      this.#wake",
     replace: "      this.#wake",
     scenario: "queue-dead-letters-across-leaders",
@@ -125,7 +125,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "isolated-leader-keeps-delivering",
-    file: "src/server/broker/share/share-fetch.ts",
+    file: "src/server/queues/share/share-fetch.ts",
     find: "return partition.confirmLeader() ? offset : undefined;",
     replace: "return offset;",
     scenario: "queue-isolated-leader",
@@ -133,7 +133,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "latest-from-an-unsettled-leader",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "    if (!settled) return undefined;\n",
     replace: "",
     scenario: "queue-starts-at-latest",
@@ -141,7 +141,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "first-start-offset-is-not-stored",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "      if (isNew) window.touch();\n",
     replace: "",
     scenario: "queue-starts-at-latest",
@@ -157,7 +157,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-member-trusts-a-cached-window",
-    file: "src/server/broker/share/share-service.ts",
+    file: "src/server/queues/share/share-service.ts",
     find: "      this.#partitions.peek(session.groupId, id)?.verify();\n",
     replace: "",
     scenario: "queue-reset-under-a-window",
@@ -173,7 +173,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-delivers-aborted-records",
-    file: "src/server/broker/share/log-pages.ts",
+    file: "src/server/queues/share/log-pages.ts",
     find: " || aborted?.has(header)",
     replace: "",
     scenario: "queue-read-committed",
@@ -181,7 +181,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-delivers-open-transactions",
-    file: "src/server/broker/share/log-pages.ts",
+    file: "src/server/queues/share/log-pages.ts",
     find: "? log.lastStableOffset(highWatermark)",
     replace: "? highWatermark",
     scenario: "queue-read-committed",
@@ -189,7 +189,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-acquires-markers",
-    file: "src/server/broker/share/log-pages.ts",
+    file: "src/server/queues/share/log-pages.ts",
     find: " || isControl(header)",
     replace: "",
     scenario: "queue-read-committed",
@@ -197,7 +197,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "queue-acquires-compacted-offsets",
-    file: "src/server/broker/share/log-pages.ts",
+    file: "src/server/queues/share/log-pages.ts",
     find: "else if (isCompacted(header)) records = await this.#recordsOf(batch);",
     replace: "",
     scenario: "queue-log-loses-records",
@@ -205,7 +205,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "window-stays-below-the-log-start",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "    window?.removeBelow(this.leader.whole.logStartOffset);\n",
     replace: "",
     scenario: "queue-log-loses-records",
@@ -213,7 +213,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-leader-awaits-no-handover",
-    file: "src/server/broker/share/read-state.ts",
+    file: "src/server/queues/share/read-state.ts",
     find: "if (!isAlive || ",
     replace: "if (isAlive || ",
     scenario: "queue-handover",
@@ -221,7 +221,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "shutdown-awaits-no-handover",
-    file: "src/server/broker/lifecycle.ts",
+    file: "src/server/lifecycle/lifecycle.ts",
     find: "    if (controlled) await this.onHandover();\n",
     replace: "",
     scenario: "queue-handover",
@@ -229,7 +229,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "locks-are-stored-only-with-outcomes",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "const UNSTORED_LOCK_MS = 100;",
     replace: "const UNSTORED_LOCK_MS = Infinity;",
     scenario: "queue-worker-after-a-crash",
@@ -237,7 +237,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-leader-forgets-receipts",
-    file: "src/server/broker/share/share-partition.ts",
+    file: "src/server/queues/share/share-partition.ts",
     find: "new Receipts(state.receipts)",
     replace: "new Receipts()",
     scenario: "queue-worker-after-a-crash",

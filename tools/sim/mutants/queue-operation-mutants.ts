@@ -28,7 +28,7 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-leader-forgets-lost-jobs",
-    file: "src/server/broker/queue/partition-watch.ts",
+    file: "src/server/queues/share/partition-watch.ts",
     find: "if (losses !== undefined) this.#ledger.losses = losses;",
     replace: "",
     scenario: "queue-counts-deleted-jobs",
@@ -36,7 +36,7 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "markers-count-as-lost-jobs",
-    file: "src/server/broker/queue/partition-watch.ts",
+    file: "src/server/queues/share/partition-watch.ts",
     find: "log.producers.hasTransactions ? stableEnd",
     replace: "false ? stableEnd",
     scenario: "queue-counts-deleted-jobs",
@@ -60,7 +60,7 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "large-dead-letter-loses-its-job",
-    file: "src/server/broker/share/dead-letters.ts",
+    file: "src/server/queues/share/dead-letters.ts",
     find: "isLetters: true",
     replace: "isLetters: false",
     scenario: "queue-dead-letter-topic-heals",
@@ -68,7 +68,7 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "dead-letter-topic-stays-deleted",
-    file: "src/server/broker/queue/queue-monitor.ts",
+    file: "src/server/queues/monitor/queue-monitor.ts",
     find: "deadLetterTopics.create(dead, settings.createsDeadLetterTopic);",
     replace: "",
     scenario: "queue-dead-letter-topic-heals",
@@ -76,7 +76,7 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "full-window-is-not-reported",
-    file: "src/server/broker/queue/partition-watch.ts",
+    file: "src/server/queues/share/partition-watch.ts",
     find: "window.readyCount(Infinity) <= 0",
     replace: "false",
     scenario: "queue-says-why-it-is-stuck",

@@ -28,7 +28,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "old-epochs-served",
-    file: "src/server/broker/partitions.ts",
+    file: "src/server/operations/partitions.ts",
     find: "known === NONE || known === leader.leaderEpoch",
     replace: "known === NONE || known <= leader.leaderEpoch",
     scenario: "zombie-leader",
@@ -61,7 +61,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "too-few-replicas-not-refused",
-    file: "src/server/broker/produce/produce.ts",
+    file: "src/server/operations/produce/produce.ts",
     find: "if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);",
     replace: "",
     scenario: "leader-without-followers",
@@ -125,7 +125,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "read-above-high-watermark",
-    file: "src/server/broker/fetch/streaming-fetch.ts",
+    file: "src/server/operations/fetch/streaming-fetch.ts",
     find: "maxBytes: Math.max(1, maxBytes), upTo: endOffset",
     replace: "maxBytes: Math.max(1, maxBytes), upTo: reader.replica.log.logEndOffset",
     scenario: "read-bound",
@@ -181,7 +181,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "latest-offset-before-it-is-known",
-    file: "src/server/broker/fetch/offset-lookup.ts",
+    file: "src/server/operations/fetch/offset-lookup.ts",
     find: "if (leader.settled) return;",
     replace: "if (leader.settled || leader.leaderEpoch > 0) return;",
     scenario: "high-watermark-truncation",
@@ -213,7 +213,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "hung-disk-keeps-leading",
-    file: "src/server/broker/lifecycle.ts",
+    file: "src/server/lifecycle/lifecycle.ts",
     find: "logs.oldestPendingMs(),",
     replace: "logs.oldestPendingMs() / 100,",
     scenario: "hung-disk",
@@ -221,7 +221,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "hung-metadata-disk-looks-alive",
-    file: "src/server/broker/lifecycle.ts",
+    file: "src/server/lifecycle/lifecycle.ts",
     find: "this.metadataLog.pendingWriteMs(),",
     replace: "this.metadataLog.pendingWriteMs() / 100,",
     scenario: "hung-idle-disk",
@@ -229,7 +229,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unfenced-before-it-votes",
-    file: "src/server/broker/lifecycle.ts",
+    file: "src/server/lifecycle/lifecycle.ts",
     find: " this.#waitsForItsVote() ||",
     replace: "",
     scenario: "wiped-voter",
@@ -253,7 +253,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "sequence-not-checked",
-    file: "src/server/broker/produce/produce.ts",
+    file: "src/server/operations/produce/produce.ts",
     find: ": log.producers.check(batch.header, one.refuseForgotten);",
     replace: ": undefined;",
     scenario: "idempotence",
@@ -349,7 +349,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "unfenced-before-failures-are-told",
-    file: "src/server/broker/lifecycle.ts",
+    file: "src/server/lifecycle/lifecycle.ts",
     find: "return own?.fenced === true && this.replicas.hasUnreportedFailures;",
     replace: "return false;",
     scenario: "broken-disk-at-start",
@@ -357,7 +357,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "fallen-leader-sure-of-its-end",
-    file: "src/server/broker/partitions.ts",
+    file: "src/server/operations/partitions.ts",
     find: "await barrier.pass();",
     replace: "true;",
     scenario: "fallen-leader",

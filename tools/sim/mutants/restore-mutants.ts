@@ -1,7 +1,7 @@
 /** Mutants of `ottla cluster restore`. */
 import type { Mutant } from "./mutant.ts";
 
-const LEADER = "src/server/broker/admin/restore-batches.ts";
+const LEADER = "src/server/operations/admin/restore-batches.ts";
 
 export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
@@ -14,7 +14,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-keeps-uncommitted-offsets",
-    file: "src/server/tiering/restore/partition-copy.ts",
+    file: "src/server/backup/restore/partition-copy.ts",
     find: "positions.add(key, value, producerId)",
     replace: "positions.add(key, value)",
     scenario: "lost-cluster",
@@ -22,7 +22,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-revives-deleted-records",
-    file: "src/server/tiering/restore/partition-copy.ts",
+    file: "src/server/backup/restore/partition-copy.ts",
     find: "isOffsets ? 0 : backup.startOffset",
     replace: "0",
     scenario: "restored-topic",
@@ -30,7 +30,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-drops-topic-settings",
-    file: "src/server/tiering/restore/configure-topics.ts",
+    file: "src/server/backup/restore/configure-topics.ts",
     find: "{ ...pinned, ...topic.configs }",
     replace: "pinned",
     scenario: "restored-tiered-topic",
@@ -38,7 +38,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-commits-over-a-gap",
-    file: "src/server/tiering/restore/core/log-mender.ts",
+    file: "src/server/backup/restore/core/log-mender.ts",
     find: "this.#transactions.markersFor({ from, to }, next)",
     replace: "[]",
     scenario: "restore-lost-objects",
@@ -46,7 +46,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-aborts-every-lost-marker",
-    file: "src/server/tiering/restore/core/open-transactions.ts",
+    file: "src/server/backup/restore/core/open-transactions.ts",
     find: 'committed: outcome === "committed"',
     replace: "committed: false",
     scenario: "restore-lost-objects",
@@ -54,7 +54,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-ends-at-the-last-object",
-    file: "src/server/tiering/restore/partition-copy.ts",
+    file: "src/server/backup/restore/partition-copy.ts",
     find: "yield checked(mender.finish());",
     replace: "mender.finish();",
     scenario: "restore-lost-objects",
@@ -62,7 +62,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-gives-up-unlisted-objects",
-    file: "src/server/tiering/restore/layout.ts",
+    file: "src/server/backup/restore/layout.ts",
     find: "byOrigin(name, manifest) <= 0",
     replace: "byOrigin(name, manifest) === 0",
     scenario: "restore-lost-objects",
@@ -70,7 +70,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-forgets-its-gaps",
-    file: "src/server/tiering/restore/partition-copy.ts",
+    file: "src/server/backup/restore/partition-copy.ts",
     find: "if (gaps.length + aborted.length > 0) await copy.noteGaps(gaps, aborted);",
     replace: "",
     scenario: "restore-resumed-with-gaps",
@@ -78,7 +78,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-takes-the-targets-defaults",
-    file: "src/server/tiering/restore/core/topic-settings.ts",
+    file: "src/server/backup/restore/core/topic-settings.ts",
     find: "if (!isNeeded) continue;",
     replace: "continue;",
     scenario: "restore-other-defaults",
@@ -86,7 +86,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-hides-what-expires",
-    file: "src/server/tiering/restore/check-partition.ts",
+    file: "src/server/backup/restore/check-partition.ts",
     find: "expiredBytes > 0 && kept > from ? kept : end",
     replace: "end",
     scenario: "restore-other-defaults",
@@ -102,7 +102,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "resumed-restore-ignores-config",
-    file: "src/server/tiering/restore/restore.ts",
+    file: "src/server/backup/restore/restore.ts",
     find: "await target.alterTopics(outdated, changes);",
     replace: "",
     scenario: "restore-resumed-with-gaps",
@@ -110,7 +110,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-takes-a-wiped-point",
-    file: "src/server/tiering/restore/choose-point.ts",
+    file: "src/server/backup/restore/choose-point.ts",
     find: "beforeWipe(points)",
     replace: "beforeWipe([])",
     scenario: "restore-after-wipe",
@@ -118,7 +118,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-reads-one-by-one",
-    file: "src/server/tiering/restore/read-ahead.ts",
+    file: "src/server/backup/restore/read-ahead.ts",
     find: "started.length >= READS_AT_ONCE_COUNT",
     replace: "started.length >= 1",
     scenario: "restore-many-backups",

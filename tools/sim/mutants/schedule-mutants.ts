@@ -1,10 +1,10 @@
 /** Mutants of the delivery of scheduled records. */
 import type { Mutant } from "./mutant.ts";
 
-const lane = "src/server/broker/schedule/lane.ts";
-const state = "src/server/broker/schedule/core/lane-state.ts";
-const due = "src/server/broker/schedule/core/due-records.ts";
-const claim = "src/server/broker/schedule/core/claim.ts";
+const lane = "src/server/schedules/lane.ts";
+const state = "src/core/schedule/lane-state.ts";
+const due = "src/core/schedule/due-records.ts";
+const claim = "src/core/schedule/claim.ts";
 
 export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   {
@@ -33,7 +33,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "scheduler-believes-a-clock-jump",
-    file: "src/server/broker/schedule/core/steady-clock.ts",
+    file: "src/core/schedule/steady-clock.ts",
     find: "if (monotonicMs - this.#jump.sinceMs < SETTLE_MS) {",
     replace: "if (false) {",
     scenario: "schedule-clock-jumps",
@@ -81,7 +81,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "schedule-index-trusts-its-values",
-    file: "src/server/broker/schedule/index-store.ts",
+    file: "src/server/schedules/index-store.ts",
     find: " && this.#crc32c(body) >>> 0 === readUint32(value, 0)",
     replace: "",
     scenario: "schedule-damaged-index",
@@ -105,7 +105,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "index-with-a-hole-is-trusted",
-    file: "src/server/broker/schedule/schedule-index.ts",
+    file: "src/server/schedules/schedule-index.ts",
     find: "return store.hasLostWrites === true;",
     replace: "return false;",
     scenario: "schedule-index-with-a-hole",
@@ -129,7 +129,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "schedule-stays-in-its-old-partition",
-    file: "src/server/broker/schedule/core/routing.ts",
+    file: "src/core/schedule/routing.ts",
     find: "partition !== target.partition",
     replace: "false",
     scenario: "schedule-follows-its-key",
@@ -145,7 +145,7 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "one-off-runs-at-every-boot",
-    file: "src/server/broker/schedule/core/receipts.ts",
+    file: "src/core/schedule/receipts.ts",
     find: "return timing.once ?",
     replace: "return false ?",
     scenario: "schedule-one-off-at-every-boot",

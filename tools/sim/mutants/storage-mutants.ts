@@ -212,7 +212,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "scrubber-never-starts",
-    file: "src/server/broker/lifecycle.ts",
+    file: "src/server/lifecycle/lifecycle.ts",
     find: "this.#scrubber.start();",
     replace: "",
     scenario: "scrubbed-damage",

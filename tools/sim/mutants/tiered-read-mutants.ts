@@ -4,7 +4,7 @@ import type { Mutant } from "./mutant.ts";
 export const TIERED_READ_MUTANTS: readonly Mutant[] = [
   {
     name: "deleted-records-stay-in-the-store",
-    file: "src/server/broker/admin/delete-records.ts",
+    file: "src/server/operations/admin/delete-records.ts",
     find: "uploader.deleteBefore(leader, before).then(deleteLocally)",
     replace: "deleteLocally()",
     scenario: "tiered-reads",

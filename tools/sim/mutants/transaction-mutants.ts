@@ -44,7 +44,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-leaves-the-permit-valid",
-    file: "src/server/broker/transactions/append-permits.ts",
+    file: "src/server/operations/transactions/append-permits.ts",
     find: "if (permit.producerEpoch > endedEpoch) continue;",
     replace: "if (permit.producerEpoch >= endedEpoch) continue;",
     scenario: "marker-overtakes-permission",
@@ -52,7 +52,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "old-coordinator-permits-a-batch",
-    file: "src/server/broker/transactions/append-permits.ts",
+    file: "src/server/operations/transactions/append-permits.ts",
     find: "if (granted.coordinatorEpoch < lastEpoch) {",
     replace: "if (granted.coordinatorEpoch < Math.min(0, lastEpoch)) {",
     scenario: "permission-of-old-coordinator",
@@ -60,7 +60,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "permit-is-not-checked-at-the-append",
-    file: "src/server/broker/produce/produce.ts",
+    file: "src/server/operations/produce/produce.ts",
     find: "    if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);\n",
     replace: "",
     scenario: "permission-of-old-coordinator",
@@ -68,7 +68,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "coordinator-error-reaches-the-producer",
-    file: "src/server/broker/transactions/append-permits.ts",
+    file: "src/server/operations/transactions/append-permits.ts",
     find: "return isRetriable ? unverified(message) : new OttlaError(code, message);",
     replace: "return new OttlaError(code, message);",
     scenario: "unreachable-coordinator",
@@ -76,7 +76,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-counts-before-it-is-replicated",
-    file: "src/server/broker/transactions/marker-writer.ts",
+    file: "src/server/operations/transactions/marker-writer.ts",
     find: "leader.wait(-1, {",
     replace: "leader.wait(1, {",
     scenario: "marker-dies-with-its-leader",
@@ -116,7 +116,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "aborted-list-is-out-of-order",
-    file: "src/server/broker/fetch/read-committed.ts",
+    file: "src/server/operations/fetch/read-committed.ts",
     find: "return [...this.#listed.values()];",
     replace: "return [...this.#listed.values()].reverse();",
     scenario: "aborted-index-survives-restarts",
@@ -124,7 +124,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "grpc-serves-aborted-batches",
-    file: "src/server/broker/fetch/read-committed.ts",
+    file: "src/server/operations/fetch/read-committed.ts",
     find: "if (index === undefined) return batches;",
     replace: "if (index === undefined || batches.length > 0) return batches;",
     scenario: "aborted-index-survives-restarts",
@@ -132,7 +132,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "list-offsets-ignores-isolation",
-    file: "src/server/broker/fetch/offset-lookup.ts",
+    file: "src/server/operations/fetch/offset-lookup.ts",
     find: 'const isCommitted = item.isolationLevel === "read_committed";',
     replace: "const isCommitted = false;",
     scenario: "offsets-of-an-open-transaction",
@@ -140,7 +140,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lag-counts-markers",
-    file: "src/server/broker/fetch/offset-lookup.ts",
+    file: "src/server/operations/fetch/offset-lookup.ts",
     find: "if (fromOffset !== undefined) {",
     replace: "if (fromOffset !== undefined && fromOffset < 0) {",
     scenario: "offsets-of-an-open-transaction",
@@ -276,7 +276,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "marker-ignores-the-leader-epoch",
-    file: "src/server/broker/transactions/marker-writer.ts",
+    file: "src/server/operations/transactions/marker-writer.ts",
     find: " ?? epochRefusal(marker.leaderEpoch, leader);",
     replace: ";",
     scenario: "marker-of-an-earlier-leader-epoch",

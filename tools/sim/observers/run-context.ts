@@ -21,20 +21,23 @@ import type {
 import type {
   DeleteRecordsOne,
   DeleteRecordsResult,
-} from "../../../src/server/broker/admin/admin-api.ts";
+} from "../../../src/server/operations/admin/admin-api.ts";
 import type {
   PartitionStreamStart,
   StreamedPartition,
-} from "../../../src/server/broker/fetch/fetch-api.ts";
+} from "../../../src/server/operations/fetch/fetch-api.ts";
 import type {
   ListOffsetOne,
   ListOffsetResult,
-} from "../../../src/server/broker/fetch/offsets-api.ts";
-import type { ProduceOne, ProduceResult } from "../../../src/server/broker/produce/produce-api.ts";
+} from "../../../src/server/operations/fetch/offsets-api.ts";
+import type {
+  ProduceOne,
+  ProduceResult,
+} from "../../../src/server/operations/produce/produce-api.ts";
 import type {
   ShareAcknowledgeRequest,
   ShareResult,
-} from "../../../src/server/broker/share/share-api.ts";
+} from "../../../src/server/queues/share/share-api.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
 import type { SimDisk } from "../../../src/simulation/world/disk/sim-disk.ts";
 import type {

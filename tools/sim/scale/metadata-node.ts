@@ -6,7 +6,7 @@
  * its broker is unfenced. A node that builds no image receives the whole metadata log, but stores
  * one byte of each entry and decodes none.
  */
-import type { BrokerConfig } from "../../../src/config/broker-config.ts";
+import type { BrokerConfig } from "../../../src/core/config/broker-config.ts";
 import type { AlterPartitionItem, NewTopic } from "../../../src/core/metadata/commands.ts";
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
 import { OttlaError } from "../../../src/core/model/errors.ts";

@@ -1,6 +1,6 @@
 /** The machines of a scale run, and what they cost. No invariant watches them. */
-import type { BrokerConfig } from "../../../src/config/broker-config.ts";
-import { parseBrokerConfig } from "../../../src/config/parse-broker-config.ts";
+import type { BrokerConfig } from "../../../src/core/config/broker-config.ts";
+import { parseBrokerConfig } from "../../../src/core/config/parse-broker-config.ts";
 import { EMPTY_IMAGE } from "../../../src/core/metadata/image.ts";
 import { type BrokerEpoch, NONE } from "../../../src/core/model/ids.ts";
 import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";

@@ -1,6 +1,6 @@
 /** What a scale run needs of a started broker, and the whole production broker in that form. */
 
-import type { BrokerConfig } from "../../../src/config/broker-config.ts";
+import type { BrokerConfig } from "../../../src/core/config/broker-config.ts";
 import type { CreateTopicResult, NewTopic } from "../../../src/core/metadata/commands.ts";
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
 import type { BrokerEpoch, LogIndex } from "../../../src/core/model/ids.ts";

@@ -4,9 +4,9 @@
  * was never appended there, and state folded from exactly what it holds (S1, S2, S4, S6, I5).
  */
 
-import type { TopicConfig } from "../../../src/config/topic-config.ts";
 import { utf8 } from "../../../src/core/base/bytes.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
+import type { TopicConfig } from "../../../src/core/config/topic-config.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
 import { type Offset, partitionKey } from "../../../src/core/model/ids.ts";
 import { HIGHEST_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";

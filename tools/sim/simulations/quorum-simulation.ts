@@ -3,14 +3,14 @@
  * same faults and invariants as whole brokers. What `propose` has answered must stay for ever.
  */
 
-import type { BrokerConfig } from "../../../src/config/broker-config.ts";
 import { concatBytes, readUint32, text, utf8, writeInt32 } from "../../../src/core/base/bytes.ts";
 import type { Prng } from "../../../src/core/base/prng.ts";
+import type { BrokerConfig } from "../../../src/core/config/broker-config.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../src/core/metadata/image.ts";
 import type { LogIndex, Term } from "../../../src/core/model/ids.ts";
 import { sameNode } from "../../../src/core/raft/messages.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
-import type { ListenerApi } from "../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../src/server/access/broker-api.ts";
 import type {
   CommittedEntry,
   MetadataStateMachine,

@@ -6,7 +6,7 @@ import {
   amazonEndpoint,
   type RoleSource,
   type S3Location,
-} from "../../../config/remote/store-url.ts";
+} from "../../../core/config/remote/store-url.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { loadPackage } from "../../system/load-package.ts";
 import { CallLimit } from "../call-limit.ts";

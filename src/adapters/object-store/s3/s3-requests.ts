@@ -1,7 +1,7 @@
 /** Signs requests to S3, and retries them within a deadline. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { AwsV4Signer } from "aws4fetch";
-import type { S3Location } from "../../../config/remote/store-url.ts";
+import type { S3Location } from "../../../core/config/remote/store-url.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Pace } from "../../../ports/object-store.ts";
 import { deadlineMs, unavailable } from "../store-calls.ts";

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { S3Location } from "../../../config/remote/store-url.ts";
+import type { S3Location } from "../../../core/config/remote/store-url.ts";
 import type {
   ByteRange,
   ObjectBody,

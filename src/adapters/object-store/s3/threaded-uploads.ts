@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { ObjectStream, Pace } from "../../../ports/object-store.ts";
-import { Semaphore } from "../../../server/scheduling/semaphore.ts";
+import { Semaphore } from "../../../server/concurrency/semaphore.ts";
 import { PACKAGE_ROOT } from "../../system/package-root.ts";
 import { groupsOf, unavailable } from "../store-calls.ts";
 import type { UploadAnswer, UploadCall, UploadThreadData } from "./upload-messages.ts";

@@ -1,5 +1,5 @@
 /** What `ThreadedUploads` and its thread send each other. */
-import type { S3Location } from "../../../config/remote/store-url.ts";
+import type { S3Location } from "../../../core/config/remote/store-url.ts";
 import type { ErrorCode } from "../../../core/model/errors.ts";
 import type { S3Options } from "./s3-requests.ts";
 

@@ -1,6 +1,6 @@
 /** Decides when a gRPC request starts, so that no number of requests can stall the event loop. */
 import type { Ports } from "../../../ports/ports.ts";
-import { type Admitted, admitLarge } from "../../../server/scheduling/admission.ts";
+import { type Admitted, admitLarge } from "../../../server/concurrency/admission.ts";
 import { MALFORMED, malformed, type Received, Undecoded } from "./decoder.ts";
 
 export type AdmissionPorts = Pick<Ports, "memory" | "timers" | "turns">;

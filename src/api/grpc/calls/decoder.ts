@@ -6,7 +6,7 @@
 import $protobuf from "protobufjs/minimal.js";
 import type { MessageType } from "../../../adapters/grpc/messages.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { Weighed } from "../../../server/scheduling/admission.ts";
+import type { Weighed } from "../../../server/concurrency/admission.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 
 /** A message that does not follow the schema. */

@@ -7,9 +7,9 @@ import type { Metadata, ServerInterceptingCall, ServerInterceptor } from "@grpc/
 import { certificateOfCall } from "../../../adapters/grpc/listener.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Logger } from "../../../ports/logger.ts";
-import { anonymousCaller, type Caller } from "../../../server/broker/caller.ts";
-import { HeaderLogin } from "../../../server/broker/login/header-login.ts";
-import type { ListenerLogin } from "../../../server/broker/login/listener-login.ts";
+import { HeaderLogin } from "../../../server/access/login/header-login.ts";
+import type { ListenerLogin } from "../../../server/access/login/listener-login.ts";
+import { anonymousCaller, type Caller } from "../../../server/operations/caller.ts";
 import { clientIdOf } from "./client-id.ts";
 import { statusOf } from "./status.ts";
 

@@ -2,7 +2,7 @@
 
 import type { MessageType } from "../../../adapters/grpc/messages.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
 
 export interface AdminCall {
   readonly broker: CallerApi;

@@ -1,10 +1,10 @@
 /** Handles one unary call, independent of the transport. */
 
-import type { BrokerConfig } from "../../../config/broker-config.ts";
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
-import type { Admitted } from "../../../server/scheduling/admission.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
+import type { Admitted } from "../../../server/concurrency/admission.ts";
 import type { AdminMethod } from "../methods/admin.ts";
 import { type AdmissionPorts, admit } from "./admit.ts";
 import type { Received } from "./decoder.ts";

@@ -3,7 +3,7 @@ import type { ServerUnaryCall } from "@grpc/grpc-js";
 import { ENHANCE_YOUR_CALM, streamOf } from "../../../adapters/grpc/cut-off.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import type { AnswerMemory, AnswerReader } from "../../../server/broker/answer-memory.ts";
+import type { AnswerMemory, AnswerReader } from "../../../server/operations/answer-memory.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 
 type Call = ServerUnaryCall<unknown, unknown>;

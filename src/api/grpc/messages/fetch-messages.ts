@@ -10,8 +10,8 @@ import { bytesTag, uintSize, varintTag, writeUint } from "../../../core/base/pro
 import { varlongSize, writeVarlong } from "../../../core/base/varint.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { ottla } from "../../../gen/ottla.js";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
-import type { StreamedPartition } from "../../../server/broker/fetch/fetch-api.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
+import type { StreamedPartition } from "../../../server/operations/fetch/fetch-api.ts";
 import { errorMessage } from "../calls/status.ts";
 import { hintMessage } from "./image-messages.ts";
 

@@ -9,8 +9,8 @@ import type {
 import type { Endpoint } from "../../../core/metadata/records.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { ottla } from "../../../gen/ottla.js";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
-import type { LeaderHint } from "../../../server/broker/leader-hint.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
+import type { LeaderHint } from "../../../server/operations/leader-hint.ts";
 
 /** A client is sent to the other brokers' listeners with the same name as the one it used. */
 function endpointOf(

@@ -1,7 +1,7 @@
 /** The Admin service's methods for backups. */
 
 import { ottla } from "../../../gen/ottla.js";
-import type { BackupStatus } from "../../../server/broker/backup/backup-api.ts";
+import type { BackupStatus } from "../../../server/backup/backup-api.ts";
 import { method } from "../calls/method.ts";
 import { invalid } from "../calls/status.ts";
 

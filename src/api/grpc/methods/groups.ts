@@ -4,8 +4,8 @@ import type { AnyGroupState, DescribedGroup, GroupError } from "../../../core/gr
 import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { ottla } from "../../../gen/ottla.js";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
-import type { LeaderHint } from "../../../server/broker/leader-hint.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
+import type { LeaderHint } from "../../../server/operations/leader-hint.ts";
 import { checkCount } from "../calls/checks.ts";
 import { errorMessage, invalid } from "../calls/status.ts";
 import { consumerGroupMessage, shareGroupMessage } from "../messages/consumer-group-messages.ts";

@@ -8,7 +8,7 @@ import {
 } from "../../../core/model/metadata-version.ts";
 import { SCHEDULE_LIMITS, scheduleIdProblem } from "../../../core/model/schedules.ts";
 import { ottla } from "../../../gen/ottla.js";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
 import { checkName, checkNumber } from "../calls/checks.ts";
 import { type AdminCall, method } from "../calls/method.ts";
 import { invalid } from "../calls/status.ts";

@@ -13,7 +13,7 @@ import {
 import { SECURITY_LIMITS } from "../../../core/security/limits.ts";
 import { QUOTA_ENTITY_FIELDS, type QuotaEntity } from "../../../core/security/quota/entity.ts";
 import { ottla } from "../../../gen/ottla.js";
-import { credentialsOfPassword } from "../../../server/broker/admin/scram-credentials.ts";
+import { credentialsOfPassword } from "../../../server/operations/admin/scram-credentials.ts";
 import { checkCount } from "../calls/checks.ts";
 import { method } from "../calls/method.ts";
 import { errorMessage, invalid } from "../calls/status.ts";

@@ -1,7 +1,7 @@
 /** What the methods of the service Records share. */
 
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { Caller } from "../../../server/broker/caller.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import type { BidiHandlers, BidiStream } from "../calls/bidi-stream.ts";
 

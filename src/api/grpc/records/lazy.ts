@@ -1,7 +1,7 @@
 /** Registers the service Records. Its code and the gateway are loaded at its first call. */
 import type { Metadata, Server, ServerDuplexStream } from "@grpc/grpc-js";
-import type { Caller } from "../../../server/broker/caller.ts";
-import type { FetchMemory } from "../../../server/broker/fetch/fetch-api.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
+import type { FetchMemory } from "../../../server/operations/fetch/fetch-api.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import type { BidiHandlers, BidiStream } from "../calls/bidi-stream.ts";
 import { type Received, Undecoded } from "../calls/decoder.ts";

@@ -1,7 +1,7 @@
 /** The service Records on one listener: admits each call and hands it to its method. */
 
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { Caller } from "../../../server/broker/caller.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import type { BidiHandlers, BidiStream } from "../calls/bidi-stream.ts";
 import type { CallHandlers, RecordsCall } from "./call.ts";

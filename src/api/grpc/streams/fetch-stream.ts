@@ -7,14 +7,14 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { ottla } from "../../../gen/ottla.js";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type {
   FetchMemory,
   FetchStreamControl,
   IsolationLevel,
   PartitionStreamStart,
   StreamedPartition,
-} from "../../../server/broker/fetch/fetch-api.ts";
+} from "../../../server/operations/fetch/fetch-api.ts";
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkName, checkNumber } from "../calls/checks.ts";
 import { invalid } from "../calls/status.ts";

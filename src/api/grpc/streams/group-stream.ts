@@ -11,7 +11,7 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { ottla } from "../../../gen/ottla.js";
 import type { Ports } from "../../../ports/ports.ts";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkNumber } from "../calls/checks.ts";
 import { errorMessage, invalid } from "../calls/status.ts";

@@ -9,16 +9,16 @@ import {
   type AcknowledgementBatch,
 } from "../../../core/share-partition/acknowledgements.ts";
 import { ottla } from "../../../gen/ottla.js";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
-import type { FetchMemory } from "../../../server/broker/fetch/fetch-api.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
+import type { FetchMemory } from "../../../server/operations/fetch/fetch-api.ts";
 import {
   OPEN_SESSION_EPOCH,
   type PendingShareFetch,
   type ShareAcknowledgeRequest,
   type SharePartitionResult,
   type ShareResult,
-} from "../../../server/broker/share/share-api.ts";
-import { ShareConnection } from "../../../server/broker/share/share-connection.ts";
+} from "../../../server/queues/share/share-api.ts";
+import { ShareConnection } from "../../../server/queues/share/share-connection.ts";
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkCount, checkNumber } from "../calls/checks.ts";
 import { errorMessage, invalid } from "../calls/status.ts";

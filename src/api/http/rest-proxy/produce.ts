@@ -3,7 +3,7 @@
 import { z } from "zod";
 import { partsOf } from "../../../core/base/json-spans.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import { runInTurns } from "../../../server/scheduling/in-turns.ts";
+import { runInTurns } from "../../../server/concurrency/in-turns.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import { type PlainRecord, produceRecords } from "../../services/gateway/produce.ts";
 import { errorBody } from "../errors.ts";

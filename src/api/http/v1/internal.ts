@@ -1,5 +1,5 @@
 import { isInternalTopic } from "../../../core/model/internal-topics.ts";
-import { SCHEMAS_TOPIC } from "../../../server/broker/schema-log.ts";
+import { SCHEMAS_TOPIC } from "../../../server/operations/schema-log.ts";
 
 /** Includes the registry's topic, which the Kafka protocol reports as an ordinary one. */
 export function countsAsInternal(name: string, metadataVersion: number): boolean {

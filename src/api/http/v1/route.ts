@@ -1,6 +1,6 @@
 /** The form of a route of `/api/v1`. The router and the OpenAPI document are both made from it. */
 import type { z } from "zod";
-import type { HttpApi } from "../../../config/http-config.ts";
+import type { HttpApi } from "../../../core/config/http-config.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import type { Exchange } from "../exchange.ts";
 

@@ -2,7 +2,7 @@
 import type { GroupError } from "../../../core/group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../core/kafka-wire/messages.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import { inTurns } from "../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../handler.ts";
 import { errorNumber } from "../wire-errors.ts";
 

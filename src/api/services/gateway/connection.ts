@@ -27,7 +27,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { Timers } from "../../../ports/clock.ts";
 import type { GatewayDown, GatewayUp } from "../../../ports/gateway-messages.ts";
 import type { PeerStream } from "../../../ports/peer-network.ts";
-import type { Caller } from "../../../server/broker/caller.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
 
 export interface ConnectionOptions {
   readonly caller: Caller;

@@ -20,8 +20,8 @@ import type { GatewayDown, GatewayUp, TrafficTotals } from "../../../ports/gatew
 import type { PeerAddress, PeerStream } from "../../../ports/peer-network.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { ProbedReplica, ReplicaProbe } from "../../../ports/replica-probe.ts";
-import type { Caller } from "../../../server/broker/caller.ts";
-import type { BrokerAccess } from "../../../server/broker/caller-api.ts";
+import type { BrokerAccess } from "../../../server/access/caller-api.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
 import { ClientPool } from "./client-pool.ts";
 import { GatewayConnection } from "./connection.ts";
 import { Filters } from "./filters/filters.ts";

@@ -8,7 +8,7 @@ import type {
 } from "../../../client/index.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
 import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import type { Caller } from "../../../server/broker/caller.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
 import type { Acks, Gateway } from "./gateway.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
 

@@ -1,7 +1,7 @@
 /** What the gateway needs to know of a client, in order to be fair to the others. */
 import type { JobOwner } from "../../../adapters/workers/job-queue.ts";
 import type { OttlaError } from "../../../core/model/errors.ts";
-import type { Caller } from "../../../server/broker/caller.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
 import { ClientSpeed } from "./client-speed.ts";
 import type { Gateway } from "./gateway.ts";
 

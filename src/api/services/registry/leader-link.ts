@@ -5,9 +5,9 @@ import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { RegistryError, type RegistryProblem } from "../../../core/registry/errors.ts";
 import type { Change } from "../../../core/registry/types.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { type Caller, internalCaller } from "../../../server/broker/caller.ts";
-import type { BrokerAccess } from "../../../server/broker/caller-api.ts";
-import { type PageRequest, SCHEMAS_TOPIC } from "../../../server/broker/schema-log.ts";
+import type { BrokerAccess } from "../../../server/access/caller-api.ts";
+import { type Caller, internalCaller } from "../../../server/operations/caller.ts";
+import { type PageRequest, SCHEMAS_TOPIC } from "../../../server/operations/schema-log.ts";
 import { GatewayConnection } from "../gateway/connection.ts";
 
 export type LeaderCall =

@@ -4,8 +4,8 @@ import { REGISTRY_LIMITS } from "../../../core/registry/limits.ts";
 import { RegistryState } from "../../../core/registry/state.ts";
 import type { Hash } from "../../../core/registry/types.ts";
 import type { Timer } from "../../../ports/clock.ts";
-import { type Caller, internalCaller } from "../../../server/broker/caller.ts";
-import type { LogPage, LogPosition, SchemaLog } from "../../../server/broker/schema-log.ts";
+import { type Caller, internalCaller } from "../../../server/operations/caller.ts";
+import type { LogPage, LogPosition, SchemaLog } from "../../../server/operations/schema-log.ts";
 import { callLeader, type LeaderLinkOptions } from "./leader-link.ts";
 
 /** A permanently deleted id stops resolving on every broker within this time. */

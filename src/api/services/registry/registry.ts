@@ -21,13 +21,13 @@ import { qualify } from "../../../core/registry/subjects.ts";
 import type { Change, Version, VersionName } from "../../../core/registry/types.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { SchemaWorker } from "../../../schema/worker.ts";
-import type { Caller } from "../../../server/broker/caller.ts";
-import type { BrokerAccess } from "../../../server/broker/caller-api.ts";
+import type { BrokerAccess } from "../../../server/access/caller-api.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
 import {
   SCHEMAS_TOPIC,
   SCHEMAS_TOPIC_CONFIGS,
   type SchemaLog,
-} from "../../../server/broker/schema-log.ts";
+} from "../../../server/operations/schema-log.ts";
 import {
   callLeader,
   type LeaderCall,

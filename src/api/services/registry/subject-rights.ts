@@ -6,7 +6,7 @@ import { resolveAlias } from "../../../core/registry/queries.ts";
 import type { RegistryState } from "../../../core/registry/state.ts";
 import { qualify, splitSubject } from "../../../core/registry/subjects.ts";
 import type { Change, Content, Scope, Version } from "../../../core/registry/types.ts";
-import type { CallerApi } from "../../../server/broker/caller-api.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
 
 export type Operation = "read" | "write" | "delete" | "describe_configs" | "alter_configs";
 

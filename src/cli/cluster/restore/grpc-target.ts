@@ -6,7 +6,7 @@ import type { UnaryCalls, UnaryName } from "../../../client/cluster/messages.ts"
 import { utf8 } from "../../../core/base/bytes.ts";
 import type { RestoreRequests } from "../../../core/metadata/restores.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
-import type { RestoreTarget } from "../../../server/tiering/restore/target.ts";
+import type { RestoreTarget } from "../../../server/backup/restore/target.ts";
 import { targetSettings } from "./target-settings.ts";
 
 /** A frozen broker keeps its connection, so a call is given up after this long and tried again. */

@@ -1,7 +1,7 @@
 /** Runs `ottla cluster restore` and prints its plan, progress and result. */
 import { openObjectStore } from "../../../adapters/object-store/open-object-store.ts";
 import { ClusterClient } from "../../../client/cluster/cluster-client.ts";
-import type { Finding } from "../../../server/tiering/restore/core/findings.ts";
+import type { Finding } from "../../../server/backup/restore/core/findings.ts";
 import {
   cancelRestore,
   prepareRestore,
@@ -10,7 +10,7 @@ import {
   type RestorePlan,
   type RestoreProgress,
   type RestoreResult,
-} from "../../../server/tiering/restore/restore.ts";
+} from "../../../server/backup/restore/restore.ts";
 import { configs } from "../../arguments.ts";
 import type { ClusterOptions, OutputOptions } from "../../common.ts";
 import { count, formatTable, note, writeJson, writeLine } from "../../output.ts";

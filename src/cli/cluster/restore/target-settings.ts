@@ -4,11 +4,11 @@ import { CONFIG_OPERATION, CONFIG_RESOURCE_TYPE } from "../../../client/admin/en
 import { throwItem } from "../../../client/admin/item-errors.ts";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.ts";
 import type { ConfigEntryMessage } from "../../../client/cluster/messages.ts";
-import type { ConfigSource, ConfigSources } from "../../../config/values.ts";
+import type { ConfigSource, ConfigSources } from "../../../core/config/values.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
-import { slices } from "../../../server/tiering/restore/core/plan.ts";
-import type { Settings } from "../../../server/tiering/restore/core/topic-settings.ts";
-import type { RestoreTarget } from "../../../server/tiering/restore/target.ts";
+import { slices } from "../../../server/backup/restore/core/plan.ts";
+import type { Settings } from "../../../server/backup/restore/core/topic-settings.ts";
+import type { RestoreTarget } from "../../../server/backup/restore/target.ts";
 
 const TOPICS_AT_ONCE_COUNT = 100;
 

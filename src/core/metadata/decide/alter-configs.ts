@@ -4,15 +4,10 @@
  *   is cleared *before* the key changes.
  * - When `unclean.leader.election.enable` is turned on, leaderless partitions get a leader.
  */
-import {
-  findConfig,
-  isOpenKey,
-  splitList,
-  validateConfigValue,
-} from "../../../config/definitions.ts";
-import { levelOfKey } from "../../../config/keys/levels.ts";
-import { refuseDynamicSecurity } from "../../../config/security/check-security.ts";
-import { DORMANT_TIERING, resolveConfig } from "../../../config/values.ts";
+import { findConfig, isOpenKey, splitList, validateConfigValue } from "../../config/definitions.ts";
+import { levelOfKey } from "../../config/keys/levels.ts";
+import { refuseDynamicSecurity } from "../../config/security/check-security.ts";
+import { DORMANT_TIERING, resolveConfig } from "../../config/values.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";

@@ -1,5 +1,5 @@
 /** The first records of a cluster. */
-import { resolveConfig } from "../../../config/values.ts";
+import { resolveConfig } from "../../config/values.ts";
 import type { ClusterId } from "../../model/ids.ts";
 import { HIGHEST_METADATA_VERSION } from "../../model/metadata-version.ts";
 import { MIN_INSYNC_REPLICAS } from "../image-configs.ts";

@@ -1,9 +1,5 @@
 /** The checks of a change to a group's settings. Settings may precede their group and outlive it. */
-import {
-  checkGroupConfig,
-  DEAD_LETTER_TOPIC,
-  RETENTION_HOLD,
-} from "../../../config/group-config.ts";
+import { checkGroupConfig, DEAD_LETTER_TOPIC, RETENTION_HOLD } from "../../config/group-config.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import {

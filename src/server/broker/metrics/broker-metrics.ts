@@ -6,11 +6,11 @@ import { partitionHosts } from "../../../core/metadata/node-roles.ts";
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import type { BrokerHealth } from "../../access/broker-api.ts";
+import { TimeSlices } from "../../concurrency/time-slices.ts";
 import type { MetadataLog } from "../../quorum/metadata-log.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { TimeSlices } from "../../scheduling/time-slices.ts";
 import type { Logs } from "../../storage/log-api.ts";
-import type { BrokerHealth } from "../broker-api.ts";
 import { showPartitions } from "./partition-metrics.ts";
 
 export interface BrokerMetricsOptions {

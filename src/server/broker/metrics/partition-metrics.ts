@@ -7,9 +7,9 @@ import { effectiveMinIsr } from "../../../core/metadata/image-configs.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import { TimeSlices } from "../../concurrency/time-slices.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { ReplicaHost } from "../../replication/replica-host.ts";
-import { TimeSlices } from "../../scheduling/time-slices.ts";
 import type { Logs, PartitionLog } from "../../storage/log-api.ts";
 
 type ShownReplica = Pick<

@@ -1,6 +1,6 @@
 /** A broker's group coordinator: validates each request and passes it to the group's shard. */
 
-import type { GroupsConfig } from "../../../config/groups-config.ts";
+import type { GroupsConfig } from "../../../core/config/groups-config.ts";
 import {
   type CommitOffset,
   type DeleteOffsets,

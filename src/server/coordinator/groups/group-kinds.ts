@@ -1,6 +1,6 @@
 /** Builds the state machine of one partition of `__consumer_offsets`, with every kind of group. */
 
-import type { GroupsConfig } from "../../../config/groups-config.ts";
+import type { GroupsConfig } from "../../../core/config/groups-config.ts";
 import { serverAssignors } from "../../../core/group/consumer/assignors/all.ts";
 import type { ConsumerEnvironment } from "../../../core/group/consumer/environment.ts";
 import type { KnownTopic, TopicCatalog } from "../../../core/group/kind.ts";

@@ -4,8 +4,8 @@
  * scrape. The work yields to the event loop regularly.
  */
 
-import { retentionHoldOf } from "../../../config/group-config.ts";
-import { effectiveTopicConfig } from "../../../config/values.ts";
+import { retentionHoldOf } from "../../../core/config/group-config.ts";
+import { effectiveTopicConfig } from "../../../core/config/values.ts";
 import type { AnyGroupState } from "../../../core/group/calls.ts";
 import type { MeasuredOffset } from "../../../core/group/classic/describe.ts";
 import { lagRecords, lagSeconds } from "../../../core/group/offsets/lag.ts";

@@ -1,7 +1,7 @@
 /** A broker's transaction coordinator: validates each request and passes it to its id's shard. */
 
-import type { GroupsConfig } from "../../../config/groups-config.ts";
-import type { TransactionsConfig } from "../../../config/transactions-config.ts";
+import type { GroupsConfig } from "../../../core/config/groups-config.ts";
+import type { TransactionsConfig } from "../../../core/config/transactions-config.ts";
 import type { Now, Token } from "../../../core/coordinator/state-machine.ts";
 import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of.ts";
 import type { NewTopic } from "../../../core/metadata/commands.ts";

@@ -4,7 +4,7 @@
  * aborted.
  */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { JobHold } from "../../../core/queue/holds.ts";
 import type { Segment } from "../segments/segment.ts";

@@ -8,7 +8,7 @@
  * plain records. Its marker then decides nothing here, and goes later (`marker-compaction.ts`).
  */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import {

@@ -7,8 +7,8 @@
  * therefore hold different records, but they always agree on the latest value of each key.
  */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
 import { AssertionError } from "../../../core/base/assert.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import { hasDeleteHorizon } from "../../../core/record/batch.ts";
 import type { Ports } from "../../../ports/ports.ts";

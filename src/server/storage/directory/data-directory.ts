@@ -7,7 +7,7 @@ import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId, ClusterId, DirectoryId } from "../../../core/model/ids.ts";
 import type { FileLock } from "../../../ports/files.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
 import { Journal } from "../journal/journal.ts";
 import type { LogDirectory } from "../log/log-context.ts";
 import type { PendingOperations } from "../pending-operations.ts";

@@ -4,8 +4,8 @@
  * online. `LogTruncation`, `LogRetention` and `LogCompaction` remove records from it.
  */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
 import { assert } from "../../../core/base/assert.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
 import type { JobHold } from "../../../core/queue/holds.ts";

@@ -1,6 +1,6 @@
 /** The dependencies of one replica's log. */
 import type { Ports } from "../../../ports/ports.ts";
-import type { Semaphore } from "../../scheduling/semaphore.ts";
+import type { Semaphore } from "../../concurrency/semaphore.ts";
 import type { DiskReserve } from "../directory/disk-reserve.ts";
 import type { DurableMarks } from "../directory/durable-marks.ts";
 import type { ReplicaStates } from "../directory/replica-states.ts";

@@ -1,7 +1,7 @@
 /** Advances a log's start offset, on request or by retention, and frees the space below it. */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
 import { AssertionError } from "../../../core/base/assert.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";

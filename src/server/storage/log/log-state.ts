@@ -3,7 +3,7 @@
  * segments, and the state that is derived from its batches.
  */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
 import type { Batch } from "../../../core/record/batch.ts";

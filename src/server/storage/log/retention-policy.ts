@@ -1,4 +1,4 @@
-import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
 import { type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
 import type { Segment } from "../segments/segment.ts";

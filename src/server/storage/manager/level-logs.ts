@@ -1,7 +1,7 @@
 /** All partition logs of one broker incarnation, across one or more log directories. */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
 import { assert } from "../../../core/base/assert.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import {
   type BrokerEpoch,

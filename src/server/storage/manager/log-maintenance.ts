@@ -5,7 +5,7 @@
 
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
 import type { DataDirectory } from "../directory/data-directory.ts";
 import type { DiskReserves } from "../directory/disk-reserves.ts";
 import type { Quarantine } from "../directory/quarantine.ts";

@@ -1,6 +1,6 @@
 /** Loads the logs of replicas, and verifies those that were not closed cleanly or have failed. */
 
-import type { TopicConfig } from "../../../config/topic-config.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LogCleaner } from "../cleaner/log-cleaner.ts";

@@ -4,8 +4,8 @@
  * cluster would be lost. A new log goes to `metadata.log.dir`, or else to the first of `log.dirs`.
  */
 
-import type { BrokerConfig } from "../../../config/broker-config.ts";
 import { assert } from "../../../core/base/assert.ts";
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Files } from "../../../ports/files.ts";
 import type { Ports } from "../../../ports/ports.ts";

@@ -16,7 +16,7 @@ import type {
   WriteOperation,
 } from "../../../ports/key-value-store.ts";
 import type { Logger } from "../../../ports/logger.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** Connects a broker's replicas to the object store. */
-import type { BrokerConfig } from "../../../config/broker-config.ts";
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type RemoteSettings, remoteSettingsOf } from "../../../core/metadata/remote-settings.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";

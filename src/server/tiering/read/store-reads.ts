@@ -7,7 +7,7 @@ import { AbortedIndex } from "../../../core/replica/transaction-index.ts";
 import type { Block } from "../../../core/tier/log-object.ts";
 import type { Manifest, ObjectEntry, Span } from "../../../core/tier/manifest.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ObjectIndex } from "./chunk.ts";

@@ -3,8 +3,8 @@ import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import type { TopicPartition } from "../../../core/model/ids.ts";
 import { DAMAGE_MARK, partitionFolder } from "../../../core/tier/keys.ts";
 import type { Manifest, ObjectEntry, Span } from "../../../core/tier/manifest.ts";
-import { checkObject } from "../backup/object-check.ts";
 import type { Bucket } from "../bucket.ts";
+import { checkObject } from "../object-check.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 
 export type NamedRange = Pick<Span, "name" | "baseOffset" | "endOffset">;

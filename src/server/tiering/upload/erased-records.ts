@@ -15,7 +15,7 @@ import {
   LogObjectBuilder,
 } from "../../../core/tier/log-object.ts";
 import { type ObjectEntry, uploadEpochOf } from "../../../core/tier/manifest.ts";
-import { TimeSlices } from "../../scheduling/time-slices.ts";
+import { TimeSlices } from "../../concurrency/time-slices.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
 import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
 import type { CopyResources } from "./log-copy.ts";

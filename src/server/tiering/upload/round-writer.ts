@@ -21,8 +21,8 @@ import {
   untieredBytes,
 } from "../../../core/tier/upload-rules.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
-import { markDamaged } from "../backup/object-check.ts";
 import type { ImageWatch } from "../image-watch.ts";
+import { markDamaged } from "../object-check.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import type { CommitBatcher } from "./commit-batcher.ts";
 import type { CompactionGuard } from "./compaction-guard.ts";

@@ -1,6 +1,6 @@
 /** Limits how many partitions call the store at once, and stops a queue from waiting for a store that is down. */
 import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
 
 const PARTITIONS_AT_ONCE_COUNT = 16;
 const DOWN_AFTER_FAILURES_COUNT = 4;

@@ -1,7 +1,7 @@
 /** The leader exports a partition's remote size and upload lag. A scrape never calls the store. */
 import type { MetadataDelta } from "../../../core/metadata/delta.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { TimeSlices } from "../../scheduling/time-slices.ts";
+import { TimeSlices } from "../../concurrency/time-slices.ts";
 import type { Uploader } from "./uploader.ts";
 
 export function registerUploadMetrics(ports: Ports, uploader: Uploader): void {

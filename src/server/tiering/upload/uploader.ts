@@ -1,7 +1,7 @@
 /** Copies the partitions that this broker leads to the object store, for tiering and for backups. */
 
-import type { BrokerConfig } from "../../../config/broker-config.ts";
-import type { RemoteConfig } from "../../../config/remote/remote-config.ts";
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
+import type { RemoteConfig } from "../../../core/config/remote/remote-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import type { RemoteLogCommit } from "../../../core/metadata/remote-logs.ts";
@@ -19,9 +19,9 @@ import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { UploadPolicy } from "../../../core/tier/upload-rules.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
+import { TimeSlices } from "../../concurrency/time-slices.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
-import { TimeSlices } from "../../scheduling/time-slices.ts";
 import { Serial } from "../../storage/serial.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";

@@ -4,7 +4,7 @@ import type { Worker } from "node:worker_threads";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type S3Options, urlOf } from "../../../../src/adapters/object-store/s3/s3-requests.ts";
 import { S3Store } from "../../../../src/adapters/object-store/s3/s3-store.ts";
-import { parseStoreUrl, type S3Location } from "../../../../src/config/remote/store-url.ts";
+import { parseStoreUrl, type S3Location } from "../../../../src/core/config/remote/store-url.ts";
 import { streamOf } from "../../../conformance/object-stream.ts";
 import { type Answer, answer, mockServer, object, STORED, s3Error } from "./mock-server.ts";
 

@@ -11,8 +11,11 @@ import { systemClock } from "../../../../src/adapters/system/system-clock.ts";
 import { systemTimers } from "../../../../src/adapters/system/system-timers.ts";
 import { TlsAcceptor } from "../../../../src/adapters/tls/acceptor.ts";
 import { TlsCredentials } from "../../../../src/adapters/tls/credentials.ts";
-import { parseBrokerConfig } from "../../../../src/config/parse-broker-config.ts";
-import { type TlsSettings, tlsSettingsOf } from "../../../../src/config/security/tls-config.ts";
+import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
+import {
+  type TlsSettings,
+  tlsSettingsOf,
+} from "../../../../src/core/config/security/tls-config.ts";
 import { certificateOf } from "../../../../src/core/model/certificate.ts";
 import { loadTls } from "../../../../src/main/listener-tls.ts";
 import type { PeerHandlers } from "../../../../src/ports/peer-network.ts";

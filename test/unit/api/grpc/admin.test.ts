@@ -5,7 +5,7 @@ import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { OttlaError } from "../../../../src/core/model/errors.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import { ottla } from "../../../../src/gen/ottla.js";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import {
   callRaw,
   fakeBroker,

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { Producer } from "../../../../src/client/index.ts";
-import type { BrokerAccess } from "../../../../src/server/broker/caller-api.ts";
+import type { BrokerAccess } from "../../../../src/server/access/caller-api.ts";
 import { eventually } from "../../../../tools/support/eventually.ts";
 import { fakeBroker, openListener } from "../listener-fixture.ts";
 

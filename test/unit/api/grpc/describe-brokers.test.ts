@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { CallerApi } from "../../../../src/server/broker/caller-api.ts";
+import { CallerApi } from "../../../../src/server/access/caller-api.ts";
 import { CALLER, fakeBroker } from "../listener-fixture.ts";
 
 test("brokers are described in the order of their ids, not of their registrations", () => {

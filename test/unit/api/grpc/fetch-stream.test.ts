@@ -11,7 +11,7 @@ import type {
   FetchSink,
   PartitionStreamStart,
   StreamedPartition,
-} from "../../../../src/server/broker/fetch/fetch-api.ts";
+} from "../../../../src/server/operations/fetch/fetch-api.ts";
 import { CALLER, fakeBroker, openBare, openListener, openRaw, until } from "../listener-fixture.ts";
 
 const BROKER = fakeBroker().as({ ...CALLER, listenerName: "GRPC" });

@@ -6,7 +6,7 @@ import { ottla } from "../../../../src/gen/ottla.js";
 import type {
   ProduceOne,
   ProduceResult,
-} from "../../../../src/server/broker/produce/produce-api.ts";
+} from "../../../../src/server/operations/produce/produce-api.ts";
 import {
   callRaw,
   fakeBroker,

@@ -9,7 +9,7 @@ import { describe, expect, test } from "vitest";
 import { startGrpcServer } from "../../../../src/api/grpc/server.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import { ottla } from "../../../../src/gen/ottla.js";
-import type { BrokerHealth } from "../../../../src/server/broker/broker-api.ts";
+import type { BrokerHealth } from "../../../../src/server/access/broker-api.ts";
 import {
   callRaw,
   fakeBroker,

@@ -4,7 +4,7 @@ import { ottla } from "../../../../src/gen/ottla.js";
 import type {
   ShareFetchRequest,
   ShareResult,
-} from "../../../../src/server/broker/share/share-api.ts";
+} from "../../../../src/server/queues/share/share-api.ts";
 import { fakeBroker, openListener, openRaw, statusOfStream, until } from "../listener-fixture.ts";
 
 const EMPTY: ShareResult = {

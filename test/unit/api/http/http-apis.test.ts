@@ -14,8 +14,8 @@ import { HTTP_LIMITS, type HttpLimits, PIPELINED_COUNT } from "../../../../src/a
 import { startHttpServer } from "../../../../src/api/http/server.ts";
 import { newUsage } from "../../../../src/api/http/usage.ts";
 import type { Gateway } from "../../../../src/api/services/gateway/gateway.ts";
-import { HTTP_APIS, type HttpApi } from "../../../../src/config/http-config.ts";
-import { parseBrokerConfig } from "../../../../src/config/parse-broker-config.ts";
+import { HTTP_APIS, type HttpApi } from "../../../../src/core/config/http-config.ts";
+import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import { fakeBroker, HeldTimers, until } from "../listener-fixture.ts";
 

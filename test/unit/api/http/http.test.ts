@@ -7,7 +7,7 @@ import type {
   PartitionImage,
   TopicImage,
 } from "../../../../src/core/metadata/image.ts";
-import type { BrokerHealth } from "../../../../src/server/broker/broker-api.ts";
+import type { BrokerHealth } from "../../../../src/server/access/broker-api.ts";
 import { CaughtUp } from "../../../../src/server/broker/caught-up.ts";
 import { fakeBroker, HeldTimers, IMAGE, until } from "../listener-fixture.ts";
 

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { HANDLERS } from "../../../../src/api/kafka/handlers/all.ts";
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { OttlaError } from "../../../../src/core/model/errors.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import { REQUEST_SHAPES } from "../../../../src/server/controller/request-shapes.ts";
 import { IMAGE } from "../listener-fixture.ts";
 import { clientOf } from "./kafka-ask.ts";

@@ -7,8 +7,8 @@ import { APIS, type ApiName } from "../../../../src/core/kafka-wire/api-keys.ts"
 import type { RequestInputs } from "../../../../src/core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { ERRORS, type ErrorCode, OttlaError } from "../../../../src/core/model/errors.ts";
-import type { DescribedConfigEntry } from "../../../../src/server/broker/admin/admin-api.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
+import type { DescribedConfigEntry } from "../../../../src/server/operations/admin/admin-api.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { fakeBroker, IMAGE } from "../listener-fixture.ts";
 import { ask, clientOf } from "./kafka-ask.ts";

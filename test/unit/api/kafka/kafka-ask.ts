@@ -13,9 +13,9 @@ import {
   type Responses,
 } from "../../../../src/core/kafka-wire/messages.ts";
 import type { Ports } from "../../../../src/ports/ports.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
-import type { Caller } from "../../../../src/server/broker/caller.ts";
-import { CallerApi } from "../../../../src/server/broker/caller-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
+import { CallerApi } from "../../../../src/server/access/caller-api.ts";
+import type { Caller } from "../../../../src/server/operations/caller.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { CALLER, fakeBroker } from "../listener-fixture.ts";
 

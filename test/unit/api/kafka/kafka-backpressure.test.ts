@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { KafkaServer } from "../../../../src/api/kafka/server.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import type { ByteStream } from "../../../../src/ports/byte-streams.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { fakeBroker } from "../listener-fixture.ts";
 import { MemoryStream } from "../memory-stream.ts";

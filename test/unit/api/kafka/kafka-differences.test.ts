@@ -4,7 +4,7 @@ import { describe, expect, it, test } from "vitest";
 import { HANDLERS } from "../../../../src/api/kafka/handlers/all.ts";
 import { ERRORS, type ErrorCode } from "../../../../src/core/model/errors.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import { clientOf } from "./kafka-ask.ts";
 
 const number = (code: ErrorCode): number => ERRORS[code].kafka;

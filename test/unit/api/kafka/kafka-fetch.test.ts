@@ -10,7 +10,7 @@ import type { Batch } from "../../../../src/core/record/batch.ts";
 import type {
   PartitionFetch,
   PartitionFetchResult,
-} from "../../../../src/server/broker/fetch/fetch-api.ts";
+} from "../../../../src/server/operations/fetch/fetch-api.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { CALLER, emptyResult, fakeBroker } from "../listener-fixture.ts";
 import { ID, IMAGE } from "./kafka-image.ts";

@@ -7,10 +7,10 @@ import { concatBytes } from "../../../../src/core/base/bytes.ts";
 import { API_NAMES, APIS, type ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
 import { encodeRequest, type RequestInputs } from "../../../../src/core/kafka-wire/messages.ts";
 import { ERRORS, type ErrorCode } from "../../../../src/core/model/errors.ts";
-import { emptySharePartition } from "../../../../src/server/broker/share/share-api.ts";
+import { emptySharePartition } from "../../../../src/server/queues/share/share-api.ts";
 import { makeBatch } from "../../../support/storage.ts";
-import { GuardedBroker } from "../../server/broker/guard/guard-fixture.ts";
-import { DENIALS } from "../../server/broker/guard/request-cases.ts";
+import { GuardedBroker } from "../../server/access/guard/guard-fixture.ts";
+import { DENIALS } from "../../server/access/guard/request-cases.ts";
 
 const GROUP_RESOURCE = 32;
 const numberOf = (code: ErrorCode): number => ERRORS[code].kafka;

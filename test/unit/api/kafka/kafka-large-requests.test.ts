@@ -17,8 +17,8 @@ import {
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { ERRORS } from "../../../../src/core/model/errors.ts";
 import type { ByteStream } from "../../../../src/ports/byte-streams.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
-import type { PartitionFetchResult } from "../../../../src/server/broker/fetch/fetch-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
+import type { PartitionFetchResult } from "../../../../src/server/operations/fetch/fetch-api.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { CALLER, emptyResult, fakeBroker } from "../listener-fixture.ts";
 import { MemoryStream } from "../memory-stream.ts";

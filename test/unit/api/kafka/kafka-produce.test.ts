@@ -8,7 +8,7 @@ import { LIMITS } from "../../../../src/core/model/limits.ts";
 import type {
   ProduceOne,
   ProduceResult,
-} from "../../../../src/server/broker/produce/produce-api.ts";
+} from "../../../../src/server/operations/produce/produce-api.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { partition, sealedBatch } from "../../server/replication/cluster-image.ts";
 import { clientOf } from "./kafka-ask.ts";

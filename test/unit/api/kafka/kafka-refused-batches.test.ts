@@ -2,7 +2,7 @@
 import { beforeAll, expect, it } from "vitest";
 import { ERRORS, type ErrorCode } from "../../../../src/core/model/errors.ts";
 import { makeBatch } from "../../../support/storage.ts";
-import { GuardedBroker } from "../../server/broker/guard/guard-fixture.ts";
+import { GuardedBroker } from "../../server/access/guard/guard-fixture.ts";
 
 const TOO_LARGE = { valueBytes: 1_100_000 };
 let broker: GuardedBroker;

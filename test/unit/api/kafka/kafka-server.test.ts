@@ -11,16 +11,16 @@ import {
 import { OttlaError } from "../../../../src/core/model/errors.ts";
 import { readBatchHeader } from "../../../../src/core/record/batch.ts";
 import type { ByteStream, ByteStreams } from "../../../../src/ports/byte-streams.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import type {
   PartitionFetch,
   PartitionFetchResult,
-} from "../../../../src/server/broker/fetch/fetch-api.ts";
-import type { ListOffsetOne } from "../../../../src/server/broker/fetch/offsets-api.ts";
+} from "../../../../src/server/operations/fetch/fetch-api.ts";
+import type { ListOffsetOne } from "../../../../src/server/operations/fetch/offsets-api.ts";
 import type {
   ProduceOne,
   ProduceResult,
-} from "../../../../src/server/broker/produce/produce-api.ts";
+} from "../../../../src/server/operations/produce/produce-api.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { sealedBatch } from "../../server/replication/cluster-image.ts";
 import { emptyResult, fakeBroker } from "../listener-fixture.ts";

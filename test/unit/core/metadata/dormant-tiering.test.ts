@@ -5,7 +5,7 @@ import { decideUpgradeCluster } from "../../../../src/core/metadata/decide/upgra
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
 import { tieringOf } from "../../../../src/core/metadata/remote-settings.ts";
-import { upgradeCluster } from "../../../../src/server/broker/admin/upgrade-cluster.ts";
+import { upgradeCluster } from "../../../../src/server/operations/admin/upgrade-cluster.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
 const RESOURCE = configResource("topic", "t");

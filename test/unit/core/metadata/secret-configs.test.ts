@@ -1,6 +1,6 @@
 /** Dynamic security settings: secrets are never stored, and missing protections are refused. */
 import { describe, expect, test } from "vitest";
-import { BROKER_CONFIG_KEYS } from "../../../../src/config/definitions.ts";
+import { BROKER_CONFIG_KEYS } from "../../../../src/core/config/definitions.ts";
 import { decideAlterConfigs } from "../../../../src/core/metadata/decide/alter-configs.ts";
 import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/delta.ts";
 import { MetadataCluster } from "../../../support/metadata-cluster.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { updateFeatures } from "../../../../src/api/kafka/handlers/cluster/update-features.ts";
 import { decideUpgradeCluster } from "../../../../src/core/metadata/decide/upgrade-cluster.ts";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
-import { upgradeCluster } from "../../../../src/server/broker/admin/upgrade-cluster.ts";
+import { upgradeCluster } from "../../../../src/server/operations/admin/upgrade-cluster.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
 /** A cluster at level 2 whose brokers support up to these levels; the last broker is fenced. */

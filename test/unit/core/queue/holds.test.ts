@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { retentionHoldOf } from "../../../../src/config/group-config.ts";
+import { retentionHoldOf } from "../../../../src/core/config/group-config.ts";
 import { longestDelayOf } from "../../../../src/core/group/share/longest-delay.ts";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";

@@ -11,7 +11,7 @@ import {
   versionRecord,
 } from "../../../../src/core/registry/records.ts";
 import { RegistryState } from "../../../../src/core/registry/state.ts";
-import type { CallerApi } from "../../../../src/server/broker/caller-api.ts";
+import type { CallerApi } from "../../../../src/server/access/caller-api.ts";
 
 const PARCEL = {
   type: "AVRO",

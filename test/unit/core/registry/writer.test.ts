@@ -6,7 +6,7 @@ import { Writer, type WriterOptions } from "../../../../src/api/services/registr
 import type { SchemaSource } from "../../../../src/core/model/schema-types.ts";
 import { RegistryState } from "../../../../src/core/registry/state.ts";
 import type { LogRecord } from "../../../../src/core/registry/types.ts";
-import { anonymousCaller } from "../../../../src/server/broker/caller.ts";
+import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
 function setUp() {

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { aclKey } from "../../../../src/core/security/acl/binding.ts";
 import { coversHost, isHostPattern } from "../../../../src/core/security/acl/host.ts";
-import { Authorizer } from "../../../../src/server/broker/guard/authorizer.ts";
+import { Authorizer } from "../../../../src/server/access/guard/authorizer.ts";
 
 test.each([
   ["0:0:0:0:0:0:0:1", "::1", true],

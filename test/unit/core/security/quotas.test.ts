@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { type QuotaEntity, quotaEntityKey } from "../../../../src/core/security/quota/entity.ts";
 import { ByteBucket, QuotaTable } from "../../../../src/core/security/quota/rates.ts";
-import { anonymousCaller, internalCaller } from "../../../../src/server/broker/caller.ts";
-import { BUCKETS_COUNT, QuotaMeter } from "../../../../src/server/broker/quota/quota-meter.ts";
+import { BUCKETS_COUNT, QuotaMeter } from "../../../../src/server/access/quota-meter.ts";
+import { anonymousCaller, internalCaller } from "../../../../src/server/operations/caller.ts";
 
 const KEY = "producer_byte_rate";
 

@@ -1,27 +1,27 @@
 /** The use cases of broker 1 in a cluster of three replica managers. */
 
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
 import type { Ports } from "../../../../src/ports/ports.ts";
-import { DelayedFetch } from "../../../../src/server/broker/fetch/delayed-fetch.ts";
+import { DelayedFetch } from "../../../../src/server/operations/fetch/delayed-fetch.ts";
 import type {
   FetchMemory,
   FetchOptions,
   FetchSink,
   PartitionFetch,
-} from "../../../../src/server/broker/fetch/fetch-api.ts";
+} from "../../../../src/server/operations/fetch/fetch-api.ts";
 import {
   RackAwareSelector,
   type ReplicaSelector,
-} from "../../../../src/server/broker/fetch/replica-selector.ts";
-import { StreamingFetch } from "../../../../src/server/broker/fetch/streaming-fetch.ts";
-import { Traffic } from "../../../../src/server/broker/metrics/traffic.ts";
-import { Partitions } from "../../../../src/server/broker/partitions.ts";
-import { ProduceService } from "../../../../src/server/broker/produce/produce.ts";
+} from "../../../../src/server/operations/fetch/replica-selector.ts";
+import { StreamingFetch } from "../../../../src/server/operations/fetch/streaming-fetch.ts";
+import { Partitions } from "../../../../src/server/operations/partitions.ts";
+import { ProduceService } from "../../../../src/server/operations/produce/produce.ts";
 import type {
   ProduceOne,
   ProduceResult,
-} from "../../../../src/server/broker/produce/produce-api.ts";
+} from "../../../../src/server/operations/produce/produce-api.ts";
+import { Traffic } from "../../../../src/server/operations/traffic.ts";
 import { type BatchOptions, sealedBatch, TOPIC } from "../replication/cluster-image.ts";
 import { ReplicaCluster } from "../replication/replica-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseBrokerConfig } from "../../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { Broker } from "../../../../src/server/broker/broker.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import { parseBrokerConfig } from "../../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { Broker } from "../../../../src/server/broker/broker.ts";
 import { chooseRaftDirectory } from "../../../../src/server/storage/raft/directory.ts";
 import type { RaftMark } from "../../../../src/server/storage/raft/mark.ts";

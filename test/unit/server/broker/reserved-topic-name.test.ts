@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { TopicView } from "../../../../src/api/kafka/handlers/common/cluster-view.ts";
 import { decideCreatePartitions } from "../../../../src/core/metadata/decide/topics/create-partitions.ts";
 import { TRANSACTION_STATE_TOPIC as topic } from "../../../../src/core/model/internal-topics.ts";
-import { deleteRecordsOf } from "../../../../src/server/broker/admin/delete-records.ts";
+import { deleteRecordsOf } from "../../../../src/server/operations/admin/delete-records.ts";
 import { image, partition, TOPIC_ID } from "../replication/cluster-image.ts";
 import { BrokerFixture } from "./broker-fixture.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { parseBrokerConfig } from "../../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
-import { Configs } from "../../../../src/server/broker/admin/configs.ts";
+import { Configs } from "../../../../src/server/operations/admin/configs.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
 test("a broker logs an unsupported topic setting once, with its consequence", () => {

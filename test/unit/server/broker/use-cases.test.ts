@@ -1,15 +1,15 @@
 import { describe, expect, test } from "vitest";
-import { groupsConfig } from "../../../../src/config/groups-config.ts";
+import { groupsConfig } from "../../../../src/core/config/groups-config.ts";
 import { OttlaError } from "../../../../src/core/model/errors.ts";
-import { deleteRecordsOf } from "../../../../src/server/broker/admin/delete-records.ts";
+import { newInternalTopic } from "../../../../src/server/coordinator/new-internal-topic.ts";
+import { deleteRecordsOf } from "../../../../src/server/operations/admin/delete-records.ts";
 import {
   describeLogDirectories,
   describeProducersOf,
-} from "../../../../src/server/broker/admin/descriptions.ts";
-import { listOffset } from "../../../../src/server/broker/fetch/offset-lookup.ts";
-import { ProducerIds } from "../../../../src/server/broker/produce/producer-ids.ts";
-import { Topics } from "../../../../src/server/broker/topics.ts";
-import { newInternalTopic } from "../../../../src/server/coordinator/new-internal-topic.ts";
+} from "../../../../src/server/operations/admin/descriptions.ts";
+import { listOffset } from "../../../../src/server/operations/fetch/offset-lookup.ts";
+import { ProducerIds } from "../../../../src/server/operations/produce/producer-ids.ts";
+import { Topics } from "../../../../src/server/operations/topics.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { groupImage } from "../coordinator/group-cluster.ts";
 import { image, partition, TOPIC } from "../replication/cluster-image.ts";

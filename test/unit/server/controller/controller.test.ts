@@ -3,7 +3,7 @@
  * virtual time: who is fenced when, what an answer waits for, and what a fallen controller forgets.
  */
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { parseBrokerConfig } from "../../../../src/config/parse-broker-config.ts";
+import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import type {
   ControllerRequestName,
   ControllerRequests,

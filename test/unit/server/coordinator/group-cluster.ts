@@ -1,6 +1,6 @@
 /** Three brokers' group coordinators over logs in memory; the test is the controller. */
 
-import { type GroupsConfig, groupsConfig } from "../../../../src/config/groups-config.ts";
+import { type GroupsConfig, groupsConfig } from "../../../../src/core/config/groups-config.ts";
 import type { JoinGroup, JoinGroupResult } from "../../../../src/core/group/calls.ts";
 import { MetadataDelta } from "../../../../src/core/metadata/delta.ts";
 import type { MetadataImage, TopicImage } from "../../../../src/core/metadata/image.ts";

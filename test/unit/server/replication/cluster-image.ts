@@ -1,6 +1,6 @@
 /** Metadata images of a small cluster, made by hand: what a controller would have published. */
 
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/core/metadata/image.ts";
 import type { PartitionState } from "../../../../src/core/metadata/records.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";

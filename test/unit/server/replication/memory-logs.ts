@@ -3,7 +3,7 @@
  * log is tested against them, without a storage engine.
  */
 
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import { OttlaError } from "../../../../src/core/model/errors.ts";
 import {
   type BrokerEpoch,

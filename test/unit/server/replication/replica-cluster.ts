@@ -1,6 +1,6 @@
 /** Three replica managers in one simulated network, over logs in memory; the test is the controller. */
 
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import type {
   AlterPartition,
   AssignDirectories,

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
 import { concatBytes } from "../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../src/core/base/prng.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import {
   JOURNAL_METADATA_VERSION,
   REUSED_JOURNAL_METADATA_VERSION,

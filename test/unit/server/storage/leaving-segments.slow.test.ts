@@ -1,6 +1,6 @@
 /** Segments leave a log, by each way there is, at every moment of somebody's reading them. */
 import { afterEach, describe, expect, test } from "vitest";
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import { lastOffset } from "../../../../src/core/record/batch.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";

@@ -1,7 +1,7 @@
 // A cleaning that is interrupted at every single event: whatever had happened by then, the next
 // life finds a log without holes and with the last value of each key, and finishes the work.
 import { expect, test } from "vitest";
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import { DEFAULT_LOG_CLEANER_CONFIG } from "../../../../src/server/storage/cleaner/log-cleaner.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
 import { utf8, writeInt32 } from "../../../../src/core/base/bytes.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import {
   BATCH_HEADER_BYTES,
   deleteHorizonOf,

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
 import { text, utf8, writeInt16, writeInt32, writeInt64 } from "../../../../src/core/base/bytes.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import type { WriteOperation } from "../../../../src/ports/key-value-store.ts";
 import { decodeMarks } from "../../../../src/server/storage/directory/durable-marks.ts";
 import type {

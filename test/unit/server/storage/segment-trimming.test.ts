@@ -1,6 +1,6 @@
 // Deleted and expired records free their space even if they share a segment with others.
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { TopicConfig } from "../../../../src/config/topic-config.ts";
+import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import { RUNS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";

@@ -2,7 +2,7 @@
 import { Admin, Producer } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
 import { DEDUPLICATION_LIMITS } from "../../../../src/core/model/deduplication.ts";
-import { ANONYMOUS } from "../../../../src/server/broker/caller.ts";
+import { ANONYMOUS } from "../../../../src/server/operations/caller.ts";
 import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/machine-clock.ts";
 import { HistoryWriter } from "../../../history/format.ts";

@@ -8,7 +8,7 @@
 import { Admin, Producer, QueueConsumer, type QueueMessage } from "../../../../src/client/index.ts";
 import type { Prng } from "../../../../src/core/base/prng.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
-import { ANONYMOUS } from "../../../../src/server/broker/caller.ts";
+import { ANONYMOUS } from "../../../../src/server/operations/caller.ts";
 import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/machine-clock.ts";
 import { checkHistory } from "../../../history/check.ts";

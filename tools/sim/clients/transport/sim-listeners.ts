@@ -1,7 +1,7 @@
 /** All listeners of a simulated broker: gRPC's always, Kafka's where a listener speaks its protocol. */
 
 import { KafkaServer } from "../../../../src/api/kafka/server.ts";
-import { type BrokerAccess, CallerApi } from "../../../../src/server/broker/caller-api.ts";
+import { type BrokerAccess, CallerApi } from "../../../../src/server/access/caller-api.ts";
 import {
   openSimGrpcListener,
   type SimListener,

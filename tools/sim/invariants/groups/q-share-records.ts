@@ -8,8 +8,8 @@ import {
   type AcknowledgementBatch,
   runsOf,
 } from "../../../../src/core/share-partition/acknowledgements.ts";
-import type { ShareResult } from "../../../../src/server/broker/share/share-api.ts";
-import type { ShareConnection } from "../../../../src/server/broker/share/share-connection.ts";
+import type { ShareResult } from "../../../../src/server/queues/share/share-api.ts";
+import type { ShareConnection } from "../../../../src/server/queues/share/share-connection.ts";
 import { endOf } from "../../observers/logs/observed-transactions.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
 import { wholeLogs } from "../../observers/logs/whole-logs.ts";

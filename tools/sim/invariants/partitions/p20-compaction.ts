@@ -21,7 +21,7 @@
  * committed records are cleaned.
  */
 
-import { configNumber } from "../../../../src/config/values.ts";
+import { configNumber } from "../../../../src/core/config/values.ts";
 import { minIsrOf, topicSources } from "../../../../src/core/metadata/image-configs.ts";
 import type { Offset } from "../../../../src/core/model/ids.ts";
 import {

@@ -6,8 +6,8 @@
  * forgotten, because sequences run on across classic transactions. Source: KIP-98, KIP-360.
  */
 
+import { RETIRED_PRODUCER_IDS } from "../../../../src/core/model/ids.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
-import { RETIRED_PRODUCER_IDS } from "../../../../src/server/tiering/restore/core/batches.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { isTransactionalBatch } from "../../observers/logs/observed-transactions.ts";

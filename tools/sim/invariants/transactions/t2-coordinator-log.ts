@@ -10,9 +10,9 @@
  */
 
 import { minIsrOf } from "../../../../src/core/metadata/image-configs.ts";
+import { RETIRED_PRODUCER_IDS } from "../../../../src/core/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import type { StoredState, Transaction } from "../../../../src/core/transaction/transaction.ts";
-import { RETIRED_PRODUCER_IDS } from "../../../../src/server/tiering/restore/core/batches.ts";
 import type { ObservedBatch } from "../../observers/logs/observed-batch.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { isTransactionalBatch, markerOf } from "../../observers/logs/observed-transactions.ts";

@@ -7,8 +7,8 @@
 
 import type { Offset } from "../../../../src/core/model/ids.ts";
 import { isControl, isTransactional, lastOffset } from "../../../../src/core/record/batch.ts";
-import type { StreamedPartition } from "../../../../src/server/broker/fetch/fetch-api.ts";
-import type { ListedAbort } from "../../../../src/server/broker/fetch/read-committed.ts";
+import type { StreamedPartition } from "../../../../src/server/operations/fetch/fetch-api.ts";
+import type { ListedAbort } from "../../../../src/server/operations/fetch/read-committed.ts";
 import { hiddenBatches } from "../../clients/kafka/aborted-batches.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import { endOf, isTransactionalBatch } from "../../observers/logs/observed-transactions.ts";

@@ -13,15 +13,15 @@ import {
   splitBatches,
 } from "../../../../src/core/record/batch.ts";
 import { splitRuns } from "../../../../src/core/record/runs.ts";
-import type { BrokerApi, ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { BrokerApi, ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import type {
   FetchStreamControl,
   StreamedPartition,
-} from "../../../../src/server/broker/fetch/fetch-api.ts";
+} from "../../../../src/server/operations/fetch/fetch-api.ts";
 import type {
   ProduceOne,
   ProduceResult,
-} from "../../../../src/server/broker/produce/produce-api.ts";
+} from "../../../../src/server/operations/produce/produce-api.ts";
 import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
 import type { InvariantHooks } from "../observation.ts";
 import { type FetchStarted, keyByName, type Where } from "../run-context.ts";

@@ -1,7 +1,7 @@
 import type {
   PendingFetch,
   StreamedPartition,
-} from "../../../../src/server/broker/fetch/fetch-api.ts";
+} from "../../../../src/server/operations/fetch/fetch-api.ts";
 import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
 
 /**

@@ -1,10 +1,10 @@
 /** Reports each share fetch and acknowledgement to the invariants, as it enters and leaves the broker. */
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import type {
   ShareAcknowledgeRequest,
   ShareApi,
   ShareResult,
-} from "../../../../src/server/broker/share/share-api.ts";
+} from "../../../../src/server/queues/share/share-api.ts";
 import type { Incarnation } from "../../../../src/simulation/world/sim-node.ts";
 import type { InvariantHooks } from "../observation.ts";
 

@@ -4,7 +4,7 @@
  * the end all faults heal, the cluster must settle, and each acknowledged record must be read once.
  */
 
-import type { BrokerConfig } from "../../../../src/config/broker-config.ts";
+import type { BrokerConfig } from "../../../../src/core/config/broker-config.ts";
 import type { MetadataImage, PartitionImage } from "../../../../src/core/metadata/image.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../../src/core/model/ids.ts";
 import type { ReplicationUp } from "../../../../src/core/replica/messages.ts";

@@ -2,7 +2,7 @@
 import { backupsOf, type PointSummary } from "../../../../src/core/metadata/backups.ts";
 import type { BrokerId, TopicId } from "../../../../src/core/model/ids.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
-import { verifyStep } from "../../../../src/server/tiering/backup/verify.ts";
+import { verifyStep } from "../../../../src/server/backup/verify.ts";
 import type { Bucket } from "../../../../src/server/tiering/bucket.ts";
 import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
 import { batchesOf, storeView } from "../../backups/store-view.ts";

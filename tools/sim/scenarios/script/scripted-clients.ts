@@ -18,8 +18,8 @@ import {
 } from "../../../../src/core/record/batch.ts";
 import { BatchBuilder, decodeRecords } from "../../../../src/core/record/records.ts";
 import { splitRuns } from "../../../../src/core/record/runs.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
-import type { FetchStreamControl } from "../../../../src/server/broker/fetch/fetch-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
+import type { FetchStreamControl } from "../../../../src/server/operations/fetch/fetch-api.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { Cluster } from "../../cluster/cluster.ts";

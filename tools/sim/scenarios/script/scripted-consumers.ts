@@ -13,7 +13,7 @@ import {
 } from "../../../../src/core/group/consumer/calls.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import { consumerProperties } from "../../clients/consumer-group-plan.ts";
 import { type Script, type ScriptShape, TOPIC } from "./script.ts";
 import { ScriptedGroup } from "./scripted-members.ts";

@@ -4,7 +4,7 @@
  * successor.
  */
 
-import type { BrokerConfig } from "../../../../src/config/broker-config.ts";
+import type { BrokerConfig } from "../../../../src/core/config/broker-config.ts";
 import type { GroupError } from "../../../../src/core/group/calls.ts";
 import {
   decodeAssignment,
@@ -14,7 +14,7 @@ import {
 import { partitionOfGroup } from "../../../../src/core/group/offsets-topic/partition-of.ts";
 import { type BrokerId, NONE } from "../../../../src/core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import { type Script, TOPIC } from "./script.ts";
 import type { Called } from "./scripted-clients.ts";
 

@@ -4,9 +4,9 @@ import { type BrokerId, NONE, type Offset } from "../../../../src/core/model/ids
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
 import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
-import type { ShareResult } from "../../../../src/server/broker/share/share-api.ts";
-import { ShareConnection } from "../../../../src/server/broker/share/share-connection.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
+import type { ShareResult } from "../../../../src/server/queues/share/share-api.ts";
+import { ShareConnection } from "../../../../src/server/queues/share/share-connection.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import { ShareRecordInvariants } from "../../invariants/groups/q-share-records.ts";

@@ -8,8 +8,8 @@ import {
   type RestoreOptions,
   type RestorePlan,
   type RestoreResult,
-} from "../../../../src/server/tiering/restore/restore.ts";
-import type { RestoreBatches } from "../../../../src/server/tiering/restore/target.ts";
+} from "../../../../src/server/backup/restore/restore.ts";
+import type { RestoreBatches } from "../../../../src/server/operations/admin/restore-batches.ts";
 import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 import { clusterBeside, processOn } from "../../backups/restored-cluster.ts";
 import type { Cluster } from "../../cluster/cluster.ts";

@@ -1,7 +1,7 @@
 /** Tiered topics: local deletion, remote reads, outages of the store, and replicas that start anew. */
 import { remoteLogOf } from "../../../../src/core/metadata/remote-logs.ts";
 import type { BrokerId } from "../../../../src/core/model/ids.ts";
-import type { ListenerApi } from "../../../../src/server/broker/broker-api.ts";
+import type { ListenerApi } from "../../../../src/server/access/broker-api.ts";
 import type { SimBucket } from "../../../../src/simulation/world/objects/sim-bucket.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import { STORE_URL } from "../../clients/tiered-plan.ts";

@@ -11,12 +11,12 @@ import { text } from "../../../../src/core/base/bytes.ts";
 import { type MetadataImage, topicByName } from "../../../../src/core/metadata/image.ts";
 import { remoteLogOf } from "../../../../src/core/metadata/remote-logs.ts";
 import type { Ports } from "../../../../src/ports/ports.ts";
+import { prepareRestore } from "../../../../src/server/backup/restore/restore.ts";
 import {
   executeRecovery,
   planRecovery,
   type RecoveryPlan,
-} from "../../../../src/server/broker/recovery/recovery.ts";
-import { prepareRestore } from "../../../../src/server/tiering/restore/restore.ts";
+} from "../../../../src/server/recovery/recovery.ts";
 import { bootstrapServers, LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { SimCluster } from "../../../../src/simulation/cluster/sim-cluster.ts";
 import { simEnvironment } from "../../../../src/simulation/transport/sim-environment.ts";

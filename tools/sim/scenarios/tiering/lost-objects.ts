@@ -3,7 +3,7 @@
 import { Admin, Producer } from "../../../../src/client/index.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
 import { byCodeUnits } from "../../../../src/core/security/order.ts";
-import { describeOffsets } from "../../../../src/server/tiering/restore/core/findings.ts";
+import { describeOffsets } from "../../../../src/server/backup/restore/core/findings.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
 import { type Script, scenario } from "../script/script.ts";
 import { simBucket } from "../script/scripted-backups.ts";

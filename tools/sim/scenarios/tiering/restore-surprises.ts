@@ -1,7 +1,7 @@
 /** A restore meets a target with other defaults, a wiped source, and a long history. */
 import { Admin, Producer } from "../../../../src/client/index.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
-import { describeOffsets } from "../../../../src/server/tiering/restore/core/findings.ts";
+import { describeOffsets } from "../../../../src/server/backup/restore/core/findings.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";

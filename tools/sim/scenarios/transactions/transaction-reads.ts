@@ -1,5 +1,5 @@
 /** What read_committed consumers get, and what they are told about offsets. */
-import type { ListOffsetOne } from "../../../../src/server/broker/fetch/offsets-api.ts";
+import type { ListOffsetOne } from "../../../../src/server/operations/fetch/offsets-api.ts";
 import { type Script, scenario } from "../script/script.ts";
 import {
   expectCommitted,

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { z } from "zod";
-import { effectiveTopicConfig } from "../../../../config/values.ts";
+import { effectiveTopicConfig } from "../../../../core/config/values.ts";
 import { topicSources } from "../../../../core/metadata/image-configs.ts";
 import {
   DEFAULT_REQUEST_TTL_MS,

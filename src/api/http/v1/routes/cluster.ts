@@ -1,8 +1,8 @@
 /** The routes that describe the cluster and its brokers. */
 
 import { addressText } from "../../../../client/cluster/addresses.ts";
-import type { ListenerProtocol } from "../../../../config/broker-config.ts";
-import { isLoopback } from "../../../../config/quorum-bootstrap.ts";
+import type { ListenerProtocol } from "../../../../core/config/broker-config.ts";
+import { isLoopback } from "../../../../core/config/quorum-bootstrap.ts";
 import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
 import { configuredMinIsr } from "../../../../core/metadata/image-configs.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";

@@ -1,7 +1,7 @@
 /** `/session`: log in, who am I, log out. */
 import { z } from "zod";
-import type { Caller } from "../../../../server/broker/caller.ts";
-import type { Session } from "../../../../server/broker/login/session.ts";
+import type { Session } from "../../../../server/access/login/session.ts";
+import type { Caller } from "../../../../server/operations/caller.ts";
 import { type Route, route } from "../route.ts";
 
 export const SessionInfo = z.object({

@@ -1,6 +1,6 @@
 /** Settings of topics and brokers, as `/api/v1` shows them. */
 import type { Admin, ConfigResource } from "../../../../client/index.ts";
-import { configKeys } from "../../../../config/definitions.ts";
+import { configKeys } from "../../../../core/config/definitions.ts";
 import type { Settings } from "../contract.ts";
 
 export async function settingsOf(admin: Admin, resource: ConfigResource): Promise<Settings> {

@@ -1,7 +1,7 @@
 /** The routes that administer topics. */
 
 import type { TopicDescription } from "../../../../client/index.ts";
-import { resolveConfig } from "../../../../config/values.ts";
+import { resolveConfig } from "../../../../core/config/values.ts";
 import { type MetadataImage, topicByName } from "../../../../core/metadata/image.ts";
 import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
 import { remoteLogOf } from "../../../../core/metadata/remote-logs.ts";

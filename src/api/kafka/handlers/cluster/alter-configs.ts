@@ -1,7 +1,7 @@
 /** IncrementalAlterConfigs and the older AlterConfigs. */
-import { configKeys, isOpenKey } from "../../../../config/definitions.ts";
-import { protectionOf } from "../../../../config/protection.ts";
-import { quoteValue } from "../../../../config/secrets.ts";
+import { configKeys, isOpenKey } from "../../../../core/config/definitions.ts";
+import { protectionOf } from "../../../../core/config/protection.ts";
+import { quoteValue } from "../../../../core/config/secrets.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type {
   AlterConfigs,
@@ -11,7 +11,7 @@ import type {
 import { checkTopicName } from "../../../../core/metadata/decide/topics/topic-names.ts";
 import { withoutSecrets } from "../../../../core/metadata/secret-configs.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import { inTurns, TURN_COUNT } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns, TURN_COUNT } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import type { ErrorFields } from "../common/admin-requests.ts";
 import {

@@ -1,10 +1,10 @@
 /** DescribeConfigs. */
 
-import type { ConfigType } from "../../../../config/definitions.ts";
+import type { ConfigType } from "../../../../core/config/definitions.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../../core/model/metadata-version.ts";
-import type { DescribedConfigEntry } from "../../../../server/broker/admin/admin-api.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
+import type { DescribedConfigEntry } from "../../../../server/operations/admin/admin-api.ts";
 import type { RequestContext } from "../../handler.ts";
 import type { ErrorFields } from "../common/admin-requests.ts";
 import { errorFields, refusalOf, withFewRepeats } from "../common/admin-requests.ts";

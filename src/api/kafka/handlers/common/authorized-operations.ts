@@ -1,5 +1,5 @@
 /** KIP-430: the operations that the caller may perform on a resource, as a bit set. */
-import type { CallerApi } from "../../../../server/broker/caller-api.ts";
+import type { CallerApi } from "../../../../server/access/caller-api.ts";
 
 /** The numbers of AclOperation.java. */
 const BITS = {

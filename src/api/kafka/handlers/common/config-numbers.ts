@@ -1,6 +1,6 @@
 /** Numbers of Kafka's protocol for resources, sources and types of configuration. */
-import type { ConfigType } from "../../../../config/definitions.ts";
-import type { ConfigSource } from "../../../../config/values.ts";
+import type { ConfigType } from "../../../../core/config/definitions.ts";
+import type { ConfigSource } from "../../../../core/config/values.ts";
 
 /** ConfigResource.java */
 export const RESOURCE_TYPES = {

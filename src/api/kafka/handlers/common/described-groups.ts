@@ -2,7 +2,7 @@
 import type { GroupError } from "../../../../core/group/calls.ts";
 import type { NamedTopicPartitions } from "../../../../core/group/consumer/calls.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { withFewRepeats } from "./admin-requests.ts";

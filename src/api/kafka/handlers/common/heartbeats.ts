@@ -3,7 +3,7 @@
 import type { ConsumerGroupHeartbeatResult } from "../../../../core/group/consumer/calls.ts";
 import type { ShareGroupHeartbeatResult } from "../../../../core/group/share/calls.ts";
 import type { ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
-import type { Caller } from "../../../../server/broker/caller.ts";
+import type { Caller } from "../../../../server/operations/caller.ts";
 import { errorNumber } from "../../wire-errors.ts";
 
 /** The host has the format of Java's InetAddress, which Kafka's tools show. */

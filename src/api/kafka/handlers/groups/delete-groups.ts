@@ -1,6 +1,6 @@
 /** DeleteGroups. */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorFields } from "../common/admin-requests.ts";
 

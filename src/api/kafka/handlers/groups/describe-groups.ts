@@ -4,7 +4,7 @@ import type { DescribedGroup } from "../../../../core/group/calls.ts";
 import { REFUSED } from "../../../../core/group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { withFewRepeats } from "../common/admin-requests.ts";

@@ -3,7 +3,7 @@ import type { CommitOffset } from "../../../../core/group/calls.ts";
 import { wideOffset } from "../../../../core/group/offsets/wide-offset.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { NONE } from "../../../../core/model/ids.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { nameOf, OFFSETS_AT_ONCE, UNKNOWN_ID } from "../common/committed-offsets.ts";

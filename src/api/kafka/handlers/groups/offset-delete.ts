@@ -2,7 +2,7 @@
 import type { GroupError, PartitionResult } from "../../../../core/group/calls.ts";
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { topicByName } from "../../../../core/metadata/image.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { OFFSETS_AT_ONCE } from "../common/committed-offsets.ts";

@@ -6,7 +6,7 @@ import { ZERO_UUID } from "../../../../core/kafka-wire/reader.ts";
 import type { MetadataImage } from "../../../../core/metadata/image.ts";
 import type { PartitionIndex } from "../../../../core/model/ids.ts";
 import { NONE } from "../../../../core/model/ids.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { fewRepeats, withFewRepeats } from "../common/admin-requests.ts";

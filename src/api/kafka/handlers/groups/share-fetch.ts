@@ -9,8 +9,8 @@ import {
   type ShareAcknowledgeRequest,
   type SharePartitionResult,
   type ShareResult,
-} from "../../../../server/broker/share/share-api.ts";
-import { ShareConnection } from "../../../../server/broker/share/share-connection.ts";
+} from "../../../../server/queues/share/share-api.ts";
+import { ShareConnection } from "../../../../server/queues/share/share-connection.ts";
 import type { Connection } from "../../connection.ts";
 import { hintedEndpoints } from "../../endpoints.ts";
 import type { Handler, RequestContext } from "../../handler.ts";

@@ -3,7 +3,7 @@ import type { GroupError } from "../../../../core/group/calls.ts";
 import type { SharePartitionResult } from "../../../../core/group/share/calls.ts";
 import { ZERO_UUID } from "../../../../core/kafka-wire/reader.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { withFewRepeats } from "../common/admin-requests.ts";

@@ -1,7 +1,7 @@
 /** DeleteRecords: raises the log start offset of partitions. */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { NONE } from "../../../../core/model/ids.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { waitTogether } from "../common/admin-requests.ts";

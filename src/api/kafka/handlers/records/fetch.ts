@@ -9,7 +9,7 @@ import type {
   PartitionFetch,
   PartitionFetchResult,
   PendingFetch,
-} from "../../../../server/broker/fetch/fetch-api.ts";
+} from "../../../../server/operations/fetch/fetch-api.ts";
 import { hintedEndpoints } from "../../endpoints.ts";
 import type { FetchSession, FetchTarget, SessionPartition } from "../../fetch-sessions.ts";
 import { moveBehind, onceEach } from "../../fetch-sessions.ts";

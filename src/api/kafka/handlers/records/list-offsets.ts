@@ -1,8 +1,8 @@
 /** ListOffsets: the offset for a timestamp, or for either end of a log. */
 
 import type { ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
-import type { ListOffsetOne } from "../../../../server/broker/fetch/offsets-api.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
+import type { ListOffsetOne } from "../../../../server/operations/fetch/offsets-api.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { duplicatesOf } from "../common/admin-requests.ts";

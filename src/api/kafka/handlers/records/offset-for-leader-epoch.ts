@@ -1,7 +1,7 @@
 /** OffsetForLeaderEpoch: where a leader epoch ends (KIP-101, KIP-320). */
 import { topicByName } from "../../../../core/metadata/image.ts";
 import { NONE } from "../../../../core/model/ids.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 

@@ -10,7 +10,7 @@ import type {
   ProduceOne,
   ProduceResult,
   ProduceTransaction,
-} from "../../../../server/broker/produce/produce-api.ts";
+} from "../../../../server/operations/produce/produce-api.ts";
 import { hintedEndpoints } from "../../endpoints.ts";
 import type { Handler, RequestContext } from "../../handler.ts";
 import { Disconnect } from "../../handler.ts";

@@ -7,7 +7,7 @@ import { LIMITS } from "../../../../core/model/limits.ts";
 import { SECURITY_LIMITS } from "../../../../core/security/limits.ts";
 import { SCRAM_MECHANISMS } from "../../../../core/security/scram-credential.ts";
 import type { Hashes } from "../../../../ports/login-crypto.ts";
-import { credentialOf } from "../../../../server/broker/admin/scram-credentials.ts";
+import { credentialOf } from "../../../../server/operations/admin/scram-credentials.ts";
 import type { RequestContext } from "../../handler.ts";
 import { duplicatesOf, errorFields, refusalOf } from "../common/admin-requests.ts";
 import { askForValid } from "../common/valid-items.ts";

@@ -1,7 +1,7 @@
 /** CreatePartitions. Java's client requires exactly one result for each topic. */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { ItemError } from "../../../../core/metadata/commands.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import {
   duplicatesOf,

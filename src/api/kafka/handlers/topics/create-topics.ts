@@ -8,8 +8,8 @@ import { OttlaError } from "../../../../core/model/errors.ts";
 import type { BrokerId } from "../../../../core/model/ids.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import type { DescribedConfigEntry } from "../../../../server/broker/admin/admin-api.ts";
-import { inPieces, inTurns, TURN_COUNT } from "../../../../server/scheduling/in-turns.ts";
+import { inPieces, inTurns, TURN_COUNT } from "../../../../server/concurrency/in-turns.ts";
+import type { DescribedConfigEntry } from "../../../../server/operations/admin/admin-api.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import {

@@ -4,7 +4,7 @@ import { ZERO_UUID } from "../../../../core/kafka-wire/reader.ts";
 import type { DeleteTopicResult, ItemError } from "../../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../../core/metadata/image.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import {
   duplicatesOf,

@@ -1,6 +1,6 @@
 /** AddPartitionsToTxn and AddOffsetsToTxn, with which the classic flow registers what it writes to. */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { numberInVersion } from "../common/transaction-errors.ts";
 

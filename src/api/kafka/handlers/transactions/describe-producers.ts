@@ -1,7 +1,7 @@
 /** DescribeProducers (KIP-664). */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { NONE } from "../../../../core/model/ids.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorFields, fewRepeats } from "../common/admin-requests.ts";
 import { unknownOrBad } from "../common/cluster-view.ts";

@@ -1,7 +1,7 @@
 /** DescribeTransactions, ListTransactions and WriteTxnMarkers, which operators use (KIP-664). */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { ListedTransaction, NamedPartition } from "../../../../core/transaction/calls.ts";
-import { inTurns } from "../../../../server/scheduling/in-turns.ts";
+import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import { settled, withFewRepeats } from "../common/admin-requests.ts";

@@ -10,7 +10,7 @@ import { LIMITS } from "../../../../core/model/limits.ts";
 import { compressionOf, recordsSection } from "../../../../core/record/batch.ts";
 import { RecordCursor } from "../../../../core/record/record-cursor.ts";
 import type { Ports } from "../../../../ports/ports.ts";
-import { runInTurns } from "../../../../server/scheduling/in-turns.ts";
+import { runInTurns } from "../../../../server/concurrency/in-turns.ts";
 import { GATEWAY_LIMITS, HEADER_BYTES, RECORD_BYTES } from "../limits.ts";
 import type { LastInflated } from "./last-inflated.ts";
 import type { ReadShare } from "./read-memory.ts";

@@ -1,7 +1,7 @@
 /** What a reader of the gateway is given, and how much its consumer fetches. */
 import type { JobOwner } from "../../../../adapters/workers/job-queue.ts";
 import type { IsolationLevel } from "../../../../client/index.ts";
-import type { Caller } from "../../../../server/broker/caller.ts";
+import type { Caller } from "../../../../server/operations/caller.ts";
 import type { ReadShare } from "./read-memory.ts";
 
 export interface SourceOptions {

@@ -2,9 +2,9 @@
  * Creates topics. Each succeeds or fails independently. A request with very many partitions is
  * decided in parts.
  */
-import { validateConfigValue } from "../../../../config/definitions.ts";
-import { levelOfKey } from "../../../../config/keys/levels.ts";
-import { configNumber, resolveConfig } from "../../../../config/values.ts";
+import { validateConfigValue } from "../../../config/definitions.ts";
+import { levelOfKey } from "../../../config/keys/levels.ts";
+import { configNumber, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { NONE, type TopicId } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";

@@ -1,4 +1,4 @@
-import { configBoolean } from "../../../../config/values.ts";
+import { configBoolean } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import type { TopicId } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";

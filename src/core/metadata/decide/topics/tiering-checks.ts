@@ -6,14 +6,14 @@
  * Setting the key again removes the mark.
  */
 
-import { validateConfigValue } from "../../../../config/definitions.ts";
-import { allowsTiering } from "../../../../config/remote/remote-config.ts";
+import { validateConfigValue } from "../../../config/definitions.ts";
+import { allowsTiering } from "../../../config/remote/remote-config.ts";
 import {
   type ConfigSources,
   configBoolean,
   configNumber,
   DORMANT_TIERING,
-} from "../../../../config/values.ts";
+} from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { isInternalTopic } from "../../../model/internal-topics.ts";
 import {

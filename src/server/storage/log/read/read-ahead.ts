@@ -8,7 +8,7 @@
  */
 import type { Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
-import { Semaphore } from "../../../scheduling/semaphore.ts";
+import { Semaphore } from "../../../concurrency/semaphore.ts";
 import type { ReadLimits } from "../../log-api.ts";
 import { takeWithin } from "../../segments/batch-reader.ts";
 import type { Segment } from "../../segments/segment.ts";

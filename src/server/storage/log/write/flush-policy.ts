@@ -2,7 +2,7 @@
  * Decides when a log must be fsynced (`flush.messages`, `flush.ms`, or a caller's request), and
  * tracks how far it has been. The writer does the fsyncs.
  */
-import type { TopicConfig } from "../../../../config/topic-config.ts";
+import type { TopicConfig } from "../../../../core/config/topic-config.ts";
 import type { OttlaError } from "../../../../core/model/errors.ts";
 import type { Offset } from "../../../../core/model/ids.ts";
 import type { Timer, Timers } from "../../../../ports/clock.ts";

@@ -7,8 +7,8 @@ import { ClientSpeed } from "../../../../../src/api/services/gateway/client-spee
 import { Filters } from "../../../../../src/api/services/gateway/filters/filters.ts";
 import { GATEWAY_LIMITS } from "../../../../../src/api/services/gateway/limits.ts";
 import { ReadMemory } from "../../../../../src/api/services/gateway/read/read-memory.ts";
-import { FairTurns } from "../../../../../src/server/scheduling/fair-turns.ts";
-import { runInTurns } from "../../../../../src/server/scheduling/in-turns.ts";
+import { FairTurns } from "../../../../../src/server/concurrency/fair-turns.ts";
+import { runInTurns } from "../../../../../src/server/concurrency/in-turns.ts";
 
 const PORTS = {
   timers: systemTimers,

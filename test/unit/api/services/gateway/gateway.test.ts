@@ -6,7 +6,7 @@ import { ClientPool } from "../../../../../src/api/services/gateway/client-pool.
 import { GatewayConnection } from "../../../../../src/api/services/gateway/connection.ts";
 import { compileFilter } from "../../../../../src/api/services/gateway/filters/filter-expression.ts";
 import { decodeCursor, encodeCursor } from "../../../../../src/api/services/gateway/read/cursor.ts";
-import type { Caller } from "../../../../../src/server/broker/caller.ts";
+import type { Caller } from "../../../../../src/server/operations/caller.ts";
 import { fakeBroker, HeldTimers } from "../../listener-fixture.ts";
 
 const ports = createNodePorts({ brokerId: 1, log: { level: "error" } });

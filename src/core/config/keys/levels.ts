@@ -1,0 +1,31 @@
+/**
+ * The `metadata.version` from which a key may be stored. An older broker would not apply the key, and
+ * would refuse it when it restores or recreates the topic.
+ */
+import { KAFKA_4_4_METADATA_VERSION } from "../../model/metadata-version.ts";
+
+const KAFKA_4_4_KEYS: ReadonlySet<string> = new Set([
+  "consumer.assignor.offload.enable",
+  "errors.deadletterqueue.auto.create.topics.enable",
+  "errors.deadletterqueue.group.enable",
+  "errors.deadletterqueue.topic.name.prefix",
+  "group.consumer.assignor.offload.enable",
+  "group.share.assignor.offload.enable",
+  "group.streams.assignor.offload.enable",
+  "log.remote.copy.lag.bytes",
+  "log.remote.copy.lag.ms",
+  "max.decompressed.message.bytes",
+  "remote.copy.lag.bytes",
+  "remote.copy.lag.ms",
+  "share.assignor.offload.enable",
+  "streams.acceptable.recovery.lag",
+  "streams.assignor.name",
+  "streams.assignor.offload.enable",
+  "streams.num.warmup.replicas",
+  "streams.rack.aware.assignment.tags",
+  "streams.task.offset.interval.ms",
+]);
+
+export function levelOfKey(key: string): number {
+  return KAFKA_4_4_KEYS.has(key) ? KAFKA_4_4_METADATA_VERSION : 0;
+}

@@ -1,0 +1,73 @@
+/** Turns due records into the target's batch, and into the changes that end them in the log. */
+
+import type { TopicConfig } from "../config/topic-config.ts";
+import type { OttlaError } from "../model/errors.ts";
+import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
+import { BatchBuilder } from "../record/records.ts";
+import type { PendingRecord } from "./due-records.ts";
+import { receiptsOfClaim } from "./receipts.ts";
+import {
+  appendDelivery,
+  type Change,
+  decodeContent,
+  deliveredBytes,
+  idOfKey,
+  pack,
+} from "./records.ts";
+import { targetRefusal } from "./request.ts";
+import { keptAfterClaim } from "./reservations.ts";
+import { sharedLane } from "./routing.ts";
+
+export interface ClaimOptions {
+  readonly topic: string;
+  readonly config: Pick<TopicConfig, "cleanupPolicy" | "maxMessageBytes">;
+  readonly nowMs: number;
+  readonly metadataVersion: number;
+  readonly calendar: { next(cron: string, timeZone: string, afterMs: number): number | undefined };
+}
+
+export interface ClaimDraft {
+  /** A tombstone or the next occurrence of each record. They must be appended with the claim. */
+  readonly changes: readonly Change[];
+  /** The records of the target's batch, and their due times. */
+  readonly body: Uint8Array;
+  readonly dueTimes: readonly number[];
+  /** One for each record that the target's settings no longer allow. */
+  readonly refusals: readonly OttlaError[];
+}
+
+export function draftClaim(records: readonly PendingRecord[], options: ClaimOptions): ClaimDraft {
+  const builder = new BatchBuilder(
+    records.reduce((sum, { content }) => sum + content.length + 64, 64),
+  );
+  const changes: Change[] = [];
+  const dueTimes: number[] = [];
+  const refusals: OttlaError[] = [];
+  for (const record of records) {
+    const id = idOfKey(record.key);
+    const content = decodeContent(record.content);
+    const size = { hasKey: content.key !== null, sizeBytes: deliveredBytes(record.content, id) };
+    const refused = targetRefusal(options.topic, options.config, size);
+    if (refused === undefined) {
+      appendDelivery(builder, content, id, record.dueMs);
+      dueTimes.push(record.dueMs);
+    } else refusals.push(refused);
+    changes.push([record.key, nextOccurrence(record, options)]);
+    if (refused !== undefined) continue;
+    changes.push(...keptAfterClaim(record.key, record.timing));
+    changes.push(...receiptsOfClaim(record.key, record.timing, options.nowMs));
+  }
+  return { changes, body: builder.section(), dueTimes, refusals };
+}
+
+/** Counted from now, so times that were missed during an outage fire once. */
+function nextOccurrence(
+  { content, timing }: PendingRecord,
+  { calendar, metadataVersion, nowMs }: ClaimOptions,
+): Uint8Array | null {
+  const { cron, timeZone = "UTC" } = timing;
+  const dueMs = cron === undefined ? undefined : calendar.next(cron, timeZone, nowMs);
+  if (dueMs === undefined) return null;
+  const ranMs = metadataVersion >= JOBS_METADATA_VERSION ? nowMs : undefined;
+  return pack({ ...timing, lane: sharedLane(timing.lane), dueMs, ranMs }, content);
+}

@@ -1,0 +1,144 @@
+/**
+ * The operations of a broker, independent of any protocol. Every failure is an `OttlaError`. In a
+ * result with many items, each item has its own error.
+ */
+
+import type {
+  ControllerRequests,
+  ItemError,
+  QuorumDescription,
+  UpgradeCluster,
+  UpgradeClusterResult,
+} from "../../core/metadata/commands.ts";
+import type { BrokerRegistration, MetadataImage, TopicImage } from "../../core/metadata/image.ts";
+import type { RestoreRequests } from "../../core/metadata/restores.ts";
+import type { BrokerId, PartitionIndex } from "../../core/model/ids.ts";
+import type { MarkerResult } from "../../core/replica/transaction-messages.ts";
+import type { BackupApi } from "../backup/backup-api.ts";
+import type { GroupApi } from "../coordinator/groups/group-api.ts";
+import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
+import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
+import type {
+  DeleteRecordsOne,
+  DeleteRecordsResult,
+  DescribeConfigsOne,
+  DescribedConfigs,
+  DescribedLogDirectory,
+  DescribedProducers,
+  MoveReplicaOne,
+} from "../operations/admin/admin-api.ts";
+import type { RestoreBatches, RestoredBatches } from "../operations/admin/restore-batches.ts";
+import type {
+  FetchMemory,
+  FetchOptions,
+  FetchSink,
+  FetchStreamControl,
+  PartitionFetch,
+  PendingFetch,
+} from "../operations/fetch/fetch-api.ts";
+import type {
+  LeaderEpochOne,
+  LeaderEpochResult,
+  ListOffsetOne,
+  ListOffsetResult,
+} from "../operations/fetch/offsets-api.ts";
+import type { ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import type { AbortPartitionTransaction } from "../operations/transactions/marker-writer.ts";
+import type { ShareApi } from "../queues/share/share-api.ts";
+import type { ScheduleApi } from "../schedules/schedule-api.ts";
+
+export interface BrokerHealth {
+  /** The event loop is running and no fatal error has occurred. */
+  readonly live: boolean;
+  /** Registered, unfenced, metadata caught up. */
+  readonly ready: boolean;
+  readonly reason: string;
+}
+
+/** All operations for listeners, which reach them through a `CallerApi`. */
+export type ListenerApi = BrokerApi &
+  BackupApi &
+  GroupApi &
+  TransactionApi &
+  ScheduleApi &
+  ShareApi &
+  ShareGroupApi;
+
+export interface BrokerApi {
+  readonly brokerId: BrokerId;
+  /** The metadata that this broker has applied. */
+  image(): MetadataImage;
+  /** -1 unknown. */
+  controllerId(): BrokerId;
+  liveBrokers(): readonly BrokerRegistration[];
+  /**
+   * Leaders whose connection to this broker just broke. They have probably died, which the
+   * controller takes a moment to confirm. Includes this broker while it is fenced.
+   */
+  justLostLeaders(): ReadonlySet<BrokerId>;
+  /**
+   * Finds topics; creates missing ones if asked and `auto.create.topics.enable` allows it. An
+   * unknown name yields an error in its place.
+   */
+  topics(
+    names: readonly string[],
+    allowAutoCreate: boolean,
+  ): Promise<readonly (TopicImage | (ItemError & { readonly name: string }))[]>;
+  /** Never rejects: errors are in the result. */
+  produce(one: ProduceOne): Promise<ProduceResult>;
+  /** `memory` is shared with other fetches. Default: no shared limit. */
+  openFetch(sink: FetchSink, memory?: FetchMemory): FetchStreamControl;
+  fetchOnce(ones: readonly PartitionFetch[], options: FetchOptions): PendingFetch;
+  listOffsets(items: readonly ListOffsetOne[]): Promise<readonly ListOffsetResult[]>;
+  /** Lets a consumer detect log truncation (KIP-101, KIP-320). */
+  leaderEpochEnds(items: readonly LeaderEpochOne[]): readonly LeaderEpochResult[];
+  deleteRecords(
+    items: readonly DeleteRecordsOne[],
+    timeoutMs: number,
+  ): Promise<readonly DeleteRecordsResult[]>;
+  /** Appends to a partition that is being restored. */
+  restoreBatches(request: RestoreBatches, timeoutMs: number): Promise<RestoredBatches>;
+  describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[];
+  /** The producers of partitions that have a replica on this broker. */
+  describeProducers(
+    items: readonly { readonly topic: string; readonly partition: PartitionIndex }[],
+  ): readonly DescribedProducers[];
+  /** The contents of each directory in `log.dirs`. */
+  describeLogDirectories(): Promise<readonly DescribedLogDirectory[]>;
+  /** Starts moves between log directories. Returns one result per item, without waiting. */
+  moveReplicas(items: readonly MoveReplicaOne[]): Promise<readonly (ItemError | undefined)[]>;
+  initProducerId(): Promise<{ readonly producerId: number; readonly producerEpoch: number }>;
+  /** An operator's abort of a transaction that hangs in one partition (KIP-664). */
+  abortPartitionTransaction(request: AbortPartitionTransaction): Promise<MarkerResult>;
+  describeQuorum(): Promise<QuorumDescription>;
+  /**
+   * Forwards to the active controller, waiting out an election within `timeoutMs`; may reject.
+   * After an election `delete-topics` rejects with NOT_CONTROLLER, and the client must retry.
+   */
+  controller<Name extends AdminRequestName>(
+    name: Name,
+    request: ControllerRequests[Name]["request"],
+    timeoutMs: number,
+  ): Promise<ControllerRequests[Name]["reply"]>;
+  /** Rejects with FEATURE_UPDATE_FAILED, naming the brokers that do not support the level. */
+  upgradeCluster(request: UpgradeCluster, timeoutMs: number): Promise<UpgradeClusterResult>;
+  health(): BrokerHealth;
+}
+
+export type AdminRequestName =
+  | "create-topics"
+  | "delete-topics"
+  | "create-partitions"
+  | "alter-configs"
+  | "reassign-partitions"
+  | "start-reassignment"
+  | "describe-reassignment"
+  | "throttle-reassignment"
+  | "cancel-reassignment"
+  | keyof RestoreRequests
+  | "elect-leaders"
+  | "unregister-broker"
+  | "create-acls"
+  | "delete-acls"
+  | "alter-user-scram-credentials"
+  | "alter-client-quotas";

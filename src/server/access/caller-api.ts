@@ -1,0 +1,460 @@
+/**
+ * The only way from a listener into the broker. Every request of every protocol passes through a
+ * `CallerApi`, so a rule about callers belongs in `guard/rules` and not in a listener.
+ */
+
+import type { ControllerRequests, ItemError } from "../../core/metadata/commands.ts";
+import type { BrokerRegistration, MetadataImage } from "../../core/metadata/image.ts";
+import { partitionHosts } from "../../core/metadata/node-roles.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { BrokerId, TopicId } from "../../core/model/ids.ts";
+import {
+  type AclBinding,
+  type AclFilter,
+  type AclOperation,
+  findAcls,
+  type ResourceType,
+} from "../../core/security/acl/binding.ts";
+import type { AclRequester } from "../../core/security/acl/decide.ts";
+import {
+  type ClientQuota,
+  findQuotas,
+  type QuotaFilter,
+} from "../../core/security/quota/entity.ts";
+import type { ByteRateKey } from "../../core/security/quota/rates.ts";
+import { describeUsers, type UserDescription } from "../../core/security/scram-credential.ts";
+import type { MoveReplicaOne } from "../operations/admin/admin-api.ts";
+import type { Caller } from "../operations/caller.ts";
+import type { AdminRequestName, BrokerHealth, ListenerApi } from "./broker-api.ts";
+import { type Audit, NO_AUDIT } from "./guard/audit.ts";
+import type { Authorizer } from "./guard/authorizer.ts";
+import { type Decision, ruleOf } from "./guard/decisions.ts";
+import type { Rights } from "./guard/rights.ts";
+import { audited, type Change, type Operations } from "./guard/rules/rule.ts";
+import type { QuotaMeter } from "./quota-meter.ts";
+
+/** What a listener holds. Only the broker's health can be read without a caller. */
+export interface BrokerAccess {
+  /** Cheap enough to call for each request. */
+  as(caller: Caller): CallerApi;
+  health(): BrokerHealth;
+}
+
+/** What a broker with an authorizer or an audit log adds for a caller. */
+export interface CallerGuard {
+  readonly operations: Operations;
+  readonly rights: Rights;
+  readonly audit: Audit;
+  readonly authorizer: Authorizer | undefined;
+  readonly unaudited: () => CallerApi;
+}
+
+export interface AclQuestion extends AclRequester {
+  readonly operation: AclOperation;
+  readonly resourceType: ResourceType;
+  readonly resourceName: string;
+}
+
+export interface AclExplanation extends Decision {
+  /** The deciding rule in words. */
+  readonly rule: string;
+}
+
+type Args<Name extends keyof Operations> = Parameters<Operations[Name]>;
+type Result<Name extends keyof Operations> = ReturnType<Operations[Name]>;
+
+const ACL_CHANGES: ReadonlySet<string> = new Set(["create-acls", "delete-acls"]);
+
+function securityDisabled(): OttlaError {
+  return new OttlaError("SECURITY_DISABLED", "the broker has no authorizer, so it has no ACLs");
+}
+
+/** The broker's operations for one caller. The parts of `ListenerApi` document them. */
+export class CallerApi implements Operations {
+  readonly caller: Caller;
+  readonly #broker: Operations;
+  readonly #unguarded: ListenerApi;
+  readonly #guard: CallerGuard | undefined;
+  readonly #quotas: QuotaMeter | undefined;
+
+  constructor(broker: ListenerApi, caller: Caller, guard?: CallerGuard, quotas?: QuotaMeter) {
+    this.#broker = guard?.operations ?? broker;
+    this.#unguarded = broker;
+    this.#guard = guard;
+    this.#quotas = quotas;
+    this.caller = caller;
+  }
+
+  get brokerId(): BrokerId {
+    return this.#unguarded.brokerId;
+  }
+
+  /**
+   * Checks a right for a request that a listener answers without an operation, such as from the
+   * image. A denial is audited under the name `request`. The cluster needs no `name`.
+   */
+  refusal(
+    request: string,
+    operation: AclOperation,
+    type: ResourceType,
+    name?: string,
+  ): ItemError | undefined {
+    return this.#guard?.rights.refusal(request, operation, type, name);
+  }
+
+  /** Like `refusal`, but throws it. */
+  require(request: string, operation: AclOperation, type: ResourceType, name?: string): void {
+    this.#guard?.rights.require(request, operation, type, name);
+  }
+
+  /** For filtering a list. Nothing is audited. */
+  allows(operation: AclOperation, type: ResourceType, name?: string): boolean {
+    return this.#guard?.rights.allows(operation, type, name) ?? true;
+  }
+
+  /**
+   * For a read that a listing can do without. The rights are the same, but a denial is neither
+   * logged nor counted, so that `acl suggest` does not propose the right.
+   */
+  forListing(): Pick<CallerApi, "describeQuorum" | "topics"> {
+    return this.#guard?.unaudited() ?? this;
+  }
+
+  /** Whether the ACLs grant the right. Unlike `allows`, it can be false in audit mode. */
+  holds(operation: AclOperation, type: ResourceType, name?: string): boolean {
+    return this.#guard?.rights.holds(operation, type, name) ?? true;
+  }
+
+  /** Audits a change that is no operation of the broker, such as one of the schema registry. */
+  audited<Result>(description: Change<Result>, change: Promise<Result>): Promise<Result> {
+    return audited(
+      { audit: this.#guard?.audit ?? NO_AUDIT, caller: this.caller },
+      description,
+      change,
+    );
+  }
+
+  /**
+   * Decides as `authorizer.mode=enforce` does. A question about another principal needs Describe on
+   * the cluster.
+   */
+  explainAcl(question: AclQuestion): AclExplanation {
+    const { operation, principal, resourceName, resourceType } = question;
+    if (principal !== this.caller.principal) this.require("ExplainAcl", "describe", "cluster");
+    const authorizer = this.#guard?.authorizer;
+    if (authorizer?.metadata.isCurrent() === false) {
+      throw new OttlaError(
+        "BROKER_NOT_AVAILABLE",
+        `broker ${this.brokerId} has not loaded the ACLs yet`,
+      );
+    }
+    const decision = authorizer
+      ?.decisionsOf(question)
+      .of(operation, resourceType, resourceName) ?? {
+      allowed: true,
+      reason: "no-authorizer",
+    };
+    return { ...decision, rule: ruleOf(decision) };
+  }
+
+  describeAcls(filter: AclFilter): readonly AclBinding[] {
+    this.require("DescribeAcls", "describe", "cluster");
+    if (this.#guard?.authorizer === undefined) throw securityDisabled();
+    return findAcls(this.image().acls, filter);
+  }
+
+  describeUsers(): readonly UserDescription[] {
+    this.require("DescribeUserScramCredentials", "describe", "cluster");
+    return describeUsers(this.image().scramCredentials);
+  }
+
+  describeClientQuotas(filter: QuotaFilter): readonly ClientQuota[] {
+    this.require("DescribeClientQuotas", "describe-configs", "cluster");
+    return findQuotas(this.image().clientQuotas, filter);
+  }
+
+  /**
+   * Resolves an id for an operation, which then refuses a hidden topic with Kafka's error. The name
+   * must not be shown to the caller: use `image` for that.
+   */
+  topicName(id: TopicId): string | undefined {
+    return this.#unguarded.image().topics.get(id)?.name;
+  }
+
+  /**
+   * The registered brokers, ordered by id. Without Describe on the cluster, each has only the
+   * caller's listener.
+   */
+  describeBrokers(): readonly BrokerRegistration[] {
+    const brokers = partitionHosts(this.image()).toSorted((left, right) => left.id - right.id);
+    if (this.allows("describe", "cluster")) return brokers;
+    const { listenerName } = this.caller;
+    return brokers.map((broker) => ({
+      ...broker,
+      endpoints: broker.endpoints.filter(({ name }) => name === listenerName),
+    }));
+  }
+
+  /**
+   * The caller's view of the metadata: the topics that it may describe. Listeners cache responses by
+   * the identity of this object, so callers with different views get different objects.
+   */
+  image(): MetadataImage {
+    return this.#broker.image();
+  }
+
+  controllerId(): Result<"controllerId"> {
+    return this.#broker.controllerId();
+  }
+
+  liveBrokers(): Result<"liveBrokers"> {
+    return this.#broker.liveBrokers();
+  }
+
+  justLostLeaders(): Result<"justLostLeaders"> {
+    return this.#broker.justLostLeaders();
+  }
+
+  topics(...args: Args<"topics">): Result<"topics"> {
+    return this.#broker.topics(...args);
+  }
+
+  /**
+   * How long the caller must wait to be within its quota. Bytes are counted here, and `openFetch`
+   * waits by itself. For other requests the listener applies the wait in its protocol's way.
+   */
+  throttleMs(key: ByteRateKey): number {
+    return this.#quotas?.record(this.caller, key, 0) ?? 0;
+  }
+
+  produce(one: Args<"produce">[0]): Result<"produce"> {
+    this.#quotas?.record(this.caller, "producer_byte_rate", one.batch.length);
+    return this.#broker.produce(one.caller === undefined ? { caller: this.caller, ...one } : one);
+  }
+
+  openFetch(...[sink, memory]: Args<"openFetch">): Result<"openFetch"> {
+    const open = (metered: typeof sink): Result<"openFetch"> =>
+      this.#broker.openFetch(metered, memory);
+    return this.#quotas?.openFetch(this.caller, sink, open) ?? open(sink);
+  }
+
+  fetchOnce(...[ones, options]: Args<"fetchOnce">): Result<"fetchOnce"> {
+    const fetch = (limited: typeof options): Result<"fetchOnce"> =>
+      this.#broker.fetchOnce(ones, limited);
+    return this.#quotas?.fetchOnce(this.caller, options, fetch) ?? fetch(options);
+  }
+
+  shareFetch(request: Args<"shareFetch">[0]): Result<"shareFetch"> {
+    const { principal } = this.caller;
+    const fetch = (limited: typeof request): Result<"shareFetch"> =>
+      this.#broker.shareFetch({ ...limited, principal });
+    return this.#quotas?.shareFetch(this.caller, request, fetch) ?? fetch(request);
+  }
+
+  shareAcknowledge(request: Args<"shareAcknowledge">[0]): Result<"shareAcknowledge"> {
+    return this.#broker.shareAcknowledge({ ...request, principal: this.caller.principal });
+  }
+
+  listOffsets(...args: Args<"listOffsets">): Result<"listOffsets"> {
+    return this.#broker.listOffsets(...args);
+  }
+
+  leaderEpochEnds(...args: Args<"leaderEpochEnds">): Result<"leaderEpochEnds"> {
+    return this.#broker.leaderEpochEnds(...args);
+  }
+
+  deleteRecords(...args: Args<"deleteRecords">): Result<"deleteRecords"> {
+    return this.#broker.deleteRecords(...args);
+  }
+
+  restoreBatches(...args: Args<"restoreBatches">): Result<"restoreBatches"> {
+    return this.#broker.restoreBatches(...args);
+  }
+
+  describeConfigs(...args: Args<"describeConfigs">): Result<"describeConfigs"> {
+    return this.#broker.describeConfigs(...args);
+  }
+
+  describeProducers(...args: Args<"describeProducers">): Result<"describeProducers"> {
+    return this.#broker.describeProducers(...args);
+  }
+
+  moveReplicas(items: readonly MoveReplicaOne[]): Result<"moveReplicas"> {
+    return this.#broker.moveReplicas(items);
+  }
+
+  describeLogDirectories(): Result<"describeLogDirectories"> {
+    return this.#broker.describeLogDirectories();
+  }
+
+  initProducerId(): Result<"initProducerId"> {
+    return this.#broker.initProducerId();
+  }
+
+  describeQuorum(): Result<"describeQuorum"> {
+    return this.#broker.describeQuorum();
+  }
+
+  controller<Name extends AdminRequestName>(
+    name: Name,
+    request: ControllerRequests[Name]["request"],
+    timeoutMs: number,
+  ): Promise<ControllerRequests[Name]["reply"]> {
+    if (ACL_CHANGES.has(name) && this.#guard?.authorizer === undefined) {
+      return Promise.reject(securityDisabled());
+    }
+    return this.#broker.controller(name, request, timeoutMs);
+  }
+
+  upgradeCluster(...args: Args<"upgradeCluster">): Result<"upgradeCluster"> {
+    return this.#broker.upgradeCluster(...args);
+  }
+
+  describeBackups(...args: Args<"describeBackups">): Result<"describeBackups"> {
+    return this.#broker.describeBackups(...args);
+  }
+
+  startBackup(...args: Args<"startBackup">): Result<"startBackup"> {
+    return this.#broker.startBackup(...args);
+  }
+
+  listRestorePoints(...args: Args<"listRestorePoints">): Result<"listRestorePoints"> {
+    return this.#broker.listRestorePoints(...args);
+  }
+
+  verifyRestorePoint(...args: Args<"verifyRestorePoint">): Result<"verifyRestorePoint"> {
+    return this.#broker.verifyRestorePoint(...args);
+  }
+
+  findCoordinator(...args: Args<"findCoordinator">): Result<"findCoordinator"> {
+    return this.#broker.findCoordinator(...args);
+  }
+
+  joinGroup(...args: Args<"joinGroup">): Result<"joinGroup"> {
+    return this.#broker.joinGroup(...args);
+  }
+
+  syncGroup(...args: Args<"syncGroup">): Result<"syncGroup"> {
+    return this.#broker.syncGroup(...args);
+  }
+
+  heartbeat(...args: Args<"heartbeat">): Result<"heartbeat"> {
+    return this.#broker.heartbeat(...args);
+  }
+
+  consumerGroupHeartbeat(
+    ...args: Args<"consumerGroupHeartbeat">
+  ): Result<"consumerGroupHeartbeat"> {
+    return this.#broker.consumerGroupHeartbeat(...args);
+  }
+
+  consumerGroupDescribe(...args: Args<"consumerGroupDescribe">): Result<"consumerGroupDescribe"> {
+    return this.#broker.consumerGroupDescribe(...args);
+  }
+
+  leaveGroup(...args: Args<"leaveGroup">): Result<"leaveGroup"> {
+    return this.#broker.leaveGroup(...args);
+  }
+
+  offsetCommit(...args: Args<"offsetCommit">): Result<"offsetCommit"> {
+    return this.#broker.offsetCommit(...args);
+  }
+
+  offsetFetch(...args: Args<"offsetFetch">): Result<"offsetFetch"> {
+    return this.#broker.offsetFetch(...args);
+  }
+
+  listGroups(...args: Args<"listGroups">): Result<"listGroups"> {
+    return this.#broker.listGroups(...args);
+  }
+
+  describeGroups(...args: Args<"describeGroups">): Result<"describeGroups"> {
+    return this.#broker.describeGroups(...args);
+  }
+
+  deleteGroups(...args: Args<"deleteGroups">): Result<"deleteGroups"> {
+    return this.#broker.deleteGroups(...args);
+  }
+
+  deleteOffsets(...args: Args<"deleteOffsets">): Result<"deleteOffsets"> {
+    return this.#broker.deleteOffsets(...args);
+  }
+
+  watchGroup(...args: Args<"watchGroup">): Result<"watchGroup"> {
+    return this.#broker.watchGroup(...args);
+  }
+
+  shareGroupHeartbeat(...args: Args<"shareGroupHeartbeat">): Result<"shareGroupHeartbeat"> {
+    return this.#broker.shareGroupHeartbeat(...args);
+  }
+
+  shareGroupDescribe(...args: Args<"shareGroupDescribe">): Result<"shareGroupDescribe"> {
+    return this.#broker.shareGroupDescribe(...args);
+  }
+
+  describeShareGroupOffsets(
+    ...args: Args<"describeShareGroupOffsets">
+  ): Result<"describeShareGroupOffsets"> {
+    return this.#broker.describeShareGroupOffsets(...args);
+  }
+
+  alterShareGroupOffsets(
+    ...args: Args<"alterShareGroupOffsets">
+  ): Result<"alterShareGroupOffsets"> {
+    return this.#broker.alterShareGroupOffsets(...args);
+  }
+
+  deleteShareGroupOffsets(
+    ...args: Args<"deleteShareGroupOffsets">
+  ): Result<"deleteShareGroupOffsets"> {
+    return this.#broker.deleteShareGroupOffsets(...args);
+  }
+
+  listSchedules(...args: Args<"listSchedules">): Result<"listSchedules"> {
+    return this.#broker.listSchedules(...args);
+  }
+
+  cancelSchedule(...args: Args<"cancelSchedule">): Result<"cancelSchedule"> {
+    return this.#broker.cancelSchedule(...args);
+  }
+
+  findTransactionCoordinator(
+    ...args: Args<"findTransactionCoordinator">
+  ): Result<"findTransactionCoordinator"> {
+    return this.#broker.findTransactionCoordinator(...args);
+  }
+
+  initTransactions(...args: Args<"initTransactions">): Result<"initTransactions"> {
+    return this.#broker.initTransactions(...args);
+  }
+
+  addPartitions(...args: Args<"addPartitions">): Result<"addPartitions"> {
+    return this.#broker.addPartitions(...args);
+  }
+
+  addOffsets(...args: Args<"addOffsets">): Result<"addOffsets"> {
+    return this.#broker.addOffsets(...args);
+  }
+
+  endTransaction(...args: Args<"endTransaction">): Result<"endTransaction"> {
+    return this.#broker.endTransaction(...args);
+  }
+
+  describeTransactions(...args: Args<"describeTransactions">): Result<"describeTransactions"> {
+    return this.#broker.describeTransactions(...args);
+  }
+
+  listTransactions(...args: Args<"listTransactions">): Result<"listTransactions"> {
+    return this.#broker.listTransactions(...args);
+  }
+
+  abortTransaction(...args: Args<"abortTransaction">): Result<"abortTransaction"> {
+    return this.#broker.abortTransaction(...args);
+  }
+
+  abortPartitionTransaction(
+    ...args: Args<"abortPartitionTransaction">
+  ): Result<"abortPartitionTransaction"> {
+    return this.#broker.abortPartitionTransaction(...args);
+  }
+}

@@ -1,0 +1,109 @@
+/** The audit log: one line for each login, denial and administrative change. */
+import type { Timers } from "../../../ports/clock.ts";
+import type { LogFields } from "../../../ports/logger.ts";
+import type { Caller } from "../../operations/caller.ts";
+
+export interface LoginEvent {
+  readonly event: "login";
+  readonly outcome: "succeeded" | "failed";
+  /** A SASL mechanism, `Basic`, `Bearer` or `certificate`. */
+  readonly mechanism: string;
+  /** The name that a failed login claimed. Never a password or a token. */
+  readonly user?: string | undefined;
+  readonly reason?: string | undefined;
+}
+
+export interface DenialEvent {
+  readonly event: "denial";
+  /** `would-deny` with `authorizer.mode=audit`, which lets the request pass. */
+  readonly outcome: "denied" | "would-deny";
+  readonly request: string;
+  readonly operation: string;
+  readonly resourceType: string;
+  readonly resourceName: string;
+  /** The deciding ACL, or the reason why none decided. */
+  readonly rule: string;
+}
+
+export interface ChangeEvent {
+  readonly event: "change";
+  readonly outcome: "succeeded" | "failed";
+  readonly request: string;
+  /** What was changed. Never the value of a setting, a credential or the content of a record. */
+  readonly resources: readonly string[];
+  /** The error code of a failed change. */
+  readonly error?: string | undefined;
+}
+
+export type AuditEvent = LoginEvent | DenialEvent | ChangeEvent;
+
+export interface Audit {
+  record(caller: Caller, event: AuditEvent): void;
+}
+
+export const NO_AUDIT: Audit = { record: () => {} };
+
+/** Repeats of a login or denial within this time become one line with a count. */
+export const FOLD_MS = 10_000;
+/** Clients can invent names freely. Beyond this many different lines per period, they are counted. */
+export const DISTINCT_LINES_COUNT = 1_000;
+const TEXT_LENGTH = 512;
+
+export class AuditLog implements Audit {
+  readonly #timers: Timers;
+  readonly #write: (line: LogFields) => void;
+  readonly #recent = new Map<string, { readonly line: LogFields; repeats: number }>();
+  /** By event and outcome, so that a flood of one kind does not hide the other kinds. */
+  readonly #distinct = new Map<string, number>();
+  #timer: { cancel(): void } | undefined;
+
+  constructor(timers: Timers, write: (line: LogFields) => void) {
+    this.#timers = timers;
+    this.#write = write;
+  }
+
+  record(caller: Caller, event: AuditEvent): void {
+    const { principal, host, protocol, listenerName: listener, clientId } = caller;
+    const line = shortened({ ...event, principal, host, protocol, listener, clientId });
+    if (event.event === "change") {
+      this.#write({ ...line, count: 1 });
+      return;
+    }
+    this.#timer ??= this.#timers.after(FOLD_MS, () => this.flush());
+    const key = JSON.stringify(line);
+    const recent = this.#recent.get(key);
+    if (recent !== undefined) {
+      recent.repeats++;
+      return;
+    }
+    const kind = `${event.event} ${event.outcome}`;
+    const distinct = (this.#distinct.get(kind) ?? 0) + 1;
+    this.#distinct.set(kind, distinct);
+    if (distinct > DISTINCT_LINES_COUNT) return;
+    this.#recent.set(key, { line, repeats: 0 });
+    this.#write({ ...line, count: 1 });
+  }
+
+  /** Writes the counts of the current period, and begins a new one. */
+  flush(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const { line, repeats } of this.#recent.values()) {
+      if (repeats > 0) this.#write({ ...line, count: repeats });
+    }
+    for (const [kind, distinct] of this.#distinct) {
+      const count = distinct - DISTINCT_LINES_COUNT;
+      if (count > 0) this.#write({ event: "overflow", omitted: kind, count });
+    }
+    this.#recent.clear();
+    this.#distinct.clear();
+  }
+}
+
+function shortened(line: LogFields): LogFields {
+  const short = (value: unknown): unknown =>
+    typeof value === "string" && value.length > TEXT_LENGTH
+      ? `${value.slice(0, TEXT_LENGTH)}...`
+      : value;
+  return Object.fromEntries(Object.entries(line).map(([key, value]) => [key, short(value)]));
+}

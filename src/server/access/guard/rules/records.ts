@@ -1,0 +1,141 @@
+/** The rules for producing, fetching and deleting records. */
+
+import type { ItemError } from "../../../../core/metadata/commands.ts";
+import { NONE } from "../../../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
+import type { PartitionFetch, PartitionFetchResult } from "../../../operations/fetch/fetch-api.ts";
+import { audited, errorsOf, partitionName, perItem, type Rules, screen } from "./rule.ts";
+
+const NO_RECORDS = {
+  highWatermark: NONE,
+  lastStableOffset: NONE,
+  logStartOffset: NONE,
+  batches: [],
+  leader: undefined,
+} as const;
+
+function notFetched(_one: PartitionFetch, error: ItemError): PartitionFetchResult {
+  return { ...NO_RECORDS, error, diverging: undefined, preferredReadReplica: NONE };
+}
+
+export const RECORD_RULES = {
+  /** The broker is called in the same turn, so batches keep their order. */
+  produce({ broker, rights }, one) {
+    const { topic, transaction } = one;
+    const error =
+      (transaction &&
+        rights.refusal("Produce", "write", "transactional-id", transaction.transactionalId)) ??
+      rights.refusal("Produce", "write", "topic", topic);
+    if (error === undefined && topic === SCHEDULED_TOPIC) {
+      const writeRefusal = (target: string) => rights.refusal("Produce", "write", "topic", target);
+      return broker.produce({ ...one, writeRefusal });
+    }
+    if (error === undefined) return broker.produce(one);
+    const offsets = { baseOffset: NONE, logAppendTimeMs: NONE, logStartOffset: NONE };
+    return Promise.resolve({ error, ...offsets, leader: undefined });
+  },
+
+  async initProducerId({ broker, rights }) {
+    if (!rights.holdsOnAny("write", "topic")) {
+      rights.require("InitProducerId", "idempotent-write", "cluster");
+    }
+    return await broker.initProducerId();
+  },
+
+  /** A waiting fetch ends when it loses a right, and returns nothing of that topic. */
+  fetchOnce({ broker, rights }, ones, options) {
+    const refusalOf = ({ topic }: PartitionFetch) =>
+      rights.refusal("Fetch", "read", "topic", topic);
+    const { allowed, merge } = screen(ones, refusalOf);
+    const isRefused = allowed.length === 0 && ones.length > 0;
+    const pending = broker.fetchOnce(allowed, isRefused ? { ...options, maxWaitMs: 0 } : options);
+    const revoked = new Map<PartitionFetch, ItemError>();
+    const unsubscribe = rights.onChanged(() => {
+      for (const one of allowed) {
+        const error = refusalOf(one);
+        if (error !== undefined) revoked.set(one, error);
+      }
+      if (revoked.size > 0) pending.cancel();
+    });
+    const done = pending.done.then((results) => {
+      unsubscribe();
+      if (revoked.size === 0) return merge(results, notFetched);
+      const kept = allowed.map((one, index) => {
+        const error = revoked.get(one);
+        return error ? notFetched(one, error) : (results[index] as PartitionFetchResult);
+      });
+      return merge(kept, notFetched);
+    });
+    return { done, finish: () => pending.finish(), cancel: () => pending.cancel() };
+  },
+
+  /** A partition of the stream ends with an error when it loses its right. */
+  openFetch({ broker, rights }, sink, memory) {
+    const refusalOf = (topic: string) => rights.refusal("Fetch", "read", "topic", topic);
+    const stream = broker.openFetch(sink, memory);
+    const unsubscribe = rights.onChanged(() => stream.revoke(refusalOf));
+    const close = (): void => {
+      unsubscribe();
+      stream.close();
+    };
+    return {
+      start: (partition) => {
+        const { handle, topic } = partition;
+        const error = refusalOf(topic);
+        if (error === undefined) return stream.start(partition);
+        stream.stop(handle);
+        Promise.resolve(sink([{ ...NO_RECORDS, handle, error }])).catch(close);
+      },
+      stop: (handle) => stream.stop(handle),
+      credit: (bytes) => stream.credit(bytes),
+      revoke: (other) => stream.revoke(other),
+      close,
+    };
+  },
+
+  listOffsets: ({ broker, rights }, items) =>
+    perItem(
+      items,
+      ({ topic }) => rights.refusal("ListOffsets", "describe", "topic", topic),
+      (allowed) => broker.listOffsets(allowed),
+      ({ topic, partition }, error) => {
+        const nothing = { timestamp: NONE, offset: NONE, leaderEpoch: NONE, leader: undefined };
+        return { topic, partition, error, ...nothing };
+      },
+    ),
+
+  leaderEpochEnds({ broker, rights }, items) {
+    const { allowed, merge } = screen(items, ({ topic }) =>
+      rights.holds("cluster-action", "cluster")
+        ? undefined
+        : rights.refusal("OffsetForLeaderEpoch", "describe", "topic", topic),
+    );
+    const results = broker.leaderEpochEnds(allowed);
+    return merge(results, (_, error) => ({ error, leaderEpoch: NONE, endOffset: NONE }));
+  },
+
+  describeProducers({ broker, rights }, items) {
+    const { allowed, merge } = screen(items, ({ topic }) =>
+      rights.refusal("DescribeProducers", "read", "topic", topic),
+    );
+    return merge(broker.describeProducers(allowed), (_, error) => ({ error, producers: [] }));
+  },
+
+  deleteRecords: (call, items, timeoutMs) =>
+    perItem(
+      items,
+      ({ topic }) => call.rights.refusal("DeleteRecords", "delete", "topic", topic),
+      (allowed) => {
+        const resources = allowed.map((one) => `${partitionName(one)} before ${one.beforeOffset}`);
+        const deleted = call.broker.deleteRecords(allowed, timeoutMs);
+        return audited(call, { request: "DeleteRecords", resources, errors: errorsOf }, deleted);
+      },
+      ({ topic, partition }, error) => ({
+        topic,
+        partition,
+        error,
+        lowWatermark: NONE,
+        leader: undefined,
+      }),
+    ),
+} satisfies Partial<Rules>;

@@ -1,0 +1,493 @@
+/**
+ * The components of a broker, and the order in which they start and stop: logs, metadata log,
+ * controller, controller session, replicas and the internal listener.
+ */
+
+import { assert } from "../../core/base/assert.ts";
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { hasOnlyRole } from "../../core/config/roles.ts";
+import {
+  checkPeerAuthentication,
+  supportedLevelsOf,
+} from "../../core/config/security/peer-authentication.ts";
+import { configNumber } from "../../core/config/values.ts";
+import type { RegisterBroker } from "../../core/metadata/commands.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
+import { configResource, MIN_INSYNC_REPLICAS } from "../../core/metadata/image-configs.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
+import { NONE, uuidFrom } from "../../core/model/ids.ts";
+import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
+import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { Controller } from "../controller/controller.ts";
+import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
+import { serveOffsets } from "../coordinator/groups/answer-offsets.ts";
+import { Configs } from "../operations/admin/configs.ts";
+import { ReplicaMoves } from "../operations/admin/replica-moves.ts";
+import { ControllerSession, type ControllerSessionOptions } from "../quorum/controller-session.ts";
+import { MetadataLoader } from "../quorum/metadata-loader.ts";
+import { RaftDriver } from "../quorum/raft-driver.ts";
+import { ReplicaHistory } from "../quorum/replica-history.ts";
+import type { LeaderReplica } from "../replication/leader-replica.ts";
+import { logEndsOf } from "../replication/log-ends.ts";
+import type { ElectedReplica } from "../replication/remote-part.ts";
+import { ReplicaManager } from "../replication/replica-manager.ts";
+import { DEFAULT_LOG_CLEANER_CONFIG } from "../storage/cleaner/log-cleaner.ts";
+import { LOWEST_FORMAT_VERSION } from "../storage/directory/meta.ts";
+import { LevelLogs } from "../storage/manager/level-logs.ts";
+import { openRaftDirectory } from "../storage/raft/directory.ts";
+import { RemoteReader } from "../tiering/read/remote-reader.ts";
+import { DiskWatch } from "./disk-watch.ts";
+import {
+  advertisedEndpoints,
+  internalListener,
+  missingAddress,
+  ownAddressState,
+} from "./endpoints.ts";
+import { LogScrubber } from "./scrub/log-scrubber.ts";
+import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discovery.ts";
+
+/** How long a stopping Raft leader waits for a successor. */
+const TRANSFER_MS = 500;
+const TRANSFER_POLL_MS = 20;
+
+interface Opened {
+  readonly config: BrokerConfig;
+  readonly incarnationId: IncarnationId;
+  readonly logs: LevelLogs;
+  readonly loader: MetadataLoader;
+  readonly metadataLog: RaftDriver;
+  readonly controller: Controller | undefined;
+}
+
+export class Lifecycle {
+  readonly config: BrokerConfig;
+  readonly configs: Configs;
+  readonly incarnationId: IncarnationId;
+  readonly logs: LevelLogs;
+  readonly loader: MetadataLoader;
+  readonly metadataLog: RaftDriver;
+  readonly controller: Controller | undefined;
+  readonly session: ControllerSession;
+  readonly replicas: ReplicaManager;
+  readonly moves: ReplicaMoves;
+  readonly leaderHere: LeaderLookup = (topicId, partition) =>
+    this.replicas.get(topicId, partition)?.leader;
+  /** Called when a replica here begins to lead. */
+  onLeaderStarted: (leader: LeaderReplica) => void = () => undefined;
+  /** Awaited in a graceful shutdown, after the leaders have moved and before the replicas close. */
+  onHandover: () => Promise<void> = () => Promise.resolve();
+  mayLead: (replica: ElectedReplica) => boolean = () => true;
+  /** Until this is set, streams are closed, and their senders retry. */
+  onTransactionsStream: PeerHandlers["transactions"] = (stream) => stream.close();
+  onSharesStream: PeerHandlers["shares"] = (stream) => stream.close();
+  onQueuesStream: PeerHandlers["queues"] = (stream) => stream.close();
+  onBackupStream: PeerHandlers["backup"] = (stream) => stream.close();
+  readonly #ports: Ports;
+  readonly #scrubber: LogScrubber;
+  readonly #discovery: VoterDiscovery;
+  readonly #diskWatch: DiskWatch;
+  #listener: PeerListener | undefined;
+
+  /** The logs are recovered, and the session has not started yet. */
+  #isSessionDue = false;
+  #replicasStarted = false;
+  #registeredBefore = false;
+  /** Whether this incarnation has ever been unfenced. */
+  #hasServed = false;
+  #clusterId: ClusterId | undefined;
+  #formatVersion = LOWEST_FORMAT_VERSION;
+  #stopping: Promise<void> | undefined;
+
+  private constructor(ports: Ports, opened: Opened) {
+    const { config, incarnationId, logs, loader } = opened;
+    this.#ports = ports;
+    this.config = config;
+    this.incarnationId = incarnationId;
+    this.logs = logs;
+    this.loader = loader;
+    this.metadataLog = opened.metadataLog;
+    this.controller = opened.controller;
+    this.configs = new Configs(config, () => loader.image, ports.logger);
+    this.#diskWatch = new DiskWatch(ports, {
+      intervalMs: config.heartbeatIntervalMs,
+      directories: () => logs.paths.filter((path) => !logs.offlineDirectories.includes(path)),
+      pendingMs: () => ({
+        "the partition logs": logs.oldestPendingMs(),
+        // An idle broker notices a hung disk only here, and could never learn that it became a
+        // leader.
+        "the metadata log": this.metadataLog.pendingWriteMs(),
+      }),
+    });
+    this.session = new ControllerSession(ports, {
+      brokerId: config.nodeId,
+      incarnationId,
+      ...configuredVoters(config),
+      heartbeatIntervalMs: config.heartbeatIntervalMs,
+      sessionTimeoutMs: config.sessionTimeoutMs,
+      requestTimeoutMs: config.requestTimeoutMs,
+      clockOffsetMaxMs: config.clockOffsetMaxMs,
+      registration: () => this.#registration(),
+      condition: () => this.#condition(),
+      onProbeWanted: () => this.#diskWatch.probe(),
+      isForeign: (id) => this.metadataLog.isForeign(id),
+      onRegistered: (brokerEpoch, index) => {
+        this.#registeredBefore = true;
+        ports.logger.info("registered with the controller", { brokerEpoch, index });
+      },
+    });
+    this.#discovery = new VoterDiscovery(ports, {
+      config,
+      metadataLog: this.metadataLog,
+      onVoter: (voter) => {
+        this.session.addVoter(voter);
+        this.#maybeStartSession();
+      },
+    });
+    this.replicas = new ReplicaManager(ports, {
+      self: config.nodeId,
+      incarnationId,
+      logs,
+      tier: new RemoteReader(ports, { config, logs, image: () => loader.image }),
+      interBrokerListenerName: config.interBrokerListenerName,
+      lagTimeMaxMs: config.replicaLagTimeMaxMs,
+      retentionCheckIntervalMs: config.retentionCheckIntervalMs,
+      producerIdExpirationMs: config.producerIdExpirationMs,
+      brokerEpoch: () => this.session.brokerEpoch,
+      wasAssigned: (replica) => loader.history?.wasAssigned(replica) === true,
+      topicConfig: (image, topic) => this.configs.topic(image, topic),
+      replicationRate: (side, brokerId) => this.configs.replicationRate(side, brokerId),
+      request: (name, body) => this.session.request(name, body, config.requestTimeoutMs),
+      onStarted: () => {
+        this.#replicasStarted = true;
+        this.#scrubber.start();
+        this.session.sendHeartbeats();
+      },
+      mayLead: (replica) => this.mayLead(replica),
+      onLeaderStarted: (leader) => this.onLeaderStarted(leader),
+    });
+    const setting = (key: string): number =>
+      configNumber("broker", key, {
+        broker: loader.image.configs.get(configResource("broker", String(config.nodeId))),
+        allBrokers: loader.image.configs.get(configResource("broker", "")),
+        properties: config.properties,
+      });
+    this.#scrubber = new LogScrubber(ports, {
+      self: config.nodeId,
+      logs,
+      replicas: this.replicas,
+      hasController: () => this.session.activeId !== NONE,
+      setting,
+    });
+    this.moves = new ReplicaMoves(ports, {
+      logs,
+      replicas: this.replicas,
+      image: () => loader.image,
+      bytesPerSecond: () => setting("replica.alter.log.dirs.io.max.bytes.per.second"),
+    });
+  }
+
+  /**
+   * Opens the directories, joins the metadata quorum, and begins to register. Settles before the
+   * broker is registered: a cluster's first brokers wait for each other.
+   */
+  static async start(ports: Ports, given: BrokerConfig): Promise<Lifecycle> {
+    const config = withOnlyVoter(given);
+    let configs: Configs | undefined;
+    const logs = await LevelLogs.open(ports, {
+      brokerId: config.nodeId,
+      logDirs: config.logDirs,
+      journalMaxBytes: config.journalMaxBytes,
+      directoryFailureTimeoutMs: configNumber("broker", "log.dir.failure.timeout.ms", config),
+      // `configs` is set before the metadata can ask for any compaction.
+      cleanerConfig: () => configs?.logCleaner() ?? DEFAULT_LOG_CLEANER_CONFIG,
+    });
+    let opened: Awaited<ReturnType<typeof openMetadata>> | undefined;
+    let lifecycle: Lifecycle | undefined;
+    try {
+      const { clusterId } = logs;
+      if (config.clusterId !== null && clusterId !== undefined && clusterId !== config.clusterId) {
+        throw otherCluster(`log.dirs belong to cluster ${clusterId}`, config.clusterId);
+      }
+      const incarnationId = uuidFrom(ports.random.bytes(16));
+      opened = await openMetadata(ports, config, logs);
+      lifecycle = new Lifecycle(ports, { ...opened, config, incarnationId, logs });
+      configs = lifecycle.configs;
+      await lifecycle.#begin();
+      return lifecycle;
+    } catch (error) {
+      if (lifecycle !== undefined) {
+        lifecycle.#discovery.close();
+        lifecycle.session.close();
+        await lifecycle.replicas.close();
+        await lifecycle.#listener?.close();
+      }
+      opened?.controller?.close();
+      await opened?.metadataLog.close();
+      await logs.close({ cleanShutdownEpoch: undefined });
+      throw error;
+    }
+  }
+
+  /** Where the internal listener is bound. */
+  get internalAddress(): PeerAddress {
+    if (this.#listener === undefined) throw new OttlaError("CLOSED", "nothing is bound yet");
+    return this.#listener.address;
+  }
+
+  /**
+   * Hands leadership over, then stops; with `controlled` false it stops at once. Idempotent.
+   */
+  stop(options: { readonly controlled: boolean }): Promise<void> {
+    this.#stopping ??= this.#stop(options.controlled);
+    return this.#stopping;
+  }
+
+  /**
+   * Whether the metadata contains this incarnation's registration, and so is newer than its start.
+   */
+  get hasCurrentMetadata(): boolean {
+    const own = this.loader.image.brokers.get(this.config.nodeId);
+    return own?.incarnationId === this.incarnationId;
+  }
+
+  /** Returns "" once this incarnation is registered and unfenced. */
+  notReadyBecause(): string {
+    const { image } = this.loader;
+    const own = image.brokers.get(this.config.nodeId);
+    if (image.clusterId === undefined) return "the cluster has not formed yet";
+    if (this.#waitsForUpgrade()) {
+      return `process.roles=controller needs metadata.version ${OPERATIONS_METADATA_VERSION}: run ottla cluster upgrade`;
+    }
+    if (own?.incarnationId !== this.incarnationId) return "the broker is not registered yet";
+    if (!this.#replicasStarted) return "replicas are being opened";
+    if (this.#waitsForItsVote())
+      return "the broker is not a voter of the metadata quorum again yet";
+    return own.fenced ? "the controller keeps the broker fenced" : "";
+  }
+
+  #condition(): ReturnType<ControllerSessionOptions["condition"]> {
+    const appliedIndex = this.loader.image.index;
+    const disk = this.#diskWatch.report();
+    const isUnready =
+      !this.#replicasStarted || this.#waitsForItsVote() || this.#hasUnreportedFailures();
+    if (isUnready) return { appliedIndex, wantFence: true, disk: { ...disk, stuck: "" } };
+    // After a clean shutdown the durable marks are exact, so a log that reaches its mark is complete.
+    const isInDoubt = !this.#hasServed && this.logs.cleanShutdownEpoch === NONE;
+    const logEnds = isInDoubt ? logEndsOf(this.replicas) : undefined;
+    return { appliedIndex, wantFence: disk.stuck !== "", disk, logEnds };
+  }
+
+  /** An older controller would place replicas on a controller-only node, so it must not register. */
+  #waitsForUpgrade(): boolean {
+    const isTooOld = this.loader.image.metadataVersion < OPERATIONS_METADATA_VERSION;
+    return isTooOld && hasOnlyRole(this.config.properties, "controller");
+  }
+
+  /**
+   * A voter that lost its disk stays fenced until it is a voter again. An operator who stops the
+   * next broker once all replicas are in sync must still have a quorum. The check ends once this
+   * incarnation has been unfenced.
+   */
+  #waitsForItsVote(): boolean {
+    if (this.#hasServed) return false;
+    if (this.#discovery.ownVoter === undefined) return false;
+    const { role } = this.metadataLog.status();
+    return role === "observer" || role === "unformed";
+  }
+
+  /**
+   * When the controller unfences a broker, it may elect its replicas and forget other candidates.
+   * So it must first learn which replicas are unreadable. An unfenced broker keeps serving its
+   * other replicas.
+   */
+  #hasUnreportedFailures(): boolean {
+    const own = this.loader.image.brokers.get(this.config.nodeId);
+    return own?.fenced === true && this.replicas.hasUnreportedFailures;
+  }
+
+  async #begin(): Promise<void> {
+    const { config, loader } = this;
+    this.#clusterId = this.logs.clusterId;
+    loader.subscribe((_delta, image) => this.#onMetadata(image));
+    this.#onMetadata(loader.image);
+    this.#listener = await this.#ports.network.listen(internalListener(config), {
+      raft: (stream) => this.metadataLog.accept(stream),
+      controller: (stream) => {
+        if (this.controller === undefined) stream.close();
+        else this.controller.accept(stream);
+      },
+      replication: (stream) => this.replicas.accept(stream),
+      offsets: (stream) => serveOffsets(this.#ports, stream, this.leaderHere),
+      transactions: (stream) => this.onTransactionsStream(stream),
+      shares: (stream) => this.onSharesStream(stream),
+      queues: (stream) => this.onQueuesStream(stream),
+      backup: (stream) => this.onBackupStream(stream),
+    });
+    this.#discovery.start();
+    // The quorum forms meanwhile; the broker registers once it knows which replicas it has lost.
+    await this.logs.recover();
+    this.#isSessionDue = true;
+    this.#maybeStartSession();
+  }
+
+  #maybeStartSession(): void {
+    if (!this.#isSessionDue || this.#waitsForUpgrade()) return;
+    const address = ownAddressState(this.config, this.#discovery);
+    if (address === "pending") return;
+    this.#isSessionDue = false;
+    if (address === "known") this.session.start();
+    else this.#ports.fatal("the broker does not know its own address", missingAddress());
+  }
+
+  #onMetadata(image: MetadataImage): void {
+    if (image.clusterId !== undefined) this.#joinCluster(image.clusterId);
+    this.#raiseFormat(image.metadataVersion);
+    const own = image.brokers.get(this.config.nodeId);
+    if (!this.#hasServed && own?.incarnationId === this.incarnationId && !own.fenced) {
+      this.#hasServed = true;
+      this.#warnOfMinIsr(image);
+    }
+    this.replicas.onMetadata(image);
+    this.#maybeStartSession();
+  }
+
+  /**
+   * Brokers must agree on this setting, so the cluster's initial value applies until it is altered.
+   */
+  #warnOfMinIsr({ configs }: MetadataImage): void {
+    const given = this.config.properties.get(MIN_INSYNC_REPLICAS);
+    const inForce = configs.get(configResource("broker", ""))?.get(MIN_INSYNC_REPLICAS);
+    if (given === undefined || Number(given) === Number(inForce)) return;
+    this.#ports.logger.warn("min.insync.replicas in the properties has no effect", {
+      given,
+      inForce,
+      action: `Alter it for the cluster (kafka-configs --alter --entity-type brokers --entity-default --add-config ${MIN_INSYNC_REPLICAS}=${given}) or for a topic.`,
+    });
+  }
+
+  #joinCluster(clusterId: ClusterId): void {
+    if (this.#clusterId === clusterId) return;
+    const own = this.#clusterId ?? this.config.clusterId ?? clusterId;
+    if (own !== clusterId) {
+      const whose = this.#clusterId === undefined ? "cluster.id is" : "log.dirs belong to cluster";
+      this.#ports.fatal(
+        "the broker belongs to another cluster",
+        otherCluster(`${whose} ${own}`, clusterId),
+      );
+      return;
+    }
+    this.#clusterId = clusterId;
+    this.metadataLog.setClusterId(clusterId);
+    this.logs.adoptCluster(clusterId).catch((error: unknown) => {
+      this.#ports.fatal("the data directory could not be marked with its cluster", error);
+    });
+  }
+
+  /** Marks the data directories with the cluster's level, so that an older release refuses them. */
+  #raiseFormat(metadataVersion: number): void {
+    if (metadataVersion <= this.#formatVersion) return;
+    this.#formatVersion = metadataVersion;
+    try {
+      // The level may have been raised while this broker was down.
+      checkPeerAuthentication(this.config, metadataVersion);
+    } catch (error) {
+      this.#ports.fatal("the cluster's metadata.version does not allow this configuration", error);
+    }
+    this.logs.raiseFormat(metadataVersion).catch((error: unknown) => {
+      this.#ports.fatal("the data directory could not be marked with its format version", error);
+    });
+  }
+
+  #registration(): RegisterBroker {
+    const { config, logs } = this;
+    return {
+      brokerId: config.nodeId,
+      incarnationId: this.incarnationId,
+      clusterId: this.#clusterId,
+      endpoints: advertisedEndpoints(config, this.#discovery.ownVoter, this.internalAddress),
+      rack: config.rack,
+      directories: hasOnlyRole(config.properties, "controller") ? [] : logs.directories,
+      features: supportedLevelsOf(config),
+      // The clean shutdown marker is valid only for this incarnation's first registration.
+      cleanShutdownEpoch: this.#registeredBefore ? NONE : logs.cleanShutdownEpoch,
+      lostReplicas: logs.lostReplicas,
+    };
+  }
+
+  async #stop(controlled: boolean): Promise<void> {
+    const { config, session, logs, metadataLog, controller } = this;
+    const { logger, timers, clock } = this.#ports;
+    this.#isSessionDue = false;
+    const scrubbed = this.#scrubber.close();
+    await this.moves.close();
+    if (controlled && config.controlledShutdownMaxMs > 0) {
+      const moved = await session.requestShutdown(config.controlledShutdownMaxMs);
+      logger.info(
+        moved ? "leaders were moved away" : "stopping without a completed controlled shutdown",
+      );
+    }
+    if (controlled) await this.onHandover();
+    const { brokerEpoch } = session;
+    await this.replicas.close();
+    await this.#diskWatch.close();
+    await scrubbed;
+    await logs.close({ cleanShutdownEpoch: brokerEpoch === NONE ? undefined : brokerEpoch });
+    if (controlled && metadataLog.status().role === "leader") {
+      metadataLog.transferLeadership();
+      const untilMs = clock.monotonicMs() + TRANSFER_MS;
+      while (metadataLog.status().role === "leader" && clock.monotonicMs() < untilMs) {
+        await timers.sleep(TRANSFER_POLL_MS);
+      }
+    }
+    this.#discovery.close();
+    session.close();
+    controller?.close();
+    await metadataLog.close();
+    await this.#listener?.close();
+  }
+}
+
+async function openMetadata(
+  ports: Ports,
+  config: BrokerConfig,
+  logs: LevelLogs,
+): Promise<Pick<Opened, "loader" | "metadataLog" | "controller">> {
+  const history = new ReplicaHistory(config.nodeId, () => logs.replicas);
+  const loader = new MetadataLoader({ ports, history });
+  const dataDirectory = await openRaftDirectory(ports, { ...config, logDirs: logs.paths });
+  const { voters, undiscoveredCount } = configuredVoters(config);
+  // Any of several bootstrap servers may turn out to be this broker.
+  const votes = undiscoveredCount > 1 || voters.some(({ id }) => id === config.nodeId);
+  let metadataLog: RaftDriver | undefined;
+  const log = (): RaftDriver => {
+    assert(metadataLog !== undefined, "the controller acts only once the metadata log is open");
+    return metadataLog;
+  };
+  // Before the log opens: a sole voter leads as soon as it has.
+  const controller = votes ? new Controller({ ports, config, loader, log }) : undefined;
+  try {
+    logs.reserves.keep(dataDirectory);
+    metadataLog = await RaftDriver.open(logs.reserves.ports, {
+      brokerId: config.nodeId,
+      dataDirectory,
+      ...configuredVoters(config),
+      electionTimeoutMs: config.electionTimeoutMs,
+      reconnectGraceMs: config.sessionReconnectMs,
+      snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
+      clusterId: logs.clusterId,
+      stateMachine: loader,
+    });
+    return { loader, metadataLog, controller };
+  } catch (error) {
+    controller?.close();
+    throw error;
+  }
+}
+
+function otherCluster(whose: string, clusterId: ClusterId): OttlaError {
+  return new OttlaError("INCONSISTENT_CLUSTER_ID", `${whose}, this is cluster ${clusterId}`, {
+    field: "cluster.id",
+  });
+}

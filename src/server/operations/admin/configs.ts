@@ -1,0 +1,193 @@
+/** Effective configuration values, and their description. */
+
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
+import type { ConfigScope } from "../../../core/config/definitions.ts";
+import { levelOfKey } from "../../../core/config/keys/levels.ts";
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
+import {
+  type ConfigSources,
+  configBoolean,
+  configNumber,
+  describeConfigs as describe,
+  effectiveTopicConfig,
+} from "../../../core/config/values.ts";
+import { unsupportedSettings } from "../../../core/config/warnings.ts";
+import { checkGroupResource } from "../../../core/metadata/decide/group-settings.ts";
+import { groupSources } from "../../../core/metadata/group-configs.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { tieringOf } from "../../../core/metadata/remote-settings.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
+import { isScheduledTopic } from "../../../core/model/internal-topics.ts";
+import { CONSUMER_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import { scheduledTopicConfig } from "../../../core/schedule/scheduled-topic.ts";
+import type { Logger } from "../../../ports/logger.ts";
+import type { LogCleanerConfig } from "../../storage/cleaner/log-cleaner.ts";
+import { itemError } from "../partitions.ts";
+import type { DescribeConfigsOne, DescribedConfigs } from "./admin-api.ts";
+
+const NO_PROPERTIES: ReadonlyMap<string, string> = new Map();
+
+export class Configs {
+  readonly #config: BrokerConfig;
+  readonly #image: () => MetadataImage;
+  /** Caches each topic's effective configuration until the image's overrides change. */
+  readonly #effective = new Map<string, TopicConfig>();
+  #of: MetadataImage["configs"] | undefined;
+  readonly #logger: Logger | undefined;
+  /** Dynamic settings that were checked for unsupported keys. A change makes a new map. */
+  readonly #checked = new WeakSet<ReadonlyMap<string, string>>();
+
+  constructor(config: BrokerConfig, image: () => MetadataImage, logger?: Logger) {
+    this.#logger = logger;
+    this.#config = config;
+    this.#image = image;
+  }
+
+  /** Returns the same object until a configuration changes. */
+  topic(image: MetadataImage, name: string): TopicConfig {
+    if (this.#of !== image.configs) {
+      this.#effective.clear();
+      this.#of = image.configs;
+      this.#reportUnsupported(image);
+    }
+    if (isScheduledTopic(name, image.metadataVersion)) {
+      return scheduledTopicConfig(effectiveTopicConfig(this.#topicSources(image, name)));
+    }
+    const known = this.#effective.get(name);
+    if (known !== undefined) return known;
+    const tiering = tieringOf(image, name, this.#config);
+    const effective = { tiering, ...effectiveTopicConfig(this.#topicSources(image, name)) };
+    this.#forgetDeletedTopics(image);
+    this.#effective.set(name, effective);
+    return effective;
+  }
+
+  /** Deleting a topic without overrides leaves `image.configs` as it is, and so the cache. */
+  #forgetDeletedTopics({ topicIds }: MetadataImage): void {
+    const { size } = this.#effective;
+    // Waiting until half of the entries are stale keeps the cost per topic constant.
+    if (size === 0 || size < 2 * topicIds.size) return;
+    for (const name of this.#effective.keys()) {
+      if (!topicIds.has(name)) this.#effective.delete(name);
+    }
+  }
+
+  /** The cleaner's current settings. */
+  logCleaner(): LogCleanerConfig {
+    const { configs } = this.#image();
+    const { nodeId, properties } = this.#config;
+    const sources: ConfigSources = {
+      broker: configs.get(`broker:${nodeId}`),
+      allBrokers: configs.get("broker:"),
+      properties,
+    };
+    const number = (key: string): number => configNumber("broker", key, sources);
+    return {
+      enabled: configBoolean("broker", "log.cleaner.enable", sources),
+      cleaningsAtOnceCount: number("log.cleaner.threads"),
+      backoffMs: number("log.cleaner.backoff.ms"),
+      bufferBytes: number("log.cleaner.dedupe.buffer.size"),
+      loadFactor: number("log.cleaner.io.buffer.load.factor"),
+      bytesPerSecond: Math.max(1, number("log.cleaner.io.max.bytes.per.second")),
+    };
+  }
+
+  /**
+   * A broker's current throttle rate. The static properties of other brokers are not known here.
+   */
+  replicationRate(side: "leader" | "follower", brokerId: BrokerId): number {
+    const { configs } = this.#image();
+    const { nodeId, properties } = this.#config;
+    return configNumber("broker", `${side}.replication.throttled.rate`, {
+      broker: configs.get(`broker:${brokerId}`),
+      allBrokers: configs.get("broker:"),
+      properties: brokerId === nodeId ? properties : NO_PROPERTIES,
+    });
+  }
+
+  /** `isCurrent`: whether the image is newer than this broker's start. */
+  describe(
+    resources: readonly DescribeConfigsOne[],
+    isCurrent: boolean,
+  ): readonly DescribedConfigs[] {
+    const { metadataVersion } = this.#image();
+    return resources.map(({ resource, name, overrides }) => {
+      try {
+        const all =
+          resource === "topic"
+            ? this.#describeTopic(name, overrides)
+            : resource === "group"
+              ? this.#describeGroup(name, isCurrent)
+              : this.#describeBroker(name);
+        // A tool that writes back what it has read must not get a default that it cannot store.
+        const entries = all.filter(
+          ({ key, source }) => source !== "DEFAULT_CONFIG" || levelOfKey(key) <= metadataVersion,
+        );
+        return { resource, name, error: undefined, entries };
+      } catch (thrown) {
+        return { resource, name, error: itemError(toOttlaError(thrown)), entries: [] };
+      }
+    });
+  }
+
+  #reportUnsupported({ configs }: MetadataImage): void {
+    for (const [resource, settings] of configs) {
+      if (this.#checked.has(settings)) continue;
+      this.#checked.add(settings);
+      const scope = resource.slice(0, resource.indexOf(":")) as ConfigScope;
+      for (const { message, fields } of unsupportedSettings(scope, settings)) {
+        this.#logger?.warn(message, { resource, ...fields });
+      }
+    }
+  }
+
+  #describeTopic(
+    name: string,
+    overrides: DescribeConfigsOne["overrides"],
+  ): DescribedConfigs["entries"] {
+    const image = this.#image();
+    if (overrides !== undefined) {
+      return describe("topic", { ...this.#topicSources(image, name), topic: overrides });
+    }
+    if (!image.topicIds.has(name)) {
+      throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} is not known`);
+    }
+    return describe("topic", this.#topicSources(image, name));
+  }
+
+  #describeGroup(groupId: string, isCurrent: boolean): DescribedConfigs["entries"] {
+    const image = this.#image();
+    // A starting broker may have an old level, and clients do not retry UNSUPPORTED_VERSION.
+    if (!isCurrent && image.metadataVersion < CONSUMER_GROUPS_METADATA_VERSION) {
+      throw new OttlaError("BROKER_NOT_AVAILABLE", "the broker has not loaded the metadata yet");
+    }
+    checkGroupResource(image, groupId);
+    return describe("group", groupSources(image, groupId, this.#config));
+  }
+
+  /** The name "" stands for the cluster-wide defaults. */
+  #describeBroker(name: string): DescribedConfigs["entries"] {
+    const { configs } = this.#image();
+    const { nodeId, properties } = this.#config;
+    const allBrokers = configs.get("broker:");
+    if (name === "") return describe("broker", { allBrokers, properties: new Map() });
+    if (name !== String(nodeId)) {
+      throw new OttlaError(
+        "INVALID_REQUEST",
+        `broker ${nodeId} cannot describe the configuration of broker ${name}; send the request to that broker`,
+        { field: "name" },
+      );
+    }
+    return describe("broker", { broker: configs.get(`broker:${name}`), allBrokers, properties });
+  }
+
+  #topicSources(image: MetadataImage, name: string): ConfigSources {
+    return {
+      topic: image.configs.get(`topic:${name}`),
+      broker: image.configs.get(`broker:${this.#config.nodeId}`),
+      allBrokers: image.configs.get("broker:"),
+      properties: this.#config.properties,
+    };
+  }
+}

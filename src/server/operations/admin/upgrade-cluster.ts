@@ -1,0 +1,66 @@
+/** A request to raise `metadata.version`, as the broker that receives it handles it. */
+
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
+import { aclBypassOf } from "../../../core/config/security/peer-authentication.ts";
+import type { UpgradeCluster, UpgradeClusterResult } from "../../../core/metadata/commands.ts";
+import { dormantTopics } from "../../../core/metadata/decide/topics/tiering-checks.ts";
+import { decideUpgradeCluster } from "../../../core/metadata/decide/upgrade-cluster.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import {
+  HIGHEST_METADATA_VERSION,
+  PEER_AUTHENTICATION_METADATA_VERSION,
+  REMOTE_STORAGE_METADATA_VERSION,
+} from "../../../core/model/metadata-version.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { MetadataBarrier } from "../metadata-barrier.ts";
+
+export interface UpgradeContext {
+  readonly ports: Pick<Ports, "clock" | "timers">;
+  readonly config: BrokerConfig;
+  readonly barrier: Pick<MetadataBarrier, "pass">;
+  readonly image: () => MetadataImage;
+  readonly askController: (
+    request: UpgradeCluster,
+    timeoutMs: number,
+  ) => Promise<UpgradeClusterResult>;
+}
+
+const RETRY_MS = 100;
+const NAMED_TOPICS_COUNT = 1_000;
+
+/**
+ * The controller may run release 0.1.0, which does not know this request. So the broker decides on
+ * its own up-to-date metadata first, and forwards only an upgrade that every broker supports.
+ * An upgrade follows a rolling restart, so it often has to wait for the election of a controller.
+ */
+export async function upgradeCluster(
+  { askController, barrier, config, image, ports }: UpgradeContext,
+  request: UpgradeCluster,
+  timeoutMs: number,
+): Promise<UpgradeClusterResult> {
+  refuseAclBypass(config, request);
+  const deadlineMs = ports.clock.monotonicMs() + timeoutMs;
+  const remainingMs = (): number => deadlineMs - ports.clock.monotonicMs();
+  while (!(await barrier.pass())) {
+    if (remainingMs() <= RETRY_MS) {
+      const message = "the broker cannot confirm its metadata with the controller";
+      throw new OttlaError("NO_QUORUM", message);
+    }
+    await ports.timers.sleep(RETRY_MS);
+  }
+  const { records, reply } = decideUpgradeCluster(image(), request);
+  const result = records.length === 0 ? reply : await askController(request, remainingMs());
+  if (result.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) return result;
+  const dormantTieringTopics = dormantTopics(image()).slice(0, NAMED_TOPICS_COUNT);
+  return dormantTieringTopics.length === 0 ? result : { ...result, dormantTieringTopics };
+}
+
+/** If every broker had this problem, their registrations alone would show no level to upgrade to. */
+function refuseAclBypass(config: BrokerConfig, request: UpgradeCluster): void {
+  const level = request.metadataVersion ?? HIGHEST_METADATA_VERSION;
+  const bypass = aclBypassOf(config);
+  if (bypass === undefined || level < PEER_AUTHENTICATION_METADATA_VERSION) return;
+  const message = `metadata.version cannot be raised to ${level}: on broker ${config.nodeId}, ${bypass}. Levels up to ${PEER_AUTHENTICATION_METADATA_VERSION - 1} do not need that`;
+  throw new OttlaError("FEATURE_UPDATE_FAILED", message, { field: "metadata.version" });
+}

@@ -1,0 +1,545 @@
+/** Produce: one batch for one partition, from validation to the acknowledgement. */
+
+import type { ItemError } from "../../../core/metadata/commands.ts";
+import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { internalTopic } from "../../../core/model/internal-topics.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import {
+  BATCH_HEADER_BYTES,
+  type Batch,
+  isTransactional,
+  readBatchHeader,
+  stampLogAppendTime,
+} from "../../../core/record/batch.ts";
+import { RecordsRefused } from "../../../core/record/record-scan.ts";
+import { type ProduceRules, validateBatchHeader } from "../../../core/record/validate.ts";
+import type { DuplicateBatch } from "../../../core/replica/producer-states.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { AckWaiter } from "../../replication/ack-queue.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { LeaderHint } from "../leader-hint.ts";
+import { itemError, type Partitions } from "../partitions.ts";
+import type { Traffic } from "../traffic.ts";
+import type { AppendPermits } from "../transactions/append-permits.ts";
+import { BatchValidator } from "./batch-validator.ts";
+import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
+
+export interface ProduceServiceOptions {
+  readonly partitions: Partitions;
+  readonly traffic: Traffic;
+  /** Without it, transactional batches are refused. */
+  readonly permits?: AppendPermits;
+}
+
+const PRODUCE_LABELS = { request: "Produce" };
+/** How long the disk may stall before an acks=0 batch, which has no timeout, is refused. */
+const DISK_MOVES_MS = 30_000;
+
+/** A batch that is in the log and waits for its acknowledgement. */
+interface PlacedProduce {
+  readonly leader: LeaderReplica;
+  readonly one: ProduceOne;
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+  readonly logAppendTimeMs: number;
+  readonly startedMs: number;
+}
+
+/** The batch as it is to be stored, or why it is refused. */
+type Verdict = Batch | OttlaError;
+
+class PendingProduce implements AckWaiter {
+  readonly service: ProduceService;
+  readonly leader: LeaderReplica;
+  readonly one: ProduceOne;
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+  readonly logAppendTimeMs: number;
+  readonly startedMs: number;
+  readonly deadlineMs: number;
+  readonly resolve: (result: ProduceResult) => void;
+
+  constructor(
+    service: ProduceService,
+    placed: PlacedProduce,
+    resolve: (result: ProduceResult) => void,
+  ) {
+    this.service = service;
+    this.leader = placed.leader;
+    this.one = placed.one;
+    this.baseOffset = placed.baseOffset;
+    this.endOffset = placed.endOffset;
+    this.logAppendTimeMs = placed.logAppendTimeMs;
+    this.startedMs = placed.startedMs;
+    this.deadlineMs = placed.startedMs + timeoutOf(placed.one);
+    this.resolve = resolve;
+  }
+
+  settle(error: ErrorCode | undefined): void {
+    this.service.settle(this, error);
+  }
+}
+
+export class ProduceService {
+  readonly #ports: Ports;
+  readonly #partitions: Partitions;
+  readonly #traffic: Traffic;
+  readonly #permits: AppendPermits | undefined;
+  readonly #validator: BatchValidator;
+  /**
+   * The last batch of each partition that waits for validation or for the disk. Batches are validated
+   * concurrently, but each is appended only after the one that arrived before it.
+   */
+  readonly #opening = new Map<LeaderReplica, Promise<void>>();
+  #inFlightBytes = 0;
+
+  /** Bytes of batches that wait for acknowledgement, for validation or for the disk. */
+  get inFlightBytes(): number {
+    return this.#inFlightBytes;
+  }
+
+  constructor(ports: Ports, options: ProduceServiceOptions) {
+    this.#ports = ports;
+    this.#partitions = options.partitions;
+    this.#traffic = options.traffic;
+    this.#permits = options.permits;
+    this.#validator = new BatchValidator(ports);
+  }
+
+  /** Never rejects. */
+  produce(one: ProduceOne): Promise<ProduceResult> {
+    const startedMs = this.#ports.clock.monotonicMs();
+    const internal = internalTopic(one.topic, this.#partitions.metadataVersion);
+    if (internal !== undefined && one.admit === undefined) {
+      const message = `topic ${one.topic} is internal: only ${internal.owner} writes to it`;
+      const error = new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
+      return Promise.resolve(this.#refuse(one, error, NONE));
+    }
+    const leader = this.#partitions.leader(one.topic, one.partition);
+    if (leader === undefined) {
+      const { error, leader: hint } = this.#partitions.refusal(one.topic, one.partition);
+      const traffic = error.code === "UNKNOWN_TOPIC_OR_PARTITION";
+      const counted = traffic ? this.#traffic.unknown : this.#traffic.of(one.topic);
+      counted.produceRequests++;
+      counted.produceFailures++;
+      this.#traffic.failed("Produce", error.code);
+      return Promise.resolve(refused(error, NONE, hint));
+    }
+    this.#traffic.of(one.topic).produceRequests++;
+    try {
+      return this.#append(leader, one, startedMs);
+    } catch (thrown) {
+      return Promise.resolve(this.#failed(leader, one, thrown));
+    }
+  }
+
+  /** Called by the pending batch itself, once. */
+  settle(pending: PendingProduce, error: ErrorCode | undefined): void {
+    const { one, leader, startedMs } = pending;
+    this.#inFlightBytes -= one.batch.length;
+    const seconds = (this.#ports.clock.monotonicMs() - startedMs) / 1_000;
+    this.#ports.meter.observe("ottla_request_duration_seconds", PRODUCE_LABELS, seconds);
+    const { logStartOffset } = leader.whole;
+    if (error !== undefined) {
+      const why = new OttlaError(error, lateMessage(error, one));
+      pending.resolve(this.#refuse(one, why, logStartOffset));
+      return;
+    }
+    const { baseOffset, logAppendTimeMs } = pending;
+    pending.resolve({
+      error: undefined,
+      baseOffset,
+      logAppendTimeMs,
+      logStartOffset,
+      leader: undefined,
+    });
+  }
+
+  #append(leader: LeaderReplica, one: ProduceOne, startedMs: number): Promise<ProduceResult> {
+    const { acks } = one;
+    if (acks !== -1 && acks !== 0 && acks !== 1) {
+      throw new OttlaError("INVALID_REQUIRED_ACKS", `acks is ${acks}; expected -1, 0 or 1`);
+    }
+    const rules = this.#rulesFor(leader, one);
+    const batch = validateBatchHeader(one.batch, rules);
+    // Checked before validation starts, so that a refused batch leaves no work behind.
+    if (!this.#fitsInFlight(one.batch.length)) {
+      const duplicate = leader.log.producers.findDuplicate(batch.header);
+      if (duplicate === undefined) throw this.#tooMuchInFlight();
+      return this.#repeated(leader, one, batch, duplicate, startedMs);
+    }
+    if (isTransactional(batch.header) && !this.#permits?.mayJoin(leader, batch.header)) {
+      return this.#submitWhenPermitted(leader, one, batch, rules, startedMs);
+    }
+    return this.#submit(leader, one, batch, rules, startedMs);
+  }
+
+  /** A transaction's first batch in a partition waits for the transaction's coordinator. */
+  #submitWhenPermitted(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    batch: Batch,
+    rules: ProduceRules,
+    startedMs: number,
+  ): Promise<ProduceResult> {
+    this.#inFlightBytes += one.batch.length;
+    const submit = async (refusal: OttlaError | undefined): Promise<ProduceResult> => {
+      this.#inFlightBytes -= one.batch.length;
+      try {
+        if (leader.closed) throw leadershipChanged();
+        if (refusal !== undefined) throw refusal;
+        return await this.#submit(leader, one, batch, rules, startedMs);
+      } catch (thrown) {
+        return this.#failed(leader, one, thrown);
+      }
+    };
+    const timeoutMs = one.acks === 0 ? Number.POSITIVE_INFINITY : timeoutOf(one);
+    return new Promise((resolve) => {
+      this.#permits?.obtain(leader, batch.header, { ...transactionOf(one), timeoutMs }, (refusal) =>
+        submit(refusal).then(resolve),
+      );
+    });
+  }
+
+  #submit(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    batch: Batch,
+    rules: ProduceRules,
+    startedMs: number,
+  ): Promise<ProduceResult> {
+    const mustWait = isFull(leader, one) || this.#opening.has(leader);
+    const verdict = this.#validate(leader, batch, rules);
+    if (one.admit === undefined && !mustWait && !(verdict instanceof Promise)) {
+      return this.#settleVerdict(leader, one, batch, verdict, startedMs);
+    }
+    return this.#appendLater(leader, one, batch, verdict, startedMs);
+  }
+
+  #rulesFor(leader: LeaderReplica, one: ProduceOne): ProduceRules {
+    const { config } = leader;
+    // A batch in the log was within the limit when it was written. If its retry were refused
+    // because `max.message.bytes` is lower now, the producer would split it, and the halves would
+    // be written as duplicates.
+    const allowedBytes = Math.max(config.maxMessageBytes, writtenBytes(leader, one));
+    const nowMs = this.#ports.clock.wallMs();
+    const limit = (ms: number): number =>
+      // The configuration caps a long at 2^53 - 1, which stands for "no limit".
+      config.messageTimestampType === "CreateTime" && ms < Number.MAX_SAFE_INTEGER ? ms : Infinity;
+    return {
+      crc32c: this.#ports.codecs.crc32c,
+      allowsTransaction: one.transaction !== undefined && this.#permits !== undefined,
+      keysRequired: config.cleanupPolicy.includes("compact") && one.admit === undefined,
+      maxMessageBytes: one.isLetters
+        ? LIMITS.letterBatchBytes
+        : Math.min(allowedBytes, LIMITS.batchBytes),
+      maxDecompressedBytes:
+        one.isLetters || one.admit !== undefined ? undefined : config.maxDecompressedMessageBytes,
+      refusesDeduplication: one.caller !== undefined && one.admit === undefined,
+      minTimestamp: nowMs - limit(config.messageTimestampBeforeMaxMs),
+      maxTimestamp: nowMs + limit(config.messageTimestampAfterMaxMs),
+    };
+  }
+
+  /** Neither throws nor rejects. */
+  #validate(leader: LeaderReplica, batch: Batch, rules: ProduceRules): Verdict | Promise<Verdict> {
+    try {
+      const valid = this.#validator.validate(batch, rules, leader.config);
+      return valid instanceof Promise ? valid.catch(toOttlaError) : valid;
+    } catch (thrown) {
+      return toOttlaError(thrown);
+    }
+  }
+
+  #appendLater(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    sent: Batch,
+    verdict: Verdict | Promise<Verdict>,
+    startedMs: number,
+  ): Promise<ProduceResult> {
+    // Recompression changes the size of the batch, and the new size counts from then on.
+    let held = one;
+    this.#inFlightBytes += one.batch.length;
+    const count = (valid: Verdict): Verdict => {
+      if (valid instanceof OttlaError) return valid;
+      const grownBytes = valid.bytes.length - held.batch.length;
+      if (grownBytes > 0 && !this.#fitsInFlight(grownBytes)) return this.#tooMuchInFlight();
+      this.#inFlightBytes += grownBytes;
+      held = { ...one, batch: valid.bytes };
+      return valid;
+    };
+    const counted = Promise.resolve(verdict).then(count);
+    return this.#inTurn(leader, one, async () => {
+      let valid = await counted;
+      let admitted: Admitted | undefined;
+      if (one.admit !== undefined && !(valid instanceof OttlaError) && !leader.closed) {
+        const outcome = await one.admit(valid).catch(toOttlaError);
+        if (!(outcome instanceof OttlaError)) admitted = outcome;
+        valid = outcome instanceof OttlaError ? outcome : count(outcome.batch);
+        if (admitted?.mustCommit === true && one.acks === 1) held = { ...held, acks: -1 };
+      }
+      try {
+        if (!(valid instanceof OttlaError)) await this.#waitForQueueSpace(leader, held, startedMs);
+      } finally {
+        // The append counts the batch again. Counted twice, it could exceed the limit.
+        this.#inFlightBytes -= held.batch.length;
+      }
+      if (leader.closed) throw leadershipChanged();
+      const { logEndOffset } = leader.log;
+      const placed = this.#settleVerdict(leader, held, sent, valid, startedMs);
+      if (leader.log.logEndOffset > logEndOffset) admitted?.onAppended();
+      return { placed };
+    });
+  }
+
+  /**
+   * The retry of a batch that is in the log is acknowledged even if the topic's rules would refuse it
+   * by now: its timestamps have aged, or a setting has changed. A refusal would report written records
+   * as failed.
+   */
+  #settleVerdict(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    sent: Batch,
+    verdict: Verdict,
+    startedMs: number,
+  ): Promise<ProduceResult> {
+    if (!(verdict instanceof OttlaError)) return this.#place(leader, one, verdict, startedMs);
+    const byRule = verdict instanceof RecordsRefused || verdict.code === "MESSAGE_TOO_LARGE";
+    const duplicate = byRule ? leader.log.producers.findDuplicate(sent.header) : undefined;
+    if (duplicate === undefined) throw verdict;
+    return this.#repeated(leader, one, sent, duplicate, startedMs);
+  }
+
+  /**
+   * Runs `work` after the partition's earlier batches. The wait for acknowledgement does not block
+   * later ones.
+   */
+  async #inTurn(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    work: () => Promise<{ readonly placed: Promise<ProduceResult> }>,
+  ): Promise<ProduceResult> {
+    const turn = (this.#opening.get(leader) ?? Promise.resolve()).then(work);
+    const over = turn
+      .then(
+        () => undefined,
+        () => undefined,
+      )
+      .then(() => {
+        if (this.#opening.get(leader) === over) this.#opening.delete(leader);
+      });
+    this.#opening.set(leader, over);
+    let placed: Promise<ProduceResult>;
+    try {
+      ({ placed } = await turn);
+    } catch (thrown) {
+      return this.#failed(leader, one, thrown);
+    }
+    return placed;
+  }
+
+  #place(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    batch: Batch,
+    startedMs: number,
+  ): Promise<ProduceResult> {
+    const { config } = leader;
+    const { acks, topic } = one;
+    const short = acks === -1 && leader.underMinIsr;
+    const duplicate = short ? repeatedBatch(leader, one, batch) : checkSequence(leader, one, batch);
+    if (duplicate !== undefined) return this.#repeated(leader, one, batch, duplicate, startedMs);
+    // If the brokers' disks fill together, that is why the followers have left the ISR.
+    if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);
+    if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
+    this.#checkInFlight(one);
+    let stamped = batch;
+    let logAppendTimeMs = NONE;
+    if (config.messageTimestampType === "LogAppendTime") {
+      logAppendTimeMs = this.#ports.clock.wallMs();
+      stamped = stampLogAppendTime(batch, logAppendTimeMs, this.#ports.codecs.crc32c);
+    }
+    const baseOffset = leader.append(stamped);
+    const traffic = this.#traffic.of(topic);
+    traffic.messagesIn += batch.header.recordsCount;
+    traffic.bytesIn += batch.header.sizeBytes;
+    const endOffset = baseOffset + batch.header.lastOffsetDelta + 1;
+    return this.#wait({ leader, one, baseOffset, endOffset, logAppendTimeMs, startedMs });
+  }
+
+  /** Acknowledges a duplicate when and how the original batch is acknowledged. */
+  #repeated(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    { header }: Batch,
+    { baseOffset, lastOffset }: DuplicateBatch,
+    startedMs: number,
+  ): Promise<ProduceResult> {
+    const placed = { leader, one, baseOffset, endOffset: lastOffset + 1, startedMs };
+    const stamps = leader.config.messageTimestampType === "LogAppendTime";
+    const written = stamps ? leader.log.producers.get(header.producerId)?.batches : undefined;
+    const first = written?.find((batch) => batch.baseOffset === baseOffset);
+    return this.#wait({ ...placed, logAppendTimeMs: first?.timestamp ?? NONE });
+  }
+
+  #wait(placed: PlacedProduce): Promise<ProduceResult> {
+    const { acks } = placed.one;
+    return new Promise((resolve) => {
+      this.#inFlightBytes += placed.one.batch.length;
+      const pending = new PendingProduce(this, placed, resolve);
+      if (acks === 0) pending.settle(undefined);
+      else placed.leader.wait(acks, pending);
+    });
+  }
+
+  #checkInFlight({ batch }: ProduceOne): void {
+    if (!this.#fitsInFlight(batch.length)) throw this.#tooMuchInFlight();
+  }
+
+  #fitsInFlight(bytes: number): boolean {
+    return this.#inFlightBytes + bytes <= LIMITS.produceInFlightBytes;
+  }
+
+  #tooMuchInFlight(): OttlaError {
+    return new OttlaError(
+      "THROTTLING_QUOTA_EXCEEDED",
+      `${this.#inFlightBytes} bytes wait for acknowledgement in this broker; the limit is ${LIMITS.produceInFlightBytes}`,
+    );
+  }
+
+  /**
+   * Waits for space in the append queue. As in Kafka, this applies backpressure, because the
+   * listener limits a client's in-flight requests. Refusing the batch instead could reorder it
+   * behind a later one that fits, and an acks=0 producer would not notice the loss.
+   */
+  async #waitForQueueSpace(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    startedMs: number,
+  ): Promise<void> {
+    while (!leader.closed && isFull(leader, one)) {
+      const deadlineMs =
+        one.acks === 0
+          ? Math.max(startedMs, leader.diskMovedMs) + DISK_MOVES_MS
+          : startedMs + timeoutOf(one);
+      const error = await new Promise((settle: AckWaiter["settle"]) => {
+        leader.wait(1, { endOffset: leader.log.durableEndOffset + 1, deadlineMs, settle });
+      });
+      if (error !== undefined && !leader.closed && isFull(leader, one)) {
+        throw new OttlaError(
+          "THROTTLING_QUOTA_EXCEEDED",
+          `${leader.log.queuedBytes} bytes wait for the disk of ${one.topic}-${one.partition}; the limit is ${LIMITS.appendQueueBytes}`,
+        );
+      }
+    }
+  }
+
+  #failed(leader: LeaderReplica, one: ProduceOne, thrown: unknown): ProduceResult {
+    const error = toOttlaError(thrown);
+    // Not a refusal: an invariant broke while the log was being changed.
+    if (error.code === "UNKNOWN_SERVER_ERROR") this.#ports.fatal("produce failed", thrown);
+    return this.#refuse(one, error, leader.whole.logStartOffset);
+  }
+
+  #refuse(one: ProduceOne, error: OttlaError, logStartOffset: Offset): ProduceResult {
+    const traffic = this.#traffic.of(one.topic);
+    traffic.produceFailures++;
+    if (error.code === "MESSAGE_TOO_LARGE") traffic.bytesRejected += one.batch.length;
+    this.#traffic.failed("Produce", error.code);
+    const moved = error.code === "NOT_LEADER_OR_FOLLOWER";
+    const hint = moved ? this.#partitions.hint(one.topic, one.partition) : undefined;
+    const result = refused(itemError(error), logStartOffset, hint);
+    return error instanceof RecordsRefused
+      ? { ...result, recordErrors: error.recordErrors }
+      : result;
+  }
+}
+
+function refused(
+  error: ItemError,
+  logStartOffset: Offset,
+  leader: LeaderHint | undefined,
+): ProduceResult {
+  const baseOffset = NONE;
+  return { error, baseOffset, logAppendTimeMs: NONE, logStartOffset, leader };
+}
+
+function timeoutOf({ timeoutMs }: ProduceOne): number {
+  return Math.max(0, timeoutMs);
+}
+
+function isFull({ log }: LeaderReplica, { batch }: ProduceOne): boolean {
+  return log.queuedBytes + batch.length > LIMITS.appendQueueBytes;
+}
+
+/** The size of an oversized batch that the log already has; otherwise 0. */
+function writtenBytes({ log, config }: LeaderReplica, { batch: bytes }: ProduceOne): number {
+  if (bytes.length <= config.maxMessageBytes || bytes.length < BATCH_HEADER_BYTES) return 0;
+  return log.producers.findDuplicate(readBatchHeader(bytes)) === undefined ? 0 : bytes.length;
+}
+
+/** `validateBatchHeader` has refused a transactional batch that came without its transaction. */
+function transactionOf({ transaction }: ProduceOne): ProduceTransaction {
+  return transaction as ProduceTransaction;
+}
+
+/** Returns the earlier batch that this one repeats, if any. */
+function checkSequence(
+  { log }: LeaderReplica,
+  one: ProduceOne,
+  batch: Batch,
+): DuplicateBatch | undefined {
+  const mayStart = one.followsRefusal === true && !isTransactional(batch.header);
+  if (mayStart && log.producers.get(batch.header.producerId) === undefined) return undefined;
+  return isTransactional(batch.header)
+    ? log.producers.checkTransactional(batch.header, transactionOf(one).version)
+    : log.producers.check(batch.header, one.refuseForgotten);
+}
+
+function leadershipChanged(): OttlaError {
+  const message = "leadership changed before the batch was appended";
+  return new OttlaError("NOT_LEADER_OR_FOLLOWER", message);
+}
+
+/**
+ * While the ISR is too small, every new batch gets NOT_ENOUGH_REPLICAS whatever its sequence.
+ * OUT_OF_ORDER for a second in-flight batch would make the producer give up instead of retrying.
+ */
+function repeatedBatch(
+  leader: LeaderReplica,
+  one: ProduceOne,
+  batch: Batch,
+): DuplicateBatch | undefined {
+  try {
+    return checkSequence(leader, { ...one, refuseForgotten: false }, batch);
+  } catch (thrown) {
+    const { code } = toOttlaError(thrown);
+    if (code === "OUT_OF_ORDER_SEQUENCE_NUMBER" || code === "UNKNOWN_PRODUCER_ID") return undefined;
+    throw thrown;
+  }
+}
+
+function notEnoughReplicas({ isr, config }: LeaderReplica, one: ProduceOne): OttlaError {
+  return new OttlaError(
+    "NOT_ENOUGH_REPLICAS",
+    `${one.topic}-${one.partition} has ${isr.length} in-sync replicas, min.insync.replicas is ${config.minInsyncReplicas}`,
+    { field: "min.insync.replicas" },
+  );
+}
+
+function lateMessage(error: ErrorCode, one: ProduceOne): string {
+  const partition = `${one.topic}-${one.partition}`;
+  switch (error) {
+    case "REQUEST_TIMED_OUT":
+      return `${partition}: appended, but not acknowledged by the in-sync replicas within ${one.timeoutMs} ms`;
+    case "NOT_ENOUGH_REPLICAS_AFTER_APPEND":
+      return `${partition}: appended, then the in-sync replicas became fewer than min.insync.replicas`;
+    case "KAFKA_STORAGE_ERROR":
+      return `${partition}: the leader's disk failed before the batch was durable`;
+    default:
+      return `${partition}: the leader changed before the batch was acknowledged`;
+  }
+}

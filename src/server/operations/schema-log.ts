@@ -1,0 +1,260 @@
+/**
+ * The schema registry's access to `_schemas`, on the partition's leader. A record in the topic marks
+ * it as Ottla's. Without that record it is an ordinary topic, which another registry may be writing.
+ */
+
+import { utf8 } from "../../core/base/bytes.ts";
+import type { GroupsConfig } from "../../core/config/groups-config.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../../core/metadata/image.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type LeaderEpoch, NONE, type Offset, type TopicId } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import { OWNER_KEY, ownerValue, SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
+import {
+  compressionOf,
+  isControl,
+  lastOffset,
+  recordsSection,
+  splitBatches,
+} from "../../core/record/batch.ts";
+import { decodeRecords } from "../../core/record/records.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { sealBatches } from "../coordinator/batches.ts";
+import type { LeaderReplica } from "../replication/leader-replica.ts";
+import { checkSettled } from "./fetch/offset-lookup.ts";
+import type { MetadataBarrier } from "./metadata-barrier.ts";
+import { epochRefusal, itemError, type Partitions, topicRefusal } from "./partitions.ts";
+import type { ProduceOne, ProduceResult } from "./produce/produce-api.ts";
+import type { Topics } from "./topics.ts";
+
+export { SCHEMAS_TOPIC };
+
+/** A lost record would free an id, so the topic ignores the cluster's relaxed defaults. */
+export const SCHEMAS_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
+  "cleanup.policy": "compact",
+  "delete.retention.ms": "86400000",
+  "flush.messages": "1",
+  "segment.bytes": "16777216",
+  "unclean.leader.election.enable": "false",
+};
+
+const PAGE_BYTES = 256 * 1024;
+const decoder = new TextDecoder();
+
+type TextRecord = readonly [key: string, value: string | null];
+
+/** How far a reader has read. */
+export interface LogPosition {
+  readonly topicId: TopicId;
+  readonly offset: Offset;
+  /** The leader epoch of the record before `offset`. */
+  readonly lastEpoch: LeaderEpoch;
+}
+
+export interface LogPage {
+  readonly records: readonly TextRecord[];
+  /** The page starts at the log's beginning, and replaces what the reader has. */
+  readonly isFirst: boolean;
+  readonly next: LogPosition;
+  readonly highWatermark: Offset;
+  /** The registry may write. */
+  readonly isWritable: boolean;
+}
+
+export interface PageRequest {
+  readonly topicId: TopicId;
+  readonly leaderEpoch: LeaderEpoch;
+  readonly from: LogPosition | undefined;
+}
+
+export interface SchemaLogOptions {
+  readonly image: () => MetadataImage;
+  readonly partitions: Partitions;
+  readonly topics: Pick<Topics, "ensure">;
+  readonly barrier: Pick<MetadataBarrier, "pass">;
+  readonly groups: GroupsConfig;
+  readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
+}
+
+export class SchemaLog {
+  readonly #ports: Ports;
+  readonly #options: SchemaLogOptions;
+  readonly #scans = new WeakMap<LeaderReplica, Promise<void>>();
+  readonly #owned = new WeakSet<LeaderReplica>();
+
+  constructor(ports: Ports, options: SchemaLogOptions) {
+    this.#ports = ports;
+    this.#options = options;
+  }
+
+  get isLeader(): boolean {
+    return this.#options.partitions.leader(SCHEMAS_TOPIC, 0) !== undefined;
+  }
+
+  /** Returns undefined only if the controller confirms that the topic does not exist. */
+  async topic(): Promise<TopicImage | undefined> {
+    const { barrier, image } = this.#options;
+    if (image().topicIds.has(SCHEMAS_TOPIC) || (await barrier.pass())) {
+      return topicByName(image(), SCHEMAS_TOPIC);
+    }
+    throw new OttlaError("LEADER_NOT_AVAILABLE", "the controller does not answer");
+  }
+
+  create(): Promise<TopicImage> {
+    const { groups, topics } = this.#options;
+    return topics.ensure({
+      name: SCHEMAS_TOPIC,
+      partitionsCount: 1,
+      replicationFactor: groups.offsetsTopicReplicationFactor,
+      clampReplicationFactor: groups.offsetsTopicReplicationFactorIsSet !== true,
+      assignment: [],
+      configs: SCHEMAS_TOPIC_CONFIGS,
+    });
+  }
+
+  /** A client's batch. All batches wait for the same scan, so they keep their order. */
+  async produce(one: ProduceOne): Promise<ProduceResult> {
+    const leader = this.#options.partitions.leader(SCHEMAS_TOPIC, one.partition);
+    try {
+      if (leader !== undefined) await this.#scan(leader);
+      if (leader?.closed) throw leaderChanged();
+      if (leader !== undefined && this.#owned.has(leader)) {
+        const message = `topic ${SCHEMAS_TOPIC} is internal: only the schema registry writes to it`;
+        throw new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
+      }
+    } catch (thrown) {
+      const error = itemError(leader?.closed ? leaderChanged() : toOttlaError(thrown));
+      return {
+        error,
+        baseOffset: NONE,
+        logAppendTimeMs: NONE,
+        logStartOffset: NONE,
+        leader: undefined,
+      };
+    }
+    return await this.#options.produce(one);
+  }
+
+  /** Returns committed records. A reader whose position is not in this log starts again. */
+  async read({ from, leaderEpoch, topicId }: PageRequest): Promise<LogPage> {
+    const leader = this.#options.partitions.require(SCHEMAS_TOPIC, 0);
+    const refusal = topicRefusal(topicId, leader) ?? epochRefusal(leaderEpoch, leader);
+    if (refusal !== undefined) throw new OttlaError(refusal.code, refusal.message);
+    await this.#scan(leader);
+    checkSettled(leader);
+    const { highWatermark, log } = leader;
+    const epochBefore = (offset: Offset) =>
+      offset > log.logStartOffset ? log.epochs.epochAt(offset - 1) : NONE;
+    const continues =
+      from?.topicId === topicId &&
+      from.offset >= log.logStartOffset &&
+      from.offset <= highWatermark &&
+      from.lastEpoch === epochBefore(from.offset);
+    const start = continues ? from.offset : log.logStartOffset;
+    const { offset, records } = await this.#page(leader, start, highWatermark);
+    if (leader.closed) throw leaderChanged();
+    const next = { topicId, offset, lastEpoch: epochBefore(offset) };
+    const isWritable = this.#owned.has(leader) || this.#isNew(leader);
+    return { records, isFirst: !continues, next, highWatermark, isWritable };
+  }
+
+  /**
+   * Appends only if the log still ends at `end`, where the caller decided, and marks the topic as
+   * Ottla's. Resolves false if nothing was appended, and true once the records are committed.
+   */
+  async append(
+    end: LogPosition,
+    records: readonly TextRecord[],
+    deadlineMs: number,
+  ): Promise<boolean> {
+    const leader = this.#options.partitions.leader(SCHEMAS_TOPIC, 0);
+    if (leader?.name.topicId !== end.topicId) return false;
+    const mark: TextRecord[] = this.#owned.has(leader)
+      ? []
+      : [[OWNER_KEY, ownerValue(leader.name.topicId)]];
+    const proposals = [...mark, ...records].map(([key, value]) => [
+      { key: utf8(key), value: value === null ? null : utf8(value) },
+    ]);
+    const batches = (await sealBatches(proposals, this.#ports, "none")).flatMap(splitBatches);
+    const { log } = leader;
+    if (leader.closed || log.logEndOffset !== end.offset) return false;
+    if (end.offset > log.logStartOffset && log.epochs.epochAt(end.offset - 1) !== end.lastEpoch)
+      return false;
+    if (leader.underMinIsr) {
+      const message = `${SCHEMAS_TOPIC}-0 has ${leader.isr.length} in-sync replicas, min.insync.replicas is ${leader.config.minInsyncReplicas}`;
+      throw new OttlaError("NOT_ENOUGH_REPLICAS", message);
+    }
+    for (const batch of batches) leader.append(batch);
+    this.#owned.add(leader);
+    return await new Promise((resolve, reject) => {
+      const message = `the change was appended to ${SCHEMAS_TOPIC}, but its commit was not confirmed`;
+      leader.wait(-1, {
+        endOffset: log.logEndOffset,
+        deadlineMs,
+        settle: (code) =>
+          code === undefined ? resolve(true) : reject(new OttlaError(code, message)),
+      });
+    });
+  }
+
+  /** Between its creation and its first record, only the settings show that the registry made the topic. */
+  #isNew({ log }: LeaderReplica): boolean {
+    const configs = this.#options.image().configs.get(`topic:${SCHEMAS_TOPIC}`);
+    const wanted = Object.entries(SCHEMAS_TOPIC_CONFIGS);
+    return log.logEndOffset === 0 && wanted.every(([key, value]) => configs?.get(key) === value);
+  }
+
+  /** Looks for the owner's record, once per leadership. */
+  #scan(leader: LeaderReplica): Promise<void> {
+    const scan = async (): Promise<void> => {
+      const { logEndOffset, logStartOffset } = leader.log;
+      const mark = ownerValue(leader.name.topicId);
+      for (let at = logStartOffset; at < logEndOffset && !this.#owned.has(leader); ) {
+        // Retention may delete the beginning of a user's topic during the scan.
+        const from = Math.max(at, leader.log.logStartOffset);
+        const { offset, records } = await this.#page(leader, from, logEndOffset);
+        if (records.some(([key, value]) => key === OWNER_KEY && value === mark))
+          this.#owned.add(leader);
+        at = offset;
+        await this.#ports.timers.yield();
+      }
+    };
+    const scanned =
+      this.#scans.get(leader) ??
+      scan().catch((thrown: unknown) => {
+        this.#scans.delete(leader);
+        throw thrown;
+      });
+    this.#scans.set(leader, scanned);
+    return scanned;
+  }
+
+  async #page({ log }: LeaderReplica, from: Offset, upTo: Offset) {
+    const batches = from < upTo ? await log.read(from, { maxBytes: PAGE_BYTES, upTo }) : [];
+    const records: TextRecord[] = [];
+    let bytes = 0;
+    for (const batch of batches.filter(({ header }) => !isControl(header))) {
+      const codec = compressionOf(batch.header) ?? "none";
+      const stored = recordsSection(batch);
+      const section =
+        codec === "none"
+          ? stored
+          : await this.#ports.codecs.decompress(codec, stored, LIMITS.decompressedBatchBytes);
+      for (const { key, offset, value } of decodeRecords(batch.header, section)) {
+        if (offset < from || key === null) continue;
+        if (bytes >= PAGE_BYTES) return { records, offset };
+        bytes += key.length + (value?.length ?? 0);
+        records.push([decoder.decode(key), value && decoder.decode(value)]);
+      }
+    }
+    const last = batches.at(-1);
+    return {
+      records,
+      offset: last === undefined ? upTo : Math.max(from + 1, lastOffset(last.header) + 1),
+    };
+  }
+}
+
+function leaderChanged(): OttlaError {
+  return new OttlaError("NOT_LEADER_OR_FOLLOWER", `the leader of ${SCHEMAS_TOPIC} has changed`);
+}

@@ -1,0 +1,198 @@
+/**
+ * Inspects the queues that this broker coordinates, with or without workers. An inspection also makes
+ * each leader count lost jobs and resume its dead letters. It reads the coordinator's memory, so it
+ * works while `__consumer_offsets` takes no writes.
+ */
+import type { DescribedShareOffsets } from "../../../core/group/share/calls.ts";
+import type { ShareGroup } from "../../../core/group/share/group.ts";
+import { ShareGroups } from "../../../core/group/share/share-groups.ts";
+import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import type { QueueProblem } from "../../../core/model/queue-problems.ts";
+import { diagnose } from "../../../core/queue/diagnose.ts";
+import { liveWorkersCount } from "../../../core/queue/live-workers.ts";
+import type { TopicStarts } from "../../../core/queue/messages.ts";
+import {
+  describedOffsets,
+  extraHoldMs,
+  partitionsOf,
+  startsOf,
+  subscriptionOf,
+} from "../../../core/queue/queue-partitions.ts";
+import type { Timer } from "../../../ports/clock.ts";
+import type { SetGauge } from "../../../ports/meter.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { GroupCoordinator } from "../../coordinator/groups/group-coordinator.ts";
+import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
+import type { DeadLetterTopics } from "./dead-letter-topics.ts";
+import type { QueueLinks } from "./queue-links.ts";
+
+export interface QueueMonitorOptions {
+  readonly lifecycle: Pick<Lifecycle, "config" | "configs" | "loader">;
+  readonly groups: Pick<GroupCoordinator, "shards" | "shardFor">;
+  readonly links: QueueLinks;
+  readonly deadLetterTopics: DeadLetterTopics;
+}
+
+interface Health {
+  readonly problems: readonly QueueProblem[];
+  readonly lostCount: number;
+}
+
+const INSPECT_MS = 5_000;
+
+export class QueueMonitor {
+  readonly #ports: Ports;
+  readonly #options: QueueMonitorOptions;
+  readonly #settings: GroupConfigs;
+  readonly #health = new WeakMap<ShareGroup, Health>();
+  readonly #rateLimitedUntilMs = new WeakMap<ShareGroup, number>();
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(ports: Ports, options: QueueMonitorOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#settings = new GroupConfigs(options.lifecycle.config);
+    ports.meter.onCollect((set) => this.#collect(set));
+  }
+
+  /** Called when this broker coordinates a queue. */
+  start(): void {
+    if (this.#isClosed) return;
+    this.#timer ??= this.#ports.timers.every(INSPECT_MS, () => {
+      this.#inspectAll().catch((error: unknown) =>
+        this.#ports.fatal("a queue's check failed", error),
+      );
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  noteRateLimit(groupId: string, forMs: number): void {
+    const group = this.#find(groupId)?.group;
+    if (group) this.#rateLimitedUntilMs.set(group, this.#ports.clock.monotonicMs() + forMs);
+  }
+
+  /** As of the last inspection, which may have come before the first worker joined. */
+  problemsForWorkers(groupId: string): readonly QueueProblem[] {
+    const group = this.#find(groupId)?.group;
+    const problems = (group && this.#health.get(group)?.problems) ?? [];
+    return problems.filter(({ reason }) => reason !== "no-workers");
+  }
+
+  /** Null unless this broker coordinates the group. */
+  startsOf(groupId: string): readonly TopicStarts[] | null {
+    const found = this.#find(groupId);
+    if (found === undefined) return null;
+    const { image } = this.#options.lifecycle.loader;
+    return found.group ? startsOf(found.group, image, this.#settings.of(image, groupId).share) : [];
+  }
+
+  /** Undefined unless this broker coordinates such a queue, and all brokers can be asked about it. */
+  async inspect(groupId: string): Promise<DescribedShareOffsets | undefined> {
+    const { deadLetterTopics, lifecycle, links } = this.#options;
+    const { image } = lifecycle.loader;
+    const { group, writeRefusal } = this.#find(groupId) ?? {};
+    if (group === undefined || image.metadataVersion < JOBS_METADATA_VERSION) return undefined;
+    const configOf = (topic: string) => lifecycle.configs.topic(image, topic);
+    const known = partitionsOf(group, image, configOf);
+    const reports = await links.ask(
+      "inspect",
+      known.filter(({ isStarted }) => isStarted).map(({ id }) => id),
+      ({ partition, topicId }) => image.topics.get(topicId)?.partitions[partition]?.leader ?? NONE,
+    );
+    const partitions = known.map((one) => {
+      const report = reports.get(one.id);
+      return { ...one, report, losses: report?.jobs?.losses ?? one.stored?.state.losses };
+    });
+    const settings = this.#settings.of(image, groupId).share;
+    const dead = settings.deadLetterTopic;
+    const isMissing = dead !== "" && !image.topicIds.has(dead);
+    const isCompacted =
+      image.topicIds.has(dead) && configOf(dead).cleanupPolicy.includes("compact");
+    if (isMissing && partitions.some(({ report }) => report?.jobs?.archivingCount)) {
+      deadLetterTopics.create(dead, settings.createsDeadLetterTopic);
+    }
+    const wallMs = this.#ports.clock.wallMs();
+    const problems = diagnose({
+      wallMs,
+      settings: {
+        ...settings,
+        retentionHoldMs: settings.retentionHoldMs + extraHoldMs(group, settings),
+      },
+      partitions,
+      isRateLimited: this.#ports.clock.monotonicMs() < (this.#rateLimitedUntilMs.get(group) ?? 0),
+      writeRefusal: writeRefusal?.message,
+      missingTopics: [...subscriptionOf(group)].filter((topic) => !image.topicIds.has(topic)),
+      deadLetterTopic: isMissing ? "missing" : isCompacted ? "compacted" : "usable",
+    });
+    const lostCount = partitions.reduce((sum, { losses }) => sum + (losses?.count ?? 0), 0);
+    this.#note(group, { problems, lostCount });
+    const workersCount = liveWorkersCount(
+      group.members.values(),
+      settings,
+      this.#ports.clock.monotonicMs(),
+    );
+    return {
+      error: undefined,
+      partitions: describedOffsets(partitions, wallMs),
+      problems,
+      workersCount,
+    };
+  }
+
+  async #inspectAll(): Promise<void> {
+    const { turns } = this.#ports;
+    const inspections: Promise<unknown>[] = [];
+    for (const { id } of this.#groups()) {
+      if (turns.isSpent) await turns.next("large");
+      if (!this.#isClosed) inspections.push(this.inspect(id));
+    }
+    await Promise.all(inspections);
+  }
+
+  #note(group: ShareGroup, health: Health): void {
+    const before = new Set(this.#health.get(group)?.problems.map(({ reason }) => reason));
+    this.#health.set(group, health);
+    for (const { message, reason, remedy } of health.problems) {
+      if (before.has(reason) || this.#isClosed) continue;
+      const fields = { groupId: group.id, reason, detail: message, action: remedy };
+      this.#ports.logger.warn("a queue has a problem", fields);
+    }
+  }
+
+  #collect(set: SetGauge): void {
+    for (const one of this.#groups()) {
+      const health = this.#health.get(one);
+      if (health === undefined) continue;
+      const group = one.id;
+      set("ottla_share_queue_lost_records", { group }, health.lostCount);
+      const reasons = new Map(health.problems.map(({ reason, stuck }) => [reason, `${stuck}`]));
+      if (!reasons.has("jobs-lost")) {
+        set("ottla_share_queue_problem", { group, reason: "jobs-lost", stuck: "false" }, 0);
+      }
+      for (const [reason, stuck] of reasons) {
+        set("ottla_share_queue_problem", { group, reason, stuck }, 1);
+      }
+    }
+  }
+
+  #groups(): ShareGroup[] {
+    return [...this.#options.groups.shards()].flatMap((shard) => {
+      const groups = shard.kind(ShareGroups);
+      return [...groups.ids()].map((id) => groups.peek(id) as ShareGroup);
+    });
+  }
+
+  #find(groupId: string) {
+    const shard = this.#options.groups.shardFor(groupId);
+    if ("code" in shard || shard.refusal !== undefined) return undefined;
+    const { machine, writeRefusal } = shard;
+    return { group: machine.kind(ShareGroups).peek(groupId), writeRefusal };
+  }
+}

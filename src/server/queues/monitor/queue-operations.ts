@@ -1,0 +1,60 @@
+/** Assembles the parts of a broker that keep queues' jobs, and that report their problems. */
+import type { InspectedPartition } from "../../../core/queue/messages.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { GroupCoordinator } from "../../coordinator/groups/group-coordinator.ts";
+import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
+import type { Topics } from "../../operations/topics.ts";
+import type { ShareService } from "../share/share-service.ts";
+import { DeadLetterTopics } from "./dead-letter-topics.ts";
+import { QueueLinks } from "./queue-links.ts";
+import { QueueMonitor } from "./queue-monitor.ts";
+import { RetentionHolds } from "./retention-holds.ts";
+import type { WorkerObstacles } from "./worker-obstacles.ts";
+
+export interface QueueOperationsOptions {
+  readonly lifecycle: Lifecycle;
+  readonly groups: GroupCoordinator;
+  readonly shares: Pick<ShareService, "inspect">;
+  readonly topics: Topics;
+  readonly obstacles: WorkerObstacles;
+}
+
+export class QueueOperations {
+  readonly monitor: QueueMonitor;
+  readonly #links: QueueLinks;
+  readonly #holds: RetentionHolds;
+
+  constructor(ports: Ports, options: QueueOperationsOptions) {
+    const { groups, lifecycle, obstacles, shares, topics } = options;
+    const { config, loader, logs } = lifecycle;
+    const inspect = async (id: InspectedPartition) => {
+      const report = await shares.inspect(id);
+      return report && { obstacle: obstacles.of(id.groupId, report.jobs?.quietMs ?? 0), ...report };
+    };
+    const links = new QueueLinks(ports, {
+      self: config.nodeId,
+      image: () => loader.image,
+      interBrokerListenerName: config.interBrokerListenerName,
+      serve: { inspect, starts: async (groupId) => this.monitor.startsOf(groupId) },
+    });
+    const deadLetterTopics = new DeadLetterTopics(ports, topics);
+    const holds = new RetentionHolds(ports, lifecycle, links);
+    this.monitor = new QueueMonitor(ports, { lifecycle, groups, links, deadLetterTopics });
+    this.#links = links;
+    this.#holds = holds;
+    lifecycle.onQueuesStream = (stream) => links.accept(stream);
+    logs.jobHoldMs = (replica, endOffset) => holds.holdMs(replica, endOffset);
+    holds.onMetadata();
+    loader.subscribe((delta, image) => {
+      links.onMetadata();
+      holds.onMetadata();
+      deadLetterTopics.onMetadata(delta, image);
+    });
+  }
+
+  close(): void {
+    this.monitor.close();
+    this.#holds.close();
+    this.#links.close();
+  }
+}

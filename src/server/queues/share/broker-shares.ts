@@ -1,0 +1,46 @@
+/** Builds the share service from the parts of a broker. */
+import type { BrokerConfig } from "../../../core/config/broker-config.ts";
+import { configNumber } from "../../../core/config/values.ts";
+import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { SHARE_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { Partitions } from "../../operations/partitions.ts";
+import type { Traffic } from "../../operations/traffic.ts";
+import { ShareService } from "./share-service.ts";
+import type { ShareStore } from "./share-store.ts";
+
+export interface BrokerSharesOptions {
+  readonly config: BrokerConfig;
+  readonly image: () => MetadataImage;
+  /** Whether the image is newer than this broker's start. */
+  readonly isCurrent: () => boolean;
+  readonly partitions: Partitions;
+  readonly traffic: Traffic;
+  readonly store: ShareStore;
+}
+
+export function brokerShares(ports: Ports, options: BrokerSharesOptions): ShareService {
+  const { config, image, isCurrent, partitions, traffic, store } = options;
+  const configs = new GroupConfigs(config);
+  return new ShareService(ports, {
+    image,
+    partitions,
+    store,
+    brokerEpoch: () => image().brokers.get(config.nodeId)?.epoch,
+    settingsOf: (groupId) => configs.of(image(), groupId).share,
+    maxSessions: configNumber("broker", "group.share.max.share.sessions", {
+      properties: config.properties,
+    }),
+    countBytesOut: (topic, bytesCount) => {
+      traffic.of(topic).bytesOut += bytesCount;
+    },
+    unavailable: () => {
+      const { metadataVersion } = image();
+      // A starting broker may have an old level. It leads nothing yet, which clients retry.
+      if (metadataVersion >= SHARE_GROUPS_METADATA_VERSION || !isCurrent()) return undefined;
+      const message = `share groups need metadata.version ${SHARE_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}`;
+      return { code: "UNSUPPORTED_VERSION", message };
+    },
+  });
+}

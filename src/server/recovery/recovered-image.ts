@@ -1,0 +1,163 @@
+/**
+ * Computes the metadata with which a survivor starts a quorum alone. The lost voters may have
+ * committed entries that it never saw, so every counter jumps past what they can have handed out.
+ */
+import type { MetadataImage, TopicImage } from "../../core/metadata/image.ts";
+import { isActive } from "../../core/metadata/reassignment-job.ts";
+import type { PartitionState } from "../../core/metadata/records.ts";
+import {
+  lostIncarnation,
+  RECOVERY_EPOCH_STEP,
+  withRecovery,
+} from "../../core/metadata/recoveries.ts";
+import {
+  type BrokerId,
+  NONE,
+  partitionKey,
+  type Term,
+  type TopicId,
+} from "../../core/model/ids.ts";
+import type { StoredReplica } from "../storage/directory/inventory.ts";
+
+/** Any node of the old cluster is then far enough behind to be sent the snapshot. */
+const INDEX_STEP = 1_000_000_000;
+const PRODUCER_IDS_STEP = 1_000_000_000;
+
+/**
+ * - `in-sync`: the survivor has every acknowledged record, as far as its metadata knows.
+ * - `elsewhere`: another surviving broker has them.
+ * - `behind`: only lost brokers had them. The survivor leads with what it has.
+ * - `offline`: only lost brokers had them, and the survivor has no copy.
+ */
+export type PartitionOutcome = "in-sync" | "elsewhere" | "behind" | "offline";
+
+export interface RecoveredPartition {
+  readonly topic: string;
+  readonly partition: number;
+  readonly outcome: PartitionOutcome;
+  readonly replicas: readonly BrokerId[];
+  /** The brokers that had every acknowledged record. */
+  readonly inSync: readonly BrokerId[];
+  readonly stored: StoredReplica | undefined;
+}
+
+export interface RecoveryOptions {
+  readonly id: string;
+  readonly self: BrokerId;
+  readonly lost: readonly BrokerId[];
+  readonly term: Term;
+  readonly stored: readonly StoredReplica[];
+  /** The highest leader epoch in the object store, by partition. */
+  readonly storedEpochs: ReadonlyMap<string, number>;
+  readonly wallMs: number;
+}
+
+export function recoverImage(
+  before: MetadataImage,
+  options: RecoveryOptions,
+): { readonly image: MetadataImage; readonly partitions: readonly RecoveredPartition[] } {
+  const { lost, wallMs } = options;
+  const onDisk = new Map(
+    options.stored.map((replica) => [partitionKey(replica.topicId, replica.partition), replica]),
+  );
+  const partitions: RecoveredPartition[] = [];
+  const topics = new Map<TopicId, TopicImage>();
+  for (const topic of before.topics.values()) {
+    const states = topic.partitions.map((state, partition) => {
+      const stored = onDisk.get(partitionKey(topic.id, partition));
+      const storedEpoch = options.storedEpochs.get(partitionKey(topic.id, partition)) ?? 0;
+      const inSync = inSyncOf(state);
+      const outcome = outcomeOf(inSync, stored, options);
+      const { replicas } = state;
+      partitions.push({ topic: topic.name, partition, outcome, replicas, inSync, stored });
+      return {
+        ...(outcome === "offline" ? offline(state) : amongSurvivors(state, stored, options)),
+        isr: [],
+        leader: NONE,
+        leaderEpoch:
+          Math.max(state.leaderEpoch, stored?.leaderEpoch ?? 0, storedEpoch) + RECOVERY_EPOCH_STEP,
+        partitionEpoch: state.partitionEpoch + RECOVERY_EPOCH_STEP,
+      };
+    });
+    topics.set(topic.id, { ...topic, partitions: states });
+  }
+  const brokers = [...before.brokers.values()].map((broker) => ({
+    ...broker,
+    incarnationId: lost.includes(broker.id) ? lostIncarnation(broker.id) : broker.incarnationId,
+    fenced: true,
+    inControlledShutdown: false,
+  }));
+  const job = before.reassignmentJob;
+  const uncleanCount = partitions.filter(({ outcome }) => outcome === "behind").length;
+  const image: MetadataImage = {
+    ...withRecovery(before, options.id),
+    index: before.index + INDEX_STEP,
+    term: options.term + RECOVERY_EPOCH_STEP,
+    brokers: new Map(brokers.map((broker) => [broker.id, broker])),
+    lastBrokerEpoch: before.lastBrokerEpoch + RECOVERY_EPOCH_STEP,
+    topics,
+    // The clock also passes the ids of an earlier recovery that this metadata does not know.
+    nextProducerId: Math.max(before.nextProducerId + PRODUCER_IDS_STEP, wallMs),
+    uncleanElectionsCount: before.uncleanElectionsCount + uncleanCount,
+    // The lost cluster's last point may have the only copy of something, so it must not expire.
+    ...(before.backups && { backups: { ...before.backups, firstStartedMs: wallMs } }),
+    ...(job !== undefined &&
+      isActive(job) && {
+        reassignmentJob: { ...job, state: "cancelled", endedMs: wallMs, waiting: [], moving: [] },
+      }),
+  };
+  return { image, partitions };
+}
+
+function inSyncOf(state: PartitionState): readonly BrokerId[] {
+  const { elr, isr, lastKnownLeader, lastKnownLeaderLost, replicas } = state;
+  const last = lastKnownLeaderLost === true ? NONE : lastKnownLeader;
+  return replicas.filter((id) => isr.includes(id) || elr.includes(id) || id === last);
+}
+
+function outcomeOf(
+  inSync: readonly BrokerId[],
+  stored: StoredReplica | undefined,
+  { lost, self }: RecoveryOptions,
+): PartitionOutcome {
+  if (inSync.includes(self)) return "in-sync";
+  if (inSync.some((id) => !lost.includes(id))) return "elsewhere";
+  return stored === undefined ? "offline" : "behind";
+}
+
+type Members = Omit<PartitionState, "isr" | "leader" | "leaderEpoch" | "partitionEpoch">;
+
+/** The partition waits for a lost broker to return with its disk, or for an unclean election. */
+function offline(state: PartitionState): Members {
+  const { elr, isr, replicas } = state;
+  return { ...state, elr: replicas.filter((id) => isr.includes(id) || elr.includes(id)) };
+}
+
+/**
+ * The surviving in-sync replicas form the ELR, and the controller elects one as usual. The lost ones
+ * are added again, as by a reassignment. Until that completes, they do not count towards
+ * `min.insync.replicas`, and an unclean election does not choose them by itself.
+ */
+function amongSurvivors(
+  state: PartitionState,
+  stored: StoredReplica | undefined,
+  { lost, self }: RecoveryOptions,
+): Members {
+  const isLost = (id: BrokerId): boolean => lost.includes(id);
+  const complete = inSyncOf(state).filter((id) => !isLost(id));
+  const elr = complete.length > 0 ? complete : [self];
+  const kept = state.replicas.filter((id) => !(isLost(id) && state.removing.includes(id)));
+  const replicas = [...new Set([...kept, ...elr])];
+  const directoryOf = (id: BrokerId): string => {
+    if (id === self && complete.length === 0) return stored?.directoryId ?? "";
+    return isLost(id) ? "" : (state.directories[state.replicas.indexOf(id)] ?? "");
+  };
+  return {
+    replicas,
+    directories: replicas.map(directoryOf),
+    elr,
+    lastKnownLeader: NONE,
+    adding: replicas.filter((id) => isLost(id) || (state.adding.includes(id) && !elr.includes(id))),
+    removing: state.removing.filter((id) => !isLost(id)),
+  };
+}

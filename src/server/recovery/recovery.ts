@@ -1,0 +1,170 @@
+/** Plans and carries out the recovery of a cluster on one stopped node, after the quorum was lost. */
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
+import { recoveriesOf } from "../../core/metadata/recoveries.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { type BrokerId, partitionKey, uuidFrom } from "../../core/model/ids.ts";
+import { majorityCount } from "../../core/raft/quorum.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { RaftHello } from "../quorum/cluster-formation.ts";
+import { lineageOf } from "../quorum/lineage.ts";
+import { listStoredReplicas, type StoredReplica } from "../storage/directory/inventory.ts";
+import { directoryIdOf, readOrMakeMeta } from "../storage/directory/meta.ts";
+import { type RecoveredPartition, recoverImage } from "./recovered-image.ts";
+import { runningVoters } from "./running-voters.ts";
+import {
+  readStoredMetadata,
+  replaceStoredMetadata,
+  type StoredMetadata,
+} from "./stored-metadata.ts";
+import { keepUnaccounted, type TieredData, withFoundTopics } from "./tiered-data.ts";
+
+export interface RecoveryPlan {
+  readonly before: StoredMetadata;
+  readonly image: MetadataImage;
+  /** The node was recovered and has not run since, so there is nothing to do. */
+  readonly isDone: boolean;
+  readonly lost: readonly BrokerId[];
+  /** The other nodes, which are expected back with their data. */
+  readonly surviving: readonly BrokerId[];
+  readonly partitions: readonly RecoveredPartition[];
+  /** Topics that only the disk or the store knew, or of which they had more partitions. */
+  readonly restoredTopics: readonly string[];
+  /** Replicas that stay on disk without being served. */
+  readonly unassigned: readonly StoredReplica[];
+  readonly tiered: TieredData;
+  /** Why the plan must not be carried out now. */
+  readonly objection: OttlaError | undefined;
+}
+
+/**
+ * The caller holds the locks of the node's directories. `survivingVoters` names other voters that
+ * still have their data.
+ */
+export async function planRecovery(
+  ports: Ports,
+  config: BrokerConfig,
+  survivingVoters: readonly BrokerId[] = [],
+): Promise<RecoveryPlan> {
+  const { nodeId: self } = config;
+  const stored = await storedReplicas(ports, config);
+  const before = await readStoredMetadata(ports, config);
+  await checkCluster(ports, config, before);
+  const voters = new Set([...before.voters, ...config.voters].map(({ id }) => id));
+  const others = [...new Set([...voters, ...before.image.brokers.keys()])]
+    .filter((id) => id !== self)
+    .sort((left, right) => left - right);
+  const unknown = survivingVoters.find((id) => id !== self && !others.includes(id));
+  if (unknown !== undefined) {
+    const message = `--surviving names node ${unknown}; the other nodes are ${others.join(", ") || "none"}`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "--surviving" });
+  }
+  const lost = others.filter((id) => voters.has(id) && !survivingVoters.includes(id));
+  const found = await withFoundTopics(ports, config, before.image, stored);
+  const { image, partitions } = recoverImage(found.image, {
+    id: uuidFrom(ports.random.bytes(16)),
+    self,
+    lost,
+    term: before.term,
+    stored,
+    storedEpochs: found.storedEpochs,
+    wallMs: Math.floor(ports.clock.wallMs()),
+  });
+  const isFresh = before.entriesCount === 0 && before.image.brokers.get(self)?.fenced !== false;
+  return {
+    before,
+    image,
+    isDone: isFresh && recoveriesOf(before.image).length > 0 && isOnlyVoter(before),
+    lost,
+    surviving: others.filter((id) => !lost.includes(id)),
+    partitions,
+    restoredTopics: [...image.topics.values()]
+      .filter(
+        ({ id, partitions }) =>
+          before.image.topics.get(id)?.partitions.length !== partitions.length,
+      )
+      .map(({ name }) => name),
+    unassigned: stored.filter(
+      ({ topicId, partition }) =>
+        image.topics.get(topicId)?.partitions[partition]?.replicas.includes(self) !== true,
+    ),
+    tiered: found.tiered,
+    objection: notAVoter(config, before) ?? liveCluster(before, await runningVoters(ports, config)),
+  };
+}
+
+/** Returns the directory that keeps the old metadata log. */
+export async function executeRecovery(ports: Ports, plan: RecoveryPlan): Promise<string> {
+  await keepUnaccounted(ports, plan.image, plan.tiered);
+  return await replaceStoredMetadata(ports, plan.before, plan.image);
+}
+
+function isOnlyVoter({ self, voters }: StoredMetadata): boolean {
+  return voters.every(({ id }) => id === self.id);
+}
+
+async function storedReplicas(ports: Ports, config: BrokerConfig): Promise<StoredReplica[]> {
+  const replicas = new Map<string, StoredReplica>();
+  for (const { path, directoryId } of await dataDirectories(ports, config)) {
+    for (const replica of await listStoredReplicas(ports, { path, directoryId })) {
+      const key = partitionKey(replica.topicId, replica.partition);
+      const isLonger = replica.logEndOffset >= (replicas.get(key)?.logEndOffset ?? 0);
+      if (isLonger) replicas.set(key, replica);
+    }
+  }
+  return [...replicas.values()];
+}
+
+/** The entries of `log.dirs` that have been used. Rejects with DIRECTORY_FOREIGN. */
+async function dataDirectories(ports: Ports, { logDirs, nodeId }: BrokerConfig) {
+  const found = [];
+  for (const path of logDirs) {
+    if ((await directoryIdOf(ports, path)) === undefined) continue;
+    found.push({ path, ...(await readOrMakeMeta(ports, { path, brokerId: nodeId })) });
+  }
+  return found;
+}
+
+async function checkCluster(
+  ports: Ports,
+  config: BrokerConfig,
+  { directory, image }: StoredMetadata,
+): Promise<void> {
+  const claims = (await dataDirectories(ports, config)).map(
+    ({ path, clusterId }) => [`${path} belongs to cluster`, clusterId] as const,
+  );
+  for (const [whose, clusterId] of [...claims, ["cluster.id is", config.clusterId] as const]) {
+    if (clusterId === null || clusterId === image.clusterId) continue;
+    const message = `${whose} ${clusterId}, but the metadata log in ${directory} is of cluster ${image.clusterId}`;
+    throw new OttlaError("INCONSISTENT_CLUSTER_ID", message, { field: "cluster.id" });
+  }
+}
+
+/** A node that its settings do not list has no controller, and no other node would find it. */
+function notAVoter(config: BrokerConfig, before: StoredMetadata): OttlaError | undefined {
+  const { bootstrapServers = [], nodeId } = config;
+  const voters = bootstrapServers.length > 0 ? before.voters : config.voters;
+  if (voters.some(({ id }) => id === nodeId)) return undefined;
+  const message = `node ${nodeId} is not a voter. Recover on a voter. If none is left, first list this node in controller.quorum.voters on every node`;
+  return new OttlaError("INVALID_CONFIG", message, { field: "controller.quorum.voters" });
+}
+
+function liveCluster(before: StoredMetadata, hellos: readonly RaftHello[]): OttlaError | undefined {
+  const { image, self, voters } = before;
+  const own = recoveriesOf(image);
+  const members = hellos.filter(({ clusterId }) => clusterId === image.clusterId);
+  const recovered = members.find(({ recoveries }) =>
+    ["newer", "rival"].includes(lineageOf(recoveries, own)),
+  );
+  if (recovered !== undefined) {
+    const message = `the cluster has already been recovered, and node ${recovered.node.id} runs in it. Start this node as it is, and it joins`;
+    return new OttlaError("INVALID_REQUEST", message);
+  }
+  const running = members
+    .filter(({ recoveries }) => lineageOf(recoveries, own) === "same")
+    .map(({ node }) => node.id)
+    .filter((id) => id !== self.id);
+  if (running.length === 0 || running.length + 1 < majorityCount(voters.length)) return undefined;
+  const message = `the majority is not lost: with this node, the running voters (${running.join(", ")}) are enough for a quorum. Start this node. If no controller is elected, stop every node and run the command again`;
+  return new OttlaError("INVALID_REQUEST", message);
+}

@@ -1,0 +1,109 @@
+/** Deletes the reservations and receipts that have ended, or whose topic is deleted, for one scheduler. */
+import { NONE, type TopicId } from "../../core/model/ids.ts";
+import { compareDue, type DuePlace } from "../../core/model/schedules.ts";
+import { FIRST_PLACE, LAST_PLACE } from "../../core/schedule/index-draft.ts";
+import {
+  type Binding,
+  bindingKey,
+  type Change,
+  laneTarget,
+  pack,
+} from "../../core/schedule/records.ts";
+import { boundTopicId } from "../../core/schedule/reservations.ts";
+import type { SetGauge } from "../../ports/meter.ts";
+import type { Scheduler } from "./scheduler.ts";
+
+/** Half of what producers may append ahead of the index, so that deletions keep up with them. */
+const BATCH_COUNT = 10_000;
+
+export class Expiry {
+  readonly #scheduler: Scheduler;
+  /** No reservation of the lane lies before this place. A scan from the start would pass every deleted key. */
+  readonly #from = new Map<string, DuePlace>();
+  readonly #loadedOffset: number;
+  #isRunning = false;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+    this.#loadedOffset = scheduler.leader.log.logEndOffset;
+    scheduler.index.onExpiring = (lane, place) => this.#lower(lane, place);
+  }
+
+  tick(): void {
+    const { closed, index } = this.#scheduler;
+    if (this.#isRunning || closed || index.offset < this.#loadedOffset) return;
+    if (index.expiringCounts.size === 0) return;
+    this.#isRunning = true;
+    // A failure of the index or the log is reported there. The next tick starts over.
+    void this.#run()
+      .catch(() => this.#from.clear())
+      .then(() => {
+        this.#isRunning = false;
+      });
+  }
+
+  /** All ids of a topic are in one partition of `__scheduled`. */
+  collect(set: SetGauge): void {
+    if (this.#scheduler.closed) return;
+    const counts = new Map<string, number>();
+    for (const [lane, count] of this.#scheduler.index.expiringCounts) {
+      const { partition, topic } = laneTarget(lane);
+      if (partition === NONE) counts.set(topic, count + (counts.get(topic) ?? 0));
+    }
+    for (const [topic, count] of counts) set("ottla_deduplication_ids", { topic }, count);
+  }
+
+  async #run(): Promise<void> {
+    const scheduler = this.#scheduler;
+    const { expiringCounts } = scheduler.index;
+    for (let hasMore = true; hasMore; ) {
+      hasMore = false;
+      let endOffset = 0;
+      for (const lane of [...expiringCounts.keys()]) {
+        const tombstones = await this.#ended(lane);
+        if (tombstones.length > 0) endOffset = scheduler.append(tombstones);
+        hasMore ||= tombstones.length === BATCH_COUNT;
+      }
+      await scheduler.indexed(endOffset);
+    }
+    for (const lane of this.#from.keys()) if (!expiringCounts.has(lane)) this.#from.delete(lane);
+  }
+
+  async #ended(lane: string): Promise<Change[]> {
+    const { broker, index } = this.#scheduler;
+    const topicId = await this.#topicIdOf(lane);
+    const isMissing = (): boolean => !broker.image().topics.has(topicId);
+    // An earlier leader's metadata may have been newer than this one's.
+    const isDeleted = isMissing() && (await broker.barrier.pass()) && isMissing();
+    const untilMs = isDeleted ? LAST_PLACE.dueMs - 1 : broker.now().earliestMs;
+    const from = this.#from.get(lane) ?? FIRST_PLACE;
+    const tombstones: Change[] = [];
+    if (from.dueMs > untilMs) return tombstones;
+    this.#from.set(lane, LAST_PLACE);
+    await index.scan(lane, from, ({ dueMs, key, offset }) => {
+      const isTaken = dueMs <= untilMs && tombstones.length < BATCH_COUNT;
+      if (isTaken) tombstones.push([key, null]);
+      else this.#lower(lane, { dueMs, offset });
+      return isTaken;
+    });
+    return tombstones;
+  }
+
+  /** After a restore, the ids belong to the topic that first has the name, as pending records do. */
+  async #topicIdOf(lane: string): Promise<TopicId> {
+    const scheduler = this.#scheduler;
+    const home = scheduler.leader.name.topicId;
+    const key = bindingKey(lane);
+    const bound =
+      boundTopicId(lane, home, undefined) ??
+      boundTopicId(lane, home, (await scheduler.index.get<Binding>(key))?.head);
+    if (bound !== undefined) return bound;
+    const topicId = scheduler.broker.image().topicIds.get(laneTarget(lane).topic) ?? "";
+    await scheduler.indexed(scheduler.append([[key, pack({ home, topicId } satisfies Binding)]]));
+    return topicId;
+  }
+
+  #lower(lane: string, place: DuePlace): void {
+    if (compareDue(place, this.#from.get(lane) ?? FIRST_PLACE) < 0) this.#from.set(lane, place);
+  }
+}

@@ -1,0 +1,166 @@
+/** Takes the batches that clients write to one partition of `__scheduled`, for one leadership. */
+import { text } from "../../core/base/bytes.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { NONE, type Offset } from "../../core/model/ids.ts";
+import type { Batch } from "../../core/record/batch.ts";
+import { decodeRecords } from "../../core/record/records.ts";
+import { BatchDecision, lookupsOf } from "../../core/schedule/batch-decision.ts";
+import { isReceiptKey } from "../../core/schedule/receipts.ts";
+import { RecentWrites } from "../../core/schedule/recent-writes.ts";
+import { isDuplicateKey } from "../../core/schedule/reservations.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { Admitted, ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
+import { openBatch } from "../storage/open-batch.ts";
+import { Admission, type AdmissionOptions } from "./admission.ts";
+import { StoredState, type StoredStateOptions } from "./stored-state.ts";
+
+export interface IntakeOptions
+  extends StoredStateOptions,
+    Pick<AdmissionOptions, "barrier" | "image" | "topicConfig"> {
+  readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
+}
+
+/** One batch, from its arrival to its result. */
+interface Write {
+  readonly one: ProduceOne;
+  readonly arrivedMs: number;
+  /** The ids that lanes must skip until the result. */
+  keys: readonly string[];
+  duplicates: readonly number[];
+  state: "waiting" | "appended" | "timed out";
+}
+
+/** How long an acks=0 batch, which has no timeout, waits for the index. */
+const UNACKNOWLEDGED_WAIT_MS = 30_000;
+/** Leaves time for a step that watches the timeout itself, and has the more specific error. */
+const LATE_MS = 500;
+/** The most that a timer can wait. */
+const LONGEST_MS = 2 ** 31 - 1;
+
+export class Intake {
+  readonly writes: RecentWrites;
+  readonly #ports: Ports;
+  readonly #options: IntakeOptions;
+  readonly #stored: StoredState;
+
+  constructor(ports: Ports, options: IntakeOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.writes = new RecentWrites(options.leader.log.logEndOffset);
+    this.#stored = new StoredState(ports, options);
+  }
+
+  /** Never rejects. A batch times out also while the index, or a batch ahead of it, is stuck. */
+  produce(one: ProduceOne): Promise<ProduceResult> {
+    const { clock, timers } = this.#ports;
+    const write: Write = {
+      one,
+      arrivedMs: clock.monotonicMs(),
+      keys: [],
+      duplicates: [],
+      state: "waiting",
+    };
+    if (one.acks === 0) return this.#resultOf(write);
+    return new Promise((resolve) => {
+      const timer = timers.after(Math.min(Math.max(0, one.timeoutMs) + LATE_MS, LONGEST_MS), () => {
+        if (write.state === "waiting") write.state = "timed out";
+        resolve(timedOut(one, `not completed within ${one.timeoutMs} ms`));
+      });
+      void this.#resultOf(write).then((result) => {
+        timer.cancel();
+        resolve(result);
+      });
+    });
+  }
+
+  async #resultOf(write: Write): Promise<ProduceResult> {
+    const { leader, produce } = this.#options;
+    const { one } = write;
+    const result = await produce({ admit: (batch) => this.#admit(write, batch), ...one });
+    this.writes.end(write.keys, leader.log.logEndOffset);
+    if (result.error !== undefined) return result;
+    if (write.state === "appended" || result.baseOffset === NONE)
+      return { duplicates: write.duplicates, ...result };
+    try {
+      return { duplicates: await this.#duplicatesAt(result.baseOffset), ...result };
+    } catch {
+      return timedOut(one, "appended earlier, but the batch cannot be read now");
+    }
+  }
+
+  /** No other client's batch is appended between this call and the append of its result. */
+  async #admit(write: Write, batch: Batch): Promise<Admitted> {
+    const { barrier, image, leader, topicConfig } = this.#options;
+    const { acks, caller, timeoutMs, writeRefusal } = write.one;
+    const deadlineMs = write.arrivedMs + (acks === 0 ? UNACKNOWLEDGED_WAIT_MS : timeoutMs);
+    const stored = this.#stored;
+    checkAwaited(write);
+    await stored.waitForIndex(write.arrivedMs);
+    const now = this.#options.now();
+    const admission = new Admission(this.#ports, {
+      replica: leader.name,
+      firstSerial: leader.log.logEndOffset,
+      barrier,
+      caller,
+      image,
+      now,
+      topicConfig,
+      writeRefusal,
+    });
+    const candidates = await admission.read(batch);
+    const lookups = lookupsOf(candidates, this.#options.now().latestMs);
+    await stored.waitForClaims([...lookups.timings.keys()], deadlineMs);
+    write.keys = candidates.filter(({ isNamed }) => isNamed).map(({ key }) => key);
+    for (const key of write.keys) this.writes.begin(key);
+    const decision = new BatchDecision({
+      now,
+      timings: await stored.timings(lookups.timings, deadlineMs),
+      holders: await stored.holders(lookups.holders, deadlineMs),
+      nextRun: (timing, afterMs) => admission.nextRun(timing, afterMs),
+    });
+    const rewritten = await admission.rewrite(batch, decision.changes(candidates));
+    checkAwaited(write);
+    write.duplicates = decision.duplicates;
+    return {
+      batch: rewritten,
+      // A duplicate follows its original in the log, so its commit is the original's too.
+      mustCommit: lookups.holders.size > 0,
+      onAppended: () => {
+        write.state = "appended";
+        stored.onAppended(decision.holders);
+        if (lookups.holders.size + decision.duplicates.length === 0) return;
+        this.#ports.meter.count(
+          "ottla_deduplication_duplicates_total",
+          {},
+          decision.duplicates.length,
+        );
+      },
+    };
+  }
+
+  /** A retried batch gets the answer of its first attempt, whichever ids have expired since. */
+  async #duplicatesAt(baseOffset: Offset): Promise<number[]> {
+    const { highWatermark, log } = this.#options.leader;
+    const [batch] = await log.read(baseOffset, { maxBytes: 1, upTo: highWatermark });
+    if (batch === undefined || batch.header.baseOffset > baseOffset) return [];
+    return decodeRecords(batch.header, await openBatch(batch, this.#ports.codecs))
+      .filter(({ key }) => key !== null && (isDuplicateKey(text(key)) || isReceiptKey(text(key))))
+      .map(({ offset }) => offset - baseOffset);
+  }
+}
+
+/** A client without idempotence would otherwise get both this batch and its retry. */
+function checkAwaited({ state }: Write): void {
+  if (state === "timed out") throw new OttlaError("REQUEST_TIMED_OUT", "the batch has timed out");
+}
+
+function timedOut({ partition, topic }: ProduceOne, why: string): ProduceResult {
+  const error = { code: "REQUEST_TIMED_OUT", message: `${topic}-${partition}: ${why}` } as const;
+  return {
+    error,
+    baseOffset: NONE,
+    logAppendTimeMs: NONE,
+    logStartOffset: NONE,
+    leader: undefined,
+  };
+}

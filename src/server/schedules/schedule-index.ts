@@ -1,0 +1,335 @@
+/**
+ * The index of one replica of `__scheduled`. It is derived from the committed log, so it can be
+ * deleted at any time. Followers keep one too, so that a new leader can deliver at once.
+ */
+
+import { text, utf8 } from "../../core/base/bytes.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { NONE, type Offset } from "../../core/model/ids.ts";
+import type { DuePlace } from "../../core/model/schedules.ts";
+import { type Batch, isControl, isTransactional, lastOffset } from "../../core/record/batch.ts";
+import { type Marker, readMarker } from "../../core/record/markers.ts";
+import { decodeRecords } from "../../core/record/records.ts";
+import {
+  dueKey,
+  type Entry,
+  IndexDraft,
+  LAST_PLACE,
+  type LoggedChange,
+  needsEntry,
+  POSITION_KEY,
+  type Position,
+  placeOfKey,
+  stagedKey,
+  unpackChange,
+} from "../../core/schedule/index-draft.ts";
+import { type Packed, type Timing, unpack } from "../../core/schedule/records.ts";
+import { type Holder, isExpiryLane } from "../../core/schedule/reservations.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { PartitionLog } from "../storage/log-api.ts";
+import { openBatch } from "../storage/open-batch.ts";
+import { IndexStore } from "./index-store.ts";
+
+export interface IndexedRecord extends DuePlace {
+  readonly key: string;
+  readonly timing: Timing;
+  readonly content: Uint8Array;
+}
+
+export interface IndexOptions {
+  readonly path: string;
+  readonly log: PartitionLog;
+  /** The index is unusable, and its owner must close it. */
+  readonly onFailure: (error: OttlaError) => void;
+}
+
+const START: Position = { offset: 0, epoch: NONE, holds: 0 };
+const PAGE_BYTES = 256 * 1024;
+const WRITE_BUFFER_BYTES = 8 * 1024 * 1024;
+
+export class ScheduleIndex {
+  /** Called after a write, with the earliest new place of each lane. */
+  onAdded: (added: ReadonlyMap<string, DuePlace>) => void = () => undefined;
+  /** The same for each expiry lane, which `onAdded` and `counts` leave out. */
+  onExpiring: (lane: string, place: DuePlace) => void = () => undefined;
+  readonly #ports: Ports;
+  readonly #options: IndexOptions;
+  readonly #counts = new Map<string, number>();
+  readonly #expiringCounts = new Map<string, number>();
+  readonly #waiters = new Set<() => void>();
+  readonly #opening: Promise<void>;
+  #store: IndexStore | undefined;
+  #position = START;
+  #committedOffset: Offset = 0;
+  #isOpen = false;
+  #isReading = false;
+  #isDamaged = false;
+  #closed = false;
+
+  constructor(ports: Ports, options: IndexOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#opening = this.#open().catch((thrown: unknown) => this.#onStoreFailure(thrown));
+  }
+
+  /** Every record below this offset is in the index. -1 until it is open. */
+  get offset(): Offset {
+    return this.#isOpen ? this.#position.offset : NONE;
+  }
+
+  /** Whether an open transaction changes any id. */
+  get hasHolds(): boolean {
+    return this.#position.holds > 0;
+  }
+
+  /** The number of pending records of each lane that has some. */
+  get counts(): ReadonlyMap<string, number> {
+    return this.#counts;
+  }
+
+  /** The number of reservations in each expiry lane that has some. */
+  get expiringCounts(): ReadonlyMap<string, number> {
+    return this.#expiringCounts;
+  }
+
+  /** Reads the log up to `highWatermark`, in the background. */
+  follow(highWatermark: Offset): void {
+    this.#committedOffset = Math.max(this.#committedOffset, highWatermark);
+    if (!this.#isOpen || this.#isReading || this.#closed) return;
+    this.#isReading = true;
+    this.#read().catch((thrown: unknown) => this.#fail(thrown));
+  }
+
+  /** Resolves false at the timeout, or if the index is closed. */
+  reach(offset: Offset, timeoutMs: number): Promise<boolean> {
+    const hasReached = (): boolean => this.#isOpen && this.offset >= offset && !this.#closed;
+    if (hasReached() || this.#closed) return Promise.resolve(hasReached());
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#waiters.delete(look);
+        resolve(hasReached());
+      };
+      const look = (): void => {
+        if (hasReached() || this.#closed) end();
+      };
+      const timer = this.#ports.timers.after(timeoutMs, end);
+      this.#waiters.add(look);
+    });
+  }
+
+  async get<Head>(key: string): Promise<Packed<Head> | undefined> {
+    const value = await this.#opened.get(key);
+    return value && unpack<Head>(value);
+  }
+
+  /** The entries that the ids have, by key. */
+  entries(keys: readonly string[]): Promise<Map<string, Entry>> {
+    return this.heads<Entry>(keys);
+  }
+
+  /** Like `get`, in one read for all keys. */
+  async heads<Head>(keys: readonly string[]): Promise<Map<string, Head>> {
+    const heads = new Map<string, Head>();
+    if (keys.length === 0) return heads;
+    for (const [at, value] of (await this.#opened.getMany(keys)).entries()) {
+      if (value !== undefined) heads.set(keys[at] as string, unpack<Head>(value).head);
+    }
+    return heads;
+  }
+
+  /** The timing of the id's pending record. */
+  async timing(key: string): Promise<Timing | undefined> {
+    // A transaction's marker may replace the record between the two reads.
+    for (let missed: Offset = NONE; ; ) {
+      const { offset = NONE, pending } = (await this.get<Entry>(key))?.head ?? {};
+      if (pending === undefined || offset === missed) return undefined;
+      const value = await this.#opened.get(dueKey(pending.lane, { dueMs: pending.dueMs, offset }));
+      if (value !== undefined) return unpack<Timing>(unpackChange(value)[1] as Uint8Array).head;
+      missed = offset;
+    }
+  }
+
+  /** Visits a lane's records in the order of delivery, until `visit` returns false. */
+  scan(lane: string, from: DuePlace, visit: (record: IndexedRecord) => boolean): Promise<void> {
+    const range = { gte: dueKey(lane, from), lt: dueKey(lane, LAST_PLACE) };
+    return this.#opened.scan(range, (entry) => {
+      const [key, value] = unpackChange(entry.value);
+      const { body, head } = unpack<Timing>(value as Uint8Array);
+      return visit({ key, timing: head, content: body, ...placeOfKey(entry.key) });
+    });
+  }
+
+  /** The lanes that have a claim in the log. */
+  async claimedLanes(): Promise<string[]> {
+    const lanes: string[] = [];
+    await this.#opened.scan({ gte: utf8("c"), lt: utf8("d") }, ({ key }) => {
+      lanes.push(text(key).slice(1));
+      return true;
+    });
+    return lanes;
+  }
+
+  /** Never rejects. A damaged index is deleted. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    for (const look of [...this.#waiters]) look();
+    await this.#opening;
+    await this.#store?.close().catch(() => undefined);
+    if (this.#isDamaged) await this.#ports.files.remove(this.#options.path).catch(() => undefined);
+  }
+
+  get #opened(): IndexStore {
+    if (this.#store === undefined) throw new OttlaError("CLOSED", "the index is not open");
+    return this.#store;
+  }
+
+  async #open(): Promise<void> {
+    const { files, logger } = this.#ports;
+    const { path } = this.#options;
+    await files.makeDirectory(path);
+    const hasLostWrites = await this.#openStore();
+    const stored = await this.#opened.get(POSITION_KEY);
+    const position = stored && unpack<Position>(stored).head;
+    if (position !== undefined && !hasLostWrites && this.#continues(position)) {
+      this.#position = position;
+      await this.#opened.scan({ gte: utf8("n"), lt: utf8("o") }, ({ key, value }) => {
+        const lane = text(key).slice(1);
+        this.#countsOf(lane).set(lane, unpack<[number]>(value).head[0]);
+        return true;
+      });
+    } else if (position !== undefined || hasLostWrites) {
+      logger.info("rebuilding the index of scheduled records from the log", { path });
+      await this.#opened.close();
+      this.#store = undefined;
+      await files.remove(path);
+      await files.makeDirectory(path);
+      await this.#openStore();
+    }
+    this.#isOpen = true;
+    for (const look of [...this.#waiters]) look();
+    this.follow(this.#committedOffset);
+  }
+
+  async #openStore(): Promise<boolean> {
+    const { codecs, stores } = this.#ports;
+    const store = await stores.open(this.#options.path, { writeBufferBytes: WRITE_BUFFER_BYTES });
+    this.#store = new IndexStore(store, codecs.crc32c, (thrown) => this.#onStoreFailure(thrown));
+    return store.hasLostWrites === true;
+  }
+
+  /** The log may have been replaced, or have lost tombstones to compaction, while the index was closed. */
+  #continues({ epoch, offset }: Position): boolean {
+    const { compaction, epochs, logEndOffset } = this.#options.log;
+    if (offset < compaction.cleanedOffset || offset > logEndOffset) return false;
+    return offset === 0 || epochs.epochAt(offset - 1) === epoch;
+  }
+
+  async #read(): Promise<void> {
+    const { codecs, turns } = this.#ports;
+    const { log } = this.#options;
+    while (!this.#closed && this.#position.offset < this.#committedOffset) {
+      const from = Math.max(this.#position.offset, log.logStartOffset);
+      const batches = await log.read(from, { maxBytes: PAGE_BYTES, upTo: this.#committedOffset });
+      if (batches.length === 0) break;
+      let changes: LoggedChange[] = [];
+      let last: Batch | undefined;
+      for (const batch of batches) {
+        const { header } = batch;
+        const marker = readMarker(batch);
+        if (marker !== undefined) {
+          if (last !== undefined) await this.#write(changes, undefined, last);
+          changes = [];
+          await this.#endTransaction(marker);
+        } else if (!isControl(header) && header.recordsCount > 0) {
+          const producerId = isTransactional(header) ? header.producerId : NONE;
+          for (const { key, offset, value } of decodeRecords(
+            header,
+            await openBatch(batch, codecs),
+          )) {
+            if (key === null || offset < from) continue;
+            changes.push({ change: [text(key), value], offset, producerId });
+          }
+        }
+        last = batch;
+      }
+      await this.#write(changes, undefined, last);
+      if (turns.isSpent) await turns.next("large");
+    }
+    this.#isReading = false;
+  }
+
+  /** A large transaction takes several writes. After a crash, its marker is read again for the rest. */
+  async #endTransaction({ committed, producerId }: Marker): Promise<void> {
+    for (let from = 0, isFull = true; isFull; ) {
+      const staged: LoggedChange[] = [];
+      let bytes = 0;
+      const range = {
+        gte: stagedKey(producerId, from),
+        lt: stagedKey(producerId, Number.MAX_SAFE_INTEGER),
+      };
+      await this.#opened.scan(range, ({ key, value }) => {
+        const { offset } = placeOfKey(key);
+        staged.push({ change: unpackChange(value), offset, producerId });
+        from = offset + 1;
+        bytes += value.length;
+        return bytes < PAGE_BYTES;
+      });
+      isFull = bytes >= PAGE_BYTES;
+      if (staged.length > 0) await this.#write(staged, committed, undefined);
+    }
+  }
+
+  /** With `committed`, the changes are staged ones. The position moves past `last`. */
+  async #write(
+    changes: readonly LoggedChange[],
+    committed: boolean | undefined,
+    last: Batch | undefined,
+  ): Promise<void> {
+    const keys = new Set(
+      changes.filter(({ change }) => needsEntry(change)).map(({ change }) => change[0]),
+    );
+    const entries = await this.entries([...keys]);
+    const counts = { get: (lane: string) => this.#countsOf(lane).get(lane) };
+    const draft = new IndexDraft(entries, counts, this.#position.holds);
+    for (const change of changes) {
+      if (committed === undefined) draft.add(change);
+      else draft.endStaged(change, committed);
+    }
+    const position = {
+      offset: last === undefined ? this.#position.offset : lastOffset(last.header) + 1,
+      epoch: last?.header.leaderEpoch ?? this.#position.epoch,
+      holds: draft.holds,
+    };
+    const holders = await this.heads<Holder>(draft.holderKeys);
+    await this.#opened.write(draft.writes(position, holders));
+    this.#position = position;
+    for (const [lane, count] of draft.counts) {
+      if (count > 0) this.#countsOf(lane).set(lane, count);
+      else this.#countsOf(lane).delete(lane);
+    }
+    if (this.#closed) return;
+    for (const [lane, place] of draft.added) {
+      if (!isExpiryLane(lane)) continue;
+      draft.added.delete(lane);
+      this.onExpiring(lane, place);
+    }
+    this.onAdded(draft.added);
+    for (const look of [...this.#waiters]) look();
+  }
+
+  #countsOf(lane: string): Map<string, number> {
+    return isExpiryLane(lane) ? this.#expiringCounts : this.#counts;
+  }
+
+  #onStoreFailure(thrown: unknown): void {
+    const { code } = toOttlaError(thrown);
+    if (code !== "DISK_FULL" && code !== "DIRECTORY_LOCKED" && code !== "CLOSED")
+      this.#isDamaged = true;
+    this.#fail(thrown);
+  }
+
+  #fail(thrown: unknown): void {
+    if (!this.#closed) this.#options.onFailure(toOttlaError(thrown));
+  }
+}

@@ -1,0 +1,190 @@
+/** Runs the lanes of one partition of `__scheduled`, for one leadership and one opening of its index. */
+
+import { OttlaError } from "../../core/model/errors.ts";
+import type { BrokerId, Offset } from "../../core/model/ids.ts";
+import type { DuePlace } from "../../core/model/schedules.ts";
+import { readBatchHeader } from "../../core/record/batch.ts";
+import { BatchBuilder } from "../../core/record/records.ts";
+import { type Entry, FIRST_PLACE } from "../../core/schedule/index-draft.ts";
+import type { RecentWrites } from "../../core/schedule/recent-writes.ts";
+import { type Change, recordKey } from "../../core/schedule/records.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { Semaphore } from "../concurrency/semaphore.ts";
+import type { LeaderReplica } from "../replication/leader-replica.ts";
+import type { LeaderListener } from "../replication/readable-replica.ts";
+import { type BrokerServices, Lane, type LaneHost } from "./lane.ts";
+import { listPending } from "./listing.ts";
+import type { CancelSchedule, ListSchedules, ScheduleList } from "./schedule-api.ts";
+import type { ScheduleIndex } from "./schedule-index.ts";
+
+export interface SchedulerOptions {
+  readonly leader: LeaderReplica;
+  readonly index: ScheduleIndex;
+  readonly writes: RecentWrites;
+  readonly broker: BrokerServices;
+}
+
+const NO_PRODUCER = { codec: "none", producerId: -1, producerEpoch: -1, baseSequence: -1 } as const;
+/** Batches in flight to one broker. Each broker has its own, so a frozen one holds up no other. */
+const SENDS_PER_BROKER_COUNT = 8;
+const WAIT_MS = 5_000;
+
+export class Scheduler implements LaneHost, LeaderListener {
+  readonly leader: LeaderReplica;
+  readonly index: ScheduleIndex;
+  readonly writes: RecentWrites;
+  readonly broker: BrokerServices;
+  readonly #ports: Ports;
+  readonly #lanes = new Map<string, Lane>();
+  readonly #sends = new Map<BrokerId, Semaphore>();
+  readonly #startedMs: number;
+  #isLoaded = false;
+  #closed = false;
+
+  constructor(ports: Ports, { broker, index, leader, writes }: SchedulerOptions) {
+    this.#ports = ports;
+    this.leader = leader;
+    this.index = index;
+    this.writes = writes;
+    this.broker = broker;
+    this.#startedMs = ports.clock.monotonicMs();
+    leader.addReader(this);
+    this.onWatermark();
+    // An index that fails reports that itself, and its owner closes this scheduler.
+    this.#load(leader.log.logEndOffset).catch(() => undefined);
+  }
+
+  get closed(): boolean {
+    return this.#closed || this.leader.closed;
+  }
+
+  /** How long this leader has been waiting for its index, or 0. */
+  get loadingMs(): number {
+    return this.#isLoaded ? 0 : this.#ports.clock.monotonicMs() - this.#startedMs;
+  }
+
+  lane(name: string): Lane | undefined {
+    return this.#lanes.get(name);
+  }
+
+  lanes(): Iterable<Lane> {
+    return this.#lanes.values();
+  }
+
+  onWatermark(): void {
+    this.index.follow(this.leader.highWatermark);
+  }
+
+  onLeaderGone(): void {
+    this.close();
+  }
+
+  onMetadata(): void {
+    for (const lane of this.#lanes.values()) lane.onMetadata();
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.leader.removeReader(this);
+    for (const lane of this.#lanes.values()) lane.close();
+    this.#lanes.clear();
+  }
+
+  /** Appends the changes as one batch, and returns the offset after it. */
+  append(changes: readonly Change[]): Offset {
+    if (this.closed) throw this.#gone();
+    const { clock, codecs } = this.#ports;
+    const builder = new BatchBuilder(
+      changes.reduce((sum, [key, value]) => sum + 16 + key.length + (value?.length ?? 0), 64),
+    );
+    const nowMs = Math.floor(clock.wallMs());
+    for (const [key, value] of changes) builder.appendFields(nowMs, key, value, []);
+    const bytes = builder.seal({ crc32c: codecs.crc32c, ...NO_PRODUCER });
+    this.leader.append({ bytes, header: readBatchHeader(bytes) });
+    return this.leader.log.logEndOffset;
+  }
+
+  /** An appended batch is either committed or lost with the leadership, so only that ends the wait. */
+  async committed(endOffset: Offset): Promise<void> {
+    while (!this.closed && this.leader.highWatermark < endOffset) {
+      const deadlineMs = this.#ports.clock.monotonicMs() + WAIT_MS;
+      await new Promise((settle) => this.leader.wait(-1, { endOffset, deadlineMs, settle }));
+    }
+    if (this.closed) throw this.#gone();
+  }
+
+  async indexed(endOffset: Offset): Promise<void> {
+    while (!this.closed && !(await this.index.reach(endOffset, WAIT_MS)));
+    if (this.closed) throw this.#gone();
+  }
+
+  inTurn<Result>(target: BrokerId, work: () => Promise<Result>): Promise<Result> {
+    const sends = this.#sends.get(target) ?? new Semaphore(SENDS_PER_BROKER_COUNT);
+    this.#sends.set(target, sends);
+    return sends.run(work);
+  }
+
+  remove(lane: string): void {
+    this.#lanes.delete(lane);
+  }
+
+  async list(request: ListSchedules): Promise<ScheduleList> {
+    await this.#current(this.leader.highWatermark);
+    return await listPending(this, request);
+  }
+
+  async cancel({ id, topic }: CancelSchedule): Promise<boolean> {
+    const key = recordKey(topic, id);
+    const { leader, writes } = this;
+    // From here on no lane claims the record, and every earlier claim is in the log.
+    writes.begin(key);
+    try {
+      await this.#current(leader.log.logEndOffset);
+      const entry = (await this.index.get<Entry>(key))?.head;
+      // Even without a pending record: a deposed leader must not answer for its successor.
+      await this.#current(this.append([[key, null]]));
+      return entry?.pending !== undefined;
+    } finally {
+      writes.end([key], leader.log.logEndOffset);
+    }
+  }
+
+  /** Everything that earlier leaders appended must be in the index before a lane runs. */
+  async #load(endOffset: Offset): Promise<void> {
+    await this.indexed(endOffset);
+    const claimed = new Set(await this.index.claimedLanes());
+    if (this.closed) return;
+    this.#isLoaded = true;
+    this.index.onAdded = (added) => {
+      for (const [lane, place] of added) this.#wake(lane, place, false);
+    };
+    for (const lane of new Set([...claimed, ...this.index.counts.keys()])) {
+      this.#wake(lane, FIRST_PLACE, claimed.has(lane));
+    }
+  }
+
+  #wake(name: string, place: DuePlace, hasClaim: boolean): void {
+    if (this.closed) return;
+    const lane = this.#lanes.get(name) ?? new Lane(this.#ports, this, name, hasClaim);
+    this.#lanes.set(name, lane);
+    lane.onAdded(place);
+  }
+
+  async #current(offset: Offset): Promise<void> {
+    const hasReached = await this.index.reach(offset, WAIT_MS);
+    if (this.closed) throw this.#gone();
+    if (hasReached && this.#isLoaded) return;
+    const { partition, topic } = this.leader.name;
+    const why = this.leader.underMinIsr ? "has too few in-sync replicas" : "is loading its index";
+    throw new OttlaError("LEADER_NOT_AVAILABLE", `${topic}-${partition} ${why}`);
+  }
+
+  #gone(): OttlaError {
+    const { partition, topic } = this.leader.name;
+    return new OttlaError(
+      "NOT_LEADER_OR_FOLLOWER",
+      `the leader of ${topic}-${partition} has changed`,
+    );
+  }
+}

@@ -286,6 +286,9 @@ export class KafkaMember {
   async #place(added: readonly TopicPartition[]): Promise<void> {
     // Given up and got back is another ownership: others may have gone on meanwhile.
     const isLeft = (each: TopicPartition): boolean => this.#owned.includes(each);
+    // Java's commitSync ends before the next rebalance. A KIP-848 group accepts a late commit for a
+    // partition that stayed with its member, so fetching first would read committed records again.
+    await this.#commits;
     for (let left = added; left.length > 0 && !this.#leaving; left = left.filter(isLeft)) {
       try {
         const committed = await this.#coordinator.committed(left);

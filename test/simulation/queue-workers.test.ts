@@ -274,7 +274,7 @@ test("a worker names a block that cost its locks, and runs fewer jobs at once", 
     worker.freeze(48_000);
     await sim.runFor(56_000);
     expect(startsCount).toBe(10);
-    expect(queue?.status().warnings.join()).toMatch(/blocked .* limited to 2 .* worker threads/);
+    expect(queue?.status().warnings.join()).toMatch(/blocked .* limited to 2; .* worker threads/);
   });
 });
 
@@ -347,29 +347,62 @@ test.each([
   });
 });
 
+test.each([
+  [undefined, []],
+  [1_000, [1, 1]],
+])("close with timeout %s costs jobs beside a loop no attempt", async (timeoutMs, repeats) => {
+  await simulate(small, async (sim) => {
+    const { queue, stalls } = await workerOf(sim, 2);
+    void (async () => {
+      for await (const { ack } of queue) void sim.runFor(40_000).then(() => void ack());
+    })();
+    await sim.until(() => queue.status().runningJobs === 2);
+    await queue.close({ timeoutMs });
+    expect(/waits for its running jobs/.test(stalls.join())).toBe(timeoutMs === undefined);
+    const { queue: next } = await workerOf(sim, 1);
+    const counts: number[] = [];
+    for await (const { deliveryCount, offset } of next) {
+      if (offset === 2) break;
+      counts.push(deliveryCount);
+    }
+    expect(counts).toEqual(repeats);
+  });
+});
+
+/** Three handlers await one call of `shutdown`. */
+function runSharing(queue: QueueConsumer, sim: Simulation, shutdown: () => Promise<void>) {
+  let closing: Promise<void> | undefined;
+  const eachMessage = async ({ offset }: { offset: number }) => {
+    await sim.until(() =>
+      offset === 0 ? queue.status().runningJobs === 3 : closing !== undefined,
+    );
+    closing ??= shutdown();
+    await closing;
+  };
+  return queue.run({ concurrency: 3, eachMessage });
+}
+
 test.each(
   Object.entries({
     "a loop awaits it": async (queue: QueueConsumer) => {
       for await (const _ of queue) await queue.close();
     },
-    "a loop has moved past its message": async (queue: QueueConsumer) => {
-      for await (const _ of queue) void queue.close();
+    "a loop has left its message behind": async (queue: QueueConsumer) => {
+      for await (const _ of queue) {
+        void queue.close();
+        break;
+      }
       await queue.close().finally(() => undefined);
     },
-    "handlers share its promise": (queue: QueueConsumer) => {
-      let closing: Promise<void> | undefined;
-      const eachMessage = async () => {
-        await new Promise((resolve) => setTimeout(resolve, 1_000));
-        closing ??= queue.close();
-        await closing;
-      };
-      return queue.run({ concurrency: 3, eachMessage });
-    },
+    "handlers share its promise": (queue: QueueConsumer, sim: Simulation) =>
+      runSharing(queue, sim, () => queue.close()),
+    "handlers share a promise around it": (queue: QueueConsumer, sim: Simulation) =>
+      runSharing(queue, sim, async () => void (await queue.close())),
   }),
 )("close ends after 30 s if %s", async (_, work) => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 3);
-    expect(await Promise.race([work(queue).then(() => true), sim.runFor(40_000)])).toBe(true);
+    expect(await Promise.race([work(queue, sim).then(() => true), sim.runFor(40_000)])).toBe(true);
   });
 });
 

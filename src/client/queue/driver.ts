@@ -188,11 +188,11 @@ export class QueueDriver<Key, Value> {
    * Releases the messages that the application has not settled. One that a finished loop has left
    * behind may have made it throw, so its delivery counts.
    */
-  releaseAll(areInterrupted: boolean): void {
+  releaseAll(isInterrupted: (record: HeldRecord) => boolean): void {
     const { locks } = this.core;
     const error = closedError("queue consumer");
     for (const record of locks.open()) {
-      if (areInterrupted || record.state === "waiting") locks.handBack(record, error);
+      if (isInterrupted(record) || record.state === "waiting") locks.handBack(record, error);
       else locks.giveUp(record, error);
     }
     this.#touch();

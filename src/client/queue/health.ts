@@ -137,7 +137,7 @@ export class QueueHealth {
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
     if (stopping.aborted && jobs.length > 0) {
       findings.push({
-        text: "the queue consumer is stopping, and waits for its running jobs; close({ timeoutMs }) limits the wait",
+        text: "the queue consumer is stopping, and waits for its running jobs; close({ timeoutMs }) limits the wait, and a job must not await close()",
         isProblem: false,
       });
     }
@@ -173,6 +173,6 @@ export class QueueHealth {
 }
 
 function blockText({ blockedMs, jobsCount }: BlockLimit): string {
-  const limit = jobsCount === Infinity ? "" : `, so concurrency is limited to ${jobsCount} for now`;
+  const limit = jobsCount === Infinity ? "" : `, so concurrency is limited to ${jobsCount}`;
   return `jobs lost their locks while the event loop was blocked for ${Math.round(blockedMs)} ms${limit}; move blocking work to worker threads, lower concurrency, or raise lockDurationMs`;
 }

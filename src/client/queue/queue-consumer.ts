@@ -32,8 +32,8 @@ export type QueueEvents = Omit<ConsumerEvents, "commit">;
 export interface QueueCloseOptions {
   /**
    * How long to wait for messages in progress, in ms. Then they are released, and other workers run
-   * them again. Default: 30 minutes (or `maxProcessingMs`, if set) for the message of a handler or of
-   * the body of a `for await` loop, and 30 s for any other.
+   * them again. Default: 30 minutes (or `maxProcessingMs`, if set) for the messages of a handler or of
+   * a `for await` loop, and 30 s for any other.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -78,6 +78,8 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #health: QueueHealth;
   readonly #runs = new Set<Promise<unknown>>();
   readonly #loops = new Set<Loop>();
+  /** Records that were unsettled when their loop asked for the next. Their jobs run beside the loop. */
+  readonly #passed = new WeakSet<HeldRecord>();
   /** Aborts at the timeout of `close`. */
   readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
@@ -160,7 +162,10 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       next: async () => {
         if (isDone) return done;
         end ??= this.#begin(iterator, signal);
-        if (loop.places.length > 0) this.#loops.add(loop);
+        if (loop.places.length > 0) {
+          this.#loops.add(loop);
+          if (loop.record?.state === "begun") this.#passed.add(loop.record);
+        }
         loop.record = undefined;
         const taken = signal?.aborted === true ? undefined : await this.#driver.take(iterator);
         loop.record = taken?.delivery.record;
@@ -229,13 +234,20 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   /** If the awaiter is a job, `close` waits only for the other jobs. */
   async #awaitClose(closing: Promise<void>): Promise<void> {
     const { timers } = this.#cluster.environment;
+    // A stack trace shows the awaiters only after an `await`.
+    await Promise.resolve();
+    const wasAwaitedByJob = this.#isAwaitedByJob();
     await waitAtMost(closing, CLOSE_MS.other, timers);
-    if (!this.#closed.signal.aborted && this.#isAwaitedByJob()) {
+    if (this.#closed.signal.aborted) return closing;
+    if (this.#isAwaitedByJob()) {
       this.#closersCount++;
       const jobsCount = (): number => this.#health.running.size + this.#busyLoops().length;
       while (jobsCount() > this.#closersCount && !this.#closed.signal.aborted) {
         await timers.sleep(JOBS_CHECK_MS);
       }
+      this.#overdue.abort();
+    } else if (wasAwaitedByJob) {
+      // Others have joined the job at a promise of the application's own, where they cannot be counted.
       this.#overdue.abort();
     }
     await closing;
@@ -254,7 +266,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   /** Waits for the messages in progress. If `close` has a timeout, only `#overdue` limits that. */
-  async #drain(hasTimeout: boolean): Promise<void> {
+  async #drain(isRead: boolean, hasTimeout: boolean): Promise<void> {
     const driver = this.#driver;
     const waitWhile = (isBusy: () => boolean, defaultMs: number): Promise<void> => {
       const finished = async (): Promise<void> => {
@@ -266,12 +278,13 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     };
     const { maxProcessingMs } = this.#options;
     const jobMs = Number.isFinite(maxProcessingMs) ? maxProcessingMs : CLOSE_MS.job;
-    // Without a run or a loop, nothing is left to settle the messages that have begun.
-    const isRead = driver.readersCount > 0;
-    const hasBegun = (): boolean => driver.core.locks.open().some(({ state }) => state === "begun");
+    const begun = (): HeldRecord[] =>
+      isRead ? driver.core.locks.open().filter(({ state }) => state === "begun") : [];
+    const hasJobs = (): boolean =>
+      this.#busyLoops().length > 0 || begun().some((record) => this.#passed.has(record));
     await Promise.all([
-      waitWhile(() => this.#busyLoops().length > 0, jobMs),
-      waitWhile(() => isRead && hasBegun(), CLOSE_MS.other),
+      waitWhile(hasJobs, jobMs),
+      waitWhile(() => begun().length > 0, CLOSE_MS.other),
     ]);
   }
 
@@ -280,9 +293,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const { timers } = this.#cluster.environment;
     driver.stop();
     const left = driver.membership.leave();
-    await this.#drain(timeoutMs !== undefined);
+    // Without a run or a loop, nothing is left to settle the messages that have begun.
+    const isRead = driver.readersCount > 0;
+    await this.#drain(isRead, timeoutMs !== undefined);
     this.#health.stop();
-    driver.releaseAll(driver.readersCount > 0);
+    driver.releaseAll((record) => driver.readersCount > 0 || (isRead && this.#passed.has(record)));
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };
@@ -306,7 +321,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       forget?.();
       this.#driver.cancel(owner);
       remove();
-      if (this.#driver.readersCount === 0) this.#health.stop();
+      if (this.#driver.readersCount === 0 && this.#closing === undefined) this.#health.stop();
     };
   }
 

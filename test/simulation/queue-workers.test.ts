@@ -1,6 +1,13 @@
 /** Long, hung and blocking handlers of a queue consumer, and what it reports, on virtual time. */
 import { expect, test } from "vitest";
-import { Admin, OttlaError, Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
+import {
+  Admin,
+  OttlaError,
+  Producer,
+  QueueAdmin,
+  QueueConsumer,
+  type QueueMessage,
+} from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
 
 const topic = "jobs";
@@ -359,15 +366,85 @@ test.each([
     await sim.until(() => queue.status().runningJobs === 2);
     await queue.close({ timeoutMs });
     expect(/waits for its running jobs/.test(stalls.join())).toBe(timeoutMs === undefined);
-    const { queue: next } = await workerOf(sim, 1);
-    const counts: number[] = [];
-    for await (const { deliveryCount, offset } of next) {
-      if (offset === 2) break;
-      counts.push(deliveryCount);
-    }
-    expect(counts).toEqual(repeats);
+    expect(await repeatsOfTwo(sim)).toEqual(repeats);
   });
 });
+
+/** The delivery counts with which the next worker gets the first two jobs. */
+async function repeatsOfTwo(sim: Simulation): Promise<number[]> {
+  const { queue } = await workerOf(sim, 1);
+  const counts: number[] = [];
+  for await (const { deliveryCount, offset } of queue) {
+    if (offset === 2) break;
+    counts.push(deliveryCount);
+  }
+  return counts;
+}
+
+type Pool = (queue: QueueConsumer, job: (message: QueueMessage) => Promise<void>) => Promise<void>;
+
+const pools = {
+  "calls next concurrently": async (queue, job) => {
+    const iterator = queue[Symbol.asyncIterator]();
+    for (const { value } of await Promise.all([iterator.next(), iterator.next()])) void job(value);
+    void iterator.next();
+  },
+  "calls next by hand": async (queue, job) => {
+    const iterator = queue.messages();
+    void job((await iterator.next()).value);
+    void job((await iterator.next()).value);
+    void iterator.next();
+  },
+  "is ended by its signal": async (queue, job) => {
+    const stop = new AbortController();
+    const loop = async () => {
+      for await (const message of queue.messages({ signal: stop.signal })) {
+        void job(message);
+        if (message.offset === 1) stop.abort();
+      }
+    };
+    await expect(loop()).rejects.toMatchObject({ code: "ABORTED" });
+  },
+  "breaks during close": async (queue, job) => {
+    for await (const message of queue) {
+      void job(message);
+      if (message.offset === 0) continue;
+      void queue.close();
+      break;
+    }
+  },
+  "awaits close in its body": async (queue, job) => {
+    for await (const message of queue) {
+      if (message.offset === 0) void job(message);
+      else await queue.close();
+    }
+  },
+  "was left before close": async (queue) => {
+    for await (const { offset } of queue) if (offset === 1) break;
+  },
+} satisfies Record<string, Pool>;
+
+test.each([
+  ["calls next concurrently", [40_000, 35_000], []],
+  ["calls next by hand", [5_000, 40_000], [1]],
+  ["is ended by its signal", [5_000, 40_000], [1]],
+  ["breaks during close", [35_000, 40_000], []],
+  ["awaits close in its body", [40_000], [1]],
+  ["was left before close", [], [2, 2]],
+] as const)(
+  "close of a pool that %s, with jobs of %j ms, repeats %j",
+  async (name, jobsMs, repeats) => {
+    await simulate(small, async (sim) => {
+      const { queue, stalls } = await workerOf(sim, 2);
+      await pools[name](queue, ({ ack, offset }) =>
+        sim.runFor(jobsMs[offset]!).then(() => void ack()),
+      );
+      await queue.close();
+      expect(await repeatsOfTwo(sim)).toEqual(repeats);
+      expect(/must settle every message/.test(stalls.join())).toBe(jobsMs.length > 0);
+    });
+  },
+);
 
 /** Three handlers await one call of `shutdown`. */
 function runSharing(queue: QueueConsumer, sim: Simulation, shutdown: () => Promise<void>) {

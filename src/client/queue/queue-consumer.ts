@@ -33,7 +33,7 @@ export interface QueueCloseOptions {
   /**
    * How long to wait for messages in progress, in ms. Then they are released, and other workers run
    * them again. Default: 30 minutes (or `maxProcessingMs`, if set) for the messages of a handler or of
-   * a `for await` loop, and 30 s for any other.
+   * a `for await` loop that is active at the call, and 30 s for any other.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -43,6 +43,10 @@ interface Loop {
   places: readonly string[];
   /** The latest record, until the loop asks for the next. */
   record?: HeldRecord | undefined;
+  /** Whether it has ever moved on from an unsettled record. */
+  isConcurrent?: boolean;
+  /** Whether it was left before any shutdown. An iterator cannot tell a `break` from a throw. */
+  isLeft?: boolean;
 }
 
 /** How long `close` waits by default. A job may hang, and any other message may never be settled. */
@@ -79,7 +83,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #runs = new Set<Promise<unknown>>();
   readonly #loops = new Set<Loop>();
   /** Records that were unsettled when their loop asked for the next. Their jobs run beside the loop. */
-  readonly #passed = new WeakSet<HeldRecord>();
+  readonly #passed = new WeakMap<HeldRecord, Loop>();
   /** Aborts at the timeout of `close`. */
   readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
@@ -162,12 +166,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       next: async () => {
         if (isDone) return done;
         end ??= this.#begin(iterator, signal);
-        if (loop.places.length > 0) {
-          this.#loops.add(loop);
-          if (loop.record?.state === "begun") this.#passed.add(loop.record);
-        }
-        loop.record = undefined;
+        if (loop.places.length > 0) this.#loops.add(loop);
+        this.#moveOn(loop);
         const taken = signal?.aborted === true ? undefined : await this.#driver.take(iterator);
+        // A pool calls `next` concurrently, so another call may have got a record meanwhile.
+        this.#moveOn(loop);
         loop.record = taken?.delivery.record;
         if (taken !== undefined) return { done: false, value: taken.message };
         if (isDone) return done;
@@ -175,9 +178,23 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
         this.#throwIfFailed(signal);
         return done;
       },
-      return: async () => finish(),
+      return: async () => {
+        if (isDone) return done;
+        // During a shutdown, a pool's loop may break right after it has started a job.
+        loop.isLeft = this.#closing === undefined && signal?.aborted !== true;
+        if (!loop.isLeft && loop.isConcurrent === true) this.#moveOn(loop);
+        return finish();
+      },
     };
     return iterator;
+  }
+
+  #moveOn(loop: Loop): void {
+    if (loop.record?.state === "begun") {
+      this.#passed.set(loop.record, loop);
+      loop.isConcurrent = true;
+    }
+    loop.record = undefined;
   }
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
@@ -241,7 +258,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     if (this.#closed.signal.aborted) return closing;
     if (this.#isAwaitedByJob()) {
       this.#closersCount++;
-      const jobsCount = (): number => this.#health.running.size + this.#busyLoops().length;
+      const jobsCount = (): number => this.#health.running.size + this.#loopJobsCount();
       while (jobsCount() > this.#closersCount && !this.#closed.signal.aborted) {
         await timers.sleep(JOBS_CHECK_MS);
       }
@@ -265,6 +282,16 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     return [...this.#loops].filter(({ record }) => record?.state === "begun");
   }
 
+  #begun(): HeldRecord[] {
+    return this.#driver.core.locks.open().filter(({ state }) => state === "begun");
+  }
+
+  /** Counts the jobs in the bodies of `for await` loops, and beside them. */
+  #loopJobsCount(): number {
+    const beside = this.#begun().filter((record) => this.#passed.get(record)?.places.length);
+    return this.#busyLoops().length + beside.length;
+  }
+
   /** Waits for the messages in progress. If `close` has a timeout, only `#overdue` limits that. */
   async #drain(isRead: boolean, hasTimeout: boolean): Promise<void> {
     const driver = this.#driver;
@@ -278,14 +305,17 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     };
     const { maxProcessingMs } = this.#options;
     const jobMs = Number.isFinite(maxProcessingMs) ? maxProcessingMs : CLOSE_MS.job;
-    const begun = (): HeldRecord[] =>
-      isRead ? driver.core.locks.open().filter(({ state }) => state === "begun") : [];
-    const hasJobs = (): boolean =>
-      this.#busyLoops().length > 0 || begun().some((record) => this.#passed.has(record));
+    const isAwaited = (record: HeldRecord): boolean => isRead || this.#outlivesLoop(record);
     await Promise.all([
-      waitWhile(hasJobs, jobMs),
-      waitWhile(() => begun().length > 0, CLOSE_MS.other),
+      waitWhile(() => isRead && this.#loopJobsCount() > 0, jobMs),
+      waitWhile(() => this.#begun().some(isAwaited), CLOSE_MS.other),
     ]);
+  }
+
+  /** Whether the record's job may go on after `close` or a signal has ended its loop. */
+  #outlivesLoop(record: HeldRecord): boolean {
+    const loop = this.#passed.get(record);
+    return loop !== undefined && loop.isLeft !== true;
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
@@ -293,11 +323,12 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const { timers } = this.#cluster.environment;
     driver.stop();
     const left = driver.membership.leave();
-    // Without a run or a loop, nothing is left to settle the messages that have begun.
+    // Without a run or a loop, the messages that have begun may never be settled.
     const isRead = driver.readersCount > 0;
+    this.#health.start();
     await this.#drain(isRead, timeoutMs !== undefined);
     this.#health.stop();
-    driver.releaseAll((record) => driver.readersCount > 0 || (isRead && this.#passed.has(record)));
+    driver.releaseAll((record) => driver.readersCount > 0 || this.#outlivesLoop(record));
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

@@ -91,10 +91,16 @@ export function withRun(earlier: readonly Run[], run: Run): readonly Run[] {
 export function sectionOf(runs: readonly Run[]): string {
   return runs
     .map((run) => {
-      const notes = [...run.notes, ...run.failures.map((text) => `Failed: ${text.split(":")[0]}.`)];
+      const failures = run.failures.map((text) => `Failed: ${text.split(":")[0]}.`);
+      const notes = [...run.notes.flatMap(caveatIn), ...failures];
       return markdownOf(rowsIn(run), `From \`${run.options}\`.\n${run.caption}`, notes);
     })
     .join("\n\n");
+}
+
+/** The manual gets the first sentence of a note. Shares of a core stay in the file of results. */
+function caveatIn(note: string): string[] {
+  return note.split(/(?<=\.) /, 1).filter((sentence) => !sentence.includes("of a core"));
 }
 
 export function headlinesOf(runs: readonly Run[]): string {

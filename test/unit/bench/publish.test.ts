@@ -22,7 +22,7 @@ function runOf(name: string, measured: Partial<Record<Side, Readings>>): Run {
     options: "--peers",
     scale: 1,
     versions,
-    notes: [`${name} note`],
+    notes: [`${name} note. A detail.`, "It used 3% of a core."],
     failures: [],
   };
   return JSON.parse(jsonOf(rowsOf(journal.samples), journal.samples, facts)) as Run;
@@ -33,6 +33,7 @@ const OLD = runOf("old", { ottla: { kilo: 20, batches: 10 }, kafka: { kilo: 10, 
 it("a row replaces its earlier version, and other rows stay with their run", () => {
   const runs = withRun([OLD], runOf("new", { ottla: { batches: 30 }, kafka: { batches: 60 } }));
   expect(sectionOf(runs)).toMatch(/new\..*0\.50x.*new note.*old\..*2\.00x.*old note/s);
+  expect(sectionOf(runs)).not.toMatch(/detail|of a core/);
   expect(sectionOf(runs)).not.toContain("0.25x");
   expect(headlinesOf(runs)).toContain("| higher | new | Kafka 4 | 0.50x |");
 });

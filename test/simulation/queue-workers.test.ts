@@ -419,6 +419,12 @@ const pools = {
       else await queue.close();
     }
   },
+  "starts a job and awaits close": async (queue, job) => {
+    for await (const message of queue) {
+      void job(message);
+      if (message.offset === 1) await queue.close();
+    }
+  },
   "was left before close": async (queue) => {
     for await (const { offset } of queue) if (offset === 1) break;
   },
@@ -430,6 +436,7 @@ test.each([
   ["is ended by its signal", [5_000, 40_000], [1]],
   ["breaks during close", [35_000, 40_000], []],
   ["awaits close in its body", [40_000], [1]],
+  ["starts a job and awaits close", [45_000, 35_000], []],
   ["was left before close", [], [2, 2]],
 ] as const)(
   "close of a pool that %s, with jobs of %j ms, repeats %j",
@@ -445,6 +452,17 @@ test.each([
     });
   },
 );
+
+test("a handler that gives up awaiting close aborts no other job", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 2);
+    const eachMessage = async ({ offset }: QueueMessage) => {
+      await (offset === 0 ? sim.runFor(40_000) : Promise.race([queue.close(), sim.runFor(1_000)]));
+    };
+    await queue.run({ concurrency: 2, eachMessage });
+    expect(await repeatsOfTwo(sim)).toEqual([]);
+  });
+});
 
 /** Three handlers await one call of `shutdown`. */
 function runSharing(queue: QueueConsumer, sim: Simulation, shutdown: () => Promise<void>) {

@@ -12,6 +12,7 @@ import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
 import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
 import type { HeldRecord } from "./core/held-record.ts";
+import { type Loop, Loops } from "./core/loops.ts";
 import { QueueDriver } from "./driver.ts";
 import { frameName, HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
@@ -36,17 +37,6 @@ export interface QueueCloseOptions {
    * a `for await` loop that is active at the call, and 30 s for any other.
    */
   readonly timeoutMs?: number | undefined;
-}
-
-interface Loop {
-  /** Where the functions with the `for await` are defined. Empty if `next` is called by hand. */
-  places: readonly string[];
-  /** The latest record, until the loop asks for the next. */
-  record?: HeldRecord | undefined;
-  /** Whether it has ever moved on from an unsettled record. */
-  isConcurrent?: boolean;
-  /** Whether it was left before any shutdown. An iterator cannot tell a `break` from a throw. */
-  isLeft?: boolean;
 }
 
 /** How long `close` waits by default. A job may hang, and any other message may never be settled. */
@@ -81,14 +71,12 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #options: ResolvedQueueOptions;
   readonly #health: QueueHealth;
   readonly #runs = new Set<Promise<unknown>>();
-  readonly #loops = new Set<Loop>();
-  /** Records that were unsettled when their loop asked for the next. Their jobs run beside the loop. */
-  readonly #passed = new WeakMap<HeldRecord, Loop>();
+  readonly #loops = new Loops();
   /** Aborts at the timeout of `close`. */
   readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
-  /** Jobs that await `close`, and so cannot finish before it. */
+  /** Handlers that await `close`, and so cannot finish before it. */
   #closersCount = 0;
 
   constructor(options: QueueConsumerOptions<Key, Value>) {
@@ -154,7 +142,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const finish = (): typeof done => {
       if (!isDone) end?.();
       isDone = true;
-      this.#loops.delete(loop);
+      this.#loops.active.delete(loop);
       return done;
     };
     // A generator would queue `return` behind a `next` that waits for a message.
@@ -166,11 +154,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       next: async () => {
         if (isDone) return done;
         end ??= this.#begin(iterator, signal);
-        if (loop.places.length > 0) this.#loops.add(loop);
-        this.#moveOn(loop);
+        if (loop.places.length > 0) this.#loops.active.add(loop);
+        this.#loops.moveOn(loop);
         const taken = signal?.aborted === true ? undefined : await this.#driver.take(iterator);
         // A pool calls `next` concurrently, so another call may have got a record meanwhile.
-        this.#moveOn(loop);
+        this.#loops.moveOn(loop);
         loop.record = taken?.delivery.record;
         if (taken !== undefined) return { done: false, value: taken.message };
         if (isDone) return done;
@@ -182,19 +170,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
         if (isDone) return done;
         // During a shutdown, a pool's loop may break right after it has started a job.
         loop.isLeft = this.#closing === undefined && signal?.aborted !== true;
-        if (!loop.isLeft && loop.isConcurrent === true) this.#moveOn(loop);
+        if (!loop.isLeft && loop.isConcurrent === true) this.#loops.moveOn(loop);
         return finish();
       },
     };
     return iterator;
-  }
-
-  #moveOn(loop: Loop): void {
-    if (loop.record?.state === "begun") {
-      this.#passed.set(loop.record, loop);
-      loop.isConcurrent = true;
-    }
-    loop.record = undefined;
   }
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
@@ -253,43 +233,38 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const { timers } = this.#cluster.environment;
     // A stack trace shows the awaiters only after an `await`.
     await Promise.resolve();
-    const wasAwaitedByJob = this.#isAwaitedByJob();
+    const jobsCount = (): number =>
+      this.#health.running.size + this.#loops.jobsCount(this.#begun());
+    const countAtAwait = this.#awaitingJob() && jobsCount();
     await waitAtMost(closing, CLOSE_MS.other, timers);
     if (this.#closed.signal.aborted) return closing;
-    if (this.#isAwaitedByJob()) {
-      this.#closersCount++;
-      const jobsCount = (): number => this.#health.running.size + this.#loopJobsCount();
+    const job = this.#awaitingJob();
+    if (job !== undefined) {
+      if (job === "handler") this.#closersCount++;
+      else job.awaitsClose = true;
       while (jobsCount() > this.#closersCount && !this.#closed.signal.aborted) {
         await timers.sleep(JOBS_CHECK_MS);
       }
       this.#overdue.abort();
-    } else if (wasAwaitedByJob) {
-      // Others have joined the job at a promise of the application's own, where they cannot be counted.
+    } else if (countAtAwait === jobsCount()) {
+      // The job has not ended, so others have joined it at a promise of the application's own.
       this.#overdue.abort();
     }
     await closing;
   }
 
-  #isAwaitedByJob(): boolean {
+  #awaitingJob(): Loop | "handler" | undefined {
+    if (isAwaitedBy(frameName(this.#driver.membership.memberId))) return "handler";
     const callers = new Set(callersOf(callersOf));
-    const isLoop = this.#busyLoops().some(({ places }) =>
-      places.some((place) => callers.has(place)),
-    );
-    return isLoop || isAwaitedBy(frameName(this.#driver.membership.memberId));
-  }
-
-  #busyLoops(): Loop[] {
-    return [...this.#loops].filter(({ record }) => record?.state === "begun");
+    return this.#loops
+      .busy()
+      .find(
+        ({ awaitsClose, places }) => !awaitsClose && places.some((place) => callers.has(place)),
+      );
   }
 
   #begun(): HeldRecord[] {
     return this.#driver.core.locks.open().filter(({ state }) => state === "begun");
-  }
-
-  /** Counts the jobs in the bodies of `for await` loops, and beside them. */
-  #loopJobsCount(): number {
-    const beside = this.#begun().filter((record) => this.#passed.get(record)?.places.length);
-    return this.#busyLoops().length + beside.length;
   }
 
   /** Waits for the messages in progress. If `close` has a timeout, only `#overdue` limits that. */
@@ -305,17 +280,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     };
     const { maxProcessingMs } = this.#options;
     const jobMs = Number.isFinite(maxProcessingMs) ? maxProcessingMs : CLOSE_MS.job;
-    const isAwaited = (record: HeldRecord): boolean => isRead || this.#outlivesLoop(record);
+    const isAwaited = (record: HeldRecord): boolean => isRead || this.#loops.isOutlivedBy(record);
     await Promise.all([
-      waitWhile(() => isRead && this.#loopJobsCount() > 0, jobMs),
+      waitWhile(() => isRead && this.#loops.jobsCount(this.#begun()) > 0, jobMs),
       waitWhile(() => this.#begun().some(isAwaited), CLOSE_MS.other),
     ]);
-  }
-
-  /** Whether the record's job may go on after `close` or a signal has ended its loop. */
-  #outlivesLoop(record: HeldRecord): boolean {
-    const loop = this.#passed.get(record);
-    return loop !== undefined && loop.isLeft !== true;
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
@@ -328,7 +297,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     this.#health.start();
     await this.#drain(isRead, timeoutMs !== undefined);
     this.#health.stop();
-    driver.releaseAll((record) => driver.readersCount > 0 || this.#outlivesLoop(record));
+    driver.releaseAll((record) => driver.readersCount > 0 || this.#loops.isOutlivedBy(record));
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

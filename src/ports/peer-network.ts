@@ -27,7 +27,7 @@ export interface PeerChannels {
   readonly offsets: { readonly up: OffsetsQuestion; readonly down: OffsetsAnswer };
   /** Opened by a leader to verify a transaction's first write, or by a coordinator to send markers. */
   readonly transactions: { readonly up: TransactionsUp; readonly down: TransactionAnswers };
-  /** Opened by the leader of a share partition, to store its state and to produce dead letters. */
+  /** Opened by a leader, to store a share partition's state, or to produce dead letters or scheduled records. */
   readonly shares: { readonly up: SharesUp; readonly down: SharesDown };
   /** Opened by the active controller for one backup, to make the cut and have it uploaded. */
   readonly backup: { readonly up: BackupUp; readonly down: BackupDown };

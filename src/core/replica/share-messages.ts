@@ -1,4 +1,4 @@
-/** The messages of the `shares` channel, which the leader of a share partition opens. */
+/** The messages of the `shares` channel, which the leader of a share partition or of `__scheduled` opens. */
 import type { PartitionIndex, TopicId } from "../model/ids.ts";
 import type {
   ShareStateReadResult,
@@ -6,8 +6,8 @@ import type {
   ShareStateWrite,
 } from "../model/share-state.ts";
 
-/** A batch of dead letters or of scheduled records, sent to that partition's leader. */
-export interface DeadLetters {
+/** A batch that a broker produces on a partition's leader: dead letters, or scheduled records that are due. */
+export interface BrokerBatch {
   readonly topic: string;
   /** If it is given, a later topic of the same name refuses the batch. */
   readonly topicId?: TopicId;
@@ -17,7 +17,7 @@ export interface DeadLetters {
   readonly isLetters?: boolean;
 }
 
-export type ShareCall = ShareStateRequest | ShareStateWrite | DeadLetters;
+export type ShareCall = ShareStateRequest | ShareStateWrite | BrokerBatch;
 
 export interface SharesUp {
   readonly calls: readonly { readonly id: number; readonly call: ShareCall }[];

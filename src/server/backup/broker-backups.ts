@@ -7,16 +7,18 @@ import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
 } from "../../core/model/metadata-version.ts";
+import type { BackupCall, BackupDown } from "../../core/tier/backup-messages.ts";
 import { isBackupLate } from "../../core/tier/backup-schedule.ts";
 import { topicDefaults } from "../../core/tier/inherited-settings.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Semaphore } from "../concurrency/semaphore.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import { CallChannel } from "../links/call-channel.ts";
 import type { MetadataBarrier } from "../operations/metadata-barrier.ts";
 import type { Tiering } from "../tiering/tiering.ts";
 import type { BackupApi, BackupStatus } from "./backup-api.ts";
+import type { AskBroker } from "./backup-cluster.ts";
 import { BackupJob } from "./backup-job.ts";
-import { BackupLinks } from "./backup-links.ts";
 import { BackupParticipant, type ParticipantOptions } from "./participant.ts";
 import { listPoints, type StoredPoints } from "./points.ts";
 import { type VerifiedStep, type VerifyStep, verifyStep } from "./verify.ts";
@@ -28,6 +30,8 @@ export interface BrokerBackupsOptions
   readonly tiering: Tiering | undefined;
 }
 
+type BackupChannel = CallChannel<"backup", BackupCall, BackupDown["reply"]>;
+
 /** Each step of a verification holds up to 16 MiB. */
 const VERIFICATIONS_AT_ONCE_COUNT = 2;
 
@@ -36,8 +40,8 @@ export class BrokerBackups implements BackupApi {
   readonly #options: BrokerBackupsOptions;
   readonly #job: BackupJob;
   readonly #verifications = new Semaphore(VERIFICATIONS_AT_ONCE_COUNT);
-  /** Those of the backup that this node makes, or made last. */
-  #links: BackupLinks | undefined;
+  /** The channel of the backup that this node makes, or made last. */
+  #channel: BackupChannel | undefined;
 
   constructor(ports: Ports, options: BrokerBackupsOptions) {
     const { barrier, lifecycle, transactions } = options;
@@ -66,19 +70,25 @@ export class BrokerBackups implements BackupApi {
       catchUp: () => barrier.pass(),
       request: (name, body) => session.request(name, body, config.requestTimeoutMs),
       connect: () => {
-        this.#links = new BackupLinks(ports, {
-          self: config.nodeId,
-          image,
-          interBrokerListenerName: config.interBrokerListenerName,
+        const { interBrokerListenerName, nodeId: self } = config;
+        const peers = { self, image, interBrokerListenerName };
+        const channel: BackupChannel = new CallChannel(ports, peers, {
+          channel: "backup",
+          sender: (send) => (id, call) => send({ id, call }),
+          receive: ({ id, reply }, settle) => settle(id, reply),
+          unanswered: (error) => error,
           answerHere: (call) => participant.answer(call),
         });
-        return this.#links;
+        this.#channel = channel;
+        const ask = ((brokerId, name, request) =>
+          channel.call(brokerId, { name, request } as BackupCall)) as AskBroker;
+        return { ask, close: () => channel.close() };
       },
       bucket: () => this.#tiering().bucket(),
       mayDelete: () => this.#tiering().mayDelete(),
     });
     loader.subscribe(() => {
-      this.#links?.onMetadata();
+      this.#channel?.onMetadata();
       this.#job.onMetadata();
     });
     this.#registerMetrics();
@@ -111,7 +121,7 @@ export class BrokerBackups implements BackupApi {
 
   close(): void {
     this.#job.close();
-    this.#links?.close();
+    this.#channel?.close();
   }
 
   #tiering(): Tiering {

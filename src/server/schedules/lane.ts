@@ -15,7 +15,7 @@ import {
   type TopicId,
 } from "../../core/model/ids.ts";
 import type { DuePlace, ScheduleStop } from "../../core/model/schedules.ts";
-import type { DeadLetters } from "../../core/replica/share-messages.ts";
+import type { BrokerBatch } from "../../core/replica/share-messages.ts";
 import { draftClaim } from "../../core/schedule/claim.ts";
 import { DueRecords, type PendingRecord, type Taken } from "../../core/schedule/due-records.ts";
 import { LAST_PLACE } from "../../core/schedule/index-draft.ts";
@@ -59,7 +59,7 @@ export interface BrokerServices {
   readonly newProducerId: () => Promise<ProducerId>;
   readonly send: (
     leader: BrokerId,
-    batch: DeadLetters,
+    batch: BrokerBatch,
   ) => Promise<{ readonly error: ItemError | undefined }>;
   readonly now: () => TimeBounds;
   /** A backup is taking its cut, so nothing may be sent. */

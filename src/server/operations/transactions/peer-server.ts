@@ -9,7 +9,7 @@ import type {
 } from "../../../core/replica/transaction-messages.ts";
 import type { TransactionsUp } from "../../../core/replica/transaction-stream.ts";
 import type { PeerStream } from "../../../ports/peer-network.ts";
-import { TurnBatch } from "./turn-batch.ts";
+import { MessageBatch } from "../../links/message-batch.ts";
 
 /** What this broker answers, as a coordinator and as a leader. Neither call rejects. */
 export interface LocalAnswers {
@@ -19,6 +19,8 @@ export interface LocalAnswers {
 
 type Answer = (Verification | MarkerResult) & { readonly id: number };
 
+/** Keeps a message far below the size limit: a transactional id has at most 32 KiB. */
+export const MESSAGE_ITEMS_COUNT = 256;
 /** Each restart of a peer adds a sender, and the oldest are forgotten. */
 const SENDERS_COUNT = 1_024;
 
@@ -32,7 +34,7 @@ export class PeerServer {
   }
 
   accept(stream: PeerStream<TransactionAnswers, TransactionsUp>): void {
-    const answers = new TurnBatch<Answer>((all) =>
+    const answers = new MessageBatch<Answer>(MESSAGE_ITEMS_COUNT, (all) =>
       stream.send({
         verifications: all.filter(isVerification),
         markers: all.filter((answer) => !isVerification(answer)),

@@ -1,7 +1,4 @@
-/**
- * Carries verifications to coordinators and markers to leaders. It keeps one stream to each broker, and
- * calls this broker directly. No call rejects, and none is retried here.
- */
+/** The `transactions` channel. It carries verifications to coordinators, and markers to leaders. */
 
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type {
@@ -12,47 +9,61 @@ import type {
 } from "../../../core/replica/transaction-messages.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { MarkerTransport } from "../../coordinator/transactions/partition-links.ts";
-import { BrokerLinks, type BrokerLinksOptions } from "../../links/broker-links.ts";
-import { PeerLink } from "./peer-link.ts";
-import type { LocalAnswers } from "./peer-server.ts";
+import { CallChannel, type Peers } from "../../links/call-channel.ts";
+import { MessageBatch } from "../../links/message-batch.ts";
+import { type LocalAnswers, MESSAGE_ITEMS_COUNT } from "./peer-server.ts";
 
-export interface TransactionLinksOptions extends BrokerLinksOptions {
-  readonly self: BrokerId;
+export interface TransactionLinksOptions extends Peers {
   readonly incarnationId: string;
   readonly local: LocalAnswers;
 }
 
+type Question = VerifyPartition | WriteMarker;
+
 export class TransactionLinks implements MarkerTransport {
-  readonly #options: TransactionLinksOptions;
-  readonly #links: BrokerLinks<PeerLink>;
+  readonly #channel: CallChannel<"transactions", Question, Verification | MarkerResult>;
   #streamsCount = 0;
 
-  constructor(ports: Ports, options: TransactionLinksOptions) {
-    this.#options = options;
-    this.#links = new BrokerLinks(options, (link) => {
-      const { incarnationId } = options;
-      return new PeerLink(ports, { ...link, incarnationId, streamNumber: ++this.#streamsCount });
+  constructor(ports: Ports, { incarnationId, local, ...peers }: TransactionLinksOptions) {
+    this.#channel = new CallChannel(ports, peers, {
+      channel: "transactions",
+      sender: (send) => {
+        const streamNumber = ++this.#streamsCount;
+        const outgoing = new MessageBatch<Question & { id: number }>(MESSAGE_ITEMS_COUNT, (all) =>
+          send({
+            incarnationId,
+            streamNumber,
+            verifications: all.filter((question) => "add" in question),
+            markers: all.filter((question) => "commit" in question),
+          }),
+        );
+        return (id, question) => outgoing.add({ ...question, id });
+      },
+      receive: ({ markers, verifications }, settle) => {
+        for (const { id, error, coordinatorEpoch } of verifications) {
+          settle(id, { error, coordinatorEpoch });
+        }
+        for (const { id, error } of markers) settle(id, { error, coordinatorEpoch: NONE });
+      },
+      unanswered: (error) => ({ error, coordinatorEpoch: NONE }),
+      answerHere: (question) =>
+        "add" in question ? local.verifyPartition(question) : local.writeMarker(question),
     });
   }
 
   verify(coordinator: BrokerId, request: VerifyPartition): Promise<Verification> {
-    if (coordinator === this.#options.self) return this.#options.local.verifyPartition(request);
-    const link = this.#links.to(coordinator);
-    if (link instanceof PeerLink) return link.verify(request);
-    return Promise.resolve({ error: link, coordinatorEpoch: NONE });
+    return this.#channel.call(coordinator, request) as Promise<Verification>;
   }
 
   writeMarker(leader: BrokerId, marker: WriteMarker): Promise<MarkerResult> {
-    if (leader === this.#options.self) return this.#options.local.writeMarker(marker);
-    const link = this.#links.to(leader);
-    return link instanceof PeerLink ? link.writeMarker(marker) : Promise.resolve({ error: link });
+    return this.#channel.call(leader, marker);
   }
 
   onMetadata(): void {
-    this.#links.onMetadata();
+    this.#channel.onMetadata();
   }
 
   close(): void {
-    this.#links.close();
+    this.#channel.close();
   }
 }

@@ -3,26 +3,15 @@ import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type { QueueCalls, QueuesDown, QueuesUp } from "../../../core/queue/messages.ts";
 import type { PeerStream } from "../../../ports/peer-network.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import {
-  BrokerLinks,
-  type BrokerLinksOptions,
-  type LinkOptions,
-} from "../../links/broker-links.ts";
-import { UnansweredCalls } from "../../links/unanswered-calls.ts";
+import { CallChannel, type Peers } from "../../links/call-channel.ts";
 import { inTime } from "./in-time.ts";
 
 type Name = keyof QueueCalls;
 type Item<Call extends Name> = QueueCalls[Call]["item"];
 type Answer<Call extends Name> = QueueCalls[Call]["answer"] | null;
 
-export interface QueueLinksOptions extends BrokerLinksOptions {
-  readonly self: BrokerId;
+export interface QueueLinksOptions extends Peers {
   readonly serve: { readonly [Call in Name]: (item: Item<Call>) => Promise<Answer<Call>> };
-}
-
-interface Link {
-  ask(name: Name, items: readonly unknown[]): Promise<readonly unknown[]>;
-  end(): void;
 }
 
 const ANSWER_MS = 3_000;
@@ -31,12 +20,18 @@ const ITEMS_COUNT = 200;
 export class QueueLinks {
   readonly #ports: Ports;
   readonly #options: QueueLinksOptions;
-  readonly #links: BrokerLinks<Link>;
+  readonly #channel: CallChannel<"queues", Omit<QueuesUp, "id">, readonly unknown[]>;
 
   constructor(ports: Ports, options: QueueLinksOptions) {
     this.#ports = ports;
     this.#options = options;
-    this.#links = new BrokerLinks(options, (link) => openLink(ports, link));
+    this.#channel = new CallChannel(ports, options, {
+      channel: "queues",
+      sender: (send) => (id, call) => send({ id, ...call }),
+      receive: ({ answers, id }, settle) => settle(id, answers),
+      unanswered: (): readonly unknown[] => [],
+      answerHere: ({ items, name }) => this.#serve(name, items),
+    });
   }
 
   /** An item's answer is null if its broker gives none in time. */
@@ -78,34 +73,18 @@ export class QueueLinks {
   }
 
   onMetadata(): void {
-    this.#links.onMetadata();
+    this.#channel.onMetadata();
   }
 
   close(): void {
-    this.#links.close();
+    this.#channel.close();
   }
 
   async #call(brokerId: BrokerId, name: Name, items: readonly unknown[]) {
-    if (brokerId === NONE) return [];
-    if (brokerId === this.#options.self) return await this.#serve(name, items);
-    const link = this.#links.to(brokerId);
-    return "code" in link ? [] : await link.ask(name, items);
+    return brokerId === NONE ? [] : await this.#channel.call(brokerId, { name, items });
   }
 
   async #serve(name: Name, items: readonly unknown[]): Promise<readonly unknown[]> {
     return await Promise.all(items.map((item) => this.#options.serve[name](item as never)));
   }
-}
-
-function openLink(ports: Ports, { address, onEnd }: LinkOptions): Link {
-  const stream = ports.network.open(address, "queues");
-  const end = (): void => {
-    stream.close();
-    onEnd();
-    calls.end([]);
-  };
-  const calls = new UnansweredCalls<readonly unknown[]>(ports, end);
-  stream.onEnd = end;
-  stream.onMessage = ({ answers, id }) => calls.settle(id, answers);
-  return { end, ask: (name, items) => calls.add((id) => stream.send({ id, name, items })) };
 }

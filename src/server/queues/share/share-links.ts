@@ -1,7 +1,6 @@
 /**
- * Carries share state to coordinators and dead letters to leaders, and serves the same calls for other
- * brokers. It keeps one stream to each broker, and calls this broker directly. Each call looks up the
- * coordinator, so a retry follows a failover.
+ * The `shares` channel. It carries share state to coordinators, and batches of dead letters or scheduled
+ * records to leaders. Each call looks up the coordinator, so a retry follows a failover.
  */
 
 import { refusedState } from "../../../core/group/share/states.ts";
@@ -15,7 +14,7 @@ import {
   type ShareStateWrite,
 } from "../../../core/model/share-state.ts";
 import type {
-  DeadLetters,
+  BrokerBatch,
   ShareCall,
   SharesDown,
   SharesUp,
@@ -27,29 +26,41 @@ import {
   type ShareGroupCoordinator,
   shareLevelRefusal,
 } from "../../coordinator/groups/share-group-coordinator.ts";
-import { BrokerLinks, type BrokerLinksOptions } from "../../links/broker-links.ts";
+import { CallChannel, type Peers } from "../../links/call-channel.ts";
+import { MessageBatch } from "../../links/message-batch.ts";
 import type { ProduceOne, ProduceResult } from "../../operations/produce/produce-api.ts";
-import { ShareLink } from "./share-link.ts";
-import { ShareMessageBatch } from "./share-message-batch.ts";
+import { bytesOf, MESSAGE_BYTES } from "./message-size.ts";
 import type { ShareStore } from "./share-store.ts";
 
-export interface ShareLinksOptions extends BrokerLinksOptions {
-  readonly self: BrokerId;
+export interface ShareLinksOptions extends Peers {
   readonly groups: Pick<GroupApi, "findCoordinator">;
   readonly coordinator: Pick<ShareGroupCoordinator, "accessState">;
   readonly produce: (one: ProduceOne) => Promise<Pick<ProduceResult, "error">>;
 }
 
-/** How long a dead letter waits for the in-sync replicas. */
+/** How long a batch waits for the in-sync replicas. */
 const PRODUCE_TIMEOUT_MS = 10_000;
 
 export class ShareLinks implements ShareStore {
   readonly #options: ShareLinksOptions;
-  readonly #links: BrokerLinks<ShareLink>;
+  readonly #channel: CallChannel<"shares", ShareCall, ShareStateReadResult>;
 
   constructor(ports: Ports, options: ShareLinksOptions) {
     this.#options = options;
-    this.#links = new BrokerLinks(options, (link) => new ShareLink(ports, link));
+    this.#channel = new CallChannel(ports, options, {
+      channel: "shares",
+      sender: (send) => {
+        const outgoing = new MessageBatch<SharesUp["calls"][number]>(MESSAGE_BYTES, (calls) =>
+          send({ calls }),
+        );
+        return (id, call) => outgoing.add({ id, call }, bytesOf(call));
+      },
+      receive: ({ answers }, settle) => {
+        for (const { id, result } of answers) settle(id, result);
+      },
+      unanswered: refusedState,
+      answerHere: (call) => this.#serve(call),
+    });
   }
 
   read(request: ShareStateRequest): Promise<ShareStateReadResult> {
@@ -69,28 +80,28 @@ export class ShareLinks implements ShareStore {
     return this.#callCoordinator(request);
   }
 
-  produce(leader: BrokerId, letters: DeadLetters): Promise<{ error: ItemError | undefined }> {
-    return this.#call(leader, letters);
+  produce(leader: BrokerId, batch: BrokerBatch): Promise<{ error: ItemError | undefined }> {
+    return this.#call(leader, batch);
   }
 
   /** Serves a stream that another broker opened. */
   accept(stream: PeerStream<SharesDown, SharesUp>): void {
-    const outgoing = new ShareMessageBatch<SharesDown["answers"][number]>((answers) =>
+    const outgoing = new MessageBatch<SharesDown["answers"][number]>(MESSAGE_BYTES, (answers) =>
       stream.send({ answers }),
     );
     stream.onMessage = ({ calls }) => {
       for (const { call, id } of calls) {
-        void this.#serve(call).then((result) => outgoing.add({ id, result }, result));
+        void this.#serve(call).then((result) => outgoing.add({ id, result }, bytesOf(result)));
       }
     };
   }
 
   onMetadata(): void {
-    this.#links.onMetadata();
+    this.#channel.onMetadata();
   }
 
   close(): void {
-    this.#links.close();
+    this.#channel.close();
   }
 
   async #callCoordinator(request: ShareStateRequest): Promise<ShareStateReadResult> {
@@ -101,10 +112,10 @@ export class ShareLinks implements ShareStore {
 
   #call(brokerId: BrokerId, call: ShareCall): Promise<ShareStateReadResult> {
     const { image, self } = this.#options;
-    if (brokerId === self) return this.#serve(call);
     // A broker of an older release does not know the channel.
-    const link = shareLevelRefusal(image().metadataVersion) ?? this.#links.to(brokerId);
-    return link instanceof ShareLink ? link.call(call) : Promise.resolve(refusedState(link));
+    const refusal = brokerId === self ? undefined : shareLevelRefusal(image().metadataVersion);
+    if (refusal !== undefined) return Promise.resolve(refusedState(refusal));
+    return this.#channel.call(brokerId, call);
   }
 
   async #serve(call: ShareCall): Promise<ShareStateReadResult> {

@@ -73,7 +73,7 @@ const LAYERS = {
     `${GRPC} ${CODECS} classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose`,
   ),
   schema: layer(
-    "core/model ports adapters/workers",
+    "core/base core/model ports adapters/system adapters/workers",
     "node: avsc ajv ajv-formats protobufjs @bufbuild/protobuf lossless-json",
   ),
   client: layer(

@@ -2,6 +2,8 @@
  * Cuts stored batches down to their acquired records. Members often take a large batch one record at
  * a time, so a batch is checked, decompressed and indexed once.
  */
+
+import { Lru } from "../../../core/base/lru.ts";
 import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
 import { type Batch, compressionOf, hasValidCrc, lastOffset } from "../../../core/record/batch.ts";
 import {
@@ -22,7 +24,6 @@ type Indexing = Promise<RecordIndex | undefined>;
 
 interface Entry {
   readonly index: Indexing;
-  sizeBytes: number;
   idleSweeps: number;
 }
 
@@ -30,9 +31,7 @@ export class BatchSlicer {
   readonly #ports: WalkPorts;
   /** The index of an uncompressed batch is cheap, and lasts as long as the batch is in memory. */
   readonly #plain = new WeakMap<Batch, Indexing>();
-  /** The least recently used comes first. */
-  readonly #decompressed = new Map<string, Entry>();
-  #sizeBytes = 0;
+  readonly #decompressed = new Lru<string, Entry>();
 
   constructor(ports: WalkPorts) {
     this.#ports = ports;
@@ -60,13 +59,14 @@ export class BatchSlicer {
   }
 
   sweep(): void {
-    for (const [key, entry] of this.#decompressed) {
-      if (++entry.idleSweeps >= IDLE_SWEEPS) this.#drop(key, entry);
+    for (const key of this.#decompressed.keys()) {
+      const entry = this.#decompressed.peek(key) as Entry;
+      if (++entry.idleSweeps >= IDLE_SWEEPS) this.#decompressed.delete(key);
     }
   }
 
   clear(): void {
-    for (const [key, entry] of this.#decompressed) this.#drop(key, entry);
+    for (const key of this.#decompressed.keys()) this.#decompressed.delete(key);
   }
 
   #indexOf({ partition, topicId }: TopicPartition, batch: Batch): Indexing {
@@ -80,29 +80,19 @@ export class BatchSlicer {
     const key = `${partitionKey(topicId, partition)} ${header.baseOffset} ${header.crc}`;
     const entry = this.#decompressed.get(key) ?? this.#newEntry(key, batch);
     entry.idleSweeps = 0;
-    this.#decompressed.delete(key);
-    this.#decompressed.set(key, entry);
     return entry.index;
   }
 
   #newEntry(key: string, batch: Batch): Entry {
-    const entry = { index: this.#index(batch), sizeBytes: 0, idleSweeps: 0 };
+    const entry = { index: this.#index(batch), idleSweeps: 0 };
+    this.#decompressed.set(key, entry, 0);
     void entry.index.then((index) => {
-      if (this.#decompressed.get(key) !== entry) return;
+      if (this.#decompressed.peek(key) !== entry) return;
       const heldBytes = index ? index.section.buffer.byteLength + 2 * index.starts.byteLength : 0;
-      entry.sizeBytes = ENTRY_BYTES + heldBytes;
-      this.#sizeBytes += entry.sizeBytes;
-      for (const [otherKey, other] of this.#decompressed) {
-        if (this.#sizeBytes <= KEPT_BYTES) break;
-        if (other !== entry) this.#drop(otherKey, other);
-      }
+      this.#decompressed.update(key, entry, ENTRY_BYTES + heldBytes);
+      this.#decompressed.trim(KEPT_BYTES, (other) => other !== entry);
     });
     return entry;
-  }
-
-  #drop(key: string, { sizeBytes }: Entry): void {
-    this.#decompressed.delete(key);
-    this.#sizeBytes -= sizeBytes;
   }
 
   /** A damaged batch has no index. It is sent whole, so that a new CRC never hides the damage. */

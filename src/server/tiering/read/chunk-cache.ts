@@ -5,6 +5,8 @@
  * reserved chunks fill the cache. Without that, many readers would evict each other's chunks and
  * download each of them many times.
  */
+
+import { Lru } from "../../../core/base/lru.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
@@ -74,10 +76,9 @@ type Download = () => Promise<readonly Batch[]>;
 export class ChunkCache {
   readonly #ports: Pick<Ports, "clock" | "timers">;
   readonly #limitBytes: number;
-  /** Loading and loaded chunks, least recently used first. */
-  readonly #held = new Set<Chunk>();
+  /** Loading and loaded chunks. */
+  readonly #held = new Lru<Chunk, Chunk>();
   readonly #waiting = new Set<Chunk>();
-  #heldBytes = 0;
   #timer: Timer | undefined;
 
   constructor(ports: Pick<Ports, "clock" | "timers">, limitBytes: number = CACHE_BYTES) {
@@ -86,14 +87,14 @@ export class ChunkCache {
   }
 
   get heldBytes(): number {
-    return this.#heldBytes;
+    return this.#held.weight;
   }
 
   /** Read-ahead leaves a quarter of the cache to the chunks that readers wait for. */
   get hasSpareSpace(): boolean {
     const nowMs = this.#ports.clock.monotonicMs();
     let reservedBytes = 0;
-    for (const chunk of this.#held) {
+    for (const chunk of this.#held.keys()) {
       if (chunk.reservedUntilMs > nowMs) reservedBytes += chunk.costBytes;
     }
     return this.#waiting.size === 0 && reservedBytes < this.#limitBytes * 0.75;
@@ -124,7 +125,7 @@ export class ChunkCache {
   onLoaded(chunk: Chunk, batches: readonly Batch[]): Chunk {
     chunk.batches = batches;
     chunk.costBytes += batches.length * BATCH_COST_BYTES;
-    this.#heldBytes += batches.length * BATCH_COST_BYTES;
+    this.#held.update(chunk, chunk, chunk.costBytes);
     chunk.usedMs = this.#ports.clock.monotonicMs();
     chunk.reservedUntilMs = chunk.usedMs + RESERVED_MS;
     if (chunk.siblings.get(chunk.baseOffset) !== chunk) this.#evict(chunk);
@@ -133,8 +134,7 @@ export class ChunkCache {
   }
 
   onRead(chunk: Chunk, isAtEnd: boolean): void {
-    if (!this.#held.delete(chunk)) return;
-    this.#held.add(chunk);
+    if (this.#held.get(chunk) === undefined) return;
     chunk.usedMs = this.#ports.clock.monotonicMs();
     if (!chunk.wasRead) chunk.reservedUntilMs = chunk.usedMs + RESERVED_MS;
     chunk.wasRead = true;
@@ -149,7 +149,7 @@ export class ChunkCache {
   }
 
   #evict(chunk: Chunk): void {
-    if (this.#held.delete(chunk)) this.#heldBytes -= chunk.costBytes;
+    this.#held.delete(chunk);
     if (chunk.siblings.get(chunk.baseOffset) === chunk) chunk.siblings.delete(chunk.baseOffset);
   }
 
@@ -157,8 +157,7 @@ export class ChunkCache {
     for (const chunk of this.#waiting) {
       if (!this.#makeSpace(chunk.costBytes)) break;
       this.#waiting.delete(chunk);
-      this.#held.add(chunk);
-      this.#heldBytes += chunk.costBytes;
+      this.#held.set(chunk, chunk, chunk.costBytes);
       chunk.admit();
     }
     if (this.#held.size === 0) {
@@ -169,18 +168,15 @@ export class ChunkCache {
 
   #makeSpace(bytes: number): boolean {
     const nowMs = this.#ports.clock.monotonicMs();
-    const fits = (): boolean =>
-      this.#held.size === 0 || this.#heldBytes + bytes <= this.#limitBytes;
-    for (const chunk of this.#held) {
-      if (fits()) break;
-      if (chunk.reservedUntilMs <= nowMs) this.#evict(chunk);
-    }
-    return fits();
+    const maxBytes = this.#limitBytes - bytes;
+    const isFree = (chunk: Chunk): boolean => chunk.reservedUntilMs <= nowMs;
+    this.#held.trim(maxBytes, isFree, (chunk) => this.#evict(chunk));
+    return this.#held.size === 0 || this.#held.weight <= maxBytes;
   }
 
   #tick(): void {
     const idleSinceMs = this.#ports.clock.monotonicMs() - IDLE_MS;
-    for (const chunk of this.#held) {
+    for (const chunk of this.#held.keys()) {
       if (chunk.batches !== undefined && chunk.usedMs < idleSinceMs) this.#evict(chunk);
     }
     this.#admit();

@@ -4,6 +4,8 @@
  *
  * As in `read-ahead.ts`, nothing needs invalidation, because the batches of a `Segment` never change.
  */
+
+import { Lru } from "../../../../core/base/lru.ts";
 import type { Offset } from "../../../../core/model/ids.ts";
 import type { StoreIndex } from "../../../../ports/key-value-store.ts";
 import { keyOffset } from "../../segments/keys.ts";
@@ -21,9 +23,7 @@ interface Indexed {
 
 export class SegmentIndexes {
   readonly #limitBytes: number;
-  /** In order of last use. */
-  readonly #segments = new Map<Segment, readonly Indexed[]>();
-  #bytes = 0;
+  readonly #segments = new Lru<Segment, readonly Indexed[]>();
 
   constructor(limitBytes: number = BUDGET_BYTES) {
     this.#limitBytes = limitBytes;
@@ -33,27 +33,22 @@ export class SegmentIndexes {
   find(segment: Segment, offset: Offset): StoreIndex | undefined {
     const held = this.#segments.get(segment);
     if (held === undefined) return undefined;
-    this.#segments.delete(segment);
-    this.#segments.set(segment, held);
     return held.find(({ from, index }) => from <= offset && offset <= keyOffset(index.lastKey))
       ?.index;
   }
 
   add(segment: Segment, from: Offset, index: StoreIndex): void {
-    const held = [{ from, index }, ...this.drop(segment)].slice(0, PER_SEGMENT_COUNT);
-    this.#segments.set(segment, held);
-    this.#bytes += bytesOf(held);
+    const older = this.#segments.peek(segment) ?? [];
+    const held = [{ from, index }, ...older].slice(0, PER_SEGMENT_COUNT);
+    this.#segments.set(segment, held, bytesOf(held));
     for (const oldest of this.#segments.keys()) {
-      if (this.#bytes <= this.#limitBytes && !oldest.isGone) return;
+      if (this.#segments.weight <= this.#limitBytes && !oldest.isGone) return;
       this.drop(oldest);
     }
   }
 
-  drop(segment: Segment): readonly Indexed[] {
-    const held = this.#segments.get(segment) ?? [];
+  drop(segment: Segment): void {
     this.#segments.delete(segment);
-    this.#bytes -= bytesOf(held);
-    return held;
   }
 }
 

@@ -13,6 +13,7 @@
  *   a follower with a slower disk would never get there, so the high watermark briefly waits for a
  *   follower that is close.
  */
+
 import { assert } from "../base/assert.ts";
 import type { PartitionState } from "../metadata/records.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch } from "../model/ids.ts";
@@ -428,6 +429,7 @@ export class PartitionLeader {
       if (durableEnd < lowest) lowest = durableEnd;
     }
     if (lowest <= this.#highWatermark) return false;
+    assert(lowest <= this.#logEndOffset, "the high watermark stays within the log");
     this.#highWatermark = lowest;
     return true;
   }

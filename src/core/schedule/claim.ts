@@ -1,5 +1,6 @@
 /** Turns due records into the target's batch, and into the changes that end them in the log. */
 
+import { assert } from "../base/assert.ts";
 import type { TopicConfig } from "../config/topic-config.ts";
 import type { OttlaError } from "../model/errors.ts";
 import { JOBS_METADATA_VERSION } from "../model/metadata-version.ts";
@@ -44,6 +45,7 @@ export function draftClaim(records: readonly PendingRecord[], options: ClaimOpti
   const dueTimes: number[] = [];
   const refusals: OttlaError[] = [];
   for (const record of records) {
+    assert(record.dueMs <= options.nowMs, "no record is claimed before it is due");
     const id = idOfKey(record.key);
     const content = decodeContent(record.content);
     const size = { hasKey: content.key !== null, sizeBytes: deliveredBytes(record.content, id) };

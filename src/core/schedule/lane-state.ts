@@ -6,6 +6,7 @@
  * target has acknowledged it. Any leader, deposed or new, therefore sends the same batch, and the
  * target's check of sequences writes it once.
  */
+
 import { assert } from "../base/assert.ts";
 import type { ErrorCode } from "../model/errors.ts";
 import type { ProducerId, TopicId } from "../model/ids.ts";
@@ -187,6 +188,7 @@ export class LaneState {
 
   /** Returns where to read the index. Records that are added meanwhile are read by the next step. */
   beginRead(): DuePlace {
+    assert(this.#reading === LAST_PLACE, "a lane has one read at a time");
     this.#reading = this.#from;
     this.#from = LAST_PLACE;
     return this.#skipTo ?? this.#reading;
@@ -221,6 +223,10 @@ export class LaneState {
 
   onClaimed(claim: Claim): void {
     const { producerId, recordsCount, sequence } = claim;
+    assert(
+      producerId === this.#producer?.id && sequence === this.#producer.sequence,
+      "a claim continues its producer's sequence",
+    );
     this.#producer = { id: producerId, sequence: (sequence + recordsCount) % SEQUENCE_MODULUS };
     this.#claim = "unsent";
     this.#unsent = claim;
@@ -229,6 +235,7 @@ export class LaneState {
   /** Returns the log's claim as the target would recognize it. */
   resend(stored: Claim): Claim {
     const { home, producerId } = stored;
+    assert(this.#claim === "unsent", "only an unsent claim is sent again");
     this.#unsent = stored;
     // A restore has changed the producer ids in the target's log, which may hold this batch.
     const isRestored = home !== this.#home;
@@ -236,6 +243,7 @@ export class LaneState {
   }
 
   onSent(monotonicMs: number): void {
+    assert(this.#claim === "unsent", "a batch is claimed before it is sent");
     this.#claim = "sent";
     this.#unsent = undefined;
     this.#sentMs = monotonicMs;

@@ -2,6 +2,8 @@
  * The ids that clients are changing on a leader. The index lags behind the log, so a record that it
  * shows as due may have been cancelled or replaced already. A claim asks here before it is appended.
  */
+
+import { assert } from "../base/assert.ts";
 import type { Offset } from "../model/ids.ts";
 
 const REMEMBERED_COUNT = 100_000;
@@ -32,6 +34,7 @@ export class RecentWrites {
     for (const key of keys) {
       const write = this.#writes.get(key);
       if (write === undefined) continue;
+      assert(write.openCount > 0, "a write of an id ends once");
       write.openCount--;
       write.endOffset = logEndOffset;
     }

@@ -1,4 +1,6 @@
 /** The offsets of a window as contiguous ranges, each with one state. */
+
+import { assert } from "../base/assert.ts";
 import type { Offset } from "../model/ids.ts";
 import type { RetryDelay, StoredDeliveryState } from "../model/share-state.ts";
 
@@ -104,7 +106,7 @@ export class Ranges {
 
   /** The ranges with an offset from `first` to `last`. */
   overlapping(first: Offset, last: Offset): Range[] {
-    if (first >= this.#end || last < this.#start) return [];
+    if (first > last || first >= this.#end || last < this.#start) return [];
     return this.#all.slice(this.#indexOf(first), this.#indexOf(last) + 1);
   }
 
@@ -130,7 +132,10 @@ export class Ranges {
   tidy(): void {
     const merged: Range[] = [];
     let previous: Range | undefined;
+    let next = this.#start;
     for (const range of this.#all) {
+      assert(range.first === next && range.last >= next, "ranges are contiguous and not empty");
+      next = range.last + 1;
       if (previous === undefined && isFinished(range)) this.#start = range.last + 1;
       else if (previous !== undefined && areAlike(previous, range)) {
         previous.last = range.last;
@@ -140,6 +145,7 @@ export class Ranges {
         previous = range;
       }
     }
+    assert(next === this.#end, "the ranges reach the window's end");
     this.#all = merged;
   }
 

@@ -2,6 +2,8 @@
  * One share group's view of one partition on its leader: which records are available, locked or
  * finished. It is ahead of the stored state, and `version` says when it must be stored again.
  */
+
+import { assert } from "../base/assert.ts";
 import type { Offset } from "../model/ids.ts";
 import { type RetryDelay, type SharePartitionState, SUSPICION } from "../model/share-state.ts";
 import {
@@ -117,7 +119,10 @@ export class ShareWindow {
       const { firstOffset, lastOffset, state, deliveryCount, reason, delay, lock } = one;
       if (firstOffset >= logEndOffset) break;
       if (firstOffset > ranges.end) ranges.extend(firstOffset - 1, "available");
-      const range = ranges.extend(Math.min(lastOffset, logEndOffset - 1), state);
+      const last = Math.min(lastOffset, logEndOffset - 1);
+      // The state comes from another broker, so its order is not asserted.
+      if (last < ranges.end) continue;
+      const range = ranges.extend(last, state);
       range.deliveryCount = deliveryCount;
       range.reason = reason ?? "";
       range.suspicion = one.suspicion ?? SUSPICION.none;
@@ -234,6 +239,7 @@ export class ShareWindow {
     let takenCount = 0;
     let isBatchTaken = false;
     const lock = (range: Range): void => {
+      assert(range.state === "available", "only an available record is acquired");
       claim.addRecords(sizeOf(range), range);
       takenCount += sizeOf(range);
       this.#lockedCount += sizeOf(range);
@@ -264,6 +270,8 @@ export class ShareWindow {
     }
     if (takenCount > 0) this.#count("acquired", takenCount);
     this.#tidy();
+    // A lowered limit may be exceeded, but then nothing is acquired.
+    assert(takenCount === 0 || this.#freeLocks() >= 0, "acquiring keeps the limit of locks");
   }
 
   /**
@@ -284,6 +292,7 @@ export class ShareWindow {
     for (const run of runs) {
       for (const range of this.#ranges.overlapping(run.first, run.last)) {
         if (range.state !== "acquired") continue;
+        assert(range.owner === owner, "only a lock's owner acknowledges it");
         this.#apply(this.#ranges.cut(range, run.first, run.last), run, nowMs, wallMs);
       }
     }
@@ -365,6 +374,10 @@ export class ShareWindow {
   archive(spans: readonly Span[]): void {
     for (const { first, last } of spans) {
       for (const range of this.#ranges.overlapping(first, last)) {
+        assert(
+          range.state === "archiving",
+          "a dead letter finishes only a record that was given up",
+        );
         this.#ranges.cut(range, first, last).state = "archived";
       }
     }
@@ -506,6 +519,7 @@ export class ShareWindow {
 
   /** A delivery that does not count never exhausts a record, even if the limit was lowered. */
   #giveBack(range: Range, deliveryCount: number): void {
+    assert(deliveryCount >= 0, "only a counted delivery is given back");
     range.state = "available";
     range.deliveryCount = deliveryCount;
     this.#version++;
@@ -536,6 +550,7 @@ export class ShareWindow {
   }
 
   #giveUp(range: Range, reason: string): void {
+    assert(range.state === "acquired", "only a delivered record is given up");
     range.state = this.settings.deadLetterTopic === "" ? "archived" : "archiving";
     range.reason = shortened(reason);
     range.sinceVersion = ++this.#version;

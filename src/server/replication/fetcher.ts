@@ -4,6 +4,8 @@
  * refused fetches. It returns flow-control credit only once bytes are on disk, so the window also
  * bounds the data that waits for the disk.
  */
+
+import { assert } from "../../core/base/assert.ts";
 import type { OttlaError } from "../../core/model/errors.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, ClusterId, Offset } from "../../core/model/ids.ts";
@@ -223,6 +225,7 @@ export class ReplicationFetcher {
         if (bytes > 0) this.#report.schedule();
         continue;
       }
+      assert(!fetch.replica.closed, "a replica gets batches only while it follows");
       try {
         const reset = fetch.replica.receive(fetched);
         if (reset !== undefined) {

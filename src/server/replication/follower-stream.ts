@@ -2,6 +2,8 @@
  * The leader's end of one follower's stream. It validates the start position of each partition's
  * fetch and sends frames within the follower's credit, serving the partitions round-robin.
  */
+
+import { assert } from "../../core/base/assert.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import {
@@ -167,6 +169,7 @@ export class FollowerStream implements FeedOwner {
   }
 
   onRead(feed: PartitionFeed): void {
+    assert(this.#reads > 0, "every disk read of a feed is counted");
     this.#reads--;
     this.onReady(feed);
     // The disk read slot is free even if the feed has been dropped.

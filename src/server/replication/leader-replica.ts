@@ -3,6 +3,7 @@
  * progress, and notifies waiting producers, follower feeds and consumers when offsets advance.
  */
 
+import { assert } from "../../core/base/assert.ts";
 import type { TopicConfig } from "../../core/config/topic-config.ts";
 import { effectiveMinIsr } from "../../core/metadata/image-configs.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
@@ -154,6 +155,7 @@ export class LeaderReplica implements ReadableReplica {
    * restore passes an older epoch: every leader appends the same batch at that offset.
    */
   append(batch: Batch, leaderEpoch: LeaderEpoch = this.leaderEpoch): Offset {
+    assert(!this.#closed, "a replica appends only while it leads");
     const baseOffset = this.log.logEndOffset;
     try {
       this.log.append([placeBatch(batch, { baseOffset, leaderEpoch })]);
@@ -232,9 +234,10 @@ export class LeaderReplica implements ReadableReplica {
     start: { readonly brokerEpoch: BrokerEpoch; readonly fetchOffset: Offset },
     feed: FollowerListener,
   ): void {
+    assert(!this.#closed, "a follower fetches only from a replica that leads");
     this.#feeds.set(id, feed);
     // The follower may have lost its log since its last report.
-    if (!this.#closed) this.#cleaned.onReport(id, 0);
+    this.#cleaned.onReport(id, 0);
     this.#core.onStreamStarted(id, start, this.#ports.clock.monotonicMs());
   }
 

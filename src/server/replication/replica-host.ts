@@ -162,6 +162,9 @@ export class ReplicaHost {
     const { isr, leader } = this.#assignment.state;
     return leader !== NONE && !isr.includes(this.#owner.self);
   }
+  get #hasRole(): boolean {
+    return this.#leader !== undefined || this.#follower !== undefined;
+  }
   get highWatermark(): Offset {
     const role = this.#leader ?? this.#follower;
     return role?.highWatermark ?? this.#highWatermark;
@@ -465,6 +468,7 @@ export class ReplicaHost {
       this.#restartAtTieredEnd(log, () => this.#tier.leaderRestart());
       return;
     }
+    assert(!this.#hasRole, "a replica drops its role before it leads");
     this.#leader = new LeaderReplica(this.#ports, {
       self: this.#owner.self,
       name: this.name,
@@ -522,6 +526,7 @@ export class ReplicaHost {
       onLogStartDue: (offset) => this.#raiseLogStart(offset),
       onDiskFull: () => this.#onDiskFull(),
     });
+    assert(!this.#hasRole, "a replica drops its role before it follows");
     this.#follower = follower;
     this.#owner.follow(follower);
   }
@@ -599,6 +604,7 @@ export class ReplicaHost {
   /** Runs an exclusive log operation, reopens the log if necessary, and takes the assigned role. */
   #run(work: () => Promise<void>): void {
     assert(!this.#working, "one exclusive log operation at a time");
+    assert(!this.#hasRole, "a replica has no role during an exclusive log operation");
     this.#working = true;
     this.#work = this.#orFatal(work().then(() => this.#resume()));
   }

@@ -3,6 +3,7 @@
  * steps that `LaneState` decides.
  */
 
+import { AssertionError, assert } from "../../core/base/assert.ts";
 import type { TopicConfig } from "../../core/config/topic-config.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import { type MetadataImage, type PartitionImage, topicByName } from "../../core/metadata/image.ts";
@@ -167,6 +168,7 @@ export class Lane {
   }
 
   async #run(): Promise<void> {
+    assert(!this.#isRunning, "a lane runs one step at a time");
     this.#isRunning = true;
     try {
       if ((await this.#step()) === "ended" && this.#state.isEmpty) {
@@ -175,6 +177,7 @@ export class Lane {
       }
       this.#state.onStepDone();
     } catch (thrown) {
+      if (thrown instanceof AssertionError) throw thrown;
       if (!this.#host.closed) this.#onFailure(toOttlaError(thrown));
     }
     this.#isRunning = false;
@@ -192,6 +195,7 @@ export class Lane {
     if (step === "deliver") await host.inTurn(leader, () => this.#deliver());
     else if (step === "resend") await host.inTurn(leader, () => this.#resend());
     else if (step === "clear claim") {
+      assert(this.#state.claim === "sent", "a claim stays in the log until it is delivered");
       host.append([[claimKey(this.name), null]]);
       this.#state.onClaimCleared();
     } else if (step === "wait") {
@@ -296,6 +300,7 @@ export class Lane {
 
   #appendClaim(records: readonly PendingRecord[], nowMs: number) {
     if (records.length === 0) return undefined;
+    assert(this.#state.claim !== "unsent", "a new claim never replaces an unsent one");
     const { calendar } = this.#ports;
     const { metadataVersion } = this.#host.broker.image();
     const { moves, staying } = this.#admit(records);

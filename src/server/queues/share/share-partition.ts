@@ -3,6 +3,7 @@
  * keeps one write of it in flight, and writes dead letters.
  */
 
+import { AssertionError, assert } from "../../../core/base/assert.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
@@ -523,10 +524,15 @@ export class SharePartition implements LeaderListener {
     }
     this.#isWriting = false;
     this.#context.handingOver.delete(this);
+    assert(
+      this.#ended !== undefined || this.#commits.length === 0,
+      "an acknowledgement succeeds only once it is stored",
+    );
     for (const { resolve } of this.#commits.splice(0)) resolve(this.#ended);
   }
 
   #onCommitted(window: ShareWindow, version: number): void {
+    assert(version > this.#committedVersion, "the states of a window are committed in order");
     if (this.#committedVersion < this.#requiredVersion) this.#wake.schedule();
     this.#committedVersion = version;
     this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
@@ -562,6 +568,7 @@ export class SharePartition implements LeaderListener {
         this.changed();
         this.onWatermark();
       } catch (thrown) {
+        if (thrown instanceof AssertionError) throw thrown;
         this.#watch.attempted("letters", toOttlaError(thrown).message);
         // The first failures are usually a leader change.
         if (failures % 30 === 5) {

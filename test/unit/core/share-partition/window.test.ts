@@ -105,3 +105,14 @@ test.each([
   }
   expect(window.deadRanges(window.version).map(({ reason }) => reason)).toEqual(reasons);
 });
+
+test("stored ranges that are out of order fail no assertion, and lose no record", () => {
+  const ranges = [20, 10].map((firstOffset) => ({
+    firstOffset,
+    lastOffset: firstOffset + 4,
+    state: "acknowledged" as const,
+    deliveryCount: 0,
+  }));
+  const window = windowOver(log, {}, { startOffset: 0, ranges });
+  expect(spans(acquireFrom(window, log, "a", { maxRecords: 25 }))).toBe("0-19 25-29");
+});

@@ -1,8 +1,9 @@
 /** What commands print: results on standard output, everything else on standard error. */
 
 import stringWidth from "string-width";
-import { count, printable } from "../api/services/inspect/wording.ts";
-import { ERRORS, type ErrorCode, OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { printable } from "../api/services/inspect/wording.ts";
+import { count } from "../core/base/text.ts";
+import { toOttlaError } from "../core/model/errors.ts";
 import { EXIT, type ExitCode, exitCodeOf } from "../main/exit-codes.ts";
 import { paint, type Style } from "./colour.ts";
 import { adaptAdvice } from "./suggestions.ts";
@@ -102,18 +103,4 @@ export function formatError(thrown: unknown): { readonly text: string; readonly 
     lines.push(thrown.stack);
   }
   return { text: lines.join("\n"), exit };
-}
-
-/** The error of one item in a batch response. */
-export interface ItemRefusal {
-  readonly code: ErrorCode;
-  readonly message: string;
-}
-
-export function refusalError(refusal: ItemRefusal): OttlaError {
-  return new OttlaError(refusal.code, refusal.message);
-}
-
-export function actionOf(code: ErrorCode): string {
-  return ERRORS[code].action;
 }

@@ -1,4 +1,6 @@
 /** Confluent's wire format: how a record names its schema. */
+
+import { bufferOf } from "../adapters/system/buffer-of.ts";
 import { SchemaError } from "../core/model/schema-types.ts";
 
 export const SCHEMA_ID_HEADERS = { key: "__key_schema_id", value: "__value_schema_id" } as const;
@@ -48,7 +50,7 @@ export function unframe(data: Uint8Array, header?: Uint8Array | null): Framed | 
 }
 
 function readPrefix(bytes: Uint8Array): Framed | undefined {
-  const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = bufferOf(bytes);
   if (view[0] === ID_MAGIC && view.length >= ID_BYTES) {
     return { id: view.readInt32BE(1), payload: view.subarray(ID_BYTES) };
   }

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { byCodeUnits } from "../../src/core/security/order.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import type { ListedObject, ObjectStore } from "../../src/ports/object-store.ts";
 import { streamOf } from "./object-stream.ts";
 
@@ -23,7 +23,7 @@ async function listAll(store: ObjectStore, folder: string) {
     ({ continuation } = page);
     pagesCount++;
   } while (continuation !== undefined);
-  return { objects, pagesCount, keys: objects.map(({ key }) => key).sort(byCodeUnits) };
+  return { objects, pagesCount, keys: objects.map(({ key }) => key).sort(compareText) };
 }
 
 export function objectStoreSuite(name: string, fresh: () => Promise<ObjectStoreSubject>): void {
@@ -99,8 +99,8 @@ export function objectStoreSuite(name: string, fresh: () => Promise<ObjectStoreS
       expect(below).toEqual(keys.slice(1));
       expect(objects[0]?.sizeBytes).toBe(3);
       expect(objects[0]?.modifiedMs).toBeGreaterThan(Date.UTC(2020, 0));
-      expect([...(await store.folders(""))].sort(byCodeUnits)).toEqual(["t", "t-1"]);
-      expect([...(await store.folders("t/"))].sort(byCodeUnits)).toEqual(["0", "1"]);
+      expect([...(await store.folders(""))].sort(compareText)).toEqual(["t", "t-1"]);
+      expect([...(await store.folders("t/"))].sort(compareText)).toEqual(["0", "1"]);
       expect((await listAll(store, "none/")).keys).toEqual([]);
       expect(await store.folders("none/")).toEqual([]);
     });
@@ -113,7 +113,7 @@ export function objectStoreSuite(name: string, fresh: () => Promise<ObjectStoreS
         await Promise.all(keys.slice(at, at + 16).map((key) => store.put(key, [bytesOf("x")])));
       }
       expect(await listAll(store, "p/")).toMatchObject({
-        keys: keys.sort(byCodeUnits),
+        keys: keys.sort(compareText),
         pagesCount: 2,
       });
     });

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { SchedulePage } from "../../src/api/http/v1/schedules-contract.ts";
 import { Admin, Consumer, headerText, Producer } from "../../src/client/index.ts";
 import { partitionOfKey } from "../../src/core/base/murmur2.ts";
-import { byCodeUnits } from "../../src/core/security/order.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 import { callApi } from "../support/http-api.ts";
@@ -107,7 +107,7 @@ test("an id is replaced and cancelled, and pages list each record once", async (
     listed.push(...page.schedules.map(({ scheduleId }) => scheduleId));
     cursor = page.cursor;
   }
-  expect(listed.toSorted(byCodeUnits)).toEqual([expect.stringMatching(/^@/), ...ids]);
+  expect(listed.toSorted(compareText)).toEqual([expect.stringMatching(/^@/), ...ids]);
   expect(await admin.cancelSchedule({ topic, scheduleId: listed[5] })).toEqual({ cancelled: true });
   expect(await admin.cancelSchedule({ topic, scheduleId: listed[5] })).toEqual({
     cancelled: false,

@@ -3,7 +3,7 @@
 import { Kafka, logLevel } from "kafkajs";
 import { expect, it } from "vitest";
 import { QueueConsumer } from "../../src/client/index.ts";
-import { byCodeUnits } from "../../src/core/security/order.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
@@ -100,7 +100,7 @@ it("kafkajs, a queue and the command read tiered records", { timeout: 240_000 },
   await queue.close();
   await working;
   // A share group reads uncommitted records by default.
-  expect(jobs.toSorted(byCodeUnits)).toEqual(
-    [...VALUES.slice(100), "aborted"].toSorted(byCodeUnits),
+  expect(jobs.toSorted(compareText)).toEqual(
+    [...VALUES.slice(100), "aborted"].toSorted(compareText),
   );
 });

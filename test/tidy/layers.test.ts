@@ -20,7 +20,7 @@ const DATA = `${PURE} ports ${server("concurrency storage")}`;
 /** What queues, schedules, backup and recovery build on. None of the four imports another. */
 const NODE = `${DATA} ${server("quorum replication coordinator tiering links operations lifecycle")}`;
 const BROKER = `${NODE} ${server("controller queues schedules backup recovery access broker")}`;
-const PROCESS = `${BROKER} adapters api/kafka ${services("gateway registry")} api/grpc api/http`;
+const PROCESS = `${BROKER} adapters/system adapters api/kafka ${services("gateway registry")} api/grpc api/http`;
 const API = `${COMMON} ${core("record metadata group transaction share-partition")} ports ${server("operations queues schedules backup access")}`;
 /** The SDK is also a package of its own, which must not contain a broker's adapters. */
 const CLIENT_ADAPTERS = "adapters/codecs adapters/system adapters/tls";
@@ -67,9 +67,10 @@ const LAYERS = {
   "server/recovery": layer(NODE),
   "server/access": layer(`${DATA} ${server("coordinator operations queues schedules backup")}`),
   "server/broker": layer(`${NODE} ${server("controller queues schedules backup access")}`),
-  "adapters/grpc": layer(COMMON, GRPC),
+  "adapters/system": layer(`${COMMON} ports`, "node:"),
+  "adapters/grpc": layer(`${COMMON} adapters/system`, GRPC),
   adapters: layer(
-    `${COMMON} ${core("record raft metadata replica queue")} ports server/concurrency adapters/grpc gen`,
+    `${COMMON} ${core("record raft metadata replica queue")} ports server/concurrency adapters/system adapters/grpc gen`,
     `${GRPC} ${CODECS} classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose`,
   ),
   schema: layer(
@@ -82,28 +83,28 @@ const LAYERS = {
   ),
   "client/schema": layer(`${COMMON} client schema`, "node:"),
   streams: layer(
-    `${COMMON} ${core("record kafka-wire group")} ports adapters client client/schema`,
+    `${COMMON} ${core("record kafka-wire group")} ports adapters/system adapters client client/schema`,
     "node:",
   ),
   "api/kafka": layer(`${API} server/concurrency core/kafka-wire`),
   "api/services/inspect": layer(`${COMMON} client`, "node:buffer"),
   "api/services/gateway": layer(
-    `${API} server/concurrency adapters gen client`,
+    `${API} server/concurrency adapters/system adapters gen client`,
     "node: @marcbachmann/cel-js lossless-json",
   ),
   "api/services/registry": layer(`${API} core/registry schema api/services/gateway`, "node:crypto"),
   "api/grpc": layer(
-    `${API} server/concurrency adapters/grpc gen client api/services/gateway`,
+    `${API} server/concurrency adapters/system adapters/grpc gen client api/services/gateway`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
   "api/http": layer(
-    `${API} core/registry server/concurrency adapters schema client ${services("inspect gateway registry")}`,
+    `${API} core/registry server/concurrency adapters/system adapters schema client ${services("inspect gateway registry")}`,
     "node: zod",
   ),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
   testing: layer(`${PROCESS} client main`, "node:"),
   simulation: layer(
-    `${BROKER} adapters adapters/grpc gen schema client client/schema api/grpc api/http api/services/registry`,
+    `${BROKER} adapters/system adapters adapters/grpc gen schema client client/schema api/grpc api/http api/services/registry`,
     "node: @grpc/grpc-js",
   ),
   cli: layer(

@@ -4,7 +4,7 @@
  */
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
-import { concatBytes, writeInt32 } from "../../core/base/bytes.ts";
+import { concatBytes, plainBytes, writeInt32 } from "../../core/base/bytes.ts";
 import type { Compression } from "../../core/model/compression.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -60,11 +60,11 @@ export function createNativeCodecs(fallback: ZstdEngine): Codecs {
         case "none":
           return bytes;
         case "gzip":
-          return plain(await gzip(bytes, { level }));
+          return plainBytes(await gzip(bytes, { level }));
         case "snappy":
           return snappyFrame(bytes);
         case "lz4":
-          return plain(await lz4.compress(bytes));
+          return plainBytes(await lz4.compress(bytes));
         case "zstd":
           return zstd.compress(bytes, zstdLevel(bytes, level));
       }
@@ -96,12 +96,14 @@ async function decompressed(
     case "none":
       return bytes;
     case "gzip":
-      return plain(await gunzip(bytes, { ...bounded(maxBytes), chunkSize: gzipChunkBytes(bytes) }));
+      return plainBytes(
+        await gunzip(bytes, { ...bounded(maxBytes), chunkSize: gzipChunkBytes(bytes) }),
+      );
     case "snappy":
       return unframeSnappy(bytes, maxBytes);
     case "lz4":
       checkLz4Frame(bytes, maxBytes);
-      return plain(await lz4.decompress(bytes));
+      return plainBytes(await lz4.decompress(bytes));
     case "zstd":
       return zstd.decompress(zstdFrames(bytes, maxBytes), maxBytes);
   }
@@ -136,7 +138,7 @@ async function snappyFrame(bytes: Uint8Array): Promise<Uint8Array> {
 async function unframeSnappy(bytes: Uint8Array, maxBytes: number): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   for (const block of snappyBlocks(bytes, maxBytes)) {
-    parts.push(plain(await snappy.decompress(block)));
+    parts.push(plainBytes(await snappy.decompress(block)));
   }
   return concatBytes(parts);
 }
@@ -152,14 +154,14 @@ function nodeZstd(): ZstdEngine | undefined {
     async compress(bytes, level): Promise<Uint8Array> {
       // Without the size, zstd sizes its window and tables for an endless stream.
       const options = { params: { [ZSTD_LEVEL_PARAMETER]: level }, pledgedSrcSize: bytes.length };
-      return plain(await compress(bytes, options));
+      return plainBytes(await compress(bytes, options));
     },
     // Node stops after the first frame of its input.
     async decompress(frames, maxBytes): Promise<Uint8Array> {
       const parts: Uint8Array[] = [];
       let size = 0;
       for (const { bytes } of frames) {
-        const part = plain(await decompress(bytes, bounded(maxBytes - size)));
+        const part = plainBytes(await decompress(bytes, bounded(maxBytes - size)));
         parts.push(part);
         size += part.length;
         checkSize(size, maxBytes);
@@ -167,9 +169,4 @@ function nodeZstd(): ZstdEngine | undefined {
       return parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
     },
   };
-}
-
-/** `Buffer.slice` shares its bytes, whereas callers expect `slice` to copy. */
-function plain(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -9,9 +9,10 @@ import { Buffer } from "node:buffer";
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import { connect as connectSocket, type Socket } from "node:net";
 import { type ServerDuplexStream, status } from "@grpc/grpc-js";
+import { formatAddress } from "../../core/base/text.ts";
 import { DataFrames } from "./data-frames.ts";
 import { type OutgoingMessage, streamBelow } from "./direct-writer.ts";
-import { formatAddress, type HostPort } from "./listener.ts";
+import type { HostPort } from "./listener.ts";
 import { MessageSplitter, prefixed } from "./message-framing.ts";
 import { useReadBuffers } from "./read-buffers.ts";
 

@@ -3,6 +3,7 @@ import { lookup } from "node:dns/promises";
 import type { Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { type Server, ServerCredentials } from "@grpc/grpc-js";
+import { formatAddress } from "../../core/base/text.ts";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { findStream } from "./cut-off.ts";
@@ -122,8 +123,4 @@ export function closeServer(server: Server): Promise<void> {
  */
 export function certificateOfCall(call: object): VerifiedCertificate | undefined {
   return certificateOf(findStream(call)?.session?.socket);
-}
-
-export function formatAddress({ host, port }: HostPort): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -1,6 +1,7 @@
 /** Adapts generated Protocol Buffers code to the serializers that grpc-js expects. */
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import $protobuf from "protobufjs/minimal.js";
+import { bufferOf } from "../system/buffer-of.ts";
 
 /** A generated message class, as far as it is used. */
 export interface MessageType<Message> {
@@ -11,13 +12,8 @@ export interface MessageType<Message> {
   decode(reader: $protobuf.Reader): Message;
 }
 
-/** Wraps the bytes in the Buffer that grpc-js expects, without a copy. */
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
 export function encodeMessage<Message>(type: MessageType<Message>, message: Message): Buffer {
-  return asBuffer(type.encode(message).finish());
+  return bufferOf(type.encode(message).finish());
 }
 
 /** Returns undefined, and stops encoding, as soon as the message exceeds `mostBytes`. */
@@ -37,7 +33,7 @@ export function encodeWithin<Message>(
   } catch (thrown) {
     if (thrown !== TOO_LARGE) throw thrown;
   }
-  return writer.len <= mostBytes ? asBuffer(writer.finish()) : undefined;
+  return writer.len <= mostBytes ? bufferOf(writer.finish()) : undefined;
 }
 
 /** protobufjs calls this before each write. */

@@ -7,6 +7,7 @@
 import { concatBytes } from "../../core/base/bytes.ts";
 import type { WriteOperation } from "../../ports/key-value-store.ts";
 import { crc32c } from "../codecs/codec-packages.ts";
+import { bufferOf } from "../system/buffer-of.ts";
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
@@ -208,10 +209,6 @@ function sequenceAt(bytes: Buffer, at: number): number {
 function maskedCrc(bytes: Uint8Array): number {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** The name of a numbered file, such as `000012.log`. */

@@ -15,7 +15,7 @@
  */
 import { readdir } from "node:fs/promises";
 import { ClassicLevel } from "classic-level";
-import { EMPTY_BYTES } from "../../core/base/bytes.ts";
+import { EMPTY_BYTES, plainBytes } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type {
   Entry,
@@ -251,7 +251,7 @@ class LevelStore implements KeyValueStore {
   async #get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const value = await this.#level.get(key);
     if (value === undefined) return undefined;
-    return isPointer(value) ? (await this.#values.read([value]))[0] : plain(value);
+    return isPointer(value) ? (await this.#values.read([value]))[0] : plainBytes(value);
   }
 
   async #getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
@@ -259,7 +259,7 @@ class LevelStore implements KeyValueStore {
     for (const value of await this.#level.getMany([...keys])) {
       if (value !== undefined && isPointer(value))
         values.push(...(await this.#values.read([value])));
-      else values.push(value && plain(value));
+      else values.push(value && plainBytes(value));
     }
     return values;
   }
@@ -398,7 +398,7 @@ class LevelEntryIterator implements EntryIterator {
         bytes += key.length + size;
       } else bytes += key.length + stored.length;
       this.#from++;
-      out.push({ key: plain(key), value: plain(stored) });
+      out.push({ key: plainBytes(key), value: plainBytes(stored) });
     }
     if (external.length === 0) return out;
     const values = await this.#valuesAt(external.map((index) => (out[index] as Entry).value));
@@ -526,10 +526,3 @@ const READ_AHEAD_COUNT_MIN = 32;
 const READ_AHEAD_COUNT_MAX = 1_000;
 /** A closed iterator is made to release its last chunk if the chunk is at least this large. */
 const HELD_BYTES = 4_096;
-
-/** `Buffer.slice` shares its bytes, whereas callers expect `slice` to copy. */
-function plain(bytes: Uint8Array): Uint8Array {
-  return bytes.constructor === Uint8Array
-    ? bytes
-    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-}

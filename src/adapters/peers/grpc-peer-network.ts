@@ -13,6 +13,7 @@ import {
   type ServiceError,
   status,
 } from "@grpc/grpc-js";
+import { formatAddress } from "../../core/base/text.ts";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -29,7 +30,7 @@ import type {
 import { cutOff } from "../grpc/cut-off.ts";
 import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
-import { certificateOfCall, closeServer, formatAddress, listenOn } from "../grpc/listener.ts";
+import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
 import type { PeerTls } from "../tls/peer-tls.ts";
 import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";

@@ -7,6 +7,7 @@ import { Buffer } from "node:buffer";
 import { EventEmitter } from "node:events";
 import type { ServerDuplexStream, ServiceError } from "@grpc/grpc-js";
 import { encodeWithin, type MessageType } from "../../adapters/grpc/messages.ts";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
@@ -122,7 +123,7 @@ export class ForwardedCalls {
       return Buffer.from(JSON.stringify(this.#options.broker.trafficTotals()));
     }
     if (name === "ProbeReplicas") {
-      const probe = JSON.parse(asBuffer(bytes).toString()) as ReplicaProbe;
+      const probe = JSON.parse(bufferOf(bytes).toString()) as ReplicaProbe;
       const topic = broker.topicName(probe.topicId);
       if (topic === undefined) return Buffer.from("[]");
       broker.require(name, "describe", "topic", topic);
@@ -133,7 +134,7 @@ export class ForwardedCalls {
       const message = `broker ${broker.brokerId} runs an older release without ${name}; upgrade it first`;
       throw new OttlaError("UNSUPPORTED_VERSION", message);
     }
-    const request = decoder(method.request)(asBuffer(bytes));
+    const request = decoder(method.request)(bufferOf(bytes));
     const context = { broker, config, ports };
     const response = await answerUnary(context, { name, method, request, leftMs });
     const encoded = encodeWithin(method.response, response, RESPONSE_BYTES);
@@ -218,7 +219,7 @@ class ForwardedCall extends EventEmitter {
       if (next === undefined) return;
       if (next.type === "message") {
         if (next.confirm) this.#peer.send({ type: "taken" });
-        this.emit("data", this.#decode(asBuffer(next.bytes)));
+        this.emit("data", this.#decode(bufferOf(next.bytes)));
       } else this.emit("end");
     }
   }
@@ -247,8 +248,4 @@ function errorOf({ details: message, metadata }: Status): ItemError {
     message,
     ...(typeof field === "string" && { field }),
   };
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -1,7 +1,7 @@
 /** Broker addresses for clients of one listener: the other brokers' listeners of the same name. */
 
 import type { BrokerRegistration } from "../../core/metadata/image.ts";
-import type { Endpoint } from "../../core/metadata/records.ts";
+import { endpointOf } from "../../core/metadata/image.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import type { CallerApi } from "../../server/access/caller-api.ts";
 import type { LeaderHint } from "../../server/operations/leader-hint.ts";
@@ -12,13 +12,6 @@ export interface NodeEndpoint {
   readonly host: string;
   readonly port: number;
   readonly rack: string | null;
-}
-
-export function endpointOf(
-  broker: BrokerRegistration | undefined,
-  listenerName: string,
-): Endpoint | undefined {
-  return broker?.endpoints.find(({ name }) => name === listenerName);
 }
 
 /** Brokers that clients of the listener can reach. */

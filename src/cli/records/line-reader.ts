@@ -1,6 +1,7 @@
 /** Records of `ottla produce`: lines of bytes, with or without a key. */
 
 import { isUtf8 } from "node:buffer";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { asUtf8 } from "./text-encoding.ts";
@@ -105,7 +106,7 @@ export function recordOf(line: Uint8Array, format: LineFormat): LineRecord | und
   let key: Uint8Array | null = null;
   let value: Uint8Array = line;
   if (format.keySeparator !== undefined) {
-    const at = Buffer.from(line.buffer, line.byteOffset, line.length).indexOf(format.keySeparator);
+    const at = bufferOf(line).indexOf(format.keySeparator);
     if (at === -1) return undefined;
     key = line.subarray(0, at);
     value = line.subarray(at + format.keySeparator.length);

@@ -1,5 +1,7 @@
 /** The JSON form of a record: `consume --output json` prints it and `produce --input json` reads it. */
 import { isUtf8 } from "node:buffer";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
+import { isObject } from "../../core/base/is-object.ts";
 import { memberOf, partsOf } from "../../core/base/json-spans.ts";
 import { recordList, withOwnFields } from "../../core/record/printed-record.ts";
 import type { PrintableRecord } from "./record-format.ts";
@@ -34,7 +36,7 @@ export function recordToJsonText(record: PrintableRecord): string {
 
 function textOrBase64(bytes: Uint8Array | null): JsonBytes {
   if (bytes === null) return null;
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const buffer = bufferOf(bytes);
   return isUtf8(buffer) ? buffer.toString() : { base64: buffer.toString("base64") };
 }
 
@@ -125,7 +127,7 @@ function checkFields(object: Readonly<Record<string, unknown>>): void {
 
 function parse(line: Uint8Array): { readonly json: unknown; readonly text: string } {
   if (!isUtf8(line)) throw new JsonRecordError("not valid UTF-8; save the file as UTF-8");
-  const text = Buffer.from(line.buffer, line.byteOffset, line.length).toString();
+  const text = bufferOf(line).toString();
   try {
     return { json: JSON.parse(text), text };
   } catch (thrown) {
@@ -186,10 +188,6 @@ function countOf(field: string, json: unknown, most: number, other = ""): number
   if (json === undefined || json === null) return undefined;
   if (typeof json === "number" && Number.isInteger(json) && json >= 0 && json <= most) return json;
   throw invalid(field, json, `an integer from 0 to ${most}${other}`);
-}
-
-function isObject(json: unknown): json is Readonly<Record<string, unknown>> {
-  return typeof json === "object" && json !== null && !Array.isArray(json);
 }
 
 function invalid(field: string, json: unknown, allowed: string): JsonRecordError {

@@ -28,7 +28,3 @@ export function parseBootstrapServers(servers: string | readonly string[]): Brok
   if (!Array.isArray(list) || list.length === 0) throw invalid(servers);
   return list.map(parseAddress);
 }
-
-export function addressText({ host, port }: BrokerAddress): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
-}

@@ -10,9 +10,9 @@ import {
   type ServiceError,
 } from "@grpc/grpc-js";
 import { expectsTls, type Socket } from "../../adapters/tls/client-tls.ts";
+import { formatAddress } from "../../core/base/text.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type ClientSecurity, isLoopback, tlsProblem } from "../security.ts";
-import { addressText } from "./addresses.ts";
 import type { BrokerAddress } from "./core/metadata-cache.ts";
 import { statusError } from "./wire.ts";
 
@@ -61,7 +61,7 @@ export class ChannelSecurity extends ChannelCredentials {
   errorOf(status: ServiceError, what: string): OttlaError {
     const error = statusError(status, what);
     if (error.code !== "NETWORK_EXCEPTION") return error;
-    const address = addressText(this.#address);
+    const address = formatAddress(this.#address);
     const tokenFailure = TOKEN_FAILED.exec(error.message)?.[0];
     if (tokenFailure !== undefined) {
       // A running client waits for an identity provider that is down, as it does for a broker.

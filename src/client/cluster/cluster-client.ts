@@ -3,6 +3,7 @@
  * unary calls that any broker can answer.
  */
 import { systemDiagnostics } from "../../adapters/system/system-diagnostics.ts";
+import { formatAddress } from "../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
@@ -18,7 +19,7 @@ import {
   type SharedOptions,
   sharedOptions,
 } from "../options.ts";
-import { addressText, parseBootstrapServers } from "./addresses.ts";
+import { parseBootstrapServers } from "./addresses.ts";
 import { Contacts } from "./contacts.ts";
 import { type BrokerAddress, MetadataCache, type TopicMetadata } from "./core/metadata-cache.ts";
 import { type RetryLimits, retryDelayMs } from "./core/retry-delay.ts";
@@ -159,7 +160,7 @@ export class ClusterClient {
         const restMs = patienceMs - (this.nowMs() - startMs);
         if (restMs <= 0 && triedCount > 0) break;
         triedCount++;
-        tried.add(addressText(address));
+        tried.add(formatAddress(address));
         try {
           return await this.#attempt(address, name, request, options, Math.max(restMs, 1));
         } catch (thrown) {
@@ -229,7 +230,7 @@ export class ClusterClient {
    */
   rotateBroker(): void {
     if (this.#answeredLast === undefined) return;
-    this.#unhelpfulAtMs.set(addressText(this.#answeredLast), this.nowMs());
+    this.#unhelpfulAtMs.set(formatAddress(this.#answeredLast), this.nowMs());
     this.#answeredLast = undefined;
   }
 
@@ -277,7 +278,7 @@ export class ClusterClient {
         this.#call(other, name, request, { timeoutMs, signal: options.signal }).then(
           (answer) => {
             // The first broker has not answered yet, so it is asked last from now on.
-            if (!ended) this.#failedAtMs.set(addressText(address), this.nowMs());
+            if (!ended) this.#failedAtMs.set(formatAddress(address), this.nowMs());
             resolve(answer);
           },
           () => resolve(first),
@@ -300,7 +301,7 @@ export class ClusterClient {
     request: UnaryCalls[Name]["request"],
     options: CallOptions,
   ): Promise<UnaryCalls[Name]["response"]> {
-    const key = addressText(address);
+    const key = formatAddress(address);
     try {
       const response = await this.#connectionTo(address).call(name, request, options);
       this.#failedAtMs.delete(key);
@@ -330,7 +331,7 @@ export class ClusterClient {
       if (!rotated.some((each) => same(each, address))) rotated.push(address);
     }
     const rank = (address: BrokerAddress): number => {
-      const key = addressText(address);
+      const key = formatAddress(address);
       const failedAtMs = this.#failedAtMs.get(key);
       if (failedAtMs === undefined) return this.#unhelpfulAtMs.get(key) ?? 0;
       return failedAtMs + FAILED_MS;
@@ -340,7 +341,7 @@ export class ClusterClient {
 
   #connectionTo(address: BrokerAddress): Connection {
     if (this.#closed) throw closedError("client");
-    const key = addressText(address);
+    const key = formatAddress(address);
     let connection = this.#connections.get(key);
     if (connection === undefined) {
       connection = this.#contacts.watch(key, this.environment.transport.connect(address));
@@ -351,7 +352,7 @@ export class ClusterClient {
 
   /** Closes connections to addresses that neither the cluster nor the caller names any more. */
   #closeUnusedConnections(): void {
-    const wanted = new Set([...this.cache.brokers(), ...this.#bootstrap].map(addressText));
+    const wanted = new Set([...this.cache.brokers(), ...this.#bootstrap].map(formatAddress));
     for (const [key, connection] of this.#connections) {
       if (wanted.has(key)) continue;
       connection.close();

@@ -3,6 +3,7 @@
  * code.
  */
 import { type ServiceError, status } from "@grpc/grpc-js";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
 import { type Calls, METHODS } from "../../gen/ottla.api.js";
 
@@ -16,7 +17,7 @@ export function serializer<Name extends keyof Calls>(
   const codec = METHODS[name].request;
   return (request) => {
     const bytes = codec.encode(request).finish();
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    return bufferOf(bytes);
   };
 }
 

@@ -3,6 +3,8 @@
  * tracing does no extra work per record. Arguments of the wrong type pass through unchanged, and the
  * client rejects them with its own errors.
  */
+
+import { isObject } from "../../core/base/is-object.ts";
 import { invalidArgument, isPromiseLike } from "../arguments.ts";
 import { placeOf, type TracedMessage, type Tracing } from "./tracing.ts";
 
@@ -17,10 +19,6 @@ interface Place {
 interface Sender {
   send(record: unknown, options?: unknown): Promise<Place>;
   sendBatch(topic: string, records: unknown, options?: unknown): Promise<readonly Place[]>;
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /** Returns a copy with some fields replaced. A class instance's getters and methods stay readable. */

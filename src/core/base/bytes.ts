@@ -113,3 +113,10 @@ export function base64Url(bytes: Uint8Array): string {
   }
   return out;
 }
+
+/** A view that is no `Buffer`. `Buffer.slice` shares its bytes, whereas callers expect `slice` to copy. */
+export function plainBytes(bytes: Uint8Array): Uint8Array {
+  return bytes.constructor === Uint8Array
+    ? bytes
+    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+}

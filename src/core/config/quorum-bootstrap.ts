@@ -2,6 +2,8 @@
  * `controller.quorum.bootstrap.servers` lists the voters by address alone. It applies only where
  * `controller.quorum.voters` is not set; the brokers then ask each address for its node id.
  */
+
+import { formatAddress } from "../base/text.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { splitList } from "./definitions.ts";
 import { parseAddress } from "./listeners.ts";
@@ -28,16 +30,12 @@ export function parseBootstrapServers(
     }
     // A connection to the wildcard address reaches the local machine.
     const address = { host: server.host.toLowerCase() || "localhost", port: server.port };
-    servers.set(formatServer(address), address);
+    servers.set(formatAddress(address), address);
   }
   if (servers.size > 1 && !properties.has("node.id") && !properties.has("broker.id")) {
     refuse("node.id", undefined, `a different id on each node of ${BOOTSTRAP_SERVERS}`);
   }
   return [...servers.values()];
-}
-
-export function formatServer({ host, port }: ServerAddress): string {
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 export function isLoopback(host: string): boolean {

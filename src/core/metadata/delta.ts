@@ -5,6 +5,7 @@
  */
 
 import { assert, unreachable } from "../base/assert.ts";
+import { compareText } from "../base/text.ts";
 import {
   type BrokerId,
   type LogIndex,
@@ -14,7 +15,6 @@ import {
   type TopicId,
 } from "../model/ids.ts";
 import { HIGHEST_METADATA_VERSION, newerReleaseError } from "../model/metadata-version.ts";
-import { byCodeUnits } from "../security/order.ts";
 import type { Backups } from "./backups.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 import {
@@ -418,7 +418,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
       yield { type: "broker-change", brokerId, brokerEpoch, fenced, inControlledShutdown };
     }
   }
-  for (const topicId of [...image.topics.keys()].sort(byCodeUnits)) {
+  for (const topicId of [...image.topics.keys()].sort(compareText)) {
     const topic = image.topics.get(topicId) as TopicImage;
     yield { type: "topic", topicId, name: topic.name };
     if (topic.restoring) yield { type: "topic-restoring", topicId, source: topic.restoring };
@@ -426,11 +426,11 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
       yield { type: "partition", topicId, partition, ...state };
     }
   }
-  for (const resourceId of [...image.configs.keys()].sort(byCodeUnits)) {
+  for (const resourceId of [...image.configs.keys()].sort(compareText)) {
     const values = image.configs.get(resourceId) as ReadonlyMap<string, string>;
     const cut = resourceId.indexOf(":");
     const resource = resourceId.slice(0, cut) as ConfigRecord["resource"];
-    for (const key of [...values.keys()].sort(byCodeUnits)) {
+    for (const key of [...values.keys()].sort(compareText)) {
       const value = values.get(key) as string;
       yield { type: "config", resource, name: resourceId.slice(cut + 1), key, value };
     }

@@ -99,3 +99,11 @@ export function topicByName(image: MetadataImage, name: string): TopicImage | un
   const id = image.topicIds.get(name);
   return id === undefined ? undefined : image.topics.get(id);
 }
+
+/** A client or broker is sent to the other brokers' listeners with the same name as the one it uses. */
+export function endpointOf(
+  broker: BrokerRegistration | undefined,
+  listenerName: string,
+): Endpoint | undefined {
+  return broker?.endpoints.find(({ name }) => name === listenerName);
+}

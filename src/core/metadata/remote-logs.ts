@@ -1,5 +1,6 @@
 /** What the metadata log knows of the object store: each partition's manifest, and the cluster's tokens. */
 import { assert } from "../base/assert.ts";
+import { compareText } from "../base/text.ts";
 import type { ErrorCode } from "../model/errors.ts";
 import type {
   BrokerEpoch,
@@ -11,7 +12,6 @@ import type {
   TopicPartition,
 } from "../model/ids.ts";
 import type { Marker } from "../model/marker.ts";
-import { byCodeUnits } from "../security/order.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 
 /** The offsets `[startOffset, endOffset)` of a partition are in the store. */
@@ -194,7 +194,7 @@ export class RemoteDelta {
 export function* remoteRecords(
   image: RemoteImage,
 ): Generator<RemoteLogRecord | RemoteTokensRecord> {
-  for (const [topicId, logs] of [...image.remoteLogs].sort(([a], [b]) => byCodeUnits(a, b))) {
+  for (const [topicId, logs] of [...image.remoteLogs].sort(([a], [b]) => compareText(a, b))) {
     for (const [partition, log] of [...logs].sort(([a], [b]) => a - b)) {
       yield { type: "remote-log", topicId, partition, ...log };
     }

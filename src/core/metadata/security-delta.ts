@@ -1,8 +1,8 @@
 /** The part of a delta and of a snapshot that holds ACLs, SCRAM credentials and client quotas. */
 
 import { assert } from "../base/assert.ts";
+import { compareText } from "../base/text.ts";
 import { type AclBinding, aclKey, bindingOf } from "../security/acl/binding.ts";
-import { byCodeUnits } from "../security/order.ts";
 import { type ClientQuota, type QuotaKey, quotaEntityKey } from "../security/quota/entity.ts";
 import { SCRAM_MECHANISMS, type UserCredentials } from "../security/scram-credential.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
@@ -56,18 +56,18 @@ export class SecurityDelta {
 
 /** Equal images give the same records in the same order. */
 export function* securityRecords(image: SecurityImage): Generator<SecurityRecord, void, undefined> {
-  for (const key of [...image.acls.keys()].sort(byCodeUnits)) {
+  for (const key of [...image.acls.keys()].sort(compareText)) {
     yield { type: "acl", ...(image.acls.get(key) as AclBinding) };
   }
-  for (const user of [...image.scramCredentials.keys()].sort(byCodeUnits)) {
+  for (const user of [...image.scramCredentials.keys()].sort(compareText)) {
     for (const mechanism of SCRAM_MECHANISMS) {
       const credential = image.scramCredentials.get(user)?.get(mechanism);
       if (credential !== undefined) yield { type: "scram-credential", user, mechanism, credential };
     }
   }
-  for (const id of [...image.clientQuotas.keys()].sort(byCodeUnits)) {
+  for (const id of [...image.clientQuotas.keys()].sort(compareText)) {
     const { entity, values } = image.clientQuotas.get(id) as ClientQuota;
-    for (const key of (Object.keys(values) as QuotaKey[]).sort(byCodeUnits)) {
+    for (const key of (Object.keys(values) as QuotaKey[]).sort(compareText)) {
       yield { type: "client-quota", entity, key, value: values[key] as number };
     }
   }

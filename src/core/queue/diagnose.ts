@@ -1,4 +1,6 @@
 /** Decides whether a queue is stuck or losing jobs, and words the reasons. */
+
+import { count } from "../base/text.ts";
 import type { ShareGroupConfig } from "../config/group-config.ts";
 import type { TopicConfig } from "../config/topic-config.ts";
 import {
@@ -228,10 +230,6 @@ function nameOf({ partition, topic }: PartitionFacts): string {
 
 function ready({ readyCount }: JobsReport): string {
   return count(readyCount, "waiting job");
-}
-
-function count(amount: number, noun: string): string {
-  return `${amount} ${noun}${amount === 1 ? "" : "s"}`;
 }
 
 function span(ms: number): string {

@@ -147,14 +147,6 @@ function writeField(bytes: Uint8Array, at: number, value: FieldValue): number {
   return position + length;
 }
 
-/** An upper bound on a record's size at any position in a batch, for planning the batch's size. */
-export function recordSizeBytesMax(record: NewRecord): number {
-  let size = 1 + 10 + 5 + 5 + 5 + 5 + 5 + (record.key?.length ?? 0) + (record.value?.length ?? 0);
-  for (const header of record.headers)
-    size += 10 + header.key.length * 3 + (header.value?.length ?? 0);
-  return size;
-}
-
 /**
  * Collects a producer's records and seals them as one batch. The buffer grows by doubling. Sealing
  * an uncompressed batch copies nothing.

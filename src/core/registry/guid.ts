@@ -1,6 +1,8 @@
 /** A schema's GUID, by which a record's header can name it. It is an MD5 of the content. */
+
+import { isObject } from "../base/is-object.ts";
 import { compareText } from "../base/text.ts";
-import { annotationsText, isObject } from "./identity.ts";
+import { annotationsText } from "./identity.ts";
 import type { Content, Hash, JsonObject } from "./types.ts";
 
 type Part = string | Uint8Array;

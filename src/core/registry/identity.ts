@@ -1,9 +1,7 @@
 /** When two schemas are the same, and how metadata and rules are combined. */
-import type { Annotations, Config, Content, Hash, JsonObject } from "./types.ts";
 
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
+import { isObject } from "../base/is-object.ts";
+import type { Annotations, Config, Content, Hash, JsonObject } from "./types.ts";
 
 /** Sorts keys and drops empty members, which clients spell in different ways. */
 function canonical(value: unknown): unknown {

@@ -2,9 +2,10 @@
  * The records of `_schemas`, in Confluent's format. Compaction compares the bytes of keys, so the
  * order of their fields is fixed.
  */
+
+import { isObject } from "../base/is-object.ts";
 import { SCHEMA_TYPES } from "../model/schema-types.ts";
 import { formatGuid } from "./guid.ts";
-import { isObject } from "./identity.ts";
 import { joinSubject, qualify, splitSubject } from "./subjects.ts";
 import {
   type Config,

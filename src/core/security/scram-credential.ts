@@ -1,5 +1,5 @@
 /** What the cluster stores of a password: one SCRAM verifier (RFC 5802) for each mechanism. */
-import { byCodeUnits } from "./order.ts";
+import { compareText } from "../base/text.ts";
 
 export const SCRAM_MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
 export type ScramMechanism = (typeof SCRAM_MECHANISMS)[number];
@@ -46,7 +46,7 @@ export interface UserDescription {
 
 /** Sorted by name. */
 export function describeUsers(users: ScramCredentials): UserDescription[] {
-  return [...users.keys()].sort(byCodeUnits).map((name) => ({
+  return [...users.keys()].sort(compareText).map((name) => ({
     name,
     credentials: SCRAM_MECHANISMS.flatMap((mechanism) => {
       const credential = users.get(name)?.get(mechanism);

@@ -4,6 +4,7 @@
  * its index, and a map is an array of `{ k, v }`.
  */
 import type { Schema, Type } from "avsc";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
 import { Mismatch } from "../format.ts";
 import { library } from "../library.ts";
@@ -66,7 +67,7 @@ export class AvroBinary {
   read(payload: Uint8Array): unknown {
     if (this.#isRaw) return Buffer.from(payload);
     this.#itemsLeft = payload.length + SCHEMA_LIMITS.emptyItems;
-    const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+    const bytes = bufferOf(payload);
     const { offset, value } = this.#type.decode(bytes);
     if (offset < 0) throw new Mismatch("the record ends before all fields of the schema are read");
     if (offset === bytes.length) return value;

@@ -1,3 +1,4 @@
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { type EncodeOptions, SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
 import { readMessageIndexes, writeMessageIndexes } from "../framing.ts";
@@ -76,7 +77,7 @@ export const PROTOBUF: Format<ProtobufSchema> = {
       decode: (payload) => decode(payload, "js"),
       decodeJson(payload) {
         // `JSON.stringify` is faster, but cannot print -0.
-        const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+        const bytes = bufferOf(payload);
         const value = decode(payload, "json");
         return bytes.includes(END_OF_MINUS_ZERO) ? printJson(value) : JSON.stringify(value);
       },

@@ -3,12 +3,13 @@
  * becomes a lone surrogate from U+DC80 to U+DCFF, which is written back as that byte.
  */
 import { isUtf8 } from "node:buffer";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 
 const ESCAPED_BYTE = /([\udc80-\udcff])/u;
 const ESCAPE_BASE = 0xdc00;
 
 export function textOfBytes(bytes: Uint8Array): string {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const buffer = bufferOf(bytes);
   if (isUtf8(buffer)) return buffer.toString();
   let text = "";
   let start = 0;

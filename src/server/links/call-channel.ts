@@ -4,6 +4,7 @@
  */
 import type { ItemError } from "../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import { endpointOf } from "../../core/metadata/image.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import type { PeerChannel, PeerChannels } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -70,9 +71,7 @@ export class CallChannel<Name extends PeerChannel, Call, Result> {
   #open(brokerId: BrokerId): Link<Call, Result> | string {
     if (this.#closed) return SHUTTING_DOWN;
     const { image, interBrokerListenerName } = this.#peers;
-    const endpoint = image()
-      .brokers.get(brokerId)
-      ?.endpoints.find(({ name }) => name === interBrokerListenerName);
+    const endpoint = endpointOf(image().brokers.get(brokerId), interBrokerListenerName);
     if (endpoint === undefined) return `it has no listener ${interBrokerListenerName}`;
     const { host, port } = endpoint;
     const stream = this.#ports.network.open({ host, port }, this.#protocol.channel);

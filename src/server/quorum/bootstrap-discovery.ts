@@ -4,12 +4,10 @@
  * finds its own entry the same way. Nothing is stored: a cluster forms only when every address has
  * answered, and after that the metadata log says who votes.
  */
+
+import { formatAddress } from "../../core/base/text.ts";
 import type { VoterAddress } from "../../core/config/broker-config.ts";
-import {
-  BOOTSTRAP_SERVERS,
-  formatServer,
-  type ServerAddress,
-} from "../../core/config/quorum-bootstrap.ts";
+import { BOOTSTRAP_SERVERS, type ServerAddress } from "../../core/config/quorum-bootstrap.ts";
 import { type RaftNode, sameNode } from "../../core/raft/messages.ts";
 import { nodeKey } from "../../core/raft/node.ts";
 import type { Timer } from "../../ports/clock.ts";
@@ -91,7 +89,7 @@ export class BootstrapDiscovery {
     }
     const twin = this.#voters.find(({ id }) => id === node.id);
     if (twin !== undefined) {
-      return `node ${node.id} answers, as it does at ${formatServer(twin)}; list each node once and give each its own node.id`;
+      return `node ${node.id} answers, as it does at ${formatAddress(twin)}; list each node once and give each its own node.id`;
     }
     const [its, known] = [hello.formation, this.#formation].map((each) => each.map(nodeKey).join());
     if (its !== "" && known !== "" && its !== known) {
@@ -108,7 +106,7 @@ export class BootstrapDiscovery {
     if (this.#pending.size === 0) {
       this.#reportTimer?.cancel();
       this.#ports.logger.info(`Found every node of ${BOOTSTRAP_SERVERS}`, {
-        voters: this.#voters.map((each) => `${each.id}@${formatServer(each)}`),
+        voters: this.#voters.map((each) => `${each.id}@${formatAddress(each)}`),
       });
       this.#compareWithFounders();
     }
@@ -135,7 +133,9 @@ export class BootstrapDiscovery {
       this.#ports.logger.warn(
         `Waiting for nodes of ${BOOTSTRAP_SERVERS}: a new cluster needs all of them, an existing cluster a majority`,
         {
-          waitingFor: [...this.#pending].map(([server, why]) => `${formatServer(server)} (${why})`),
+          waitingFor: [...this.#pending].map(
+            ([server, why]) => `${formatAddress(server)} (${why})`,
+          ),
         },
       );
       this.#reportAfter(REPORT_INTERVAL_MS);

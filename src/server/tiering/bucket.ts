@@ -3,9 +3,9 @@
  * with REMOTE_OBJECT_DAMAGED if the object is missing or damaged.
  */
 
+import { compareText } from "../../core/base/text.ts";
 import type { ClusterId, TopicPartition } from "../../core/model/ids.ts";
 import type { Batch } from "../../core/record/batch.ts";
-import { byCodeUnits } from "../../core/security/order.ts";
 import {
   type Checksum,
   type DocumentKind,
@@ -145,7 +145,7 @@ export class Bucket {
   async names(folder: string): Promise<string[]> {
     const names: string[] = [];
     for await (const { key } of this.list(folder)) names.push(key.slice(folder.length));
-    return names.sort(byCodeUnits);
+    return names.sort(compareText);
   }
 
   readDocument<Value>(kind: DocumentKind, key: string): Promise<Value> {
@@ -167,7 +167,7 @@ export class Bucket {
     for await (const { key } of this.list(folder)) {
       if (key.endsWith(suffix)) ids.push(key.slice(folder.length, -suffix.length));
     }
-    return ids.filter(isPointId).sort(byCodeUnits);
+    return ids.filter(isPointId).sort(compareText);
   }
 
   async #get(key: string, range?: ByteRange): Promise<Uint8Array> {

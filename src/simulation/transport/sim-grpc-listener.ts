@@ -6,6 +6,7 @@
 import { EventEmitter } from "node:events";
 import type { ServerDuplexStream, ServiceError } from "@grpc/grpc-js";
 import { encodeMessage, type MessageType } from "../../adapters/grpc/messages.ts";
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { BidiStream } from "../../api/grpc/calls/bidi-stream.ts";
 import { decoder } from "../../api/grpc/calls/decoder.ts";
 import { serviceError, statusOf } from "../../api/grpc/calls/status.ts";
@@ -18,6 +19,7 @@ import { serveFetch } from "../../api/grpc/streams/fetch-stream.ts";
 import { serveGroups } from "../../api/grpc/streams/group-stream.ts";
 import { serveProduce } from "../../api/grpc/streams/produce-stream.ts";
 import { serveShare } from "../../api/grpc/streams/share-stream.ts";
+import { plainBytes } from "../../core/base/bytes.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { ottla } from "../../gen/ottla.js";
@@ -129,12 +131,13 @@ class SimGrpcServer {
   #unary(end: ServerEnd, call: Extract<ClientUp, { type: "unary" }>): void {
     const { config, ports } = this.#options;
     const method = METHODS[call.method] as AdminMethod<object, object>;
-    const request = decoder(method.request)(asBuffer(call.bytes));
+    const request = decoder(method.request)(bufferOf(call.bytes));
     const { method: name, timeoutMs: leftMs } = call;
     // Nobody listens any more once the client has closed; the call itself goes on.
     const context = { broker: this.#broker, config, ports };
     answerUnary(context, { name, method, request, leftMs }).then(
-      (response) => reportStatus(end, undefined, plain(encodeMessage(method.response, response))),
+      (response) =>
+        reportStatus(end, undefined, plainBytes(encodeMessage(method.response, response))),
       (thrown: unknown) => reportStatus(end, serviceError(statusOf(thrown, ports.logger))),
     );
   }
@@ -179,7 +182,7 @@ class SimServerCall extends EventEmitter {
 
   write(bytes: Buffer, written: () => void): void {
     if (this.#done) return;
-    if (!this.#end.send({ type: "data", bytes: plain(bytes) })) this.#full = true;
+    if (!this.#end.send({ type: "data", bytes: plainBytes(bytes) })) this.#full = true;
     // As a callback of a socket, never in the turn of the write.
     if (this.#full) this.#unwritten.push(written);
     else Promise.resolve().then(written, () => undefined);
@@ -206,7 +209,7 @@ class SimServerCall extends EventEmitter {
     while (!this.#paused && !this.#done) {
       const message = this.#arrived.shift();
       if (message === undefined) return;
-      if (message.type === "data") this.emit("data", this.#decode(asBuffer(message.bytes)));
+      if (message.type === "data") this.emit("data", this.#decode(bufferOf(message.bytes)));
       else if (message.type === "end") this.emit("end");
     }
   }
@@ -244,12 +247,4 @@ function reportStatus(end: ServerEnd, error: ServiceError | undefined, bytes?: U
       Object.entries(fields).map(([key, value]) => [key, String(value)]),
     ),
   });
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
-function plain(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

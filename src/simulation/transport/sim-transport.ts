@@ -34,6 +34,7 @@ import type {
 } from "../../client/cluster/transport.ts";
 import { deserializer, serializer, statusError } from "../../client/cluster/wire.ts";
 import { abortedError } from "../../client/errors.ts";
+import { plainBytes } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Clock, Timer, Timers } from "../../ports/clock.ts";
 import type { PeerNetwork } from "../../ports/peer-network.ts";
@@ -135,7 +136,7 @@ class SimConnection implements Connection {
         fail(unavailable(reason));
       };
       const bytes = serializer(name)(request);
-      stream.send({ type: "unary", method: name, timeoutMs, bytes: plain(bytes) });
+      stream.send({ type: "unary", method: name, timeoutMs, bytes: plainBytes(bytes) });
     });
   }
 
@@ -258,7 +259,7 @@ class SimConnection implements Connection {
     return {
       send: (request, handedOver) => {
         if (ended) return;
-        stream.send({ type: "data", bytes: plain(serialize(request)) });
+        stream.send({ type: "data", bytes: plainBytes(serialize(request)) });
         const told = (): void => (ended ? undefined : handedOver?.());
         if (handedOver !== undefined) this.#timers.yield().then(told, told);
       },
@@ -289,9 +290,4 @@ function serviceError(
   const metadata = new Metadata();
   for (const [key, value] of Object.entries(fields)) metadata.set(key, value);
   return Object.assign(new Error(details), { code, details, metadata });
-}
-
-/** The same bytes as the plain array that the network copies. */
-function plain(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

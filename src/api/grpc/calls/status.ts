@@ -61,3 +61,9 @@ function shown(value: unknown): string {
   const cut = value.length > SHOWN_CHARACTERS;
   return JSON.stringify(cut ? `${value.slice(0, SHOWN_CHARACTERS)}...` : value);
 }
+
+export function throwIf(error: ItemError | undefined): void {
+  if (error === undefined) return;
+  const { code, field, message } = error;
+  throw new OttlaError(code, message, field === undefined ? {} : { field });
+}

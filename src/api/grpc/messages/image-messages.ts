@@ -6,19 +6,11 @@ import type {
   PartitionImage,
   TopicImage,
 } from "../../../core/metadata/image.ts";
-import type { Endpoint } from "../../../core/metadata/records.ts";
+import { endpointOf } from "../../../core/metadata/image.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { ottla } from "../../../gen/ottla.js";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { LeaderHint } from "../../../server/operations/leader-hint.ts";
-
-/** A client is sent to the other brokers' listeners with the same name as the one it used. */
-function endpointOf(
-  broker: BrokerRegistration | undefined,
-  listenerName: string,
-): Endpoint | undefined {
-  return broker?.endpoints.find(({ name }) => name === listenerName);
-}
 
 /** The leader and its address, so that the client can go there without a Metadata call. */
 export function hintMessage(

@@ -1,13 +1,12 @@
 /** Administration of consumer groups: the unary methods of the Groups service. */
 
 import type { AnyGroupState, DescribedGroup, GroupError } from "../../../core/group/calls.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { ottla } from "../../../gen/ottla.js";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { LeaderHint } from "../../../server/operations/leader-hint.ts";
 import { checkCount } from "../calls/checks.ts";
-import { errorMessage, invalid } from "../calls/status.ts";
+import { errorMessage, invalid, throwIf } from "../calls/status.ts";
 import { consumerGroupMessage, shareGroupMessage } from "../messages/consumer-group-messages.ts";
 import {
   commitFrom,
@@ -221,12 +220,6 @@ async function deleteShareOffsets(
   return {
     topics: result.topics.map(({ topic, error }) => ({ name: topic, error: errorMessage(error) })),
   };
-}
-
-function throwIf(error: GroupError | undefined): void {
-  if (error === undefined) return;
-  const { code, field, message } = error;
-  throw new OttlaError(code, message, field === undefined ? {} : { field });
 }
 
 async function hintFor(

@@ -1,7 +1,5 @@
 /** The methods of the Transactions service. */
 
-import type { ItemError } from "../../../core/metadata/commands.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import {
   type ListedTransaction,
@@ -11,7 +9,7 @@ import {
 } from "../../../core/transaction/calls.ts";
 import { ottla } from "../../../gen/ottla.js";
 import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
-import { errorMessage, invalid } from "../calls/status.ts";
+import { errorMessage, invalid, throwIf } from "../calls/status.ts";
 import { commitFrom, partitionsMessage } from "../messages/group-messages.ts";
 import { hintMessage } from "../messages/image-messages.ts";
 import { type AdminCall, method } from "./admin.ts";
@@ -231,10 +229,4 @@ function transactionMessage(
     timeoutMs,
     startTimestampMs: startTimeMs,
   };
-}
-
-function throwIf(error: ItemError | undefined): void {
-  if (error === undefined) return;
-  const { code, field, message } = error;
-  throw new OttlaError(code, message, field === undefined ? {} : { field });
 }

@@ -3,7 +3,6 @@
  * calls carry the caller, so the broker that executes a call treats it as that caller's own.
  */
 
-import { addressText } from "../../../client/cluster/addresses.ts";
 import {
   Admin,
   type ClientOptions,
@@ -11,6 +10,7 @@ import {
   type ConsumerOptions,
   Producer,
 } from "../../../client/index.ts";
+import { formatAddress } from "../../../core/base/text.ts";
 import type { TopicImage } from "../../../core/metadata/image.ts";
 import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
@@ -199,7 +199,7 @@ export class Gateway {
     const { clock, codecs, random, timers } = this.ports;
     const connect = (address: PeerAddress) => this.#connect(caller, route(address));
     return {
-      bootstrapServers: addressText(SELF),
+      bootstrapServers: formatAddress(SELF),
       clientId: caller.clientId,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       environment: { clock, codecs, random, timers, transport: { connect } },
@@ -213,10 +213,16 @@ export class Gateway {
   ): GatewayConnection {
     const { network, timers } = this.ports;
     const { brokerId } = this.#options.broker.as(caller);
-    const own = [SELF, this.#addressOf(caller, brokerId) ?? SELF].map(addressText);
-    if (!own.includes(addressText(address))) {
+    const own = [SELF, this.#addressOf(caller, brokerId) ?? SELF].map(formatAddress);
+    if (!own.includes(formatAddress(address))) {
       const open = () => network.open(address, "gateway");
-      return new GatewayConnection({ caller, timers, open, onFetched, name: addressText(address) });
+      return new GatewayConnection({
+        caller,
+        timers,
+        open,
+        onFetched,
+        name: formatAddress(address),
+      });
     }
     const open = () => {
       const [opener, acceptor] = localStream<GatewayUp, GatewayDown>();

@@ -1,7 +1,6 @@
 /** Says in sentences what is wrong with a cluster, the most serious problem first. */
-import { compareText } from "../../../core/base/text.ts";
+import { compareText, count } from "../../../core/base/text.ts";
 import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
-import { count } from "./wording.ts";
 
 export interface ClusterProblem {
   readonly kind:

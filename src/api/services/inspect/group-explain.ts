@@ -1,6 +1,7 @@
 /** Explains in sentences whether a group is making progress, and if not, why. */
 import type { GroupDescription, GroupMemberDescription } from "../../../client/index.ts";
 import { isPlainOnWindows } from "../../../core/base/shell-words.ts";
+import { count } from "../../../core/base/text.ts";
 import { type GroupFacts, type GroupPartition, shownGroup } from "./group-facts.ts";
 import {
   ago,
@@ -15,7 +16,7 @@ import {
   span,
 } from "./group-wording.ts";
 import { explainQueue } from "./queue-explain.ts";
-import { count, printable } from "./wording.ts";
+import { printable } from "./wording.ts";
 
 export type { Finding, FindingKind };
 

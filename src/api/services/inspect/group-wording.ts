@@ -1,6 +1,7 @@
 /** Phrases that the explanations of all types of group share. */
 import type { GroupMemberDescription, TopicPartition } from "../../../client/index.ts";
-import { count, printable } from "./wording.ts";
+import { count } from "../../../core/base/text.ts";
+import { printable } from "./wording.ts";
 
 export type FindingKind =
   | "no-members"

@@ -1,8 +1,9 @@
 /** Explains whether a share group's workers keep up, and if not, why. */
+
+import { count } from "../../../core/base/text.ts";
 import type { GroupFacts, GroupPartition } from "./group-facts.ts";
 import { shownGroup } from "./group-facts.ts";
 import { type Finding, list, more, NAMED_COUNT, nameOf, span } from "./group-wording.ts";
-import { count } from "./wording.ts";
 
 export function explainQueue(facts: GroupFacts): Finding[] {
   const { group, partitions } = facts;

@@ -1,9 +1,5 @@
 /** Helpers for sentences that a terminal or a page shows. */
 
-export function count(value: number, what: string): string {
-  return `${value} ${what}${value === 1 ? "" : "s"}`;
-}
-
 /**
  * Clients choose their own names, so a name must not be able to move the cursor, break a line or
  * reverse the text. The escapes are also valid in JSON strings.

@@ -1,5 +1,6 @@
 /** Starts, finishes and cancels restores. The command drives them, and may repeat every request. */
 
+import { compareText } from "../../base/text.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { type BrokerId, NONE, type TopicId } from "../../model/ids.ts";
 import { isInternalTopic } from "../../model/internal-topics.ts";
@@ -9,7 +10,6 @@ import {
 } from "../../model/metadata-version.ts";
 import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
 import { formatAcl } from "../../security/acl/binding.ts";
-import { byCodeUnits } from "../../security/order.ts";
 import { quotaEntityKey } from "../../security/quota/entity.ts";
 import { MetadataDelta } from "../delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
@@ -161,7 +161,7 @@ function prepareCluster(image: MetadataImage, request: StartRestore): MetadataRe
   );
   if (names.length > 0) {
     const more = names.length - NAMED_TOPICS_COUNT;
-    const shown = names.sort(byCodeUnits).slice(0, NAMED_TOPICS_COUNT).join(", ");
+    const shown = names.sort(compareText).slice(0, NAMED_TOPICS_COUNT).join(", ");
     throw refusal(
       `the cluster is not empty: it has the topics ${shown}${more > 0 ? ` and ${more} more` : ""}; restore into a new cluster, or restore single topics with --topic`,
     );

@@ -1,5 +1,5 @@
 /** ACL bindings and filters, with Kafka's meaning. The names are stored in the metadata log. */
-import { byCodeUnits } from "../order.ts";
+import { compareText } from "../../base/text.ts";
 
 /** `subject` is a subject of the schema registry. Kafka's APIs neither show nor change its ACLs. */
 export const RESOURCE_TYPES = [
@@ -124,5 +124,5 @@ export function matchesFilter(acl: AclBinding, filter: AclFilter): boolean {
 export function findAcls(acls: Acls, filter: AclFilter): AclBinding[] {
   const keys: string[] = [];
   for (const [key, acl] of acls) if (matchesFilter(acl, filter)) keys.push(key);
-  return keys.sort(byCodeUnits).map((key) => acls.get(key) as AclBinding);
+  return keys.sort(compareText).map((key) => acls.get(key) as AclBinding);
 }

@@ -1,5 +1,5 @@
 /** Client quotas and the entities that they are set on, as in Kafka (KIP-546). */
-import { byCodeUnits } from "../order.ts";
+import { compareText } from "../../base/text.ts";
 
 /** An absent field is not part of the entity. Null is the default entity of that type. */
 export interface QuotaEntity {
@@ -50,7 +50,7 @@ export function findQuotas(quotas: ClientQuotas, filter: QuotaFilter): ClientQuo
       return wanted !== null && typeof wanted === "object" ? name !== undefined : name === wanted;
     });
   return [...quotas.keys()]
-    .sort(byCodeUnits)
+    .sort(compareText)
     .map((key) => quotas.get(key) as ClientQuota)
     .filter(matches);
 }

@@ -1,8 +1,8 @@
 /** Finds the point to restore in a store, and what it lacks of the earlier ones. */
 
+import { compareText } from "../../../core/base/text.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { ClusterId } from "../../../core/model/ids.ts";
-import { byCodeUnits } from "../../../core/security/order.ts";
 import type { Checksum } from "../../../core/tier/document.ts";
 import { timeOfPointId } from "../../../core/tier/keys.ts";
 import type { PointSummary } from "../../../core/tier/restore-point.ts";
@@ -211,7 +211,7 @@ async function compare(
     lacks.push(...more);
     notes.push(...lackNotes(more, other.bucket.clusterId));
   }
-  const unread = [...history.unreadable.keys()].filter((id) => id < chosen.id).sort(byCodeUnits);
+  const unread = [...history.unreadable.keys()].filter((id) => id < chosen.id).sort(compareText);
   notes.push(...listed("earlier points cannot be read, and were not compared", unread));
   if (!isWhole)
     notes.push(`the earlier points are large, so only ${points.length - 1} of them were compared`);

@@ -3,8 +3,8 @@
  * points only between two that differ.
  */
 
+import { compareText } from "../../../core/base/text.ts";
 import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { byCodeUnits } from "../../../core/security/order.ts";
 import { dataFolder, isPointId, pointsFolder } from "../../../core/tier/keys.ts";
 import type { Bucket } from "../../tiering/bucket.ts";
 import { type Inventory, inventoryOf } from "./core/inventory.ts";
@@ -54,7 +54,7 @@ export class PointHistory {
         .filter((name) => name.endsWith(suffix))
         .map((name) => name.slice(0, -suffix.length))
         .filter(isPointId)
-        .sort(byCodeUnits)
+        .sort(compareText)
         .reverse();
     this.bucket = bucket;
     this.ids = idsOf(".point");

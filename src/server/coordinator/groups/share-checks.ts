@@ -9,6 +9,7 @@ import type {
 import { STRING_MAX_BYTES } from "../../../core/kafka-wire/reader.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
+import { invalid } from "./group-checks.ts";
 
 export function checkShareHeartbeat(request: ShareGroupHeartbeat): GroupError | undefined {
   const { memberEpoch, memberId, rackId, subscribedTopicNames: names } = request;
@@ -62,8 +63,4 @@ function checkLength(field: string, value: string): GroupError | undefined {
   const bytes = utf8(value).length;
   if (bytes <= STRING_MAX_BYTES) return undefined;
   return invalid(field, `${bytes} bytes long`, `at most ${STRING_MAX_BYTES} bytes`);
-}
-
-function invalid(field: string, value: string | number, allowed: string): GroupError {
-  return { code: "INVALID_REQUEST", message: `${field} is ${value}; expected ${allowed}`, field };
 }

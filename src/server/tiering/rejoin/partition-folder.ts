@@ -1,6 +1,7 @@
 /** Lists a partition's folder, with what each name says. */
+
+import { compareText } from "../../../core/base/text.ts";
 import type { Offset, TopicPartition } from "../../../core/model/ids.ts";
-import { byCodeUnits } from "../../../core/security/order.ts";
 import { compareOrigins, type Origin, originOf } from "../../../core/tier/keys.ts";
 import type { Bucket } from "../bucket.ts";
 
@@ -22,5 +23,5 @@ export async function listPartition(bucket: Bucket, at: TopicPartition): Promise
     if (origin === undefined) continue;
     objects.push({ ...origin, name, offset: Number.parseInt(name, 10), sizeBytes, modifiedMs });
   }
-  return objects.sort((a, b) => compareOrigins(a, b) || byCodeUnits(a.name, b.name));
+  return objects.sort((a, b) => compareOrigins(a, b) || compareText(a.name, b.name));
 }

@@ -4,6 +4,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { FileLock, Files, JournalFile, SlotFile } from "../../../ports/files.ts";
 import type { Incarnation } from "../sim-node.ts";
 import type { PlainFileNode } from "./disk-tree.ts";
+import { parentOf } from "./disk-tree.ts";
 import type { DiskOperation, SimDisk } from "./sim-disk.ts";
 import { SimJournalFile } from "./sim-journal-file.ts";
 
@@ -231,8 +232,4 @@ class SimSlotFile implements SlotFile {
 
 function notA(kind: string, path: string): OttlaError {
   return new OttlaError("KAFKA_STORAGE_ERROR", `${path} is not a ${kind}`);
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, Math.max(0, path.lastIndexOf("/")));
 }

@@ -2,8 +2,8 @@
 
 import { checkOptional } from "../../../client/arguments.ts";
 import { arrayOf, string } from "../../../client/shapes.ts";
+import { compareText } from "../../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { byCodeUnits } from "../../../core/security/order.ts";
 import { type Clients, unlessNoGroup } from "../clients.ts";
 import { hasNotes } from "../core/commit-notes.ts";
 import { ledgerRows } from "../core/ledger-entries.ts";
@@ -85,7 +85,7 @@ async function reset(
     internalTopics: found === undefined ? owned : [...owned, ledger.name],
     inputTopics: [...new Set(offsets.map(({ topic }) => topic))]
       .filter((name) => !owned.includes(name))
-      .sort(byCodeUnits),
+      .sort(compareText),
     intermediateTopics: ledger.entries.intermediateTopics,
     unclaimedTopics: unclaimed,
     runningInstances: instances ?? 0,

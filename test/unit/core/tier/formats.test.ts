@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { createPortableCrc32c } from "../../../../src/adapters/codecs/portable-crc32c.ts";
 import { concatBytes, readInt32, text, utf8 } from "../../../../src/core/base/bytes.ts";
-import { byCodeUnits } from "../../../../src/core/security/order.ts";
+import { compareText } from "../../../../src/core/base/text.ts";
 import { decodeDocument, encodeDocument } from "../../../../src/core/tier/document.ts";
 import { isPointId, pointId } from "../../../../src/core/tier/keys.ts";
 import {
@@ -73,7 +73,7 @@ describe("a log object", () => {
 
 it("point ids sort by time, and cannot name another folder", () => {
   const ids = [999, 1000, 2e12].map((ms, at) => pointId(ms, Uint8Array.of(255 - at)));
-  expect(ids.toSorted(byCodeUnits)).toEqual(ids);
+  expect(ids.toSorted(compareText)).toEqual(ids);
   expect(ids.every(isPointId)).toBe(true);
   expect(isPointId(`../${ids[0]}`)).toBe(false);
 });

@@ -1,8 +1,8 @@
 /** A manifest with more entries than a page holds, which the simulator's scenarios do not reach. */
 
 import { expect, onTestFinished, test } from "vitest";
+import { compareText } from "../../../../src/core/base/text.ts";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
-import { byCodeUnits } from "../../../../src/core/security/order.ts";
 import { objectName, partitionFolder } from "../../../../src/core/tier/keys.ts";
 import { EMPTY_MANIFEST, type ObjectEntry } from "../../../../src/core/tier/manifest.ts";
 import { Bucket } from "../../../../src/server/tiering/bucket.ts";
@@ -52,7 +52,7 @@ async function trimmedLog() {
       remove: (key) => bucket.store.delete(key),
       onError: (error) => errors.push(error),
     });
-  const names = () => [...objects.keys()].map((key) => key.slice(folder.length)).sort(byCodeUnits);
+  const names = () => [...objects.keys()].map((key) => key.slice(folder.length)).sort(compareText);
   return { bucket, objects, folder, whole, remote, errors, runSweep, names };
 }
 
@@ -71,7 +71,7 @@ test("a sweep keeps the current page and the objects in it", async () => {
   const { pages } = await bucket.readManifest(AT, remote.manifest);
   await runSweep();
   const kept = [remote.manifest, pages[0]!.name, OBJECTS[1_200]!.name, OBJECTS[2_000]!.name];
-  expect(names()).toEqual(kept.sort(byCodeUnits));
+  expect(names()).toEqual(kept.sort(compareText));
 });
 
 test("a sweep deletes nothing of a partition whose page is missing", async () => {

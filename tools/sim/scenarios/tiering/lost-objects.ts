@@ -1,8 +1,8 @@
 /** A restore brings back what is left after objects were lost or damaged. */
 
 import { Admin, Producer } from "../../../../src/client/index.ts";
+import { compareText } from "../../../../src/core/base/text.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
-import { byCodeUnits } from "../../../../src/core/security/order.ts";
 import { describeOffsets } from "../../../../src/server/backup/restore/core/findings.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
 import { type Script, scenario } from "../script/script.ts";
@@ -26,7 +26,7 @@ function keysOf(script: Script, topic: string, kind: "log" | "manifest"): string
   const folder = `/${script.image.topicIds.get(topic)}/`;
   return [...simBucket(script).objects.keys()]
     .filter((key) => key.includes(folder) && key.endsWith(kind))
-    .sort(byCodeUnits);
+    .sort(compareText);
 }
 
 const lostObjects = scenario(

@@ -1,10 +1,10 @@
 /** Writes to a script's partition, and checks what its leaders have put into the bucket. */
 
 import { text } from "../../../../src/core/base/bytes.ts";
+import { compareText } from "../../../../src/core/base/text.ts";
 import { remoteLogOf, type StoredRemoteLog } from "../../../../src/core/metadata/remote-logs.ts";
 import { recordsSection } from "../../../../src/core/record/batch.ts";
 import { decodeRecords } from "../../../../src/core/record/records.ts";
-import { byCodeUnits } from "../../../../src/core/security/order.ts";
 import { type DocumentKind, decodeDocument } from "../../../../src/core/tier/document.ts";
 import { partitionFolder } from "../../../../src/core/tier/keys.ts";
 import {
@@ -61,7 +61,7 @@ export class UploadedLog {
   /** The names in the partition's folder, sorted. */
   get names(): string[] {
     const keys = [...this.bucket.objects.keys()].filter((key) => key.startsWith(this.folder));
-    return keys.map((key) => key.slice(this.folder.length)).sort(byCodeUnits);
+    return keys.map((key) => key.slice(this.folder.length)).sort(compareText);
   }
 
   /** Writes records with distinct keys, and waits for each acknowledgement. */
@@ -115,7 +115,7 @@ export class UploadedLog {
   /** Until the folder has these manifests, their objects, and nothing else. */
   async untilOnly(...manifests: readonly string[]): Promise<void> {
     const objects = manifests.flatMap((manifest) => this.objects(manifest).map(({ name }) => name));
-    const wanted = [...new Set([...manifests, ...objects])].sort(byCodeUnits);
+    const wanted = [...new Set([...manifests, ...objects])].sort(compareText);
     for (let ms = 0; ms < SWEPT_MS && this.names.join() !== wanted.join(); ms += INTERVAL_MS) {
       await this.#script.wait(INTERVAL_MS);
     }

@@ -1,6 +1,6 @@
 /** The routes that describe the cluster and its brokers. */
 
-import { addressText } from "../../../../client/cluster/addresses.ts";
+import { formatAddress } from "../../../../core/base/text.ts";
 import type { ListenerProtocol } from "../../../../core/config/broker-config.ts";
 import { isLoopback } from "../../../../core/config/quorum-bootstrap.ts";
 import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
@@ -183,6 +183,6 @@ function addresses(
     listeners.find(({ host }) => isLoopback(host) === isLocal) ??
     listeners[0];
   return brokers.flatMap(({ endpoints }) =>
-    endpoints.filter(({ name }) => name === chosen?.name).map(addressText),
+    endpoints.filter(({ name }) => name === chosen?.name).map(formatAddress),
   );
 }

@@ -1,12 +1,10 @@
 /** DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932). */
-import type { GroupError } from "../../../../core/group/calls.ts";
 import type { SharePartitionResult } from "../../../../core/group/share/calls.ts";
 import { ZERO_UUID } from "../../../../core/kafka-wire/reader.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import { inTurns } from "../../../../server/concurrency/in-turns.ts";
 import type { Handler } from "../../handler.ts";
-import { errorNumber } from "../../wire-errors.ts";
-import { withFewRepeats } from "../common/admin-requests.ts";
+import { errorFields, withFewRepeats } from "../common/admin-requests.ts";
 import { TOO_MANY_GROUPS } from "../common/described-groups.ts";
 import { groupedBy } from "../common/grouped.ts";
 
@@ -22,14 +20,14 @@ export const describeShareGroupOffsets: Handler<"DescribeShareGroupOffsets"> = a
       groupId,
       partitions: asked ?? null,
     });
-    return { groupId, ...fieldsOf(described.error), topics: byTopic(described.partitions) };
+    return { groupId, ...errorFields(described.error), topics: byTopic(described.partitions) };
   };
   const asked = withFewRepeats(request.groups, ({ groupId }) => groupId);
   const first = asked.slice(0, LIMITS.kafkaDescribedGroupsCount);
   const described = await inTurns(ports, first, (piece) => Promise.all(piece.map(describe)));
   const rest = asked
     .slice(first.length)
-    .map(({ groupId }) => ({ groupId, ...fieldsOf(TOO_MANY_GROUPS), topics: [] }));
+    .map(({ groupId }) => ({ groupId, ...errorFields(TOO_MANY_GROUPS), topics: [] }));
   return { groups: [...described, ...rest] };
 };
 
@@ -45,7 +43,7 @@ export const alterShareGroupOffsets: Handler<"AlterShareGroupOffsets"> = async (
     })),
   );
   const altered = await broker.alterShareGroupOffsets({ groupId, partitions });
-  return { ...fieldsOf(altered.error), responses: byTopic(altered.partitions) };
+  return { ...errorFields(altered.error), responses: byTopic(altered.partitions) };
 };
 
 export const deleteShareGroupOffsets: Handler<"DeleteShareGroupOffsets"> = async (
@@ -57,14 +55,10 @@ export const deleteShareGroupOffsets: Handler<"DeleteShareGroupOffsets"> = async
   const responses = deleted.topics.map(({ error, topic, topicId = ZERO_UUID }) => ({
     topicName: topic,
     topicId,
-    ...fieldsOf(error),
+    ...errorFields(error),
   }));
-  return { ...fieldsOf(deleted.error), responses };
+  return { ...errorFields(deleted.error), responses };
 };
-
-function fieldsOf(error: GroupError | undefined) {
-  return { errorCode: errorNumber(error), errorMessage: error?.message ?? null };
-}
 
 function byTopic<Result extends SharePartitionResult>(results: readonly Result[]) {
   return groupedBy(results, ({ topic }) => topic).map(([topicName, partitions]) => ({
@@ -73,7 +67,7 @@ function byTopic<Result extends SharePartitionResult>(results: readonly Result[]
     partitions: partitions.map((result) => ({
       ...result,
       partitionIndex: result.partition,
-      ...fieldsOf(result.error),
+      ...errorFields(result.error),
     })),
   }));
 }

@@ -1,7 +1,7 @@
 /** AlterPartitionReassignments and ListPartitionReassignments (KIP-455). */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { ItemError, ReassignPartition } from "../../../../core/metadata/commands.ts";
-import type { PartitionImage } from "../../../../core/metadata/image.ts";
+import { isMoving } from "../../../../core/metadata/decide/partitions/reassignment-step.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import type { RequestContext } from "../../handler.ts";
 import {
@@ -105,8 +105,4 @@ function indexesByTopic(
     byTopic.set(name, indexes);
   }
   return byTopic;
-}
-
-function isMoving({ adding, removing }: PartitionImage): boolean {
-  return adding.length > 0 || removing.length > 0;
 }

@@ -6,6 +6,7 @@
  * Setting the key again removes the mark.
  */
 
+import { compareText } from "../../../base/text.ts";
 import { validateConfigValue } from "../../../config/definitions.ts";
 import { allowsTiering } from "../../../config/remote/remote-config.ts";
 import {
@@ -20,7 +21,6 @@ import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
 } from "../../../model/metadata-version.ts";
-import { byCodeUnits } from "../../../security/order.ts";
 import type { MetadataImage } from "../../image.ts";
 import { configResource, topicSources } from "../../image-configs.ts";
 import type { ConfigRecord } from "../../records.ts";
@@ -77,7 +77,7 @@ export function dormantTopics(image: MetadataImage): readonly string[] {
     const overrides = image.configs.get(configResource("topic", name));
     return asksForTiering(overrides) && (!hasEffect || isDormant(overrides));
   });
-  return names.sort(byCodeUnits);
+  return names.sort(compareText);
 }
 
 export function dormantRecord(name: string, dormant: boolean): ConfigRecord {

@@ -1,7 +1,8 @@
 /** The offsets that a restore reports, as its JSON output has them. */
+
+import { compareText } from "../../../../core/base/text.ts";
 import type { RestoreGap } from "../../../../core/metadata/restores.ts";
 import type { PartitionIndex } from "../../../../core/model/ids.ts";
-import { byCodeUnits } from "../../../../core/security/order.ts";
 import type { Gap } from "./log-mender.ts";
 
 export interface Finding extends Omit<RestoreGap, "aborted"> {
@@ -20,7 +21,7 @@ export function findingOf(
 /** Sorts the findings, and joins those that touch. */
 export function joined(findings: readonly Finding[]): Finding[] {
   const byPartition = (left: Finding, right: Finding): number =>
-    byCodeUnits(left.topic, right.topic) || left.partition - right.partition;
+    compareText(left.topic, right.topic) || left.partition - right.partition;
   const result: Finding[] = [];
   for (const next of findings.toSorted(
     (left, right) => byPartition(left, right) || left.firstOffset - right.firstOffset,

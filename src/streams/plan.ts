@@ -99,6 +99,8 @@ export interface ProcessorOptions {
   readonly keepsOffsetOrder?: () => boolean;
   /** The longest that a task which reads its own `keyBy` pauses to let those records return. Default 0. */
   readonly leadPauseMs?: number;
+  /** The longest that a task puts off an advance of its time that changes no result. Default 0. */
+  readonly deferTimeMs?: number;
   /** A record from the future was not made to wait for its time. */
   onOutlier?(record: InputRecord, aheadMs: number): void;
   readonly state: StateReader;
@@ -143,6 +145,8 @@ export interface Processor {
   onQuiet(atMs: number): void;
   /** Whether `process` would make progress. */
   readonly hasWork: boolean;
+  /** Between batches: advances the watermarks, if no step has to run for that. Returns whether it did. */
+  passTime(): boolean;
   /** Runs one batch. Calls must not overlap. Aborting `signal` ends async steps and rejects. */
   process(signal: AbortSignal): Promise<BatchResult>;
   /** Names the input and the slowest step of the latest batch. */

@@ -5,6 +5,8 @@ import { type Binary, numberOf, timedRow } from "./rows.ts";
 
 /** One record can close millions of windows. It waits while they close, batch by batch. */
 export const MAX_DUE_ROWS = 10_000;
+/** Bounds the deleted rows, such as cancelled timers, that a search for the next row has to skip. */
+const LOOK_AHEAD_MS = 10_000;
 
 export class DueRows {
   readonly #rows: Rows;
@@ -51,6 +53,12 @@ export class DueRows {
     this.#end = end;
     this.#hasBacklog = end < bound;
     return keys;
+  }
+
+  /** Between batches: no row that has yet to be taken has an earlier time. */
+  *nextMs(): Steps<number> {
+    const bound = timedRow(numberOf(this.#end, 0) + LOOK_AHEAD_MS);
+    return numberOf(this.#heap.peek() ?? (yield* this.#rows.firstKey(this.#end, bound)), 0);
   }
 
   /** Reports a new row, which may become due in this batch. */

@@ -17,6 +17,8 @@ export interface Operator {
   run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps;
   /** Before `run`: the position past which more than `limit` rows would be due. The batch ends there. */
   horizon?(limit: number): Steps<number>;
+  /** After `run`: until this position, time alone changes no result. It may be too early. */
+  nextDue?(): Steps<number>;
   /** More rows were due than one batch may handle. */
   readonly hasBacklog?: boolean;
 }
@@ -71,6 +73,8 @@ export interface Rows {
   load(keys: readonly Binary[]): Steps;
   /** Loads at most `limit` rows from the start of a range, and fewer if the task is slow. */
   loadRange(gte: Binary, lt: Binary, limit: number): Steps<LoadedRange>;
+  /** No row of the range is below the returned key, which is `lt` for an empty range. */
+  firstKey(gte: Binary, lt: Binary): Steps<Binary>;
   /** The key must have been loaded or set in this batch. */
   get(key: Binary): Row | undefined;
   set(key: Binary, row: Row | undefined): void;

@@ -111,6 +111,9 @@ function prefixed(rows: Rows, prefix: Binary): Rows {
       const { end, keys } = yield* rows.loadRange(prefix + gte, prefix + lt, limit);
       return { end: end.slice(prefix.length), keys: keys.map((key) => key.slice(prefix.length)) };
     },
+    *firstKey(gte, lt) {
+      return (yield* rows.firstKey(prefix + gte, prefix + lt)).slice(prefix.length);
+    },
     get: (key) => rows.get(prefix + key),
     set: (key, row) => rows.set(prefix + key, row),
   };

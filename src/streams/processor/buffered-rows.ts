@@ -91,6 +91,16 @@ export class BufferedRows implements Rows {
     return { keys: found, end: cut };
   }
 
+  *firstKey(gte: Binary, lt: Binary): Steps<Binary> {
+    let first = lt;
+    for (const { key, data } of this.#unstored.concat(this.#changed))
+      if (data !== undefined && key >= gte && key < first) first = key;
+    if (first <= gte) return first;
+    const range = { gte: bytesOf(gte), lt: bytesOf(first), limit: 1 };
+    const [entry] = (yield this.#state.scan(this.#store, range)) as readonly Entry[];
+    return entry === undefined ? first : binaryOf(entry.key);
+  }
+
   get(key: Binary): Row | undefined {
     const { timestamp, data } = this.#slots.get(key)!;
     return data === undefined ? undefined : { timestamp, data };

@@ -29,6 +29,7 @@ interface TaskSource {
 }
 
 interface Outlet {
+  readonly id: number;
   readonly topic: string;
   /** The source whose note carries the watermark. */
   readonly carrier: string;
@@ -71,6 +72,7 @@ export class TaskInputs implements Inputs {
         const { clock } = this.timeOf(step);
         const watermark = { ownMs: NO_TIME, othersMs: NO_TIME };
         this.#outlets.push({
+          id: outletId(naming.topic(step.sink)),
           topic: naming.topic(step.sink),
           carrier: naming.topic(step.keyTopic),
           stage,
@@ -84,6 +86,19 @@ export class TaskInputs implements Inputs {
   get hasWork(): boolean {
     if (this.#hasNews || this.#nextStage() !== undefined) return true;
     return this.#outlets.some((outlet) => exceeds(watermarkOf(outlet), outlet.watermark));
+  }
+
+  /** As `hasWork`, for a task without outlets, and without the advances of time that change no result. */
+  get hasDueWork(): boolean {
+    return this.#hasNews || this.#stages.some((stage) => stage.hasDueWork);
+  }
+
+  /** Says where each clock next changes a result. One that is not listed never does. */
+  expect(due: readonly { readonly step: Step; readonly positionMs: number }[]): void {
+    for (const clock of this.#clocks.values()) {
+      const own = due.filter(({ step }) => this.timeOf(step).clock === clock);
+      clock.dueMs = Math.min(...own.map(({ positionMs }) => positionMs));
+    }
   }
 
   isCaughtUp(topic: string): boolean {
@@ -156,7 +171,7 @@ export class TaskInputs implements Inputs {
     return encodeNote({
       clockMs: clock.endMs,
       seenMs: input.seenMs,
-      outlets: new Map(carried.map((outlet) => [outletId(outlet.topic), outlet.watermark])),
+      outlets: new Map(carried.map((outlet) => [outlet.id, outlet.watermark])),
       saved: input instanceof RepartitionInput ? input.save(offset) : [],
     });
   }
@@ -191,6 +206,15 @@ export class TaskInputs implements Inputs {
     const taken = stage?.take(admits!) ?? [];
     if (stage === this.#stages[0]) this.#lead.records += taken.length;
     return taken;
+  }
+
+  /** Moves the clocks and watermarks, if that is the only work. Returns whether it was. */
+  passTime(): boolean {
+    if (this.#hasNews || !this.hasWork || this.#stages.some((stage) => stage.hasRecord))
+      return false;
+    this.take(() => false);
+    this.finish(false);
+    return true;
   }
 
   /** Ends the batch where a clock reaches `positionMs`, and puts the later records back. */

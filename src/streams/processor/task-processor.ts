@@ -46,12 +46,15 @@ export class TaskProcessor implements Processor {
   readonly #allClosedMs: number;
   /** The sources that count as input for `closeAfterIdleMs`. */
   readonly #waking: readonly string[];
+  /** Whether the task writes watermarks, and none of its own steps acts on time. */
+  readonly #onlyRelaysTime: boolean;
   #input: (BatchInput & Pick<Batch, "fail">) | undefined;
   /** The first batch has no input. It finds the backlog that an earlier processor left. */
   #isResuming: boolean;
   #lastInputMs: number;
   #quietMs = -Infinity;
   #usedIdleMs = 0;
+  #deferredUntilMs = -Infinity;
 
   constructor(steps: readonly Step[], naming: Naming, timing: Timing, options: ProcessorOptions) {
     this.#options = options;
@@ -90,9 +93,13 @@ export class TaskProcessor implements Processor {
       this.#operators.set(step, operator);
     }
     this.#isResuming = this.#stores.size > 0;
+    this.#onlyRelaysTime =
+      this.inputs.outlets.length > 0 &&
+      !steps.some((step) => step.source?.isRepartition || this.#operators.get(step)!.nextDue);
   }
 
   get hasWork(): boolean {
+    if (this.#options.clock.monotonicMs() < this.#deferredUntilMs) return this.inputs.hasDueWork;
     if (this.inputs.hasWork || this.#hasBacklog()) return true;
     return (
       this.awaitsQuiet &&
@@ -127,9 +134,14 @@ export class TaskProcessor implements Processor {
     for (const rows of this.#stores.values()) rows.changesStored();
   }
 
+  passTime(): boolean {
+    return this.#onlyRelaysTime && !this.#isResuming && this.inputs.passTime();
+  }
+
   async process(signal: AbortSignal): Promise<BatchResult> {
     const { clock, collectsFailures } = this.#options;
     this.#trimCache();
+    this.#deferredUntilMs = -Infinity;
     const idleMs = this.inputs.hasWork ? 0 : this.#idleMs();
     const taken = await this.#take();
     if (signal.aborted) throw abortedError(signal);
@@ -157,6 +169,7 @@ export class TaskProcessor implements Processor {
     this.#input = { taken, signal, fail: batch.fail };
     await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced()));
     const outputs = await this.#run(batch, signal);
+    if (records.length === 0 && this.#mayDeferTime()) await drive(this.#deferTime());
     // A successor may be using the batch size by now.
     if (signal.aborted) throw abortedError(signal);
     this.#input = undefined;
@@ -210,6 +223,21 @@ export class TaskProcessor implements Processor {
     }
     const ordered = sent.length === 1 ? sent[0]! : sent.flat().sort(compareEvents);
     return ordered.map(({ value }) => value as OutputRecord);
+  }
+
+  /** Other tasks wait for an outlet's watermark, and `closeAfterIdleMs` counts each advance as input. */
+  #mayDeferTime(): boolean {
+    if (!this.#options.deferTimeMs || this.#closeAfterIdleMs < Infinity) return false;
+    return this.inputs.outlets.length === 0 && !this.#hasBacklog();
+  }
+
+  /** Each record of any upstream task moves time here, and most such advances close nothing. */
+  *#deferTime(): Steps {
+    const due: { step: Step; positionMs: number }[] = [];
+    for (const [step, operator] of this.#operators)
+      if (operator.nextDue) due.push({ step, positionMs: yield* operator.nextDue() });
+    this.inputs.expect(due);
+    this.#deferredUntilMs = this.#options.clock.monotonicMs() + this.#options.deferTimeMs!;
   }
 
   *#checkLayouts(hasInput: boolean): Steps {

@@ -24,6 +24,7 @@ interface Commits {
 }
 
 interface Reader {
+  readonly task: Task;
   readonly input: PartitionState;
   readonly marks: UpstreamMarks;
   readonly upstream: string;
@@ -35,16 +36,13 @@ export class GroupProgress {
   readonly seen = new Map<string, number>();
   readonly #parts: TaskParts;
   readonly #tasks: () => readonly Task[];
-  /** Whether every task of the application is running in this instance. */
-  readonly #runsAll: () => boolean;
   readonly #due = new ChangeSignal();
   readonly #commits = new Map<string, Commits>();
   readonly #told = new WeakMap<UpstreamMarks, Commits | undefined>();
   readonly #askedLeaders = new Set<number>();
   #pauseMs = 0;
 
-  constructor(parts: TaskParts, tasks: () => readonly Task[], runsAll: () => boolean) {
-    this.#runsAll = runsAll;
+  constructor(parts: TaskParts, tasks: () => readonly Task[]) {
     this.#parts = parts;
     this.#tasks = tasks;
   }
@@ -72,7 +70,7 @@ export class GroupProgress {
   async #read(signal: AbortSignal): Promise<void> {
     const { clients, settings } = this.#parts;
     const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS };
-    const listed = this.#runsAll()
+    const listed = this.#parts.runsAll()
       ? []
       : await clients.admin.listGroupOffsets(settings.applicationId, call);
     // The group shows a commit only after its markers, so the instance knows its own sooner.
@@ -112,9 +110,12 @@ export class GroupProgress {
       if (marks === undefined) return [];
       const upstream = task.subtopology.writers.get(input.topic)!;
       const commits = this.#commits.get(upstream);
-      const hasGrown = input.lastStableOffset > (marks.latest?.end ?? -Infinity);
+      const { latest } = marks;
+      // A transaction's marker alone needs no mark.
+      const hasGrown =
+        latest === undefined || (input.lastStableOffset > latest.end && task.hasUnqueued(input));
       return hasGrown || commits !== this.#told.get(marks)
-        ? [{ input, marks, upstream, commits }]
+        ? [{ task, input, marks, upstream, commits }]
         : [];
     });
   }
@@ -128,7 +129,7 @@ export class GroupProgress {
     const described = (await cluster.refresh(topics, call)).topics;
     const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
     const watermarks = new Map<string, Watermark[]>();
-    for (const [at, { commits, input, marks, upstream }] of readers.entries()) {
+    for (const [at, { commits, input, marks, task, upstream }] of readers.entries()) {
       const [end, count] = [ends[at]?.offset, counts.get(upstream)];
       if (end === undefined || !count) continue;
       // The broker that answered may not know of an added partition yet.
@@ -141,6 +142,7 @@ export class GroupProgress {
       if (length !== (marks.latest?.watermarks.length ?? length)) group.refreshTopics();
       marks.add({ end, watermarks: watermarks.get(input.topic)! });
       this.#told.set(marks, commits);
+      task.wake();
     }
     change.notify();
   }

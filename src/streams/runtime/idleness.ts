@@ -16,6 +16,7 @@ const RECOVERY_MS = 10_000;
 const MAX_OFFERS = 20;
 
 interface Question {
+  readonly task: Task;
   readonly input: PartitionState;
   readonly concede: Concede;
 }
@@ -74,7 +75,7 @@ export class Idleness {
       const processor = task.processor!;
       const ends = new Map(inputs.map(({ highWatermark, topic }) => [topic, highWatermark]));
       if (processor.awaitsQuiet)
-        this.#once(task, () => this.#confirmQuiet(task, processor, signal));
+        this.#once(task, () => this.#confirmQuiet(task, processor, signal).then(() => task.wake()));
       for (const input of inputs.filter((_, at) => !subtopology.sources[at]!.isRepartition)) {
         if (input.leaderEpoch >= 0) this.#noteLeader(input, input.leaderEpoch);
         if (task.hasUnqueued(input)) {
@@ -83,14 +84,17 @@ export class Idleness {
             processor.inputs.awaited &&
             processor.inputs.wanted(input.topic) === undefined
           ) {
-            this.#once(input, () => this.#foresee(input, processor, signal));
+            this.#once(input, () =>
+              this.#foresee(input, processor, signal).then(() => task.wake()),
+            );
           }
           continue;
         }
         const concede = processor.inputs.demand(input.topic, seen, ends);
         if (concede === undefined) this.#offers.delete(input);
-        else
-          byLeader.set(input.leader, [...(byLeader.get(input.leader) ?? []), { input, concede }]);
+        else if (byLeader.has(input.leader))
+          byLeader.get(input.leader)!.push({ task, input, concede });
+        else byLeader.set(input.leader, [{ task, input, concede }]);
       }
     }
     for (const [leader, questions] of byLeader)
@@ -113,7 +117,7 @@ export class Idleness {
       questions.map(({ input }) => input),
       signal,
     ).catch(() => []);
-    for (const [at, { concede, input }] of questions.entries()) {
+    for (const [at, { concede, input, task }] of questions.entries()) {
       const end = ends[at];
       const offers = (this.#offers.get(input) ?? []).filter(
         ({ leaderEpoch }) => leaderEpoch === end?.leaderEpoch,
@@ -130,9 +134,16 @@ export class Idleness {
         this.#deferred.delete(input);
         offer?.concede();
       } else if (offer !== undefined) this.#defer(offer, end.offset);
+      if (offer !== undefined) task.wake();
       if (askedMs - (offers.at(-1)?.answeredMs ?? -Infinity) < settings.idleAfterMs / MAX_OFFERS)
         continue;
-      offers.push({ input, concede, leaderEpoch: end.leaderEpoch, answeredMs: clients.nowMs() });
+      offers.push({
+        task,
+        input,
+        concede,
+        leaderEpoch: end.leaderEpoch,
+        answeredMs: clients.nowMs(),
+      });
     }
     // In a long wait, one more round does not matter.
     if (settings.idleAfterMs <= MAX_OFFERS * ROUND_MS)

@@ -39,6 +39,7 @@ export class Instance {
       | "limits"
       | "feed"
       | "readGlobal"
+      | "runsAll"
       | "tasksOf"
       | "warnings"
     >,
@@ -77,6 +78,7 @@ export class Instance {
       ...parts,
       feed,
       hasOldPeer: () => this.assignor.hasOldPeer,
+      runsAll: () => this.#runsAll(plan),
       onProgress: () => this.#progress.hurry(),
       batchSizes: new Map(),
       limits: new RecordLimits(clients.environment, settings.compressionType),
@@ -88,11 +90,7 @@ export class Instance {
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
     for (const step of plan.racingSteps) this.parts.warnings.onRacing(step);
-    this.#progress = new GroupProgress(
-      this.parts,
-      () => this.tasks.all(),
-      () => this.#runsAll(plan),
-    );
+    this.#progress = new GroupProgress(this.parts, () => this.tasks.all());
     this.tasks = new Tasks(
       this.parts,
       plan.subtopologies,

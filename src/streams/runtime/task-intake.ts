@@ -53,7 +53,7 @@ export class TaskIntake implements Intake<Task> {
     if (this.#sends.length > IN_FLIGHT_BATCHES) await this.#sends.shift();
     const bytes = [...this.#included].reduce((sum, task) => sum + task.changedBytes, 0);
     if (bytes >= CHANGED_BYTES) return undefined;
-    const task = await this.#tasks.next(this.#end);
+    const task = await this.#tasks.next(this.#end, this.#included.size > 0);
     if (task !== undefined || this.#included.size === 0) return task;
     // A watermark needs a turn of every task. With many tasks, that would take many commits.
     const { maxCommitIntervalMs, transactionTimeoutMs } = this.#parts.settings;
@@ -106,6 +106,7 @@ export class TaskIntake implements Intake<Task> {
       task.batchSize.committed(this.#elapsedMs());
       task.onCommitted();
     }
+    this.#tasks.shareTime();
     for (const name of Object.keys(this.#counts) as (keyof RecordCounts)[]) {
       this.#totals[name] += this.#counts[name];
     }

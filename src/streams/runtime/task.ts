@@ -38,6 +38,10 @@ const QUEUE_RECORDS = 2_000;
 const DOUBT_ATTEMPTS = 10;
 const DOUBT_RETRY_MS = 1_000;
 const LEAD_PAUSE_MS = 2_000;
+/** A quiet task's event time, in its status and its commits, can be this old. */
+const DEFER_TIME_MS = 1_000;
+/** A task without work is asked again after this long, because pauses end without any event. */
+const REST_MS = 250;
 
 export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGlobal" | "tasksOf"> {
   readonly feed: GroupFeed;
@@ -48,7 +52,9 @@ export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGloba
   readonly batchSizes: Map<string, BatchSize>;
   /** Whether an instance of 0.3.0 could get the tasks back. */
   readonly hasOldPeer: () => boolean;
-  /** A task has started, or a transaction has committed. */
+  /** Whether every task of the application is running in this instance. */
+  readonly runsAll: () => boolean;
+  /** A task has started, a transaction has committed, or a watermark has advanced without one. */
   readonly onProgress: () => void;
   /** Stops the application. */
   readonly fail: (error: unknown) => void;
@@ -61,7 +67,7 @@ export class Task {
   readonly batchSize: BatchSize;
   /** For each topic in `Subtopology.writers`. */
   readonly marks = new Map<string, UpstreamMarks>();
-  /** The inputs' offsets as of the last commit, while the task is running. */
+  /** The inputs' offsets as of the last commit, while the task is running. `shareTime` renews their notes. */
   committed: readonly Committed[] = [];
   /** What the open transaction commits, once `sendChanges` has resolved. */
   commits: readonly CommitOffsetMessage[] = [];
@@ -84,6 +90,10 @@ export class Task {
   #doubts = 0;
   /** Whether more than time has changed since the last commit, or the task has yet to make one. */
   #hasProgress = true;
+  /** Set if watermarks have advanced since the last batch. Once shared, this instance's readers have them. */
+  #passedTime: "unshared" | "shared" | undefined;
+  /** Set while the last `fill` has found no work. */
+  #rest: { readonly untilMs: number; readonly offsetsSum: number } | undefined;
 
   constructor(
     parts: TaskParts,
@@ -122,6 +132,10 @@ export class Task {
     return this.#processor !== undefined && !this.#state.hasFailed;
   }
 
+  get mayProcess(): boolean {
+    return this.isRunning && !this.inputs.some(({ failed, held }) => failed || held);
+  }
+
   /** Whether the task has to start again, once it is in no transaction. */
   get isBroken(): boolean {
     if (this.#processor === undefined) return false;
@@ -144,8 +158,42 @@ export class Task {
     });
   }
 
-  /** Queues fetched records. Returns whether there is anything to process or to commit. */
-  async fill(): Promise<boolean> {
+  /**
+   * Queues fetched records. Returns whether there is anything to process or to commit. With
+   * `runsAll`, no other instance reads the watermarks, so they alone need no commit.
+   */
+  async fill(runsAll: boolean): Promise<boolean> {
+    // Set first, so that a `wake` during the call is not lost.
+    this.#rest = { untilMs: this.#parts.clients.nowMs() + REST_MS, offsetsSum: this.#offsetsSum() };
+    const hasWork = await this.#fill(runsAll);
+    if (hasWork || !this.mayProcess || this.#untimed.size > 0) this.wake();
+    return hasWork;
+  }
+
+  /** Whether `fill` can be skipped, because nothing has reached the task since it had no work. */
+  isResting(nowMs: number): boolean {
+    const rest = this.#rest;
+    if (rest === undefined || nowMs >= rest.untilMs) return false;
+    return (
+      rest.offsetsSum === this.#offsetsSum() &&
+      !this.inputs.some(({ readyBytes }) => readyBytes > 0)
+    );
+  }
+
+  /** Reports a change that no fetch shows, such as a mark or an idle input. */
+  wake(): void {
+    this.#rest = undefined;
+  }
+
+  /** Grows when a fetch moves any input's position or end. */
+  #offsetsSum(): number {
+    return this.inputs.reduce(
+      (sum, input) => sum + (input.position ?? -1) + input.lastStableOffset,
+      0,
+    );
+  }
+
+  async #fill(runsAll: boolean): Promise<boolean> {
     const processor = this.#processor;
     if (processor === undefined) return false;
     for (const input of this.inputs) {
@@ -155,12 +203,32 @@ export class Task {
       if (watermarks !== undefined) processor.inputs.advance(topic, watermarks);
     }
     this.#watchWait(processor);
-    if (!this.isRunning || this.inputs.some(({ failed, held }) => failed || held)) return false;
+    if (!this.mayProcess) return false;
     if (this.inputs.every(({ lastStableOffset }) => lastStableOffset >= 0)) this.#doubts = 0;
     // An offset left before a marker would seem to have lost records once that marker expires.
     const hasMoved = (input: PartitionState): boolean =>
       (this.#offsetOf(input) ?? 0) > (this.#offsets.get(input.topic) ?? Number.POSITIVE_INFINITY);
+    if (processor.passTime()) this.#passedTime = "unshared";
+    if (this.#passedTime && (!runsAll || this.committed.length < this.inputs.length)) return true;
     return processor.hasWork || this.inputs.some(hasMoved);
+  }
+
+  /**
+   * Gives new watermarks to this instance's readers, and returns whether there were any. Call it only
+   * between transactions, when every record that the task has written is committed.
+   */
+  shareTime(): boolean {
+    if (!this.mayProcess) return false;
+    const processor = this.#running();
+    const hasPassed = this.#rest === undefined && processor.passTime();
+    if (!hasPassed && this.#passedTime !== "unshared") return false;
+    const notes = this.#state.notes();
+    this.committed = this.committed.map((each) => ({
+      ...each,
+      metadata: withTimeNote(notes, processor.inputs.note(each.topic, each.offset)),
+    }));
+    this.#passedTime = "shared";
+    return true;
   }
 
   /** The inputs whose fetched records cannot be queued until another input has been fetched. */
@@ -181,6 +249,8 @@ export class Task {
     const result = processor.hasWork
       ? await abortable(processor.process(signal), signal)
       : undefined;
+    this.#passedTime = undefined;
+    this.wake();
     for (const input of this.inputs) {
       const offset = this.#offsetOf(input);
       if (offset === undefined) continue;
@@ -382,6 +452,7 @@ export class Task {
         feed.driver.core.states().filter(({ topic }) => topic.endsWith("-repartition")).length,
       ),
       leadPauseMs: LEAD_PAUSE_MS,
+      deferTimeMs: DEFER_TIME_MS,
       state: this.#state,
       readGlobal,
       batchSize: this.batchSize,
@@ -394,6 +465,7 @@ export class Task {
       clock: clients.environment.clock,
       timers: clients.environment.timers,
     });
+    this.wake();
     this.#parts.onProgress();
     feed.change.notify();
   }
@@ -412,6 +484,7 @@ export class Task {
     const committed = await restoreTask(this.#parts, this, this.#state, signal);
     this.committed = committed.filter(({ offset }) => offset >= 0);
     this.#hasProgress = true;
+    this.#passedTime = undefined;
     this.#offsets.clear();
     this.#noted.clear();
     this.#waits.clear();

@@ -95,8 +95,14 @@ export class Tasks {
     for (const task of this.#tasks) if (task.isBroken) task.start();
   }
 
+  /** Call it between transactions. */
+  shareTime(): void {
+    if (!this.#mayRun()) return;
+    if (this.all().filter((task) => task.shareTime()).length > 0) this.#parts.onProgress();
+  }
+
   /** Waits for a task with work. Returns undefined when `end` aborts or a task has to restart. */
-  async next(end: AbortSignal): Promise<Task | undefined> {
+  async next(end: AbortSignal, isInTransaction: boolean): Promise<Task | undefined> {
     const { change, cluster, group } = this.#parts.feed;
     const { timers } = cluster.environment;
     // Batches that need no I/O would otherwise keep sends, fetches and heartbeats waiting.
@@ -109,6 +115,7 @@ export class Tasks {
         if (thrown !== undefined) this.#onGroupError(thrown.error);
         const task = this.#mayRun() ? await this.#withWork(this.all()) : undefined;
         this.#freeFetchWindow();
+        if (!isInTransaction) this.shareTime();
         if (task !== undefined)
           return task.subtopology.isLinked ? this.#furthestBehind(task) : task;
         const timer = timers.after(IDLE_POLL_MS, () => change.notify());
@@ -154,8 +161,12 @@ export class Tasks {
   }
 
   async #withWork(tasks: readonly Task[]): Promise<Task | undefined> {
+    const nowMs = this.#parts.clients.nowMs();
+    let runsAll: boolean | undefined;
     for (const task of tasks) {
-      const hasWork = await task.fill();
+      if (task.isResting(nowMs)) continue;
+      runsAll ??= this.#parts.runsAll();
+      const hasWork = await task.fill(runsAll);
       // A task without work goes to the back too, or it would be asked again before every batch.
       if (!this.#tasks.delete(task)) continue;
       this.#tasks.add(task);
@@ -179,14 +190,7 @@ export class Tasks {
           subtopology === task.subtopology && positionMs < task.positionMs,
       )
       .sort((one, other) => one.positionMs - other.positionMs);
-    return (
-      behind.find(
-        (other) =>
-          other.isRunning &&
-          other.processor!.hasWork &&
-          !other.inputs.some(({ failed, held }) => failed || held),
-      ) ?? task
-    );
+    return behind.find((other) => other.mayProcess && other.processor!.hasWork) ?? task;
   }
 
   /** Blocked inputs could use up a broker's credit, so that the awaited records would never come. */

@@ -170,4 +170,28 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     scenario: "streams-time-shared-table",
     seeds: "cluster",
   },
+  {
+    name: "streams-time-commits-every-watermark",
+    file: "src/streams/runtime/task.ts",
+    find: "!runsAll ||",
+    replace: "true ||",
+    scenario: "streams-time-quiet-tasks",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-hides-watermarks-from-peers",
+    file: "src/streams/runtime/task.ts",
+    find: "!runsAll ||",
+    replace: "",
+    scenario: "streams-time-quiet-tasks",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-runs-for-every-advance",
+    file: "src/streams/runtime/task.ts",
+    find: "deferTimeMs: DEFER_TIME_MS,",
+    replace: "",
+    scenario: "streams-time-quiet-tasks",
+    seeds: "cluster",
+  },
 ];

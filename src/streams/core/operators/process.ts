@@ -80,6 +80,10 @@ export class Process implements Operator {
     return this.#time.positionOf(Math.min(restMs, firstMs + repeatsMs));
   }
 
+  *nextDue(): Steps<number> {
+    return this.#time.positionOf(yield* this.#timers.nextMs());
+  }
+
   *run(batch: Batch, [events = []]: readonly (readonly Event[])[]): Steps {
     const endTimeMs = yield* this.#time.load();
     const due = yield* this.#timers.load(timedRow(endTimeMs + 1));

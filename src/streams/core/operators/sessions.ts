@@ -76,6 +76,10 @@ export class SessionAggregate implements Operator {
     return this.#time.horizon(this.#closing, this.#openForMs + 1);
   }
 
+  *nextDue(): Steps<number> {
+    return this.#time.positionOf((yield* this.#closing.nextMs()) + this.#openForMs + 1);
+  }
+
   *run(batch: Batch, [all = []]: readonly (readonly Event[])[]): Steps {
     const events = all.filter(({ id }) => id !== null);
     for (const event of all) if (event.id === null) batch.drop(event, "null");

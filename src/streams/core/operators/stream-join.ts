@@ -61,6 +61,11 @@ export class StreamJoin implements Operator {
     return this.#time.horizon(this.#expiring, this.#rule.withinMs + this.#rule.graceMs + 1);
   }
 
+  *nextDue(): Steps<number> {
+    const { graceMs, withinMs } = this.#rule;
+    return this.#time.positionOf((yield* this.#expiring.nextMs()) + withinMs + graceMs + 1);
+  }
+
   *run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps {
     const { graceMs, isLeftJoin, joiner } = this.#rule;
     const arrivals = interleave(inputs, batch.step);

@@ -73,6 +73,10 @@ export class TimeWindowAggregate implements Operator {
     return this.#time.positionOf(this.#closesAt(restMs));
   }
 
+  *nextDue(): Steps<number> {
+    return this.#time.positionOf(this.#closesAt(this.#firstOpen(yield* this.#time.load())));
+  }
+
   *run(batch: Batch, [events = []]: readonly (readonly Event[])[]): Steps {
     const { rows, value: format } = this.#store;
     const { advanceMs, sizeMs } = this.#windows;

@@ -38,8 +38,20 @@ export class InputMerge {
     this.clocks = [...new Set(options.sources.map(({ clock }) => clock))];
   }
 
+  get hasRecord(): boolean {
+    return this.#next() >= 0;
+  }
+
   get hasWork(): boolean {
-    return this.#next() >= 0 || this.clocks.some((clock) => this.#reachable(clock) > clock.endMs);
+    return this.hasRecord || this.clocks.some((clock) => this.#reachable(clock) > clock.endMs);
+  }
+
+  /** As `hasWork`, without the advances of time that change no result. */
+  get hasDueWork(): boolean {
+    const isDue = (clock: TaskClock): boolean =>
+      this.#options.sources.some(({ input }) => input.reachedMs >= clock.dueMs) &&
+      this.#reachable(clock) >= Math.max(clock.endMs + 1, clock.dueMs);
+    return this.hasRecord || this.clocks.some(isDue);
   }
 
   /** The input that holds back queued records. */

@@ -17,6 +17,8 @@ export class TaskClock {
   endMs = NO_TIME;
   /** Where the clock was heading when a batch had to end early. */
   goalMs = NO_TIME;
+  /** An advance that stays below this position changes no result. Each batch resets it. */
+  dueMs = NO_TIME;
   #advances: Moment[] = [];
 
   constructor(timeline: number, isLinked: boolean) {
@@ -26,6 +28,7 @@ export class TaskClock {
 
   begin(): void {
     this.startMs = this.endMs;
+    this.dueMs = NO_TIME;
     this.#advances = [];
   }
 

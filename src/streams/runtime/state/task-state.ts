@@ -50,7 +50,8 @@ export class TaskState implements StateReader {
   }
 
   get hasFailed(): boolean {
-    return this.#all().some(({ local }) => local.failure !== undefined);
+    for (const { local } of this.#stores.values()) if (local.failure !== undefined) return true;
+    return false;
   }
 
   get remaining(): number {

@@ -193,6 +193,38 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "time-quiet-tasks",
+    "quiet tasks do not commit each advance of time, until another instance needs their watermarks",
+    async (stage) => {
+      await create(stage, 4, "in");
+      const topology = pipeline((input) => counted(rekeyed(input)));
+      stage.start("one", topology);
+      await write(stage, "in", 0, [10, 100]);
+      await stage.outputIs(1);
+      const notes = new Map(["in", "app-all-repartition"].map((name) => [name, new Set()]));
+      const countNotes = async (): Promise<number[]> => {
+        for (const { metadata, partition, topic } of await stage.admin.listGroupOffsets("app"))
+          if (partition === 1) notes.get(topic)!.add(metadata);
+        return [...notes.values()].map(({ size }) => size);
+      };
+      for (let time = 101; time <= 130; time++) {
+        await write(stage, "in", 0, [time]);
+        await stage.sleep(100);
+        await countNotes();
+      }
+      await write(stage, "in", 0, [200]);
+      await stage.outputIs(1, 31);
+      const [writer, reader] = await countNotes();
+      assert.equal(writer, 1);
+      assert.ok(reader! <= 6, `a quiet reader made ${reader} commits`);
+      const { app } = stage.start("two", topology);
+      await stage.until(() => app.status().tasks.length, 4);
+      await write(stage, "in", 0, [300]);
+      await stage.outputIs(1, 31, 1);
+    },
+  ),
+
+  streamsScenario(
     "time-added-partition",
     "the first records of a partition that is added before a keyBy are not late",
     async (stage) => {

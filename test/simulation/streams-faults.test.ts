@@ -9,3 +9,8 @@ test("a streams application amid faults commits the batch results", async () => 
   // Many queries wait on one signal during a rebalance.
   expect(warn).not.toHaveBeenCalled();
 });
+
+test("an instance waits for a broker that is still starting when it first answers", async () => {
+  const result = await checkOnBrokers(randomCase(31_000));
+  expect(result.faults.length).toBeGreaterThan(0);
+});

@@ -78,7 +78,10 @@ export class Clients {
   /** Undefined if the topic does not exist. */
   async find(topic: string, signal: AbortSignal): Promise<TopicDescription | undefined> {
     const [found] = await this.admin.describeTopics([topic], { signal }).catch((thrown) => {
-      if (toOttlaError(thrown).code === "UNKNOWN_TOPIC_OR_PARTITION") return [];
+      const { code } = toOttlaError(thrown);
+      if (code === "UNKNOWN_TOPIC_OR_PARTITION") return [];
+      // A broker that is starting answers this way.
+      if (code === "LEADER_NOT_AVAILABLE") this.#wasReached = true;
       throw thrown;
     });
     this.#wasReached = true;

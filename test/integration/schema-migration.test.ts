@@ -37,6 +37,7 @@ const record = (name: string, ...fields: object[]) => ({ type: "record", name, f
 const unit = (...symbols: string[]) => ({ type: "enum", name: "Unit", symbols });
 const USES_UNIT = record("Load", { name: "unit", type: "Unit" });
 const references = [{ name: "Unit", subject: "unit", version: 1 }];
+const toLatest = (subject: string) => ({ references: [{ name: "Unit", subject, version: -1 }] });
 const LOOSE = record("Row", { name: "a-b", type: "string", default: null });
 const QUIET = { progress: () => {}, failure: () => {}, warning: () => {} };
 const put = (registry: SchemaRegistry, scope: string, config: object) =>
@@ -267,6 +268,46 @@ describe("an imported schema with a fault", () => {
     expect(await decoded(120, "\0")).toEqual({ unit: "T" });
   });
 
+  it("keeps its id if it refers to the latest version of its own or a later subject", async () => {
+    for (const [id, subject, referred] of [
+      [130, "self", "self"],
+      [131, "ahead", "behind"],
+    ] as const) {
+      const schema = avro(USES_UNIT, toLatest(referred));
+      await imported(subject, schema, id);
+      if (referred !== subject) await source.register(referred, avro(unit("G")));
+      expect(await source.register(subject, schema)).toBe(id);
+      expect((await source.lookUp(subject, schema)).id).toBe(id);
+    }
+    await source.setCompatibility("NONE", "behind");
+    const second = avro(' [ "Unit" ]', toLatest("behind"));
+    const id = await source.register("behind", second);
+    expect(await source.register("behind", second)).toBe(id);
+    for (const permanent of [false, true]) await source.deleteSubject("ahead", { permanent });
+  });
+
+  it("may be empty, but not omitted", async () => {
+    const empty = avro("", { schemaType: "PROTOBUF" });
+    await expect(source.register("empty", empty)).rejects.toThrow("missing or empty");
+    await imported("empty", proto("message Old {}"), 140);
+    await imported("empty", { ...empty, metadata: { properties: { a: "b" } } }, 141);
+    expect(await source.getById(141)).toMatchObject(empty);
+    expect(await source.register("empty", empty)).toBe(141);
+    await source.setMode("IMPORT", "omitted");
+    const omitting = source.request("POST", "/subjects/omitted/versions", { id: 142 });
+    await expect(omitting).rejects.toThrow("missing or empty");
+    await source.setMode(null, "omitted");
+  });
+
+  it("may have the id 0, which otherwise means none", async () => {
+    const place = { id: 0, version: 1 };
+    expect(await source.register("not-zero", avro(unit("N")), place)).toBeGreaterThan(0);
+    await source.setMode("IMPORT", "zero");
+    expect(await source.register("zero", avro(unit("Z")), place)).toBe(0);
+    await source.setMode(null, "zero");
+    expect(await decoded(0, "\0")).toBe("Z");
+  });
+
   it("can be deleted from a circle of references", async () => {
     await imported("hen", avro(USES_UNIT, to("egg")), 122);
     await imported("egg", avro(USES_UNIT, to("hen")), 123);
@@ -344,11 +385,35 @@ describe("an import", () => {
     expect(await target.subjects()).not.toContain("truck");
   });
 
+  it("never lets a reference name a schema of the target's own", async () => {
+    await imported(":.own:pins", avro(USES_UNIT, toLatest("grows")), 50);
+    await imported(":.own:grows", avro(unit("A")), 51);
+    await imported(":.own:unit", avro(unit("KG", "T")), 52);
+    await imported(":.own:load", avro(USES_UNIT, { references }), 53);
+    await target.register(":.own:unit", avro(unit("T", "KG")));
+    await target.setCompatibility("NONE", ":.own:grows");
+    for (const schema of [unit("A"), unit("B", "A")])
+      await target.register(":.own:grows", avro(schema));
+    const failures: string[] = [];
+    await importSchemas(source, target, { ...QUIET, failure: (text) => failures.push(text) });
+    expect(failures.join()).toContain(
+      ":.own:load version 1 was not imported: it refers to :.own:unit",
+    );
+    expect((await target.getVersion(":.own:pins")).references).toMatchObject([{ version: 1 }]);
+  });
+
   it("finds the aliases of Confluent's registry, and keeps the effect of its configs", async () => {
     const subject = ":.old:orders";
     const version = { subject, version: 1, id: 7, schema: '"long"' };
     const answers: Record<string, unknown> = {
-      "/subjects": [subject],
+      "/subjects": [subject, ":.old:empty"],
+      "/subjects/:.old:empty/versions": [1],
+      "/subjects/:.old:empty/versions/1": {
+        subject: ":.old:empty",
+        version: 1,
+        id: 6,
+        schemaType: "PROTOBUF",
+      },
       [`/subjects/${subject}/versions`]: [1, 2],
       [`/subjects/${subject}/versions/1`]: version,
       "/schemas": [{ ...version, aliases: [":.old:short"] }],
@@ -365,7 +430,7 @@ describe("an import", () => {
     });
     const confluent = new SchemaRegistry({ url, retryTimeoutMs: 0 });
     const result = await importSchemas(confluent, target, QUIET);
-    expect(result).toMatchObject({ imported: 1, failed: 1, mode: "READONLY" });
+    expect(result).toMatchObject({ imported: 2, failed: 1, mode: "READONLY" });
     expect(result.differences.filter(({ onlyInTarget }) => !onlyInTarget)).toMatchObject([
       { name: ":.old:short", message: "future is 1 in the source, and not set in the target" },
     ]);

@@ -226,10 +226,13 @@ function checkedList<Item>(json: unknown): Item[] {
 }
 
 function checkedSchema<Result extends Schema>(json: unknown): Result {
-  const result = json as Result | null;
-  if (typeof result?.schema !== "string") throw unexpected("a schema");
+  const result = json as (Result & Partial<SchemaVersion>) | null;
+  // Confluent's registry omits empty text.
+  const schema = result?.schema ?? (Number.isInteger(result?.id) && result?.subject ? "" : null);
+  if (!result || typeof schema !== "string") throw unexpected("a schema");
   return {
     ...result,
+    schema,
     schemaType: result.schemaType ?? "AVRO",
     references: result.references ?? [],
   };

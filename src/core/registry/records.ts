@@ -124,7 +124,8 @@ function entryOf(key: JsonObject, value: JsonObject | undefined): Entry | undefi
 }
 
 function versionEntry(subject: string, version: number, value: JsonObject): Entry | undefined {
-  const { deleted, id, metadata, ruleSet, schema, schemaType } = value;
+  // Confluent's registry omits empty text.
+  const { deleted, id, metadata, ruleSet, schema = "", schemaType } = value;
   const type = SCHEMA_TYPES.find((each) => each === (schemaType ?? "AVRO"));
   const references = value["references"] ?? [];
   if (type === undefined || !isCount(id) || typeof schema !== "string") return undefined;

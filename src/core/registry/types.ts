@@ -70,6 +70,8 @@ export interface Submission extends Content {
   readonly normalize?: boolean | undefined;
   /** The client does not count the entry types of maps among nested Protobuf messages. */
   readonly skipsMapEntries?: boolean | undefined;
+  /** The request had `schema: ""`. An omitted schema is also stored here as empty text. */
+  readonly hasEmptyText?: boolean | undefined;
   readonly id?: number | undefined;
   readonly version?: number | undefined;
   /** The GUID that an imported schema had. It is ignored without `id`. */

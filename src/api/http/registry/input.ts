@@ -49,7 +49,7 @@ const SUBMISSION = z.object({
   ),
   metadata: optional(object),
   ruleSet: optional(object),
-  id: positive,
+  id: optional(z.int32()),
   version: positive,
   guid: z.unknown().optional(),
 });
@@ -75,27 +75,40 @@ const CONFIG = z.object({
 
 const MODE = z.object({ mode: z.string().toUpperCase().pipe(z.enum(MODES)) });
 
-export async function readSubmission(exchange: Exchange, subject: string): Promise<Submission> {
+export async function readSubmission(
+  exchange: Exchange,
+  subject: string,
+  isImporting: () => Promise<boolean> = async () => false,
+): Promise<Submission> {
   checkSubject(subject);
   const {
+    id: givenId = -1,
     references = [],
-    schema = "",
+    schema,
     schemaType = "AVRO",
     ...rest
   } = await readBody(exchange, SUBMISSION, "invalidSchema");
+  // Confluent's registry can hold the id 0, but clients also send 0 for "none".
+  const isIdZero = givenId === 0 && rest.version !== undefined && (await isImporting());
+  const id = givenId > 0 || isIdZero ? givenId : undefined;
   // An import keeps whatever fits in a record.
-  const characters = rest.id === undefined ? undefined : REGISTRY_LIMITS.recordBytes;
+  const characters = id === undefined ? undefined : REGISTRY_LIMITS.recordBytes;
   checkSize("metadata", rest.metadata, characters);
   checkSize("ruleSet", rest.ruleSet, characters);
   checkSize("references", references, characters);
   // Clients send normalize=false by default, which does not override the subject's config.
   const normalize = flag(exchange, "normalize") || undefined;
-  const guid = rest.id === undefined ? undefined : guidIn(rest.guid);
+  const guid = id === undefined ? undefined : guidIn(rest.guid);
   // Only Confluent's Java serializer changes how it counts messages when it asks for normalization.
   const { "confluent-client-version": client, "user-agent": agent } = exchange.request.headers;
   const skipsMapEntries = normalize && /\bjava\//i.test(`${client} ${agent}`);
-  const type = schemaType;
-  return { ...rest, subject, type, schema, references, normalize, skipsMapEntries, guid };
+  const content = {
+    type: schemaType,
+    schema: schema ?? "",
+    hasEmptyText: schema === "",
+    references,
+  };
+  return { ...rest, ...content, subject, id, normalize, skipsMapEntries, guid };
 }
 
 function guidIn(given: unknown): string | undefined {

@@ -318,7 +318,10 @@ async function latestWithMetadata(call: Call): Promise<unknown> {
 }
 
 async function register(call: Call): Promise<unknown> {
-  const sent = await readSubmission(call.exchange, call.subject);
+  const sent = await readSubmission(call.exchange, call.subject, async () => {
+    const { state, subject } = await resolved(call, "write");
+    return effectiveMode(state, subject) === "IMPORT";
+  });
   const { subject } = await resolved(call, "write");
   const change = { kind: "register", submission: { ...sent, subject } } as const;
   const stored = (await call.session.change(change)) as Version & { readonly warning?: string };

@@ -102,23 +102,31 @@ export class SchemaChecks {
     const previous = latestOf(state, subject);
     const isImport = submission.id !== undefined;
     const normalize = !isImport && (submission.normalize ?? config.normalize ?? false);
+    const takesAny = isImport && effectiveMode(state, subject) === "IMPORT";
+    // Confluent's registry stores a Protobuf file without declarations as empty text.
+    const keepsEmpty = takesAny && submission.hasEmptyText === true;
     // A request with annotations and no schema annotates the latest schema.
-    const annotates = submission.schema === "" && (metadata ?? ruleSet) !== undefined;
+    const annotates =
+      !keepsEmpty && submission.schema === "" && (metadata ?? ruleSet) !== undefined;
     const { references: given, schema: text, type } = (annotates && previous) || submission;
-    if (text === "")
+    const hasText = (each: Version): boolean => each.type === type && each.schema === text;
+    if (text === "" && !keepsEmpty && !state.versionsOf(subject).some(hasText))
       throw new RegistryError(
         "invalidSchema",
         "schema is missing or empty; expected the schema as a string",
       );
-    const pinned = given.map((reference) => pin(state, subject, reference));
+    const pinned = await this.#pinned(state, {
+      ...submission,
+      type,
+      schema: text,
+      references: given,
+    });
     const references = normalize ? sorted(pinned) : pinned;
     const content = { subject, type, references, schema: text };
-    const takesAny = isImport && effectiveMode(state, subject) === "IMPORT";
     const { description, fault } = await this.#describeAny(state, content);
     const keys = keysIn(description);
     if (fault !== undefined && !takesAny) {
       const stored = await this.#versions(state, subject, meaningOf(content, keys));
-      const hasText = (each: Version): boolean => each.type === type && each.schema === text;
       if (stored.length === 0 && !state.versionsOf(subject).some(hasText)) throw fault;
     }
     if (normalize && submission.skipsMapEntries && description.withoutMapEntries !== undefined)
@@ -219,6 +227,23 @@ export class SchemaChecks {
       if (lines.length > 0) return lines.slice(0, SCHEMA_LIMITS.differences);
     }
     return [];
+  }
+
+  /**
+   * Resolves the references with version -1. A repeated registration gets those of its stored version
+   * if that refers to its own subject, or was imported with a -1 that named nothing yet.
+   */
+  async #pinned(state: RegistryState, sent: Submission): Promise<readonly Reference[]> {
+    const pinned = sent.references.map((each) => pin(state, sent.subject, each));
+    if (sent.references.every(({ version }) => version !== -1)) return pinned;
+    for (const stored of state.versionsOf(sent.subject).toReversed()) {
+      if (!mayRepeat(state, sent, stored)) continue;
+      const { references } = stored;
+      const { description } = await this.#describeAny(state, { ...sent, references });
+      const keys = await this.#keysOf(state, stored);
+      if (description.normalizedKey === keys.normalizedKey) return references;
+    }
+    return pinned;
   }
 
   async #compare(state: RegistryState, candidate: Candidate, version: Version): Promise<string[]> {
@@ -379,6 +404,23 @@ function pin(state: RegistryState, from: string, reference: Reference): Referenc
   if (reference.version !== -1) return reference;
   const latest = latestOf(state, qualify(reference.subject, contextOf(from)));
   return { ...reference, version: latest?.version ?? -1 };
+}
+
+/** Whether `sent` differs from `stored` only in its text and in what version -1 has come to mean. */
+function mayRepeat(state: RegistryState, sent: Submission, stored: Version): boolean {
+  const matches = (given: Reference, kept: Reference): boolean =>
+    given.name === kept.name &&
+    given.subject === kept.subject &&
+    ([given.version, pin(state, sent.subject, given).version].includes(kept.version) ||
+      (given.version === -1 && qualify(given.subject, contextOf(sent.subject)) === sent.subject));
+  return (
+    !stored.deleted &&
+    stored.type === sent.type &&
+    (sent.id ?? stored.id) === stored.id &&
+    ["", annotationsText(stored)].includes(annotationsText(sent)) &&
+    sent.references.length === stored.references.length &&
+    sent.references.every((given) => stored.references.some((kept) => matches(given, kept)))
+  );
 }
 
 function sorted(references: readonly Reference[]): Reference[] {

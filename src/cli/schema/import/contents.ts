@@ -1,5 +1,5 @@
 /** Reads everything that a registry holds, through its API. */
-import { contextPrefix } from "../../../client/schema/contexts.ts";
+import { contextPrefix, inContextOf } from "../../../client/schema/contexts.ts";
 import { unlessMissing } from "../../../client/schema/errors.ts";
 import type { SchemaRegistry, SchemaVersion } from "../../../client/schema/index.ts";
 import { readSettings, type SettingsByScope } from "./settings.ts";
@@ -7,10 +7,15 @@ import type { Steps } from "./steps.ts";
 
 export type Version = SchemaVersion & { readonly isLive: boolean };
 
+/** A version with the versions that its references name in its own registry, in the same order. */
+export type Linked = Version & {
+  readonly targets: readonly Pick<Version, "subject" | "version">[];
+};
+
 export interface Contents {
   readonly subjects: readonly string[];
   /** By `nameOf`, including soft-deleted ones. The versions of a subject are in ascending order. */
-  readonly versions: ReadonlyMap<string, Version>;
+  readonly versions: ReadonlyMap<string, Linked>;
   readonly settings: SettingsByScope;
   /** By context prefix. They include ids that were permanently deleted. */
   readonly highestIds: ReadonlyMap<string, number>;
@@ -57,9 +62,21 @@ export async function readContents(
       (await steps.attempt(`${subject} of the ${side} was not read`, reading)) ?? [],
     );
   });
-  const all = [...bySubject.values()].flat();
+  const all = [...bySubject.values()].flat().map((each) => linked(each, bySubject));
   const versions = new Map(all.map((each) => [nameOf(each), each]));
   return { subjects, versions, settings, highestIds: await readHighestIds(steps, side, all) };
+}
+
+/** Version -1 means the latest. In the referrer's own subject, that is the latest before it. */
+function linked(from: Version, bySubject: ReadonlyMap<string, readonly Version[]>): Linked {
+  const targets = (from.references ?? []).map(({ subject: name, version }) => {
+    const subject = inContextOf(from.subject, name).replace(/^:\.:/, "");
+    if (version !== -1) return { subject, version };
+    const below = subject === from.subject ? from.version : Infinity;
+    const latest = bySubject.get(subject)?.findLast((each) => each.isLive && each.version < below);
+    return { subject, version: latest?.version ?? -1 };
+  });
+  return { ...from, targets };
 }
 
 async function readVersions(steps: Steps, side: string, subject: string): Promise<Version[]> {
@@ -87,6 +104,7 @@ async function readHiddenVersions(registry: SchemaRegistry, subject: string): Pr
     .sort((left, right) => left.version - right.version)
     .map((each) => ({
       ...each,
+      schema: each.schema ?? "",
       schemaType: each.schemaType ?? "AVRO",
       isLive: live.has(nameOf(each)),
     }));

@@ -4,11 +4,11 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { contextPrefix, inContextOf } from "../../../client/schema/contexts.ts";
+import { contextPrefix } from "../../../client/schema/contexts.ts";
 import { unlessMissing } from "../../../client/schema/errors.ts";
 import type { RegistryMode, SchemaRegistry } from "../../../client/schema/index.ts";
 import { subjectPath } from "../../../client/schema/registry.ts";
-import { type Contents, nameOf, readContents, type Version } from "./contents.ts";
+import { type Contents, type Linked, nameOf, readContents, type Version } from "./contents.ts";
 import { conflictOf, type Difference, differencesOf, finalMode } from "./differences.ts";
 import { type Config, REGISTRY, scopeName, settingPath } from "./settings.ts";
 import { type Reporter, Steps } from "./steps.ts";
@@ -27,7 +27,9 @@ export interface ImportResult {
 interface Plan {
   readonly present: number;
   /** Each comes after its references. */
-  readonly missing: readonly Version[];
+  readonly missing: readonly Linked[];
+  /** The names of versions that mean another schema in the target. Nothing may refer to them. */
+  readonly occupied: ReadonlySet<string>;
   readonly deletions: readonly Version[];
   /** Subjects whose alias in the target would redirect their versions. */
   readonly aliased: readonly string[];
@@ -87,11 +89,17 @@ async function planOf(
   failure: Reporter["failure"],
 ): Promise<Plan> {
   const ordered = referencesFirst(source.versions);
-  const [missing, deletions]: [Version[], Version[]] = [[], []];
+  const [missing, deletions]: [Linked[], Version[]] = [[], []];
+  const occupied = new Set<string>();
   let present = 0;
   for (const version of ordered) {
     const copy = target.versions.get(nameOf(version));
     const conflict = copy && (await conflictOf(version, copy, registry));
+    // A reference names no id, so the same schema under another id can serve as one.
+    const isOther =
+      copy && conflict && (await conflictOf({ ...version, id: copy.id }, copy, registry));
+    if (isOther || version.targets.some((each) => occupied.has(nameOf(each))))
+      occupied.add(nameOf(version));
     if (conflict !== undefined) {
       failure(`${nameOf(version)} was not imported: ${conflict}`);
       continue;
@@ -122,7 +130,7 @@ async function planOf(
     const isLeftOver = target.subjects.includes(context + PLACEHOLDER);
     if (id <= (target.highestIds.get(context) ?? 0) && !isLeftOver) highestIds.delete(context);
   }
-  return { present, missing, deletions, aliased, configs, highestIds };
+  return { present, missing, occupied, deletions, aliased, configs, highestIds };
 }
 
 /**
@@ -149,7 +157,7 @@ async function copy(steps: Steps, plan: Plan): Promise<number> {
         compatibility: compatibilityLevel,
       }),
     );
-  const refused = new Set<string>();
+  const refused = new Set(plan.occupied);
   for (const subject of plan.aliased) {
     await registry.request("PUT", settingPath("config", subject), { alias: "" });
   }
@@ -170,25 +178,28 @@ async function copy(steps: Steps, plan: Plan): Promise<number> {
       reserve(registry, context, id),
     );
   }
-  return plan.missing.length - refused.size;
+  return plan.missing.filter((each) => !refused.has(nameOf(each))).length;
 }
 
 /** Returns whether the target has stored it. */
 async function copyVersion(
   steps: Steps,
-  from: Version,
+  from: Linked,
   refused: ReadonlySet<string>,
 ): Promise<boolean> {
   const failure = `${nameOf(from)} was not imported`;
-  // The target would accept it, and another schema could later take the reference's place.
-  const lost = targetsOf(from)
-    .map(nameOf)
-    .find((name) => refused.has(name));
+  // The target would accept it, and read its records with whatever schema has the reference's place.
+  const lost = from.targets.map(nameOf).find((name) => refused.has(name));
   if (lost !== undefined) {
     steps.reporter.failure(`${failure}: it refers to ${lost}, which was not imported`);
     return false;
   }
-  const { guid, id, metadata, references, ruleSet, schema, schemaType, subject, version } = from;
+  const { guid, id, metadata, ruleSet, schema, schemaType, subject, targets, version } = from;
+  // The target's latest version may not be the source's.
+  const references = from.references?.map((each, at) => ({
+    ...each,
+    version: targets[at]?.version,
+  }));
   const body = { schemaType, schema, references, metadata, ruleSet, id, version, guid };
   const post = async () =>
     await steps.registry.request<{ readonly warning?: string }>(
@@ -202,14 +213,6 @@ async function copyVersion(
       `${nameOf(from)} was imported, but cannot be parsed completely: ${stored.warning}`,
     );
   return stored !== undefined;
-}
-
-/** The versions that it refers to, with their contexts. */
-function targetsOf(from: Version): Pick<Version, "subject" | "version">[] {
-  return (from.references ?? []).map(({ subject, version }) => ({
-    subject: inContextOf(from.subject, subject).replace(/^:\.:/, ""),
-    version,
-  }));
 }
 
 /** Old records can carry a deleted schema's id. A new schema with that id would misread them. */
@@ -255,18 +258,13 @@ async function setMode(
 }
 
 /** Puts each version after its references, and otherwise keeps the order. */
-function referencesFirst(versions: ReadonlyMap<string, Version>): Version[] {
-  const latest = new Map(
-    [...versions.values()].filter(({ isLive }) => isLive).map((each) => [each.subject, each]),
-  );
-  const seen = new Set<Version>();
-  const ordered: Version[] = [];
-  const visit = (from: Version | undefined): void => {
+function referencesFirst(versions: ReadonlyMap<string, Linked>): Linked[] {
+  const seen = new Set<Linked>();
+  const ordered: Linked[] = [];
+  const visit = (from: Linked | undefined): void => {
     if (from === undefined || seen.has(from)) return;
     seen.add(from);
-    for (const { subject, version } of targetsOf(from)) {
-      visit(version === -1 ? latest.get(subject) : versions.get(nameOf({ subject, version })));
-    }
+    for (const target of from.targets) visit(versions.get(nameOf(target)));
     ordered.push(from);
   };
   for (const each of versions.values()) visit(each);

@@ -154,6 +154,12 @@ test("reads the records of other registries", () => {
   expect(malformed.map((record) => state.apply(record))).toEqual([false, false, false]);
 });
 
+test("reads a version whose empty text Confluent's registry has omitted", () => {
+  const key = '{"keytype":"SCHEMA","subject":"a","version":1,"magic":1}';
+  const state = stateOf([[key, '{"id":7,"schemaType":"PROTOBUF"}']]);
+  expect(state.at("a", 1)).toMatchObject({ id: 7, schema: "" });
+});
+
 test("refuses circular references and too many of them", () => {
   const chain = Array.from({ length: 300 }, (_, n) =>
     stored(`s${n}`, n + 3, n > 0 ? `s${n - 1}` : undefined),

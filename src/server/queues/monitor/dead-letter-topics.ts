@@ -4,6 +4,7 @@
  * not need the right to create one.
  */
 import { DEAD_LETTER_TOPIC } from "../../../core/config/group-config.ts";
+import { levelOfKey } from "../../../core/config/keys/levels.ts";
 import type { NewTopic } from "../../../core/metadata/commands.ts";
 import type { MetadataDelta } from "../../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
@@ -12,12 +13,13 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Topics } from "../../operations/topics.ts";
 
-const AUTO_CREATED: Omit<NewTopic, "name"> = {
-  partitionsCount: -1,
-  replicationFactor: -1,
-  assignment: [],
-  configs: { "errors.deadletterqueue.group.enable": "true" },
-};
+/** Kafka sets this on the dead-letter topics that it creates. */
+const OPT_IN = "errors.deadletterqueue.group.enable";
+
+function autoCreated({ metadataVersion }: MetadataImage, name: string): NewTopic {
+  const configs = metadataVersion < levelOfKey(OPT_IN) ? {} : { [OPT_IN]: "true" };
+  return { name, partitionsCount: -1, replicationFactor: -1, assignment: [], configs };
+}
 
 export class DeadLetterTopics {
   readonly #ports: Pick<Ports, "logger">;
@@ -47,12 +49,12 @@ export class DeadLetterTopics {
     }
   }
 
-  /** Called while letters wait for the missing topic. */
-  create(topic: string, mayBeNew: boolean): void {
+  /** Called while letters may be waiting for the missing topic. */
+  create(image: MetadataImage, topic: string, mayBeNew: boolean): void {
     const { logger } = this.#ports;
     const deleted = this.#deleted.get(topic);
     if (deleted === undefined && !mayBeNew) return;
-    this.#topics.ensure(deleted ?? { name: topic, ...AUTO_CREATED }).then(
+    this.#topics.ensure(deleted ?? autoCreated(image, topic)).then(
       () =>
         deleted === undefined
           ? logger.info("a dead-letter topic was auto-created", { topic })

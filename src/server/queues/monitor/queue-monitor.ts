@@ -98,7 +98,15 @@ export class QueueMonitor {
     const { deadLetterTopics, lifecycle, links } = this.#options;
     const { image } = lifecycle.loader;
     const { group, writeRefusal } = this.#find(groupId) ?? {};
-    if (group === undefined || image.metadataVersion < JOBS_METADATA_VERSION) return undefined;
+    if (group === undefined) return undefined;
+    const settings = this.#settings.of(image, groupId).share;
+    const dead = settings.deadLetterTopic;
+    const isMissing = dead !== "" && !image.topicIds.has(dead);
+    if (image.metadataVersion < JOBS_METADATA_VERSION) {
+      // Older leaders cannot say whether letters wait, so the topic is created in advance.
+      if (isMissing && settings.createsDeadLetterTopic) deadLetterTopics.create(image, dead, true);
+      return undefined;
+    }
     const configOf = (topic: string) => lifecycle.configs.topic(image, topic);
     const known = partitionsOf(group, image, configOf);
     const reports = await links.ask(
@@ -110,13 +118,10 @@ export class QueueMonitor {
       const report = reports.get(one.id);
       return { ...one, report, losses: report?.jobs?.losses ?? one.stored?.state.losses };
     });
-    const settings = this.#settings.of(image, groupId).share;
-    const dead = settings.deadLetterTopic;
-    const isMissing = dead !== "" && !image.topicIds.has(dead);
     const isCompacted =
       image.topicIds.has(dead) && configOf(dead).cleanupPolicy.includes("compact");
     if (isMissing && partitions.some(({ report }) => report?.jobs?.archivingCount)) {
-      deadLetterTopics.create(dead, settings.createsDeadLetterTopic);
+      deadLetterTopics.create(image, dead, settings.createsDeadLetterTopic);
     }
     const wallMs = this.#ports.clock.wallMs();
     const problems = diagnose({

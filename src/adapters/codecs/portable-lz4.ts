@@ -1,4 +1,9 @@
-/** LZ4 frames in JavaScript, for processes that cannot load the native codec. */
+/**
+ * LZ4 frames in JavaScript, for processes that cannot load the native codec.
+ *
+ * The portable libraries do not fit. lz4js 0.2.0 ignores a wrong header checksum, and returns zeros for
+ * a copy from before the start. lz4-wasm-nodejs 0.9.2 has only blocks, and Kafka needs frames.
+ */
 import { Reader } from "../../core/base/varint.ts";
 import { corrupt, LZ4_UNCOMPRESSED_BLOCK, littleEndian, lz4BlockSize } from "./frame-sizes.ts";
 import { findMatches, MATCH_LEAST_BYTES, Output } from "./lz77.ts";

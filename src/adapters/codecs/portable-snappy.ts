@@ -1,4 +1,10 @@
-/** Snappy's raw blocks in JavaScript, for processes that cannot load the native codec. */
+/**
+ * Snappy's raw blocks in JavaScript, for processes that cannot load the native codec.
+ *
+ * A broker must refuse every block that a native consumer would refuse, and the portable libraries do
+ * not. snappyjs 0.7.0 pads or cuts a block of the wrong length. hysnappy 1.1.1 skips a literal that
+ * claims 2^32 bytes, and has no CommonJS form.
+ */
 import { Reader } from "../../core/base/varint.ts";
 import { corrupt, littleEndian, snappyBlockSize } from "./frame-sizes.ts";
 import { findMatches, Output } from "./lz77.ts";

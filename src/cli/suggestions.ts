@@ -1,10 +1,13 @@
 /** Writes the commands that Ottla suggests for the user's shell and package manager. */
 import { posix, win32 } from "node:path";
+import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import { pipedLine, quoteWord, type Shell } from "../core/base/shell-words.ts";
 
 export interface Invocation {
   /** The path that Node was given. */
   readonly script: string;
+  /** The folder of the package, with links resolved. */
+  readonly root: string;
   readonly directory: string;
   readonly environment: NodeJS.ProcessEnv;
   readonly platform: string;
@@ -12,6 +15,7 @@ export interface Invocation {
 
 const THIS_PROCESS: Invocation = {
   script: process.argv[1] ?? "ottla",
+  root: PACKAGE_ROOT,
   get directory(): string {
     return process.cwd();
   },
@@ -21,6 +25,8 @@ const THIS_PROCESS: Invocation = {
 
 /** npm links the command on Unix. Elsewhere a shim starts the package's file. */
 const INSTALLED = /(?:^|[\\/])ottla$|[\\/]node_modules[\\/]ottla[\\/]dist[\\/]cli[\\/]ottla\.cjs$/;
+/** A package that was installed for one run. Its name may mean nothing, or another package, in the registry. */
+const FETCHED = /[\\/](?:_npx|dlx|dlx-\d+|bunx-[^\\/]*)[\\/]/;
 
 export function userShell({ environment, platform }: Invocation = THIS_PROCESS): Shell {
   const { MSYSTEM: gitBash, PSModulePath: modules = "", SHELL: shell = "" } = environment;
@@ -39,7 +45,10 @@ export function ownCommand(invocation: Invocation = THIS_PROCESS): string {
   const { directory, platform, script } = invocation;
   const near = (platform === "win32" ? win32 : posix).relative(directory, script);
   const path = quoteWord(near.startsWith("..") ? script : near, userShell(invocation));
-  return throughManager(invocation) ?? (isOnPath(invocation) ? "ottla" : `node ${path}`);
+  // Yarn's packages find their dependencies only through its loader.
+  const loader = script.replace(/\.yarn[\\/]unplugged[\\/].*/, ".pnp.cjs");
+  const flags = loader === script ? "" : `--require ${quoteWord(loader, userShell(invocation))} `;
+  return throughManager(invocation) ?? (isOnPath(invocation) ? "ottla" : `node ${flags}${path}`);
 }
 
 /** Like `ownCommand`, but never a path, which would be too long to repeat in every line. */
@@ -49,7 +58,7 @@ export function shortCommand(invocation: Invocation = THIS_PROCESS): string {
 
 /** Names the package manager in the commands of a message, such as "run ottla topic list". */
 export function adaptAdvice(text: string, invocation: Invocation = THIS_PROCESS): string {
-  const start = /(?<=: {1,3}|["`]|\b(?:[Rr]un|[Ss]ee|with) )ottla(?= [a-z])/g;
+  const start = /(?<=[:;] {1,3}|["`]|\b(?:[Rr]un|[Ss]ee|with) )ottla(?= [a-z])/g;
   return text.replace(start, shortCommand(invocation));
 }
 
@@ -57,7 +66,7 @@ export function adaptAdvice(text: string, invocation: Invocation = THIS_PROCESS)
 export function adaptExamples(help: string, invocation: Invocation = THIS_PROCESS): string {
   const shell = userShell(invocation);
   return help.replace(/^ +\$ .*/gm, (line) => {
-    const named = line.replace(/(?<=[$|] )ottla(?= )/g, shortCommand(invocation));
+    const named = line.replace(/(?<=[$|] |<\(|=\S+ )ottla(?= )/g, shortCommand(invocation));
     if (shell === "posix") return named;
     return named.replace(/echo '([^']*)' \||'([^']*)'/g, (_, input?: string, word = "") =>
       input === undefined ? quoteWord(word, shell) : pipedLine(input, shell),
@@ -66,12 +75,10 @@ export function adaptExamples(help: string, invocation: Invocation = THIS_PROCES
 }
 
 function throughManager(invocation: Invocation): string | undefined {
-  const { environment, script } = invocation;
-  if (!INSTALLED.test(script)) return undefined;
+  const { environment, root, script } = invocation;
+  if (!INSTALLED.test(script) || FETCHED.test(root)) return undefined;
   const [manager] = (environment["npm_config_user_agent"] ?? "").split("/");
-  // `dlx` installs the package outside the project.
-  const isFetched = /[\\/]dlx[\\/-]/.test(`${script} ${environment["NODE_OPTIONS"]}`);
-  if (manager === "yarn" || manager === "pnpm") return `${manager}${isFetched ? " dlx" : ""} ottla`;
+  if (manager === "yarn" || manager === "pnpm") return `${manager} ottla`;
   if (manager === "bun") return "bunx ottla";
   return manager === "npm" || environment["npm_command"] === "exec" ? "npx ottla" : undefined;
 }

@@ -143,7 +143,8 @@ describe("pnpm", () => {
   itRunsEverything(project, tool("pnpm"));
 
   describe.each([
-    ["Bun", [tool("bun")]],
+    // The flag also makes `node` on the PATH mean Bun.
+    ["Bun", [tool("bun"), "--bun"]],
     ["Deno", [tool("deno"), "run", "--allow-all"]],
   ])("under %s", (name, runtime) => {
     itRunsTheSdk(project, runtime);

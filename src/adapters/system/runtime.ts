@@ -1,4 +1,5 @@
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
+import { delimiter, join } from "node:path";
 import { OttlaError } from "../../core/model/errors.ts";
 
 /** Both also report a version of Node. */
@@ -15,11 +16,15 @@ export function requireNode(what: string): void {
 /** The program that runs brokers: this one, or under another runtime the `node` on the PATH. */
 export function nodeExecutable(): string {
   if (IS_NODE) return process.execPath;
-  try {
-    const words = ["--print", "process.execPath"];
-    return execFileSync("node", words, { encoding: "utf8", stdio: "pipe" }).trim();
-  } catch (cause) {
-    const message = `a broker needs Node, but this is ${OTHER_RUNTIME} and no working node is on the PATH`;
-    throw new OttlaError("UNSUPPORTED_RUNTIME", message, { cause });
+  // `bun --bun` puts itself first on the PATH, under the name node.
+  const words = [
+    "--print",
+    "process.versions.bun || process.versions.deno ? '' : process.execPath",
+  ];
+  for (const folder of (process.env["PATH"] ?? "").split(delimiter)) {
+    const { status, stdout } = spawnSync(join(folder, "node"), words, { encoding: "utf8" });
+    if (status === 0 && stdout.trim() !== "") return stdout.trim();
   }
+  const message = `a broker needs Node, but this is ${OTHER_RUNTIME} and no working node is on the PATH`;
+  throw new OttlaError("UNSUPPORTED_RUNTIME", message);
 }

@@ -12,6 +12,7 @@ import type {
 } from "../../client/index.ts";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
 import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
+import { adaptAdvice } from "../suggestions.ts";
 
 type Options = ClusterOptions & OutputOptions;
 
@@ -122,7 +123,7 @@ async function printQueue(queue: QueueDescription): Promise<void> {
   );
   for (const { message, reason, remedy, stuck } of queue.problems) {
     await writeLine(
-      `\n${stuck ? "Stuck" : "Warning"} (${reason}): ${printable(message)}\n  ${remedy}`,
+      `\n${stuck ? "Stuck" : "Warning"} (${reason}): ${printable(message)}\n  ${adaptAdvice(remedy)}`,
     );
   }
   const jobs = partitions.map((each) => [

@@ -12,7 +12,7 @@ const by = (manager: string) => ({ npm_config_user_agent: `${manager}/4.0.0 npm/
 
 function started(script: string, environment: NodeJS.ProcessEnv) {
   const [platform, directory] = script.startsWith("/") ? ["linux", "/app"] : ["win32", "C:\\app"];
-  return { script, environment, platform, directory };
+  return { script, root: script, environment, platform, directory };
 }
 
 it.each([
@@ -20,7 +20,13 @@ it.each([
   [LINK, by("bun"), "bunx ottla"],
   [LINK, { PATH: "/app/node_modules/.bin" }, "node node_modules/.bin/ottla"],
   [`/app${FILE}`, { ...by("pnpm"), npm_command: "exec" }, "pnpm ottla"],
-  [`/cache/pnpm/dlx/1${FILE}`, by("pnpm"), "pnpm dlx ottla"],
+  [`/cache/pnpm/dlx/1${FILE}`, by("pnpm"), `node /cache/pnpm/dlx/1${FILE}`],
+  [`/cache/_npx/1${FILE}`, by("npm"), `node /cache/_npx/1${FILE}`],
+  [
+    `/dlx-7/.yarn/unplugged/a${FILE}`,
+    by("yarn"),
+    `node --require /dlx-7/.pnp.cjs /dlx-7/.yarn/unplugged/a${FILE}`,
+  ],
   [`/cache/ottla.zip${FILE}`, by("yarn"), "yarn ottla"],
   ["/usr/bin/ottla", { PATH: "/usr/bin" }, "ottla"],
   ["/app/dist/cli/ottla.cjs", by("npm"), "node dist/cli/ottla.cjs"],
@@ -34,6 +40,10 @@ it.each([
   ["D:\\a%b\\main.js", {}, 'node "D:\\a"^%"b\\main.js"'],
 ])("hints for %s with %j begin with %s", (script, environment, expected) => {
   expect(ownCommand(started(script, environment))).toBe(expected);
+});
+
+it("hints begin with npx in a clone, which npx links into its cache", () => {
+  expect(ownCommand({ ...started(`/_npx/1${FILE}`, by("npm")), root: "/app" })).toBe("npx ottla");
 });
 
 it("this system's shell passes quoted words on unchanged", () => {
@@ -50,6 +60,10 @@ it("examples and advice name the package manager, and suit the shell", () => {
   expect(adaptExamples("'ottla'\n  $ echo 'a b' | ottla produce --key 'c d'", invocation)).toBe(
     `'ottla'\n  $ echo a b| yarn ottla produce --key "c d"`,
   );
+  expect(adaptExamples("  $ A=1 ottla broker <(ottla a)", invocation)).toBe(
+    "  $ A=1 yarn ottla broker <(yarn ottla a)",
+  );
+  expect(adaptAdvice("a; ottla acl shows it", invocation)).toBe("a; yarn ottla acl shows it");
   expect(adaptAdvice("topic ottla is missing; run ottla topic list", invocation)).toBe(
     "topic ottla is missing; run yarn ottla topic list",
   );

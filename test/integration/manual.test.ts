@@ -1,23 +1,61 @@
-/** Runs the tutorials and the programs in examples/ against one cluster started by `npm start`'s script. */
+/**
+ * Runs the tutorials, the programs in examples/ and the opening example of each guide. They share one
+ * cluster, as they do for a reader, so each needs its own topics and groups. Some guides need curl.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { statSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { FIRST_GRPC_PORT } from "../../src/main/local-cluster.ts";
+import { FIRST_GRPC_PORT, FIRST_HTTP_PORT } from "../../src/main/local-cluster.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 import { freeOffset } from "../support/free-offset.ts";
-import { comparable, type Step, stepsOf } from "../support/tutorial.ts";
-import { ROOT, textOf } from "../tidy/source-files.ts";
+import { comparable, openingOf, type Step, stepsOf } from "../support/tutorial.ts";
+import { filesBelow, ROOT, textOf } from "../tidy/source-files.ts";
 
 const manifest = JSON.parse(textOf("package.json")) as {
   readonly bin: { readonly ottla: string };
   readonly scripts: { readonly start: string };
 };
+
+const TUTORIALS = ["README.md", "docs/getting-started.md", "docs/concepts.md"];
+
+/** Every page of the manual that is not listed here must open with an example that runs. */
+const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
+  "has its own test in this file": ["simulation", "streams", "streams-state"],
+  "is a reference or a checklist": [
+    ...["README", "capacity", "command", "configuration", "errors", "guarantees", "kafka-clients"],
+    ...["metrics", "performance", "production", "request-limits", "runbook", "schema-registry"],
+    ...["sdk-reference", "troubleshooting"],
+  ],
+  "needs containers": ["deployment", "kubernetes", "object-store"],
+  "needs a browser": ["console", "playground"],
+  "needs another operating system": ["platforms"],
+  "needs Java or grpcurl, as in tools/compat": [
+    "frameworks",
+    "grpc-records",
+    "migrating-from-kafka",
+  ],
+  "needs the reader's drives or certificates": ["disks", "security/migration", "security/tls"],
+  "is followed by recover.test.ts": ["disaster-recovery"],
+  "is followed by test/package": ["sdk-install"],
+  "needs an older release, as in test/release": ["upgrading"],
+};
+
+const PAGES = filesBelow("docs", ".md").filter((page) => !page.startsWith("docs/internals/"));
+const LISTED = Object.values(NOT_RUN_AS_GUIDES)
+  .flat()
+  .map((name) => `docs/${name}.md`);
+const GUIDES = PAGES.filter((page) => !TUTORIALS.includes(page) && !LISTED.includes(page));
+const SECURE_OPTIONS = "--secure --data .ottla/secure";
+const isSecure = (page: string): boolean => textOf(page).includes(`ottla dev ${SECURE_OPTIONS}`);
+
+/** These commands are safe to repeat, and may show the effect of an earlier step only after a while. */
+const REPEATABLE = /^npx ottla (consume|monitor|\w+ (describe|dead-letters|explain))|^curl \S+$/;
 
 interface Running {
   readonly child: ChildProcess;
@@ -27,14 +65,15 @@ interface Running {
 }
 
 const started: Running[] = [];
+const clusters: Running[] = [];
 let directory: string;
 let portOffset: number;
 let environment: Record<string, string>;
 let dev: Running;
 
-function start(file: string, words: readonly string[]): Running {
+function start(file: string, words: readonly string[], cwd = ROOT): Running {
   const child = spawn(file, words, {
-    cwd: ROOT,
+    cwd,
     env: { ...process.env, ...environment },
     stdio: ["ignore", "pipe", "pipe"],
   });
@@ -72,16 +111,81 @@ function readyPid(): unknown {
   return events.findLast(({ event, broker }) => event === "broker-ready" && broker === 2)?.["pid"];
 }
 
-/** Runs a step as written, except for the ports and the pid, which are this cluster's. */
-async function runStep({ kind, source }: Step): Promise<string> {
-  const pid = readyPid();
+/** Starts a step as written, except for the ports and the pid, which are this cluster's. */
+function startStep({ kind, source }: Step, cwd = ROOT): Running {
   const local = source
-    .replace(/(?<=127\.0\.0\.1:)\d+/g, (port) => String(Number(port) + portOffset))
-    .replace(/kill -9 \d+/, `kill -9 ${pid}`);
-  if (kind === "program") return outputOf(node("--input-type=module", "--eval", local));
-  const output = await outputOf(start("sh", ["-ec", local]));
-  if (source.includes("kill -9")) await eventually("broker 2 restarts", () => readyPid() !== pid);
+    .replace(/(?<=127\.0\.0\.1:|localhost:)\d+/g, (port) => String(Number(port) + portOffset))
+    .replace(/kill -9 \d+/, `kill -9 ${readyPid()}`);
+  return kind === "program"
+    ? start(process.execPath, ["--input-type=module", "--eval", local], cwd)
+    : start("sh", ["-ec", local], cwd);
+}
+
+async function runStep(step: Step): Promise<string> {
+  const pid = readyPid();
+  const output = await outputOf(startStep(step));
+  if (step.source.includes("kill -9"))
+    await eventually("broker 2 restarts", () => readyPid() !== pid);
   return output;
+}
+
+/** Each `npx` takes seconds to find the command, and the README shows that it does. */
+const withoutNpx = (source: string): string =>
+  source.replaceAll("npx ottla", `"${join(ROOT, manifest.bin.ottla)}"`);
+
+/** Waits for a running process's output, and fails with its stderr if it exits with an error first. */
+async function untilPrinted(
+  running: Running,
+  what: string,
+  isPrinted: (lines: string[]) => boolean,
+): Promise<void> {
+  await eventually(what, async () => {
+    if (running.child.exitCode !== null) await running.succeeded();
+    return isPrinted(running.lines);
+  });
+}
+
+async function startDev(offset: number, options: string): Promise<Running> {
+  const [, script = "", ...words] =
+    `${manifest.scripts.start} ${options} --port-offset ${offset} --output json`.split(" ");
+  const cluster = start(process.execPath, [join(ROOT, script), ...words], directory);
+  clusters.push(cluster);
+  await untilPrinted(cluster, "the cluster is ready", (lines) =>
+    jsonLines(lines.join("\n")).some(({ event }) => event === "ready"),
+  );
+  return cluster;
+}
+
+/** Follows a guide in a project that has the package. A program that handles SIGINT runs until the last step ends. */
+async function follow(steps: readonly Step[], shellSetup = ""): Promise<void> {
+  const advice = "open the page with an example and its output, or list it in NOT_RUN_AS_GUIDES";
+  expect(
+    steps.some(({ output }) => output),
+    advice,
+  ).toBe(true);
+  const variables = [shellSetup];
+  const services: Running[] = [];
+  for (const step of steps) {
+    const shown = comparable(step, step.output ?? "");
+    const source =
+      step.kind === "shell" ? [...variables, withoutNpx(step.source)].join("\n") : step.source;
+    const run = async () =>
+      comparable(step, await outputOf(startStep({ ...step, source }, directory)));
+    if (/^(export )?\w+=\S+$/.test(step.source)) {
+      variables.push(step.source);
+    } else if (step.source.includes("SIGINT")) {
+      const service = startStep(step, directory);
+      services.push(service);
+      await untilPrinted(service, `it prints ${shown}`, (lines) => lines.length >= shown.length);
+      expect(comparable(step, service.lines.slice(0, shown.length).join("\n"))).toEqual(shown);
+    } else if (REPEATABLE.test(step.source)) {
+      await expect.poll(run, { interval: 2_000, message: step.source }).toEqual(shown);
+    } else {
+      expect(await run(), step.source).toEqual(shown);
+    }
+  }
+  for (const { child } of services) child.kill("SIGINT");
+  await Promise.all(services.map(({ succeeded }) => succeeded()));
 }
 
 beforeAll(async () => {
@@ -89,27 +193,27 @@ beforeAll(async () => {
   portOffset = await freeOffset();
   environment = {
     OTTLA_BOOTSTRAP_SERVERS: `127.0.0.1:${FIRST_GRPC_PORT + portOffset}`,
+    OTTLA_REGISTRY_URL: `http://127.0.0.1:${FIRST_HTTP_PORT + portOffset}`,
     // The first `npx` links the checkout into npm's cache. An empty cache makes that happen here.
     npm_config_cache: join(directory, "npm"),
     npm_config_offline: "true",
     npm_config_update_notifier: "false",
   };
-  const script = manifest.scripts.start.split(" ").slice(1);
-  const data = join(directory, "data");
-  dev = node(...script, "--data", data, "--port-offset", `${portOffset}`, "--output", "json");
-  await eventually("the cluster is ready", async () => {
-    if (dev.child.exitCode !== null) await dev.succeeded();
-    return jsonLines(dev.lines.join("\n")).some(({ event }) => event === "ready");
-  });
+  await mkdir(join(directory, "node_modules"));
+  await symlink(ROOT, join(directory, "node_modules/ottla"));
+  // This page's options only shorten two intervals, so the other pages can share its cluster.
+  const [, tiering] = /ottla dev (--set .*)/.exec(textOf("docs/tiered-storage.md"))!;
+  dev = await startDev(portOffset, tiering!);
 });
 
 afterAll(async () => {
-  for (const { child } of started) child.kill(child === dev.child ? "SIGTERM" : "SIGKILL");
-  await dev.succeeded();
+  for (const { child } of started)
+    child.kill(clusters.some((each) => each.child === child) ? "SIGTERM" : "SIGKILL");
+  await Promise.all(clusters.map(({ succeeded }) => succeeded()));
   await rm(directory, { recursive: true, force: true });
 });
 
-it.each(["README.md", "docs/getting-started.md", "docs/concepts.md"])(
+it.each(TUTORIALS)(
   "%s: the commands and programs run and print what the page shows",
   async (page) => {
     const steps = stepsOf(textOf(page));
@@ -117,8 +221,7 @@ it.each(["README.md", "docs/getting-started.md", "docs/concepts.md"])(
     const builtAt = () => statSync(join(ROOT, manifest.bin.ottla)).mtimeMs;
     const before = builtAt();
     for (const step of steps) {
-      // Each `npx` takes seconds to find the command, and one page shows that it does.
-      const direct = step.source.replaceAll("npx ottla", `./${manifest.bin.ottla}`);
+      const direct = withoutNpx(step.source);
       const output = await runStep(page === "README.md" ? step : { ...step, source: direct });
       expect(builtAt(), `${step.source} must not rebuild the running cluster's files`).toBe(before);
       if (step.output === undefined) continue;
@@ -218,4 +321,49 @@ describe("examples", () => {
     );
     expect(await read("rejected-orders")).toBe("broken=not json\n");
   });
+});
+
+// These come last, because docs/queues.md adds a job to the queue of examples/mail-workers.
+describe("the opening example prints what the page shows", () => {
+  it.each(GUIDES.filter((page) => !isSecure(page)))("%s", (page) =>
+    follow(openingOf(textOf(page))),
+  );
+
+  it("docs/streams-state.md", async () => {
+    const page = textOf("docs/streams-state.md");
+    const [, line, output] = /`(npx ottla consume .*?)`[^`]*prints\s`(.*?)`/.exec(page)!;
+    await follow([
+      ...openingOf(page),
+      { kind: "shell", source: `${line} --max-messages 1`, output },
+    ]);
+  });
+
+  it("docs/simulation.md", async () => {
+    const page = textOf("docs/simulation.md");
+    const [step] = openingOf(page);
+    const report = /Seed (\d+): test failed after [\d.]+ s\. 100 orders caused \d+ charges/;
+    const program = step!.source.replace("simulate({", "simulate({ shrink: false,");
+    const run = async (setup: string): Promise<string> => {
+      const { child, lines } = startStep({ ...step!, source: setup + program }, directory);
+      await once(child, "close");
+      return lines.join("\n");
+    };
+    // Searching and shrinking are slow, so try the page's seed first. A change to the broker can make it pass.
+    const replay = await run(`process.env.OTTLA_SEED = "${report.exec(page)![1]}";`);
+    expect(report.test(replay) ? replay : await run("")).toMatch(report);
+  });
+
+  describe("on a secure cluster", () => {
+    beforeAll(async () => {
+      await startDev(await freeOffset(), `${SECURE_OPTIONS} --brokers 1`);
+    });
+
+    it.each(GUIDES.filter(isSecure))("%s", (page) =>
+      follow(openingOf(textOf(page)), "unset OTTLA_BOOTSTRAP_SERVERS OTTLA_REGISTRY_URL"),
+    );
+  });
+});
+
+it("every page that is exempt from running exists", () => {
+  expect(LISTED.filter((page) => !PAGES.includes(page))).toEqual([]);
 });

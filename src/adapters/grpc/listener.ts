@@ -1,6 +1,6 @@
 /** Binds and closes a gRPC server. Used for both the client listener and the internal listener. */
 import { lookup } from "node:dns/promises";
-import type { Http2Session } from "node:http2";
+import type { Http2Server, Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { type Server, ServerCredentials } from "@grpc/grpc-js";
 import { formatAddress } from "../../core/base/text.ts";
@@ -24,6 +24,9 @@ export interface Acceptor {
 /** The ports that grpc-js does not own. */
 const acceptorPorts = new WeakMap<Server, { close(): void }>();
 
+/** A session that has ended gracefully leaves its socket open until the peer closes it. */
+const openSockets = new WeakMap<Server, Set<Socket>>();
+
 /** How long streams may take to end before their connections are destroyed. */
 const CLOSE_GRACE_MS = 1_000;
 
@@ -39,6 +42,7 @@ export async function listenOn(
   if (tls !== undefined) {
     // The TLS of grpc-js cannot reload its files without refusing connections.
     const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+    trackSockets(server);
     const listener = await tls.listen({ host, port }, (socket) =>
       injector.injectConnection(socket),
     );
@@ -72,6 +76,7 @@ function bind(server: Server, address: HostPort): Promise<number> {
   return new Promise((resolve, reject) => {
     server.bindAsync(target, ServerCredentials.createInsecure(), (error, port) => {
       if (error === null) {
+        trackSockets(server);
         resolve(port);
         return;
       }
@@ -91,7 +96,18 @@ function bind(server: Server, address: HostPort): Promise<number> {
 
 /** The internals of grpc-js that list a server's connections. */
 interface Below {
-  readonly http2Servers: ReadonlyMap<object, { readonly sessions: Set<Http2Session> }>;
+  readonly http2Servers: ReadonlyMap<Http2Server, { readonly sessions: Set<Http2Session> }>;
+}
+
+function trackSockets(server: Server): void {
+  const sockets = new Set<Socket>();
+  openSockets.set(server, sockets);
+  for (const http2Server of (server as unknown as Below).http2Servers.keys()) {
+    http2Server.on("connection", (socket: Socket) => {
+      sockets.add(socket);
+      socket.once("close", () => sockets.delete(socket));
+    });
+  }
 }
 
 /** Settles when the port is free and no connection is left; what still runs is cut off. */
@@ -104,11 +120,9 @@ export function closeServer(server: Server): Promise<void> {
   }
   return new Promise((resolve) => {
     const cut = setTimeout(() => {
-      // Without channelz, `forceShutdown` finds no connections, and a health watcher would block
-      // the shutdown.
-      for (const { sessions } of http2Servers.values()) {
-        for (const session of [...sessions]) session.destroy();
-      }
+      // A health watcher or a frozen peer would block the shutdown. Without channelz,
+      // `forceShutdown` finds no connections.
+      for (const socket of openSockets.get(server) ?? []) socket.destroy();
     }, CLOSE_GRACE_MS);
     server.tryShutdown(() => {
       clearTimeout(cut);

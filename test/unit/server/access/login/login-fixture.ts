@@ -1,8 +1,9 @@
 /** A fake broker with users, and an authenticator built from real settings. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { remove } from "../../../../../src/adapters/disk/busy-files.ts";
 import { createNodePorts } from "../../../../../src/adapters/node-ports.ts";
 import type { Listener } from "../../../../../src/core/config/broker-config.ts";
 import { parseBrokerConfig } from "../../../../../src/core/config/parse-broker-config.ts";
@@ -83,14 +84,16 @@ export async function openLogins(
     state.image = { ...state.image, scramCredentials };
   };
   setPassword("alice", PASSWORDS.alice);
-  const remove = (): void => rmSync(directory, { recursive: true });
-  const authenticator = await openAuthenticator(config, { ports, broker, audit }).catch((error) => {
-    remove();
-    throw error;
-  });
-  const close = (): void => {
+  const authenticator = await openAuthenticator(config, { ports, broker, audit }).catch(
+    async (error) => {
+      await remove(directory);
+      throw error;
+    },
+  );
+  const close = async (): Promise<void> => {
     authenticator?.close();
-    remove();
+    // The key set may still be loading, and Windows keeps a directory with an open file.
+    await remove(directory);
   };
   return {
     audited,

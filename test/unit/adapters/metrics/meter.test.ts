@@ -119,7 +119,11 @@ test("the table of Node's metrics is the library's", async () => {
   const text = await new PrometheusMeter().scrape();
   const typed = [...text.matchAll(/^# TYPE ((?:process|nodejs)_\S+) (\S+)$/gm)];
   const found = typed.map(([, name, type]) => `${name} ${type}`);
-  expect(new Set(found)).toEqual(new Set(NODE_METRICS.map(({ name, type }) => `${name} ${type}`)));
+  const listed = NODE_METRICS.map(({ name, type }) => `${name} ${type}`);
+  // The library reads these from /proc.
+  const onlyOnLinux = /^process_(heap_bytes|virtual_memory_bytes|open_fds|max_fds) /;
+  const applies = (metric: string) => process.platform === "linux" || !onlyOnLinux.test(metric);
+  expect(new Set(found.filter(applies))).toEqual(new Set(listed.filter(applies)));
   const samples = samplesOf(text);
   for (const { labels, name } of NODE_METRICS) {
     // What has not happened yet (a collection of garbage) has no sample.

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { exec, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync } from "node:fs";
-import { get } from "node:http";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,11 +28,9 @@ async function node(words: readonly string[], cwd = home): Promise<string> {
   return (await promisify(execFile)(process.execPath, words, { cwd })).stdout.trim();
 }
 
-/** `fetch` cannot connect under Wine 8. */
 function isLive(origin: string): Promise<boolean> {
-  const options = { agent: false, signal: AbortSignal.timeout(1_000) };
-  return once(get(`${origin}/health/live`, options), "response").then(
-    ([response]) => response.destroy().statusCode === 200,
+  return fetch(`${origin}/health/live`, { signal: AbortSignal.timeout(1_000) }).then(
+    ({ status }) => status === 200,
     () => false,
   );
 }

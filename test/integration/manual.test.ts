@@ -28,8 +28,8 @@ const TUTORIALS = ["README.md", "docs/getting-started.md", "docs/concepts.md"];
 const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
   "has its own test in this file": ["simulation", "streams", "streams-state"],
   "is a reference or a checklist": [
-    ...["README", "capacity", "command", "configuration", "errors", "guarantees", "kafka-clients"],
-    ...["metrics", "performance", "production", "request-limits", "runbook", "schema-registry"],
+    ...["README", "capacity", "command", "configuration", "errors", "guarantees"],
+    ...["metrics", "performance", "production", "request-limits", "runbook"],
     ...["sdk-reference", "troubleshooting"],
   ],
   "needs containers": ["deployment", "kubernetes", "object-store"],
@@ -201,6 +201,7 @@ beforeAll(async () => {
   };
   await mkdir(join(directory, "node_modules"));
   await symlink(ROOT, join(directory, "node_modules/ottla"));
+  await symlink(join(ROOT, "node_modules/kafkajs"), join(directory, "node_modules/kafkajs"));
   // This page's options only shorten two intervals, so the other pages can share its cluster.
   const [, tiering] = /ottla dev (--set .*)/.exec(textOf("docs/tiered-storage.md"))!;
   dev = await startDev(portOffset, tiering!);

@@ -2,6 +2,7 @@
  * Turns fetched batches into messages: checks, decompresses and decodes them, and delivers them in
  * order.
  */
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import type { Compression } from "../../core/model/compression.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
@@ -448,10 +449,6 @@ export class MessageReader<Key, Value> {
     }
     return compression;
   }
-}
-
-function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
-  return Buffer.from(buffer, byteOffset, length);
 }
 
 function nameOf(topic: string, partition: number): string {

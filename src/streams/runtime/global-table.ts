@@ -1,4 +1,6 @@
 /** A topic as a local table, without a topology or a consumer group. */
+
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { invalidArgument } from "../../client/arguments.ts";
 import { utf8 } from "../../core/base/bytes.ts";
 import { checkTopic, type Topic } from "../codecs.ts";
@@ -6,7 +8,6 @@ import { Clients } from "./clients.ts";
 import { checkGlobalTableOptions, type GlobalTableOptions } from "./options.ts";
 import { GlobalCopy } from "./state/global-copy.ts";
 import { StateDirectory } from "./state/state-directory.ts";
-import { bufferOf } from "./state/topic-copy.ts";
 
 export interface LocalTableStatus {
   /** Whether the table has caught up, so that `get` does not wait. */

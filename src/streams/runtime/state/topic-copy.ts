@@ -1,4 +1,5 @@
 /** The latest value of each key of a changelog partition, or of a global table's topic. */
+import { bufferOf } from "../../../adapters/system/buffer-of.ts";
 import type { Checkpoint } from "../core/checkpoint.ts";
 
 /** A null value deletes the row. A record without a key is no row. */
@@ -20,10 +21,6 @@ export interface TopicCopy {
   write(rows: readonly Row[], checkpoint: Checkpoint): Promise<void>;
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   close(): Promise<void>;
-}
-
-export function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
-  return Buffer.from(buffer, byteOffset, length);
 }
 
 export class MemoryCopy implements TopicCopy {

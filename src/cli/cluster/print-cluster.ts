@@ -22,6 +22,13 @@ export function withLag({ quorum, ...cluster }: ClusterDescription) {
   return { ...cluster, quorum: { ...quorum, voters, observers } };
 }
 
+/** Every caller is told the controller, but not the quorum. */
+export function whyNoQuorum({ controllerId }: Pick<ClusterDescription, "controllerId">): string {
+  return controllerId < 0
+    ? "no active controller; start a majority of the voters"
+    : `unknown; controller ${controllerId} did not answer, or you lack Describe on the cluster`;
+}
+
 /** With `counted`, also prints the distribution of leaders and replicas. */
 export async function printCluster(
   cluster: ClusterDescription,
@@ -56,7 +63,7 @@ export async function printCluster(
   }
   await writeLine("");
   if (quorum === null) {
-    await writeLine("Quorum: no active controller; start a majority of the voters");
+    await writeLine(`Quorum: ${whyNoQuorum(cluster)}`);
     return;
   }
   await writeLine(

@@ -141,6 +141,7 @@ async function setOffsets(applicationId: string, options: Options): Promise<void
     for (const each of offsets) await writeJson({ ...each, executed });
     return;
   }
+  if (offsets.length === 0) return await writeLine(`${applicationId} has no offsets to recover.`);
   const rows = offsets.map(({ offset, partition, topic }) => [topic, partition, offset]);
   await writeLine(formatTable(["TOPIC", "PARTITION", "NEW-OFFSET"], rows));
   if (!executed) note("Dry run: nothing was changed. Add --execute to commit these offsets.");

@@ -390,9 +390,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     const { reader, one } = part;
     if (error !== undefined) countFailedFetch(this.#options.traffic, one.topic, error);
     const offsets =
-      error === undefined && reader !== undefined
-        ? { ...reader.watermarks, logStartOffset: reader.replica.whole.logStartOffset }
-        : UNKNOWN_OFFSETS;
+      error === undefined && reader !== undefined ? reader.watermarks : UNKNOWN_OFFSETS;
     part.ended = {
       error,
       ...offsets,

@@ -45,7 +45,9 @@ export interface ReadTarget {
   readonly isolationLevel?: IsolationLevel | undefined;
 }
 
+/** Taken together, so that a deletion during a read cannot put the log start above the others. */
 export interface Watermarks {
+  readonly logStartOffset: Offset;
   readonly highWatermark: Offset;
   readonly lastStableOffset: Offset;
 }
@@ -97,7 +99,9 @@ export class PartitionReader {
   }
 
   get watermarks(): Watermarks {
-    return { highWatermark: this.replica.highWatermark, lastStableOffset: this.lastStableOffset };
+    const { highWatermark, whole } = this.replica;
+    const { logStartOffset } = whole;
+    return { highWatermark, lastStableOffset: this.lastStableOffset, logStartOffset };
   }
 
   /** The client may read the offsets below this one. */

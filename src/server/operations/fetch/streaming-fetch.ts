@@ -424,7 +424,6 @@ export class StreamingFetch implements FetchStreamControl {
       handle: cursor.start.handle,
       error: undefined,
       ...watermarks,
-      logStartOffset: cursor.reader.replica.whole.logStartOffset,
       batches,
       leader: undefined,
     };

@@ -142,6 +142,20 @@ test.each([false, true])(
   },
 );
 
+test("a fetch stream's offsets stay in order if records are deleted during its read", async () => {
+  await append("- 1 - -");
+  const log = fixture.cluster.log(1);
+  log.cold = true;
+  vi.spyOn(log, "seek").mockImplementation(() => log.raiseLogStart(3));
+  const fetched: StreamedPartition[] = [];
+  const stream = fixture.openFetch((responses) => void fetched.push(...responses));
+  stream.start({ ...POSITION, handle: 1, offset: 0 });
+  stream.credit(1_000_000);
+  await fixture.cluster.run(50);
+  expect(log.logStartOffset).toBe(3);
+  expect(fetched[0]).toMatchObject({ logStartOffset: 0, lastStableOffset: 1, highWatermark: 4 });
+});
+
 test.each([
   ["1 c1", "read_committed", true],
   ["1 a1", "read_uncommitted", true],

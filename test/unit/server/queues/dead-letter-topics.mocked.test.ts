@@ -31,6 +31,8 @@ test("a dead-letter topic with the prefix is auto-created before the cluster's u
       root.shareGroupHeartbeat({ ...member, groupId: name, subscribedTopicNames: ["jobs"] }),
     );
   }
+  await broker.brokers.until(() => broker.brokers.topicsOf(1).includes("dlq.mail"));
+  // No event shows that a topic is not created, so virtual time passes for another inspection.
   await broker.sleep(11_000);
   expect(broker.bare.image().metadataVersion).toBe(10);
   expect(broker.brokers.topicsOf(1).filter((name) => name.endsWith(".mail"))).toEqual(["dlq.mail"]);

@@ -87,6 +87,7 @@ const LAYERS = {
     "node:",
   ),
   "api/kafka": layer(`${API} server/concurrency core/kafka-wire`),
+  mirror: layer(`${PURE} ports ${server("concurrency backup")} api/kafka`),
   "api/services/inspect": layer(`${COMMON} client`, "node:buffer"),
   "api/services/gateway": layer(
     `${API} server/concurrency adapters/system adapters gen client`,
@@ -108,7 +109,7 @@ const LAYERS = {
     "node: @grpc/grpc-js",
   ),
   cli: layer(
-    `${PROCESS} client schema client/schema streams api/services/inspect main`,
+    `${PROCESS} client schema client/schema streams mirror api/services/inspect main`,
     "node: commander cli-progress csv-parse string-width zod",
   ),
 };
@@ -116,7 +117,7 @@ const LAYERS = {
 /** A file's path says what it may do. A folder named `core` is pure wherever it is. */
 function kindOf(path: string): "pure" | "host" | "edge" {
   if (path.includes("/core/")) return "pure";
-  return /^src\/(?:ports|server|api\/kafka)\//.test(path) ? "host" : "edge";
+  return /^src\/(?:ports|server|mirror|api\/kafka)\//.test(path) ? "host" : "edge";
 }
 
 /** Words that let time, chance or the event loop in; with what to use instead. */

@@ -1,0 +1,123 @@
+/** Mirroring in the metadata: the mark on a topic, and the copier's requests to the controller. */
+import type { ClusterId, LeaderEpoch, Offset, TopicId } from "../model/ids.ts";
+import type { ItemError } from "./commands.ts";
+
+/**
+ * - `mirroring`: only a copier writes.
+ * - `stopped`: nobody writes, because the source does not continue this log.
+ * - `promoted`: an ordinary topic. The mark only says where it came from.
+ * - `demoted`: an ordinary topic that was made read-only, so that it can become a mirror.
+ */
+export type MirrorState = "mirroring" | "stopped" | "promoted" | "demoted";
+
+export type MirrorStopCause =
+  | "topic-deleted"
+  | "topic-recreated"
+  | "truncated"
+  | "records-deleted"
+  | "compacted"
+  | "unsupported-batch";
+
+export interface MirrorStop {
+  readonly cause: MirrorStopCause;
+  readonly reason: string;
+}
+
+export interface MirrorOrigin {
+  readonly clusterId: ClusterId;
+  readonly topicId: TopicId;
+}
+
+/** Times are on the controller's wall clock. */
+export interface MirrorProgress {
+  /** The mirror has all that the source had at this time. Null during the first copy. Never falls. */
+  readonly caughtUpMs: number | null;
+  /** Offsets that the source has and the mirror lacks, over all partitions. */
+  readonly lag: number;
+  /** An error that the copier keeps retrying. */
+  readonly problem: string | null;
+}
+
+export interface MirrorMark extends MirrorProgress {
+  readonly state: MirrorState;
+  /** Null for a demoted topic. */
+  readonly source: MirrorOrigin | null;
+  /** When the topic was created as a mirror, or was demoted. */
+  readonly sinceMs: number;
+  /** When a copier last sent its progress. */
+  readonly reportedMs: number | null;
+  /** It stays after a failover. */
+  readonly stop: MirrorStop | null;
+  /** The source's settings, as last copied. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** For a promoted topic: where the copied records end in each partition. */
+  readonly endOffsets: readonly Offset[] | null;
+}
+
+export interface DescribedMirror extends MirrorMark {
+  readonly name: string;
+  readonly topicId: TopicId;
+  readonly partitionsCount: number;
+  /** The lowest of its partitions. */
+  readonly leaderEpoch: LeaderEpoch;
+  /** Keys of `settings` to which an operator gave another value here. The copier leaves them alone. */
+  readonly overridden: readonly string[];
+}
+
+/** Creates the mirror, or brings its partitions, leader epochs and settings up to the source's. */
+export interface FollowedTopic {
+  readonly name: string;
+  /** Null creates the topic. With the id of a demoted or stopped topic, it starts mirroring. */
+  readonly topicId: TopicId | null;
+  /** The state in which the copier saw that topic. The request is refused if it has another. */
+  readonly state: MirrorState | null;
+  readonly source: MirrorOrigin;
+  readonly partitionsCount: number;
+  /** The highest of the source's partitions. Epochs here stay well above it. */
+  readonly sourceEpoch: LeaderEpoch;
+  readonly settings: Readonly<Record<string, string>>;
+  /** Only for a new topic. -1 is the cluster's default. */
+  readonly replicationFactor: number;
+  /** Only for a new topic. They win over `settings`. */
+  readonly overrides: Readonly<Record<string, string>>;
+}
+
+/** `progress` and `stop` count only while the topic is mirroring, and `endOffsets` once it is promoted. */
+export interface MirrorReport {
+  readonly topicId: TopicId;
+  readonly progress?: MirrorProgress | undefined;
+  readonly stop?: MirrorStop | undefined;
+  readonly endOffsets?: readonly Offset[] | undefined;
+}
+
+/** Every request can be repeated. */
+export interface MirrorRequests {
+  readonly "describe-mirrors": {
+    readonly request: Record<string, never>;
+    readonly reply: {
+      readonly clusterId: ClusterId;
+      readonly nowMs: number;
+      readonly mirrors: readonly DescribedMirror[];
+    };
+  };
+  readonly "follow-topics": {
+    readonly request: { readonly topics: readonly FollowedTopic[]; readonly validateOnly: boolean };
+    /** In the order of the topics. */
+    readonly reply: { readonly errors: readonly (ItemError | null)[] };
+  };
+  readonly "report-mirrors": {
+    readonly request: { readonly reports: readonly MirrorReport[] };
+    readonly reply: Record<string, never>;
+  };
+  /**
+   * Changes all the topics or none. `promote` takes mirroring topics, and `failover` also stopped and
+   * demoted ones. A demoted topic then loses its mark.
+   */
+  readonly "switch-mirrors": {
+    readonly request: {
+      readonly action: "promote" | "failover" | "demote";
+      readonly topicIds: readonly TopicId[];
+    };
+    readonly reply: Record<string, never>;
+  };
+}

@@ -1,0 +1,43 @@
+/** What the parts of the copier share. */
+import type { Offset, TopicId } from "../core/model/ids.ts";
+import type { Ports } from "../ports/ports.ts";
+import type { MirrorSource } from "./source/source.ts";
+import type { MirrorTarget } from "./target.ts";
+
+export interface MirrorContext {
+  readonly ports: Pick<Ports, "clock" | "timers" | "codecs">;
+  readonly source: MirrorSource;
+  readonly target: MirrorTarget;
+}
+
+/** A topic that is being copied. The fields follow the copy. */
+export interface CopiedTopic {
+  readonly name: string;
+  readonly sourceId: TopicId;
+  readonly topicId: TopicId;
+  /** The mirror's committed end in each partition; -1 until it is known. */
+  readonly endOffsets: readonly Offset[];
+  /** The mirror has all that the source had at this monotonic time; -Infinity until then. */
+  readonly caughtUpAtMs: number;
+}
+
+export interface CompanionResult {
+  /** How many groups, ACLs or the like the mirror has from the source, or would get. */
+  readonly count: number;
+  /** One sentence for each thing that is left out or treated differently. */
+  readonly warnings: readonly string[];
+}
+
+/** Something that is copied beside the records, such as the groups' positions. */
+export interface Companion {
+  /** In the singular, such as "group". */
+  readonly noun: string;
+  /** Changes nothing. Rejects if an address or a right is wrong. */
+  check(topics: readonly string[]): Promise<CompanionResult>;
+  /** Called about once a second, and again after it rejects. It sets its own pace, and may do nothing. */
+  follow(topics: () => readonly CopiedTopic[]): Promise<CompanionResult>;
+  /** One sentence for each reason why a promotion would lose or repeat something. */
+  obstacles?(topics: readonly string[]): Promise<readonly string[]>;
+  /** The last, complete copy before a promotion. The topics have caught up. */
+  finish(topics: readonly CopiedTopic[]): Promise<CompanionResult>;
+}

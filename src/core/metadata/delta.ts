@@ -24,6 +24,7 @@ import {
   type TopicImage,
 } from "./image.ts";
 import { configResource } from "./image-configs.ts";
+import { type MirrorRecord, type StoredMark, switchedMark } from "./mirrors.ts";
 import { changeJob, type ReassignmentJob } from "./reassignment-job.ts";
 import type {
   BrokerChangeRecord,
@@ -184,6 +185,11 @@ export class MetadataDelta {
       case "restore-finished":
         this.#finishRestore(this.#topic(record.topicId));
         return;
+      case "topic-mirror":
+      case "mirror-progress":
+      case "mirrors-switched":
+        this.#changeMirrors(record);
+        return;
       case "remove-topic":
         this.#removeTopic(record.topicId);
         return;
@@ -309,10 +315,45 @@ export class MetadataDelta {
       this.#topics.current.values(),
     )) {
       this.#topics.change().set(done.id, done);
-      for (const [partition, { leader }] of done.partitions.entries()) {
-        this.#changePartition({ type: "partition-change", topicId: done.id, partition, leader });
+      this.#bumpLeaderEpochs(done);
+    }
+  }
+
+  #bumpLeaderEpochs({ id: topicId, partitions }: TopicImage): void {
+    for (const [partition, { leader }] of partitions.entries()) {
+      this.#changePartition({ type: "partition-change", topicId, partition, leader });
+    }
+  }
+
+  #changeMirrors(record: MirrorRecord): void {
+    if (record.type === "mirror-progress") {
+      const { problem, reportedMs } = record;
+      for (const [topicId, caughtUpMs, lag] of record.topics) {
+        const { mirror } = this.#topic(topicId);
+        assert(mirror !== undefined, `topic ${topicId} is not a mirror`);
+        this.#setMark(topicId, { ...mirror, reportedMs, caughtUpMs, lag, problem });
+      }
+    } else if (record.type === "mirrors-switched") {
+      for (const topicId of record.topicIds) {
+        const topic = this.#topic(topicId);
+        this.#setMark(topicId, switchedMark(topic.mirror, record));
+        this.#bumpLeaderEpochs(topic);
+      }
+    } else {
+      const { mark, topicId } = record;
+      this.#setMark(topicId, mark);
+      for (const [partition, old] of this.#topic(topicId).partitions.entries()) {
+        if (old.leaderEpoch >= mark.ownEpoch) continue;
+        const epochs = { leaderEpoch: mark.ownEpoch, partitionEpoch: old.partitionEpoch + 1 };
+        this.#partitionsOf(topicId)[partition] = { ...old, ...epochs };
+        this.#touchPartition(topicId, partition);
       }
     }
+  }
+
+  #setMark(topicId: TopicId, mirror: StoredMark | undefined): void {
+    const { mirror: _old, ...topic } = this.#topic(topicId);
+    this.#topics.change().set(topicId, mirror === undefined ? topic : { mirror, ...topic });
   }
 
   #topic(topicId: TopicId): TopicImage {
@@ -422,6 +463,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
     const topic = image.topics.get(topicId) as TopicImage;
     yield { type: "topic", topicId, name: topic.name };
     if (topic.restoring) yield { type: "topic-restoring", topicId, source: topic.restoring };
+    if (topic.mirror) yield { type: "topic-mirror", topicId, mark: topic.mirror };
     for (const [partition, state] of topic.partitions.entries()) {
       yield { type: "partition", topicId, partition, ...state };
     }

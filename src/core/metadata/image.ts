@@ -17,6 +17,7 @@ import type { Acls } from "../security/acl/binding.ts";
 import type { ClientQuotas } from "../security/quota/entity.ts";
 import type { ScramCredentials } from "../security/scram-credential.ts";
 import type { Backups } from "./backups.ts";
+import type { StoredMark } from "./mirrors.ts";
 import type { ReassignmentJob } from "./reassignment-job.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
 import type { RemoteLogs } from "./remote-logs.ts";
@@ -44,6 +45,7 @@ export interface TopicImage {
   readonly partitions: readonly PartitionImage[];
   /** Present until the restore that created the topic has finished. */
   readonly restoring?: RestoreSource;
+  readonly mirror?: StoredMark;
 }
 
 export interface MetadataImage {

@@ -1,6 +1,6 @@
 /** Mirroring in the metadata: the mark on a topic, and the copier's requests to the controller. */
 import type { ClusterId, LeaderEpoch, Offset, TopicId } from "../model/ids.ts";
-import type { ItemError } from "./commands.ts";
+import type { ItemOutcome } from "./security-commands.ts";
 
 /**
  * - `mirroring`: only a copier writes.
@@ -54,6 +54,83 @@ export interface MirrorMark extends MirrorProgress {
   readonly endOffsets: readonly Offset[] | null;
 }
 
+export interface StoredMark extends MirrorMark {
+  /** Copied batches have leader epochs below this one, and no partition has. */
+  readonly ownEpoch: LeaderEpoch;
+}
+
+/** Sets the mark, and raises the partitions' leader epochs to its `ownEpoch`. */
+export interface TopicMirrorRecord {
+  readonly type: "topic-mirror";
+  readonly topicId: TopicId;
+  readonly mark: StoredMark;
+}
+
+/** Tuples, because every copier writes this record every few seconds. */
+export interface MirrorProgressRecord {
+  readonly type: "mirror-progress";
+  readonly reportedMs: number;
+  readonly problem: string | null;
+  readonly topics: readonly (readonly [TopicId, caughtUpMs: number | null, lag: number])[];
+}
+
+/**
+ * One record for all the topics, so that no crash leaves some of them switched. Their partitions get a
+ * new leader epoch, which ends the writes in flight.
+ */
+export interface MirrorsSwitchedRecord {
+  readonly type: "mirrors-switched";
+  readonly isWritable: boolean;
+  readonly atMs: number;
+  readonly topicIds: readonly TopicId[];
+}
+
+export type MirrorRecord = TopicMirrorRecord | MirrorProgressRecord | MirrorsSwitchedRecord;
+
+interface Image {
+  readonly topics: ReadonlyMap<TopicId, { readonly mirror?: StoredMark }>;
+}
+
+export function mirrorOf(image: Image, topicId: TopicId): StoredMark | undefined {
+  return image.topics.get(topicId)?.mirror;
+}
+
+/** Whether the topic refuses every writer but a copier. */
+export function isReadOnly(image: Image, topicId: TopicId): boolean {
+  const mark = mirrorOf(image, topicId);
+  return mark !== undefined && mark.state !== "promoted";
+}
+
+/** Without a source, it is the mark of a demoted topic. */
+export function newMark(
+  source: MirrorOrigin | null,
+  sinceMs: number,
+  ownEpoch: LeaderEpoch,
+): StoredMark {
+  return {
+    state: source === null ? "demoted" : "mirroring",
+    source,
+    sinceMs,
+    ownEpoch,
+    reportedMs: null,
+    caughtUpMs: null,
+    lag: 0,
+    problem: null,
+    stop: null,
+    settings: {},
+    endOffsets: null,
+  };
+}
+
+export function switchedMark(
+  mark: StoredMark | undefined,
+  { atMs, isWritable }: MirrorsSwitchedRecord,
+): StoredMark | undefined {
+  if (!isWritable)
+    return { ...newMark(null, atMs, mark?.ownEpoch ?? 0), settings: mark?.settings ?? {} };
+  return mark?.source ? { ...mark, state: "promoted" } : undefined;
+}
+
 export interface DescribedMirror extends MirrorMark {
   readonly name: string;
   readonly topicId: TopicId;
@@ -103,7 +180,7 @@ export interface MirrorRequests {
   readonly "follow-topics": {
     readonly request: { readonly topics: readonly FollowedTopic[]; readonly validateOnly: boolean };
     /** In the order of the topics. */
-    readonly reply: { readonly errors: readonly (ItemError | null)[] };
+    readonly reply: { readonly errors: readonly ItemOutcome[] };
   };
   readonly "report-mirrors": {
     readonly request: { readonly reports: readonly MirrorReport[] };

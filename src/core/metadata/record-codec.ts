@@ -9,6 +9,7 @@ import { assert } from "../base/assert.ts";
 import { text, utf8 } from "../base/bytes.ts";
 import {
   CONSUMER_GROUPS_METADATA_VERSION,
+  MIRRORS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
@@ -81,6 +82,17 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     required: ["topicId", "source"],
   },
   "restore-finished": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["topicId"] },
+  "topic-mirror": { version: 1, since: MIRRORS_METADATA_VERSION, required: ["topicId", "mark"] },
+  "mirror-progress": {
+    version: 1,
+    since: MIRRORS_METADATA_VERSION,
+    required: ["reportedMs", "problem", "topics"],
+  },
+  "mirrors-switched": {
+    version: 1,
+    since: MIRRORS_METADATA_VERSION,
+    required: ["isWritable", "atMs", "topicIds"],
+  },
   "remove-topic": { version: 1, since: 1, required: ["topicId"] },
   partition: {
     version: 1,
@@ -169,6 +181,7 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
 
 const PARTS_OF_A_TOPIC: ReadonlySet<RecordType> = new Set([
   "topic-restoring",
+  "topic-mirror",
   "config",
   "partition",
 ]);

@@ -19,6 +19,7 @@ import type { AclBinding } from "../security/acl/binding.ts";
 import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
 import type { BackupsRecord } from "./backups.ts";
+import type { MirrorRecord } from "./mirrors.ts";
 import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reassignment-job.ts";
 import type { RemoteLogRecord, RemoteTokensRecord } from "./remote-logs.ts";
 import type { RestoreFinishedRecord, TopicRestoringRecord } from "./restores.ts";
@@ -205,6 +206,7 @@ export type MetadataRecord =
   | TopicRecord
   | TopicRestoringRecord
   | RestoreFinishedRecord
+  | MirrorRecord
   | RemoveTopicRecord
   | PartitionRecord
   | PartitionChangeRecord

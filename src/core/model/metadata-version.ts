@@ -49,6 +49,9 @@ export const REUSED_JOURNAL_METADATA_VERSION = 11;
 /** The settings that Kafka 4.4 added, in the metadata log. */
 export const KAFKA_4_4_METADATA_VERSION = 11;
 
+/** The marks of mirrored topics in the metadata log. */
+export const MIRRORS_METADATA_VERSION = 11;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

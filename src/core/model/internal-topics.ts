@@ -9,6 +9,8 @@ export const OFFSETS_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
 /** The exception: clients write scheduled records to it, and cannot read it. */
 export const SCHEDULED_TOPIC = "__scheduled";
+/** The client id of `ottla mirror`, the only client that may read `__scheduled`. */
+export const MIRROR_CLIENT_ID = "ottla-mirror";
 
 export type InternalTopicName =
   | typeof OFFSETS_TOPIC

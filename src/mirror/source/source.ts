@@ -48,6 +48,8 @@ export interface FetchedRecords {
   readonly highWatermark: Offset;
   /** Uncommitted, with markers. It may end in a partial batch. The caller may change the bytes. */
   readonly records: Uint8Array;
+  /** With `readCommitted`: the aborted transactions in `records`. */
+  readonly aborted?: readonly { readonly producerId: number; readonly firstOffset: Offset }[];
 }
 
 export type Failed = { readonly error: ItemError };
@@ -72,7 +74,11 @@ export interface MirrorSource {
   fetch(
     leader: BrokerId,
     positions: readonly FetchPosition[],
-    limits: { readonly maxBytes: number; readonly maxWaitMs: number },
+    limits: {
+      readonly maxBytes: number;
+      readonly maxWaitMs: number;
+      readonly readCommitted?: boolean;
+    },
   ): Promise<{ readonly partitions: readonly Fetched[]; readonly isThrottled: boolean }>;
   listOffsets(
     partitions: readonly SourcePartition[],

@@ -8,6 +8,7 @@ import type { BrokerRegistration, MetadataImage } from "../../core/metadata/imag
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, TopicId } from "../../core/model/ids.ts";
+import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
 import {
   type AclBinding,
   type AclFilter,
@@ -232,6 +233,11 @@ export class CallerApi implements Operations {
     return this.#broker.produce(one.caller === undefined ? { caller: this.caller, ...one } : one);
   }
 
+  /** Any client can claim this, so it grants no right. It keeps ordinary consumers off `__scheduled`. */
+  get isMirror(): boolean {
+    return this.caller.clientId === MIRROR_CLIENT_ID;
+  }
+
   openFetch(...[sink, memory]: Args<"openFetch">): Result<"openFetch"> {
     const open = (metered: typeof sink): Result<"openFetch"> =>
       this.#broker.openFetch(metered, memory);
@@ -240,7 +246,7 @@ export class CallerApi implements Operations {
 
   fetchOnce(...[ones, options]: Args<"fetchOnce">): Result<"fetchOnce"> {
     const fetch = (limited: typeof options): Result<"fetchOnce"> =>
-      this.#broker.fetchOnce(ones, limited);
+      this.#broker.fetchOnce(ones, this.isMirror ? { ...limited, isMirror: true } : limited);
     return this.#quotas?.fetchOnce(this.caller, options, fetch) ?? fetch(options);
   }
 

@@ -83,7 +83,7 @@ export class Partitions {
     throw new OttlaError(code, message);
   }
 
-  /** `__scheduled` holds records for all topics, so nobody may read it. */
+  /** `__scheduled` holds records for all topics, so no consumer may read it. */
   readRefusal(topic: string): ItemError | undefined {
     if (topic !== SCHEDULED_TOPIC || !isScheduledTopic(topic, this.metadataVersion))
       return undefined;

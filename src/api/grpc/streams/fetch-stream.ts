@@ -79,6 +79,7 @@ class FetchStream {
         clientRack: rack(start.clientRack),
         topicId: start.topicId ?? undefined,
         isolationLevel,
+        isMirror: this.#broker.isMirror,
       };
     } catch (thrown) {
       this.#refuse(start.handle ?? 0, thrown);

@@ -134,13 +134,14 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
   constructor(ports: Ports, ones: readonly PartitionFetch[], options: DelayedFetchOptions) {
     this.#ports = ports;
     this.#options = options;
-    const { traffic, clientRack, isolationLevel } = options;
+    const { traffic, clientRack, isMirror, isolationLevel } = options;
     this.#parts = ones.map((one) => {
       const { topic, partition } = one;
       const reader = PartitionReader.open(options, {
         topic,
         partition,
         clientRack,
+        isMirror,
         isolationLevel,
       });
       if (reader !== undefined) traffic.of(topic).fetches++;

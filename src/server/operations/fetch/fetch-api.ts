@@ -12,7 +12,7 @@ import type { EpochEnd } from "../../../core/replica/leader-epochs.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 import type { ListedAbort } from "./read-committed.ts";
 
-export interface PartitionStreamStart {
+export interface PartitionStreamStart extends Pick<FetchOptions, "isMirror"> {
   readonly handle: number;
   readonly topic: string;
   readonly partition: PartitionIndex;
@@ -82,6 +82,8 @@ export interface PartitionFetch {
 export type IsolationLevel = "read_uncommitted" | "read_committed";
 
 export interface FetchOptions {
+  /** The client is `ottla mirror`, which may read `__scheduled`. */
+  readonly isMirror?: boolean | undefined;
   /** Default: `read_uncommitted`. */
   readonly isolationLevel?: IsolationLevel | undefined;
   /** The fetch completes when this many bytes are available. */

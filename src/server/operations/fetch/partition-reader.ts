@@ -26,7 +26,7 @@ import {
   topicRefusal,
 } from "../partitions.ts";
 import type { Traffic } from "../traffic.ts";
-import type { IsolationLevel } from "./fetch-api.ts";
+import type { FetchOptions, IsolationLevel } from "./fetch-api.ts";
 import type { ReplicaSelector } from "./replica-selector.ts";
 
 /** The parts of the broker that a fetch uses. */
@@ -36,7 +36,7 @@ export interface FetchContext {
   readonly selector: ReplicaSelector;
 }
 
-export interface ReadTarget {
+export interface ReadTarget extends Pick<FetchOptions, "isMirror"> {
   readonly topic: string;
   readonly partition: PartitionIndex;
   /** `client.rack`, or "" for none. Undefined if the client can only read from the leader. */
@@ -114,7 +114,8 @@ export class PartitionReader {
   checkMetadata(currentLeaderEpoch: LeaderEpoch, topicId?: TopicId): Refusal | undefined {
     const { replica } = this;
     const unreadable = this.#context.partitions.readRefusal(replica.name.topic);
-    if (unreadable !== undefined) return { error: unreadable, leader: undefined };
+    if (unreadable !== undefined && !this.#target.isMirror)
+      return { error: unreadable, leader: undefined };
     const error = topicRefusal(topicId, replica) ?? epochRefusal(currentLeaderEpoch, replica);
     if (error === undefined) return undefined;
     const { topic, partition } = this.#target;

@@ -4,6 +4,7 @@ import type { ItemError } from "../../../../core/metadata/commands.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { PartitionFetch, PartitionFetchResult } from "../../../operations/fetch/fetch-api.ts";
+import type { Rights } from "../rights.ts";
 import { audited, errorsOf, partitionName, perItem, type Rules, screen } from "./rule.ts";
 
 const NO_RECORDS = {
@@ -16,6 +17,15 @@ const NO_RECORDS = {
 
 function notFetched(_one: PartitionFetch, error: ItemError): PartitionFetchResult {
   return { ...NO_RECORDS, error, diverging: undefined, preferredReadReplica: NONE };
+}
+
+/** `__scheduled` has records of every topic, so a mirror needs a replica's right or an administrator's. */
+function fetchRefusal(rights: Rights, topic: string, isMirror = false): ItemError | undefined {
+  if (!isMirror || topic !== SCHEDULED_TOPIC)
+    return rights.refusal("Fetch", "read", "topic", topic);
+  return rights.holds("alter", "cluster")
+    ? undefined
+    : rights.refusal("Fetch", "cluster-action", "cluster");
 }
 
 export const RECORD_RULES = {
@@ -44,8 +54,7 @@ export const RECORD_RULES = {
 
   /** A waiting fetch ends when it loses a right, and returns nothing of that topic. */
   fetchOnce({ broker, rights }, ones, options) {
-    const refusalOf = ({ topic }: PartitionFetch) =>
-      rights.refusal("Fetch", "read", "topic", topic);
+    const refusalOf = ({ topic }: PartitionFetch) => fetchRefusal(rights, topic, options.isMirror);
     const { allowed, merge } = screen(ones, refusalOf);
     const isRefused = allowed.length === 0 && ones.length > 0;
     const pending = broker.fetchOnce(allowed, isRefused ? { ...options, maxWaitMs: 0 } : options);
@@ -71,7 +80,8 @@ export const RECORD_RULES = {
 
   /** A partition of the stream ends with an error when it loses its right. */
   openFetch({ broker, rights }, sink, memory) {
-    const refusalOf = (topic: string) => rights.refusal("Fetch", "read", "topic", topic);
+    let isMirror: boolean | undefined;
+    const refusalOf = (topic: string) => fetchRefusal(rights, topic, isMirror);
     const stream = broker.openFetch(sink, memory);
     const unsubscribe = rights.onChanged(() => stream.revoke(refusalOf));
     const close = (): void => {
@@ -81,6 +91,7 @@ export const RECORD_RULES = {
     return {
       start: (partition) => {
         const { handle, topic } = partition;
+        isMirror ||= partition.isMirror;
         const error = refusalOf(topic);
         if (error === undefined) return stream.start(partition);
         stream.stop(handle);

@@ -1,7 +1,7 @@
 /**
  * Kafka's framing: a 4-byte length, then that many bytes. A frame within one chunk is a view of the
  * chunk. A frame that spans chunks gets a buffer of its own once enough of it has arrived, and the
- * stream can receive the rest in place. A declared length alone never allocates memory.
+ * stream can receive the rest in place. A request's length alone never allocates memory.
  */
 import { concatBytes, readInt32 } from "../../core/base/bytes.ts";
 
@@ -35,6 +35,7 @@ export interface TakenFrames {
 export class FrameSplitter {
   login: LoginFrames | undefined;
   readonly #limitBytes: number;
+  readonly #allocateAt: { readonly share: number; readonly missingBytes: number };
   /** The received chunks of the incomplete frame, including its length prefix. */
   #parts: Uint8Array[] = [];
   /** The buffer of the incomplete frame, which replaces `#parts`. */
@@ -44,8 +45,9 @@ export class FrameSplitter {
   #sizeBytes = -1;
   #first = true;
 
-  /** `limitBytes`: `socket.request.max.bytes`. */
-  constructor(limitBytes: number) {
+  /** A client trusts the length of a response, and allocates its buffer at once. */
+  constructor(limitBytes: number, side: "broker" | "client" = "broker") {
+    this.#allocateAt = side === "broker" ? ALLOCATE_AT : { share: 0, missingBytes: Infinity };
     this.#limitBytes = limitBytes;
   }
 
@@ -105,8 +107,8 @@ export class FrameSplitter {
   #allocateIfDue(): void {
     const size = this.#sizeBytes;
     if (this.#whole !== undefined || size < ALLOCATED_LEAST_BYTES) return;
-    if (this.#heldBytes < size * ALLOCATE_AT.share) return;
-    if (size - this.#heldBytes > ALLOCATE_AT.missingBytes) return;
+    if (this.#heldBytes < size * this.#allocateAt.share) return;
+    if (size - this.#heldBytes > this.#allocateAt.missingBytes) return;
     const parts = this.#release();
     this.#whole = new Uint8Array(size);
     for (const part of parts) this.#hold(part);

@@ -1,33 +1,10 @@
 /** The Ottla cluster that holds the mirrors, as the copier sees it. */
-import type { ItemError } from "../core/metadata/commands.ts";
+
 import type { MirrorRequests } from "../core/metadata/mirrors.ts";
-import type { BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId } from "../core/model/ids.ts";
+import type { BrokerId, PartitionIndex, TopicId } from "../core/model/ids.ts";
+import type { MirrorAppend, MirrorAppended, MirrorLog } from "../core/replica/mirror-messages.ts";
 
-export interface MirrorAppend {
-  readonly topic: string;
-  readonly topicId: TopicId;
-  readonly partition: PartitionIndex;
-  /** The append holds only if the log ends here. With -1, it only asks about the log. */
-  readonly baseOffset: Offset;
-  /** Any number of batches without gaps, with their offsets and leader epochs. */
-  readonly batches: Uint8Array;
-  /** Raises the log start to this offset, if the log reaches it. */
-  readonly startOffset: Offset;
-}
-
-/** Everything below `endOffset` is committed. */
-export interface MirrorLog {
-  /** False if the log did not end at `baseOffset`. Nothing was changed then. */
-  readonly isAppended: boolean;
-  readonly startOffset: Offset;
-  readonly lastStableOffset: Offset;
-  /** For a promoted topic, the end of the copied records. */
-  readonly endOffset: Offset;
-  /** That of the last batch, or -1 without one. */
-  readonly lastEpoch: LeaderEpoch;
-}
-
-export type MirrorAppended = MirrorLog | { readonly error: ItemError };
+export type { MirrorAppend, MirrorAppended, MirrorLog };
 
 export interface TargetTopic {
   readonly name: string;

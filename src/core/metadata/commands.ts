@@ -21,6 +21,7 @@ import type {
   TopicPartition,
 } from "../model/ids.ts";
 import type { BackupRequests } from "./backups.ts";
+import type { MirrorRequests } from "./mirrors.ts";
 import type { ReassignmentRequests } from "./reassignment-commands.ts";
 import type { ConfigResourceType, Endpoint } from "./records.ts";
 import type { RemoteLogRequests } from "./remote-logs.ts";
@@ -238,6 +239,7 @@ export interface ControllerRequests
     SecurityRequests,
     BackupRequests,
     RestoreRequests,
+    MirrorRequests,
     ReassignmentRequests {
   readonly "register-broker": {
     readonly request: RegisterBroker;

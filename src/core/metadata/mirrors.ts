@@ -1,4 +1,5 @@
 /** Mirroring in the metadata: the mark on a topic, and the copier's requests to the controller. */
+import { OttlaError } from "../model/errors.ts";
 import type { ClusterId, LeaderEpoch, Offset, TopicId } from "../model/ids.ts";
 import type { ItemOutcome } from "./security-commands.ts";
 
@@ -17,6 +18,12 @@ export type MirrorStopCause =
   | "records-deleted"
   | "compacted"
   | "unsupported-batch";
+
+export const MIRROR_LIMITS = {
+  /** Of a stop's reason, and of a problem. */
+  reasonCharacters: 1_000,
+  switchedTopicsCount: 50_000,
+} as const;
 
 export interface MirrorStop {
   readonly cause: MirrorStopCause;
@@ -42,8 +49,10 @@ export interface MirrorMark extends MirrorProgress {
   readonly state: MirrorState;
   /** Null for a demoted topic. */
   readonly source: MirrorOrigin | null;
-  /** When the topic was created as a mirror, or was demoted. */
+  /** When the topic became a mirror, or was demoted. */
   readonly sinceMs: number;
+  /** The log began as this cluster's own. It stays true once the topic is mirroring. */
+  readonly wasDemoted: boolean;
   /** When a copier last sent its progress. */
   readonly reportedMs: number | null;
   /** It stays after a failover. */
@@ -88,17 +97,32 @@ export interface MirrorsSwitchedRecord {
 export type MirrorRecord = TopicMirrorRecord | MirrorProgressRecord | MirrorsSwitchedRecord;
 
 interface Image {
-  readonly topics: ReadonlyMap<TopicId, { readonly mirror?: StoredMark }>;
+  readonly topics: ReadonlyMap<TopicId, { readonly name: string; readonly mirror?: StoredMark }>;
 }
 
 export function mirrorOf(image: Image, topicId: TopicId): StoredMark | undefined {
   return image.topics.get(topicId)?.mirror;
 }
 
+/** Whether the topic's next offsets belong to a source, so that not even a marker may be written. */
+export function isMirror(mark: MirrorMark | undefined): boolean {
+  return mark?.state === "mirroring" || mark?.state === "stopped";
+}
+
 /** Whether the topic refuses every writer but a copier. */
 export function isReadOnly(image: Image, topicId: TopicId): boolean {
   const mark = mirrorOf(image, topicId);
   return mark !== undefined && mark.state !== "promoted";
+}
+
+/** The error for any other writer of a read-only topic. Kafka's clients do not retry its code. */
+export function readOnlyError(image: Image, topicId: TopicId): OttlaError | undefined {
+  if (!isReadOnly(image, topicId)) return undefined;
+  const { mirror, name } = image.topics.get(topicId)!;
+  const message = mirror?.source
+    ? `topic ${name} is a read-only mirror of cluster ${mirror.source.clusterId}; write to that cluster, or run \`ottla mirror promote\``
+    : `topic ${name} is read-only because it was demoted; write to the promoted cluster, or undo it with \`ottla mirror failover\``;
+  return new OttlaError("POLICY_VIOLATION", message, { field: "topic" });
 }
 
 /** Without a source, it is the mark of a demoted topic. */
@@ -112,6 +136,7 @@ export function newMark(
     source,
     sinceMs,
     ownEpoch,
+    wasDemoted: source === null,
     reportedMs: null,
     caughtUpMs: null,
     lag: 0,
@@ -126,8 +151,7 @@ export function switchedMark(
   mark: StoredMark | undefined,
   { atMs, isWritable }: MirrorsSwitchedRecord,
 ): StoredMark | undefined {
-  if (!isWritable)
-    return { ...newMark(null, atMs, mark?.ownEpoch ?? 0), settings: mark?.settings ?? {} };
+  if (!isWritable) return newMark(null, atMs, mark?.ownEpoch ?? 0);
   return mark?.source ? { ...mark, state: "promoted" } : undefined;
 }
 
@@ -135,7 +159,7 @@ export interface DescribedMirror extends MirrorMark {
   readonly name: string;
   readonly topicId: TopicId;
   readonly partitionsCount: number;
-  /** The lowest of its partitions. */
+  /** No partition has a lower epoch, and copied batches must have one. */
   readonly leaderEpoch: LeaderEpoch;
   /** Keys of `settings` to which an operator gave another value here. The copier leaves them alone. */
   readonly overridden: readonly string[];

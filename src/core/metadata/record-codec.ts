@@ -181,7 +181,6 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
 
 const PARTS_OF_A_TOPIC: ReadonlySet<RecordType> = new Set([
   "topic-restoring",
-  "topic-mirror",
   "config",
   "partition",
 ]);
@@ -239,11 +238,14 @@ export function encodeInEntries(
     groupLength = 0;
   };
   let previousUser: string | undefined;
+  let previousType: RecordType | undefined;
   for (const record of records) {
     const user = record.type === "scram-credential" ? record.user : undefined;
     const sameUser = user !== undefined && user === previousUser;
     previousUser = user;
-    if (!PARTS_OF_A_TOPIC.has(record.type) && !sameUser) closeGroup();
+    const isFirstMark = record.type === "topic-mirror" && previousType === "topic";
+    previousType = record.type;
+    if (!PARTS_OF_A_TOPIC.has(record.type) && !sameUser && !isFirstMark) closeGroup();
     const encoded = encodeRecord(record);
     group.push(encoded);
     // A character takes at most three bytes of UTF-8, and the separator takes two.

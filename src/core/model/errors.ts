@@ -729,6 +729,12 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "Follow the advice in the message. `--dry-run` checks a restore without changing anything.",
   ),
+  MIRROR_REFUSED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Follow the advice in the message. `ottla mirror status` shows the state of each mirror.",
+  ),
   DIRECTORY_LOCKED: row(
     -1,
     false,

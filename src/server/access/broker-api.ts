@@ -11,8 +11,10 @@ import type {
   UpgradeClusterResult,
 } from "../../core/metadata/commands.ts";
 import type { BrokerRegistration, MetadataImage, TopicImage } from "../../core/metadata/image.ts";
+import type { MirrorRequests } from "../../core/metadata/mirrors.ts";
 import type { RestoreRequests } from "../../core/metadata/restores.ts";
 import type { BrokerId, PartitionIndex } from "../../core/model/ids.ts";
+import type { MirrorAppend, MirrorAppended } from "../../core/replica/mirror-messages.ts";
 import type { MarkerResult } from "../../core/replica/transaction-messages.ts";
 import type { BackupApi } from "../backup/backup-api.ts";
 import type { GroupApi } from "../coordinator/groups/group-api.ts";
@@ -98,6 +100,11 @@ export interface BrokerApi {
   ): Promise<readonly DeleteRecordsResult[]>;
   /** Appends to a partition that is being restored. */
   restoreBatches(request: RestoreBatches, timeoutMs: number): Promise<RestoredBatches>;
+  /** Appends to mirrors. The results keep the order. */
+  mirrorBatches(
+    appends: readonly MirrorAppend[],
+    timeoutMs: number,
+  ): Promise<readonly MirrorAppended[]>;
   describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[];
   /** The producers of partitions that have a replica on this broker. */
   describeProducers(
@@ -136,6 +143,7 @@ export type AdminRequestName =
   | "throttle-reassignment"
   | "cancel-reassignment"
   | keyof RestoreRequests
+  | keyof MirrorRequests
   | "elect-leaders"
   | "unregister-broker"
   | "create-acls"

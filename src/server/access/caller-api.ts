@@ -277,6 +277,10 @@ export class CallerApi implements Operations {
     return this.#broker.restoreBatches(...args);
   }
 
+  mirrorBatches(...args: Args<"mirrorBatches">): Result<"mirrorBatches"> {
+    return this.#broker.mirrorBatches(...args);
+  }
+
   describeConfigs(...args: Args<"describeConfigs">): Result<"describeConfigs"> {
     return this.#broker.describeConfigs(...args);
   }

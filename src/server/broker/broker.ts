@@ -18,6 +18,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../core/model/ids.ts";
 import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { MirrorAppend, MirrorAppended } from "../../core/replica/mirror-messages.ts";
 import { newScheduledTopic } from "../../core/schedule/scheduled-topic.ts";
 import type { TrafficTotals } from "../../ports/gateway-messages.ts";
 import type { PeerAddress } from "../../ports/peer-network.ts";
@@ -53,6 +54,7 @@ import type {
 } from "../operations/admin/admin-api.ts";
 import { deleteRecordsOf } from "../operations/admin/delete-records.ts";
 import { describeProducersOf } from "../operations/admin/descriptions.ts";
+import { type MirrorBatchesContext, mirrorBatches } from "../operations/admin/mirror-batches.ts";
 import { probeReplicas } from "../operations/admin/replica-probe.ts";
 import {
   type RestoreBatches,
@@ -133,6 +135,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #shares: ShareService;
   readonly #shareGroups: ShareCoordination;
   readonly #queues: QueueOperations;
+  readonly #mirrors: MirrorBatchesContext;
   readonly #backups: BrokerBackups;
   readonly #schedules: Schedules;
   readonly #fetches = new Set<StreamingFetch>();
@@ -261,6 +264,14 @@ export class Broker implements ListenerApi, BrokerAccess {
       ends,
     }).register();
     this.tiering = startTiering(ports, lifecycle, isBackupRunning);
+    this.#mirrors = {
+      ports,
+      image,
+      barrier,
+      partitions: this.#partitions,
+      traffic: this.#traffic,
+      uploader: this.tiering?.uploader,
+    };
     this.#backups = new BrokerBackups(ports, {
       deliveryHold: this.#schedules.hold,
       lifecycle,
@@ -440,6 +451,13 @@ export class Broker implements ListenerApi, BrokerAccess {
 
   restoreBatches(request: RestoreBatches, timeoutMs: number): Promise<RestoredBatches> {
     return restoreBatches(this.#ports, this.#partitions, this.tiering, request, timeoutMs);
+  }
+
+  mirrorBatches(
+    appends: readonly MirrorAppend[],
+    timeoutMs: number,
+  ): Promise<readonly MirrorAppended[]> {
+    return mirrorBatches(this.#mirrors, appends, timeoutMs);
   }
 
   describeConfigs(resources: readonly DescribeConfigsOne[]): readonly DescribedConfigs[] {

@@ -6,6 +6,12 @@ import { decideFinishBackup, decideStartBackup } from "../../core/metadata/decid
 import { decideReplicasFailed } from "../../core/metadata/decide/brokers/replica-reports.ts";
 import { decideUnregisterBroker } from "../../core/metadata/decide/brokers/unregister-broker.ts";
 import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
+import {
+  decideDescribeMirrors,
+  decideFollowTopics,
+  decideReportMirrors,
+  decideSwitchMirrors,
+} from "../../core/metadata/decide/mirrors.ts";
 import { decideAlterPartition } from "../../core/metadata/decide/partitions/alter-partition.ts";
 import { decideElectLeaders } from "../../core/metadata/decide/partitions/elect-leaders.ts";
 import { decideReassignPartitions } from "../../core/metadata/decide/partitions/reassign-partitions.ts";
@@ -72,6 +78,10 @@ export const DECISIONS: {
   "start-restore": decideStartRestore,
   "finish-restore": decideFinishRestore,
   "cancel-restore": decideCancelRestore,
+  "describe-mirrors": decideDescribeMirrors,
+  "follow-topics": decideFollowTopics,
+  "report-mirrors": decideReportMirrors,
+  "switch-mirrors": decideSwitchMirrors,
   "elect-leaders": decideElectLeaders,
   "allocate-producer-ids": decideAllocateProducerIds,
   "replicas-failed": decideReplicasFailed,

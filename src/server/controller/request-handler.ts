@@ -142,7 +142,7 @@ export class RequestHandler {
   ): Promise<ControllerRequests[Name]["reply"]> {
     const request = REQUEST_SHAPES[name](body, "");
     const topicsCount =
-      name === "create-topics" || name === "start-restore"
+      name === "create-topics" || name === "start-restore" || name === "follow-topics"
         ? (request as { readonly topics: readonly unknown[] }).topics.length
         : 0;
     const context = this.#context(Math.min(topicsCount, LIMITS.topicsPerRequestCount));

@@ -5,6 +5,7 @@ import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { REASSIGNMENT_LIMITS } from "../../core/model/reassignment-limits.ts";
 import { BACKUP_SHAPES } from "./backup-shapes.ts";
+import { MIRROR_SHAPES } from "./mirror-shapes.ts";
 import { RESTORE_SHAPES } from "./restore-shapes.ts";
 import { SECURITY_SHAPES } from "./security-shapes.ts";
 import {
@@ -85,6 +86,7 @@ export const REQUEST_SHAPES: {
   ...SECURITY_SHAPES,
   ...BACKUP_SHAPES,
   ...RESTORE_SHAPES,
+  ...MIRROR_SHAPES,
   "register-broker": (value, field) => {
     const { clusterId, ...rest } = REGISTRATION(value, field);
     return { ...rest, clusterId };

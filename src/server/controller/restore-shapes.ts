@@ -20,7 +20,8 @@ const identifier = string(64);
 const name = string(1_000);
 const VALUE_CHARACTERS = 2 * LIMITS.configValueCharacters;
 /** Epochs are int32s, and must have space to grow. */
-const leaderEpoch = integer(0, 2 ** 30);
+export const leaderEpoch = integer(0, 2 ** 30);
+export const configs = dictionary(1_000, VALUE_CHARACTERS);
 const gap = object({
   partition: integer(0),
   firstOffset: integer(0),
@@ -41,7 +42,7 @@ export const RESTORE_SHAPES: {
         partitionsCount: integer(1),
         replicationFactor: integer(1),
         leaderEpoch,
-        configs: dictionary(1_000, VALUE_CHARACTERS),
+        configs,
         gaps: optional(list(gap, RESTORE_GAPS_COUNT)),
       }),
       LIMITS.topicsPerRequestCount,

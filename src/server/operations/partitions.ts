@@ -2,6 +2,7 @@
 
 import type { ItemError } from "../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import { readOnlyError } from "../../core/metadata/mirrors.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
@@ -151,6 +152,11 @@ export class Partitions {
     if (isCurrent && state?.leaderEpoch === leader.leaderEpoch) return error;
     const message = `broker ${self} has no offset ${offset} of ${topic}-${partition}, and may not be its leader any more`;
     return { code: "NOT_LEADER_OR_FOLLOWER", message };
+  }
+
+  /** The error for a writer of a mirror or a demoted topic. */
+  writeRefusal({ name }: LeaderReplica): OttlaError | undefined {
+    return readOnlyError(this.#options.image(), name.topicId);
   }
 
   /** As `leader`; throws the refusal's error. */

@@ -65,6 +65,8 @@ export class LeaderReplica implements ReadableReplica {
   readonly #onDiskFull: () => void;
   readonly #onDeleted: () => void;
   readonly #feeds = new Map<BrokerId, FollowerListener>();
+  /** This broker, and the followers that have fetched in this epoch. */
+  readonly #matched: Set<BrokerId>;
   readonly #readers = new Set<LeaderListener>();
   /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for the disk. */
   readonly #replicated = new AckQueue();
@@ -92,6 +94,7 @@ export class LeaderReplica implements ReadableReplica {
     this.log = log;
     this.leaderEpoch = state.leaderEpoch;
     this.#config = config;
+    this.#matched = new Set([options.self]);
     this.#state = state;
     this.#onIsrDue = options.onIsrDue;
     this.#onDiskFull = options.onDiskFull;
@@ -151,14 +154,32 @@ export class LeaderReplica implements ReadableReplica {
   }
 
   /**
-   * Assigns the batch its offsets and leader epoch, appends it and returns its base offset. Only a
-   * restore passes an older epoch: every leader appends the same batch at that offset.
+   * Whether every in-sync follower has truncated its log to this leader's. A mirror takes no batch
+   * before that: its batches keep the source's epochs, so a follower could not tell them from another
+   * version of the same offsets, which the last leader got before the source compacted them.
    */
-  append(batch: Batch, leaderEpoch: LeaderEpoch = this.leaderEpoch): Offset {
+  get hasMatchedFollowers(): boolean {
+    return this.#core.maximalIsr.every((id) => this.#matched.has(id));
+  }
+
+  /** Whether the follower may have such another version. A replica that can be elected never has. */
+  mayHaveOtherCopy(id: BrokerId): boolean {
+    const { elr, failed = [], isr } = this.#state;
+    return ![...this.#matched, ...isr, ...elr, ...failed].includes(id);
+  }
+
+  /** Assigns the batch its offsets and leader epoch, appends it and returns its base offset. */
+  append(batch: Batch): Offset {
+    const place = { baseOffset: this.log.logEndOffset, leaderEpoch: this.leaderEpoch };
+    return this.appendPlaced([placeBatch(batch, place)]);
+  }
+
+  /** Appends all the batches or none. Only a restore or a mirror passes older epochs. */
+  appendPlaced(batches: readonly Batch[]): Offset {
     assert(!this.#closed, "a replica appends only while it leads");
     const baseOffset = this.log.logEndOffset;
     try {
-      this.log.append([placeBatch(batch, { baseOffset, leaderEpoch })]);
+      this.log.append(batches);
     } catch (thrown) {
       if (toOttlaError(thrown).code === "DISK_FULL") this.#onDiskFull();
       throw thrown;
@@ -236,6 +257,7 @@ export class LeaderReplica implements ReadableReplica {
   ): void {
     assert(!this.#closed, "a follower fetches only from a replica that leads");
     this.#feeds.set(id, feed);
+    this.#matched.add(id);
     // The follower may have lost its log since its last report.
     this.#cleaned.onReport(id, 0);
     this.#core.onStreamStarted(id, start, this.#ports.clock.monotonicMs());

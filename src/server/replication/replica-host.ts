@@ -9,6 +9,7 @@
 
 import { assert } from "../../core/base/assert.ts";
 import type { TopicConfig } from "../../core/config/topic-config.ts";
+import { isMirror, type StoredMark } from "../../core/metadata/mirrors.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
@@ -28,6 +29,7 @@ import { FollowerReplica, type LogChange } from "./follower-replica.ts";
 import { LeaderReplica } from "./leader-replica.ts";
 import type { ElectedReplica, RestartPoint } from "./remote-part.ts";
 import { ReplicaTier, type TierOwner } from "./replica-tier.ts";
+import { abortRetiredTransactions } from "./retired-transactions.ts";
 import { WholeLog } from "./whole-log.ts";
 
 /** Without a reason, each abort builds an exception, which is half the cost of deleting a topic. */
@@ -42,6 +44,7 @@ export interface Assignment {
 /** The host's interface to the rest of the broker. The replica manager implements it. */
 export interface ReplicaOwner extends TierOwner {
   runningBackupOf(topic: string): string | undefined;
+  mirrorOf(name: ReplicaName): StoredMark | undefined;
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
@@ -78,6 +81,7 @@ export interface ReplicaHostOptions {
 
 /** A replica with a full disk reports it again after this time if it is in the ISR. */
 const DISK_FULL_REPORT_INTERVAL_MS = 2_000;
+const ABORT_RETRY_MS = 10_000;
 const PAUSE_POLL_MS = 5;
 const REOPEN_FIRST_MS = 1_000;
 const REOPEN_LONGEST_MS = 30_000;
@@ -484,7 +488,26 @@ export class ReplicaHost {
     });
     const leader = this.#leader;
     this.#owner.onLeaderStarted(leader);
+    const mark = this.#owner.mirrorOf(this.name);
+    // A mirror gets its lost markers from the source again.
+    if (isMirror(mark)) return;
     this.#writeLostMarkers(leader);
+    if (mark !== undefined) this.#abortCopiedTransactions(leader);
+  }
+
+  /** Every leader of a promoted topic does this, because it may lack the markers of the one before. */
+  #abortCopiedTransactions(leader: LeaderReplica): void {
+    if (leader.closed) return;
+    try {
+      abortRetiredTransactions(this.#ports, leader);
+    } catch (thrown) {
+      const fields = { ...this.name, code: toOttlaError(thrown).code };
+      this.#ports.logger.warn("could not abort the mirrored transactions; retrying", fields);
+      this.#ports.timers.sleep(ABORT_RETRY_MS, this.#abort.signal).then(
+        () => this.#abortCopiedTransactions(leader),
+        () => undefined,
+      );
+    }
   }
 
   #writeLostMarkers(leader: LeaderReplica): void {

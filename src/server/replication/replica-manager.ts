@@ -8,6 +8,7 @@ import type { TopicConfig } from "../../core/config/topic-config.ts";
 import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
+import { mirrorOf, type StoredMark } from "../../core/metadata/mirrors.ts";
 import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -190,14 +191,16 @@ export class ReplicaManager implements ReplicaOwner {
     if (image.topics !== before.topics) {
       for (const topicId of [...this.#hosts.keys()]) {
         const topic = image.topics.get(topicId);
-        if (topic !== before.topics.get(topicId)) this.#removeUnassigned(topicId, topic);
+        if (topic?.partitions !== before.topics.get(topicId)?.partitions)
+          this.#removeUnassigned(topicId, topic);
       }
     }
-    // Unchanged topics are the same objects from image to image.
+    // Unchanged partitions are the same array from image to image, also after a mirror's progress.
     const all = image.configs !== before.configs;
     if (all || image.topics !== before.topics) {
       for (const topic of image.topics.values()) {
-        if (all || before.topics.get(topic.id) !== topic) this.#sync(topic, NONE);
+        if (all || before.topics.get(topic.id)?.partitions !== topic.partitions)
+          this.#sync(topic, NONE);
       }
     }
     if (image.remoteLogs !== before.remoteLogs) {
@@ -230,6 +233,10 @@ export class ReplicaManager implements ReplicaOwner {
 
   runningBackupOf(topic: string): string | undefined {
     return this.#image && runningBackupOf(this.#image, topic);
+  }
+
+  mirrorOf({ topicId }: TopicPartition): StoredMark | undefined {
+    return this.#image && mirrorOf(this.#image, topicId);
   }
 
   tieredLogOf({ topicId, partition }: TopicPartition): RemoteLog | undefined {
@@ -301,8 +308,13 @@ export class ReplicaManager implements ReplicaOwner {
 
   mayLoseCommitted(host: ReplicaHost): boolean {
     const { config, state } = host.assignment;
+    // A mirror's batches have the source's epochs, which may be far below its own.
+    const epoch = Math.max(
+      host.log?.epochs.latest ?? NONE,
+      this.mirrorOf(host.name)?.ownEpoch ?? NONE,
+    );
     // A broker that returns after a recovery may hold the only copy of what the survivor lacked.
-    if (isRecoveryBetweenEpochs(host.log?.epochs.latest ?? NONE, state.leaderEpoch)) {
+    if (isRecoveryBetweenEpochs(epoch, state.leaderEpoch)) {
       return config.uncleanLeaderElectionEnable;
     }
     const unclean = (this.#image?.uncleanElectionsCount ?? 0) > 0;

@@ -115,6 +115,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     leaderEpochEnds: (items) => api.leaderEpochEnds(items),
     listOffsets: (items) => api.listOffsets(items),
     deleteRecords: (items, timeoutMs) => api.deleteRecords(items, timeoutMs),
+    mirrorBatches: (appends, timeoutMs) => api.mirrorBatches(appends, timeoutMs),
     restoreBatches: (request, timeoutMs) => api.restoreBatches(request, timeoutMs),
     describeConfigs: (resources) => api.describeConfigs(resources),
     describeProducers: (items) => api.describeProducers(items),

@@ -206,7 +206,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "deleted-topic-kept",
     file: "src/server/replication/replica-manager.ts",
-    find: "if (topic !== before.topics.get(topicId)) this.#removeUnassigned(topicId, topic);",
+    find: "this.#removeUnassigned(topicId, topic);",
     replace: "if (topic !== undefined) this.#removeUnassigned(topicId, topic);",
     scenario: "recreated-topic",
     seeds: "cluster",

@@ -7,7 +7,7 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: "restore-leaves-transactions-open",
     file: LEADER,
-    find: "  if (isLast) abortOpenTransactions(ports, leader);\n",
+    find: "  if (isLast) abortRetiredTransactions(ports, leader);\n",
     replace: "",
     scenario: "lost-cluster",
     seeds: "cluster",

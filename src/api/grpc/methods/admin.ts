@@ -23,6 +23,7 @@ import {
   topicMessage,
 } from "../messages/image-messages.ts";
 import { BACKUP_METHODS } from "./backup-admin.ts";
+import { MIRROR_METHODS } from "./mirror-admin.ts";
 import { REASSIGNMENT_METHODS } from "./reassignment-admin.ts";
 import { RESTORE_METHODS } from "./restore-admin.ts";
 import { SCHEDULE_METHODS } from "./schedules.ts";
@@ -72,6 +73,7 @@ export const ADMIN_METHODS = {
   ...BACKUP_METHODS,
   ...REASSIGNMENT_METHODS,
   ...RESTORE_METHODS,
+  ...MIRROR_METHODS,
   ...SECURITY_METHODS,
   ...SCHEDULE_METHODS,
 } as const;

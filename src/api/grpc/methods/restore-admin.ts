@@ -3,12 +3,9 @@ import { text } from "../../../core/base/bytes.ts";
 import type { RestoredSettings, RestoreSource } from "../../../core/metadata/restores.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import {
-  REMOTE_STORAGE_METADATA_VERSION,
-  requireMetadataVersion,
-} from "../../../core/model/metadata-version.ts";
+import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { ottla } from "../../../gen/ottla.js";
-import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
+import { checkCount, checkKnownLevel, checkName, checkNumber } from "../calls/checks.ts";
 import { type AdminCall, method } from "../calls/method.ts";
 import { errorMessage } from "../calls/status.ts";
 
@@ -26,12 +23,7 @@ async function describe(
   _request: object,
   { broker, timeoutMs }: AdminCall,
 ): Promise<ottla.v1.DescribeRestoresResponse.$Properties> {
-  // A controller of an older release does not know the request.
-  const { brokers, metadataVersion } = broker.image();
-  const level = REMOTE_STORAGE_METADATA_VERSION;
-  if ([...brokers.values()].some(({ features }) => features[1] < level)) {
-    requireMetadataVersion(metadataVersion, level, "a restore");
-  }
+  checkKnownLevel(broker.image(), REMOTE_STORAGE_METADATA_VERSION, "a restore");
   const { clusterId, restores } = await broker.controller("describe-restores", {}, timeoutMs);
   return { clusterId, restores: [...restores] };
 }

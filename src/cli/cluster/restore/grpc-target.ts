@@ -1,48 +1,17 @@
 /** The target of a restore, over the gRPC API. */
-import { type ClusterClient, RETRY_LIMITS } from "../../../client/cluster/cluster-client.ts";
-import { retryDelayMs } from "../../../client/cluster/core/retry-delay.ts";
+import type { ClusterClient } from "../../../client/cluster/cluster-client.ts";
 import { callLeaders } from "../../../client/cluster/leader-calls.ts";
-import type { UnaryCalls, UnaryName } from "../../../client/cluster/messages.ts";
 import { utf8 } from "../../../core/base/bytes.ts";
 import type { RestoreRequests } from "../../../core/metadata/restores.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { RestoreTarget } from "../../../server/backup/restore/target.ts";
+import { type Asks, ATTEMPT_MS, retryingCalls } from "./retrying-calls.ts";
 import { targetSettings } from "./target-settings.ts";
-
-/** A frozen broker keeps its connection, so a call is given up after this long and tried again. */
-const ATTEMPT_MS = 15_000;
-
-type Asks = {
-  readonly [Name in keyof RestoreRequests]: (
-    request: RestoreRequests[Name]["request"],
-  ) => Promise<RestoreRequests[Name]["reply"]>;
-};
 
 /** A call fails if it has not succeeded after `timeoutMs`. */
 export function grpcTarget(cluster: ClusterClient, timeoutMs: number): RestoreTarget {
-  const retrying = async <Result>(
-    attempt: (leftMs: number) => Promise<Result>,
-  ): Promise<Result> => {
-    const startMs = cluster.nowMs();
-    for (;;) {
-      try {
-        return await attempt(Math.max(1, timeoutMs - (cluster.nowMs() - startMs)));
-      } catch (thrown) {
-        const { code, retriable } = toOttlaError(thrown);
-        const spentMs = cluster.nowMs() - startMs;
-        const isWrongAddress =
-          code === "NO_BROKER_REACHABLE" && cluster.cache.brokers().length === 0;
-        if (!retriable || isWrongAddress || spentMs >= timeoutMs) throw thrown;
-        cluster.rotateBroker();
-        await cluster.environment.timers.sleep(retryDelayMs(spentMs, RETRY_LIMITS));
-      }
-    }
-  };
-  const call = <Name extends UnaryName>(name: Name, request: UnaryCalls[Name]["request"]) =>
-    retrying((leftMs) =>
-      cluster.find(name, request, { timeoutMs: Math.min(leftMs, ATTEMPT_MS), hedge: false }),
-    );
-  const asks: Asks = {
+  const { call, retrying } = retryingCalls(cluster, timeoutMs);
+  const asks: Asks<RestoreRequests> = {
     async "describe-restores"() {
       const { clusterId, restores } = await call("DescribeRestores", {});
       const running = restores.map(({ name, topicId, source }) => {

@@ -1,7 +1,9 @@
 /** The input and output of every decision. Throwing an `OttlaError` refuses the whole request. */
+
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import type { BrokerEpoch, BrokerId, TopicId } from "../../model/ids.ts";
 import type { ItemError } from "../commands.ts";
+import { MetadataDelta } from "../delta.ts";
 import type { BrokerRegistration, MetadataImage } from "../image.ts";
 import type { MetadataRecord } from "../records.ts";
 
@@ -68,4 +70,13 @@ export function checkBrokerEpoch(
     );
   }
   return broker;
+}
+
+export function imageAfter(
+  image: MetadataImage,
+  records: readonly MetadataRecord[],
+): MetadataImage {
+  const delta = new MetadataDelta(image);
+  delta.replayAll(records);
+  return delta.apply(image.index, image.term);
 }

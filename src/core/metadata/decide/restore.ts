@@ -11,7 +11,6 @@ import {
 import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
 import { formatAcl } from "../../security/acl/binding.ts";
 import { quotaEntityKey } from "../../security/quota/entity.ts";
-import { MetadataDelta } from "../delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import { configResource, configuredMinIsr, MIN_INSYNC_REPLICAS } from "../image-configs.ts";
 import type { MetadataRecord } from "../records.ts";
@@ -33,12 +32,12 @@ import {
 } from "../restores.ts";
 import type { ItemOutcome } from "../security-commands.ts";
 import { decideAlterConfigs } from "./alter-configs.ts";
-import type { DecideContext, Decision } from "./decision.ts";
+import { type DecideContext, type Decision, imageAfter } from "./decision.ts";
 import { decideCreateAcls } from "./security/acls.ts";
 import { decideAlterClientQuotas } from "./security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "./security/scram-credentials.ts";
 import { placeableBrokers } from "./topics/assignment.ts";
-import { decideCreateTopics } from "./topics/create-topics.ts";
+import { decideCreateTopics, withMarks } from "./topics/create-topics.ts";
 import { restoredTiering } from "./topics/tiering-checks.ts";
 
 type Decided<Name extends keyof RestoreRequests> = Decision<RestoreRequests[Name]["reply"]>;
@@ -100,15 +99,11 @@ export function decideStartRestore(
     epochs.set(topicId, missing[index]!.leaderEpoch);
     started.push({ name, topicId, replicationFactor });
   }
-  for (const record of creation.records) {
-    if (record.type === "partition") {
-      records.push({ ...record, leaderEpoch: epochs.get(record.topicId)! });
-    } else if (record.type === "topic") {
-      records.push(record, { type: "topic-restoring", topicId: record.topicId, source });
-      records.push(...(tiering.get(record.name) ?? []));
-    } else records.push(record);
-  }
-  return { records: validateOnly ? [] : records, reply: { topics: started } };
+  const created = withMarks(creation.records, ({ name, topicId }) => ({
+    leaderEpoch: epochs.get(topicId)!,
+    marks: [{ type: "topic-restoring", topicId, source }, ...(tiering.get(name) ?? [])],
+  }));
+  return { records: validateOnly ? [] : [...records, ...created], reply: { topics: started } };
 }
 
 /** A topic can be created on brokers that are down, but its records could then not be committed. */
@@ -292,12 +287,6 @@ function requireTopic(image: MetadataImage, topicId: TopicId): TopicImage {
 
 function requireRestores({ metadataVersion }: MetadataImage): void {
   requireMetadataVersion(metadataVersion, REMOTE_STORAGE_METADATA_VERSION, "a restore");
-}
-
-function imageAfter(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
-  const delta = new MetadataDelta(image);
-  delta.replayAll(records);
-  return delta.apply(image.index, image.term);
 }
 
 function refusal(message: string): OttlaError {

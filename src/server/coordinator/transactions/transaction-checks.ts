@@ -1,5 +1,7 @@
 /** The checks of a transaction request that need no coordinator state. */
+
 import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts";
+import { readOnlyError } from "../../../core/metadata/mirrors.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../../core/model/internal-topics.ts";
@@ -71,6 +73,8 @@ export function resolvePartition(
     return { code: "INVALID_TOPIC_EXCEPTION", message, field };
   }
   const known = topicByName(image, topic);
+  const readOnly = known && readOnlyError(image, known.id);
+  if (readOnly) return { code: readOnly.code, message: readOnly.message, field };
   if (known?.partitions[partition] !== undefined) return { topic, topicId: known.id, partition };
   const message =
     known === undefined

@@ -36,6 +36,8 @@ export async function deleteRecordsOf(
       throw new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
     }
     const leader = partitions.require(topic, partition);
+    const readOnly = partitions.writeRefusal(leader);
+    if (readOnly !== undefined) throw readOnly;
     checkDeletable(leader);
     // With a lagging high watermark, "all" would leave records that consumers have seen, and their
     // offsets would be out of range.
@@ -86,7 +88,7 @@ function checkDeletable({ config, name }: LeaderReplica): void {
 /**
  * Rejects with REQUEST_TIMED_OUT if the work takes longer, even on a hung disk. The work continues.
  */
-async function within(ports: Ports, limitMs: number, work: Promise<void>): Promise<void> {
+export async function within(ports: Ports, limitMs: number, work: Promise<void>): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const timer = ports.timers.after(limitMs, () => {
       reject(

@@ -2,13 +2,12 @@
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import { LIMITS } from "../../../core/model/limits.ts";
-import { type Batch, hasValidCrc, lastOffset, splitBatches } from "../../../core/record/batch.ts";
-import { buildMarker, readMarker } from "../../../core/record/markers.ts";
+import { placeBatch, splitBatches } from "../../../core/record/batch.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import { abortRetiredTransactions } from "../../replication/retired-transactions.ts";
 import type { Tiering } from "../../tiering/tiering.ts";
 import { type Partitions, topicRefusal } from "../partitions.ts";
+import { checkCopiedBatches, committed, requireMinIsr } from "./copied-batches.ts";
 
 export interface RestoreBatches {
   readonly topic: string;
@@ -49,15 +48,16 @@ export async function restoreBatches(
   if (stale !== undefined) throw new OttlaError("RESTORE_REFUSED", stale.message);
   const { log } = leader;
   if (baseOffset !== log.logEndOffset) return { isAppended: false, endOffset: log.logEndOffset };
-  if (leader.underMinIsr) {
-    const message = `${topic}-${partition} has ${leader.isr.length} in-sync replicas, min.insync.replicas is ${leader.config.minInsyncReplicas}`;
-    throw log.diskFull ?? new OttlaError("NOT_ENOUGH_REPLICAS", message);
-  }
-  for (const batch of checkedBatches(ports, leader, request.batches)) {
-    const { leaderEpoch } = batch.header;
-    leader.append(batch, leaderEpoch === NONE ? leader.leaderEpoch : leaderEpoch);
-  }
-  if (isLast) abortOpenTransactions(ports, leader);
+  requireMinIsr(leader);
+  const { leaderEpoch } = leader;
+  const batches = splitBatches(request.batches).map((batch) =>
+    batch.header.leaderEpoch === NONE
+      ? placeBatch(batch, { baseOffset: batch.header.baseOffset, leaderEpoch })
+      : batch,
+  );
+  checkCopiedBatches(ports, leader, batches);
+  if (batches.length > 0) leader.appendPlaced(batches);
+  if (isLast) abortRetiredTransactions(ports, leader);
   const endOffset = log.logEndOffset;
   const deadlineMs = ports.clock.monotonicMs() + timeoutMs;
   await committed(leader, isLast ? endOffset : baseOffset, deadlineMs);
@@ -68,59 +68,4 @@ export async function restoreBatches(
     else if (startOffset > log.logStartOffset) await leader.raiseLogStart(startOffset);
   }
   return { isAppended: true, endOffset };
-}
-
-/** Checks what the log and the followers rely on, before anything is appended. */
-function checkedBatches(
-  { codecs }: RestorePorts,
-  leader: LeaderReplica,
-  bytes: Uint8Array,
-): Batch[] {
-  const batches = splitBatches(bytes);
-  let offset = leader.log.logEndOffset;
-  let epoch = Math.max(0, leader.log.epochs.latest);
-  for (const batch of batches) {
-    const { header } = batch;
-    const invalid = (problem: string): OttlaError =>
-      new OttlaError("INVALID_RECORD", `the batch for offset ${offset} ${problem}`, {
-        field: "batches",
-      });
-    const own = header.leaderEpoch === NONE ? leader.leaderEpoch : header.leaderEpoch;
-    if (header.baseOffset !== offset) throw invalid(`has the offset ${header.baseOffset}`);
-    if (own < epoch || own > leader.leaderEpoch) {
-      throw invalid(`has leader epoch ${own}; expected ${epoch} to ${leader.leaderEpoch}`);
-    }
-    if (header.sizeBytes > LIMITS.letterBatchBytes) {
-      throw invalid(`has ${header.sizeBytes} bytes; the limit is ${LIMITS.letterBatchBytes}`);
-    }
-    if (!hasValidCrc(batch, codecs.crc32c)) throw invalid("fails its checksum");
-    const { lastOffsetDelta, recordsCount } = header;
-    if (lastOffsetDelta < 0 || recordsCount < 0 || recordsCount > lastOffsetDelta + 1) {
-      throw invalid(`has ${recordsCount} records in ${lastOffsetDelta + 1} offsets`);
-    }
-    readMarker(batch);
-    offset = lastOffset(header) + 1;
-    epoch = own;
-  }
-  return batches;
-}
-
-function abortOpenTransactions({ clock, codecs }: RestorePorts, leader: LeaderReplica): void {
-  for (const { producerId, epoch, transactionStart } of leader.log.producers.entries()) {
-    if (transactionStart === undefined) continue;
-    const marker = { producerId, producerEpoch: epoch, committed: false, coordinatorEpoch: 0 };
-    leader.append(buildMarker(marker, Math.floor(clock.wallMs()), codecs.crc32c));
-  }
-}
-
-function committed(leader: LeaderReplica, endOffset: Offset, deadlineMs: number): Promise<void> {
-  const { topic, partition } = leader.name;
-  const message = `the restored records of ${topic}-${partition} are not replicated yet`;
-  return new Promise((resolve, reject) => {
-    leader.wait(-1, {
-      endOffset,
-      deadlineMs,
-      settle: (code) => (code === undefined ? resolve() : reject(new OttlaError(code, message))),
-    });
-  });
 }

@@ -163,6 +163,13 @@ export class ProduceService {
     }
     const rules = this.#rulesFor(leader, one);
     const batch = validateBatchHeader(one.batch, rules);
+    const readOnly = this.#partitions.writeRefusal(leader);
+    if (readOnly !== undefined) {
+      // A batch that was written before a demotion must not be reported as failed.
+      const written = leader.log.producers.findDuplicate(batch.header);
+      if (written === undefined) throw readOnly;
+      return this.#repeated(leader, one, batch, written, startedMs);
+    }
     // Checked before validation starts, so that a refused batch leaves no work behind.
     if (!this.#fitsInFlight(one.batch.length)) {
       const duplicate = leader.log.producers.findDuplicate(batch.header);

@@ -2,6 +2,7 @@
 
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { isMirror, mirrorOf, readOnlyError } from "../../../core/metadata/mirrors.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type {
   LeaderEpoch,
@@ -63,6 +64,8 @@ export class MarkerWriter {
     }
     const error = levelRefusal(image()) ?? epochRefusal(marker.leaderEpoch, leader);
     if (error !== undefined) return Promise.resolve({ error });
+    // A marker that is sent again after the topic became a mirror would take one of the source's offsets.
+    if (isMirror(mirrorOf(image(), topicId))) return Promise.resolve({ error: undefined });
     if (leader.name.topic === OFFSETS_TOPIC)
       return this.#options.writeOffsetsMarker(leader, marker);
     try {
@@ -80,6 +83,8 @@ export class MarkerWriter {
     const { topic, partition, producerId, producerEpoch } = request;
     try {
       const leader = this.#options.partitions.require(topic, partition);
+      const readOnly = readOnlyError(this.#options.image(), leader.name.topicId);
+      if (readOnly !== undefined) throw readOnly;
       const { producers } = leader.log;
       const state = producers.get(producerId);
       if (state?.transactionStart === undefined) return { error: undefined };

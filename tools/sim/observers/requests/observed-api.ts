@@ -127,6 +127,13 @@ export function observedApi(
         told.emit("onRestoreCall", key, header.crc);
       return api.restoreBatches(request, timeoutMs);
     },
+    mirrorBatches: (appends, timeoutMs) => {
+      for (const { batches, partition, topicId } of appends) {
+        for (const { header } of splitBatches(batches))
+          told.emit("onRestoreCall", partitionKey(topicId, partition), header.crc);
+      }
+      return api.mirrorBatches(appends, timeoutMs);
+    },
     describeConfigs: (resources) => api.describeConfigs(resources),
     describeProducers: (items) => api.describeProducers(items),
     moveReplicas: (items) => api.moveReplicas(items),

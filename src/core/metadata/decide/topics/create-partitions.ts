@@ -1,9 +1,12 @@
 /** Adds partitions to a topic. The partition count cannot be reduced. */
+
 import { OttlaError } from "../../../model/errors.ts";
 import { internalTopic } from "../../../model/internal-topics.ts";
 import type { CreatePartitions } from "../../commands.ts";
-import { type MetadataImage, topicByName } from "../../image.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../../image.ts";
 import { configuredMinIsr } from "../../image-configs.ts";
+import { readOnlyError } from "../../mirrors.ts";
+import type { PartitionRecord } from "../../records.ts";
 import type { DecideContext, Decision } from "../decision.ts";
 import { checkAssignment, newPartition, partitionsCountIn, placePartitions } from "./assignment.ts";
 import { checkPartitionsCount, checkTotal } from "./create-topics.ts";
@@ -13,13 +16,24 @@ export function decideCreatePartitions(
   request: CreatePartitions,
   context: Pick<DecideContext, "seed">,
 ): Decision<Record<string, never>> {
-  const { partitionsCount, assignment } = request;
   const topic = topicByName(image, request.topic);
   if (topic === undefined) {
     throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${request.topic} does not exist`, {
       field: "topic",
     });
   }
+  const readOnly = readOnlyError(image, topic.id);
+  if (readOnly !== undefined) throw readOnly;
+  const records = addedPartitions(image, topic, request, context);
+  return { records: request.validateOnly ? [] : records, reply: {} };
+}
+
+export function addedPartitions(
+  image: MetadataImage,
+  topic: TopicImage,
+  { partitionsCount, assignment }: Pick<CreatePartitions, "partitionsCount" | "assignment">,
+  context: Pick<DecideContext, "seed">,
+): PartitionRecord[] {
   const internal = internalTopic(topic.name, image.metadataVersion);
   if (internal !== undefined) {
     throw new OttlaError(
@@ -62,6 +76,9 @@ export function decideCreatePartitions(
           seed: context.seed,
         });
   const of = { topicId: topic.id, minIsr: configuredMinIsr(image, topic.name) };
-  const records = replicas.map((ids, index) => newPartition(image, of, now + index, ids));
-  return { records: request.validateOnly ? [] : records, reply: {} };
+  const leaderEpoch = topic.mirror?.ownEpoch ?? 0;
+  return replicas.map((ids, index) => ({
+    ...newPartition(image, of, now + index, ids),
+    leaderEpoch,
+  }));
 }

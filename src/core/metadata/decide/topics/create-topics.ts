@@ -6,14 +6,14 @@ import { validateConfigValue } from "../../../config/definitions.ts";
 import { levelOfKey } from "../../../config/keys/levels.ts";
 import { configNumber, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
-import { NONE, type TopicId } from "../../../model/ids.ts";
+import { type LeaderEpoch, NONE, type TopicId } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
 import { requireMetadataVersion } from "../../../model/metadata-version.ts";
 import type { CreateTopicResult, CreateTopics, NewTopic } from "../../commands.ts";
 import type { MetadataImage } from "../../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
 import { partitionHosts } from "../../node-roles.ts";
-import type { ConfigRecord, MetadataRecord } from "../../records.ts";
+import type { ConfigRecord, MetadataRecord, TopicRecord } from "../../records.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
 import {
   checkAssignment,
@@ -103,6 +103,24 @@ export function decideCreateTopics(
     topics.push(create(topic, topics.length));
   }
   return { records, reply: { topics } };
+}
+
+/** Gives each new topic of a restore or a mirror its marks and its first leader epoch. */
+export function withMarks(
+  records: readonly MetadataRecord[],
+  startOf: (topic: TopicRecord) => {
+    readonly leaderEpoch: LeaderEpoch;
+    readonly marks: readonly MetadataRecord[];
+  },
+): MetadataRecord[] {
+  let leaderEpoch = 0;
+  return records.flatMap((record): MetadataRecord[] => {
+    if (record.type === "partition") return [{ ...record, leaderEpoch }];
+    if (record.type !== "topic") return [record];
+    const start = startOf(record);
+    leaderEpoch = start.leaderEpoch;
+    return [record, ...start.marks];
+  });
 }
 
 const REPLICATION_FACTOR = "default.replication.factor";

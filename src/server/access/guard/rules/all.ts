@@ -4,6 +4,7 @@ import { BACKUP_RULES } from "./backups.ts";
 import { CLUSTER_RULES } from "./cluster.ts";
 import { CONSUMER_GROUP_RULES } from "./consumer-groups.ts";
 import { GROUP_RULES } from "./groups.ts";
+import { MIRROR_RULES } from "./mirrors.ts";
 import { RECORD_RULES } from "./records.ts";
 import { RESTORE_RULES } from "./restores.ts";
 import type { Call, Operations, Rules } from "./rule.ts";
@@ -17,6 +18,7 @@ export const RULES: Rules = {
   ...CLUSTER_RULES,
   ...BACKUP_RULES,
   ...RESTORE_RULES,
+  ...MIRROR_RULES,
   ...TOPIC_RULES,
   ...RECORD_RULES,
   ...SHARE_RECORD_RULES,

@@ -8,6 +8,7 @@ import type {
 import type { SecurityRequests } from "../../../../core/metadata/security-commands.ts";
 import { type AclOperation, formatAcl } from "../../../../core/security/acl/binding.ts";
 import type { AdminRequestName } from "../../broker-api.ts";
+import { MIRROR_ADMIN_RULES } from "./mirrors.ts";
 import { RESTORE_ADMIN_RULES } from "./restores.ts";
 import {
   type AdminRule,
@@ -63,6 +64,7 @@ export const ADMIN_RULES: {
     | keyof ReassignmentRequests]: AdminRule<Name>;
 } = {
   ...RESTORE_ADMIN_RULES,
+  ...MIRROR_ADMIN_RULES,
   "create-topics": createTopics,
   "delete-topics": deleteTopics,
   "create-partitions": createPartitions,

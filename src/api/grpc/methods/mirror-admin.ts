@@ -1,0 +1,126 @@
+/** The Admin service's methods that `ottla mirror` calls. The controller validates their values. */
+import { EMPTY_BYTES } from "../../../core/base/bytes.ts";
+import type { ControllerRequests } from "../../../core/metadata/commands.ts";
+import {
+  MIRROR_LIMITS,
+  type MirrorRequests,
+  type MirrorState,
+  type MirrorStopCause,
+} from "../../../core/metadata/mirrors.ts";
+import { NONE } from "../../../core/model/ids.ts";
+import { MIRRORS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import { ottla } from "../../../gen/ottla.js";
+import { checkCount, checkKnownLevel, checkName, checkNumber } from "../calls/checks.ts";
+import { type AdminCall, method } from "../calls/method.ts";
+import { errorMessage } from "../calls/status.ts";
+
+const v1 = ottla.v1;
+
+export const MIRROR_METHODS = {
+  DescribeMirrors: method(v1.DescribeMirrorsRequest, v1.DescribeMirrorsResponse, describe),
+  FollowTopics: method(v1.FollowTopicsRequest, v1.FollowTopicsResponse, follow),
+  MirrorBatches: method(v1.MirrorBatchesRequest, v1.MirrorBatchesResponse, append),
+  ReportMirrors: method(v1.ReportMirrorsRequest, v1.ReportMirrorsResponse, report),
+  SwitchMirrors: method(v1.SwitchMirrorsRequest, v1.SwitchMirrorsResponse, switchMirrors),
+} as const;
+
+async function ask<Name extends keyof MirrorRequests>(
+  { broker, timeoutMs }: AdminCall,
+  name: Name,
+  request: ControllerRequests[Name]["request"],
+): Promise<ControllerRequests[Name]["reply"]> {
+  checkKnownLevel(broker.image(), MIRRORS_METADATA_VERSION, "mirroring");
+  return await broker.controller(name, request, timeoutMs);
+}
+
+async function describe(
+  _request: object,
+  call: AdminCall,
+): Promise<ottla.v1.DescribeMirrorsResponse.$Properties> {
+  const { clusterId, mirrors, nowMs } = await ask(call, "describe-mirrors", {});
+  return {
+    clusterId,
+    nowMs,
+    mirrors: mirrors.map(({ endOffsets, overridden, ...mirror }) => ({
+      endOffsets: [...(endOffsets ?? [])],
+      overridden: [...overridden],
+      ...mirror,
+    })),
+  };
+}
+
+async function follow(
+  request: ottla.v1.FollowTopicsRequest.$Properties,
+  call: AdminCall,
+): Promise<ottla.v1.FollowTopicsResponse.$Properties> {
+  const topics = checkCount("topics", request.topics).map((topic) => ({
+    name: checkName("topics.name", topic.name),
+    topicId: topic.topicId || null,
+    state: (topic.state || null) as MirrorState | null,
+    source: {
+      clusterId: checkName("topics.source.cluster_id", topic.source?.clusterId),
+      topicId: checkName("topics.source.topic_id", topic.source?.topicId),
+    },
+    partitionsCount: topic.partitionsCount ?? 0,
+    sourceEpoch: topic.sourceEpoch ?? 0,
+    settings: { ...topic.settings },
+    replicationFactor: topic.replicationFactor ?? 0,
+    overrides: { ...topic.overrides },
+  }));
+  const { errors } = await ask(call, "follow-topics", {
+    topics,
+    validateOnly: request.validateOnly ?? false,
+  });
+  return { topics: errors.map((error) => ({ error: errorMessage(error) })) };
+}
+
+async function append(
+  request: ottla.v1.MirrorBatchesRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.MirrorBatchesResponse.$Properties> {
+  const appends = checkCount("partitions", request.partitions).map((one) => ({
+    topic: checkName("partitions.topic", one.topic),
+    topicId: checkName("partitions.topic_id", one.topicId),
+    partition: one.partition ?? 0,
+    baseOffset: checkNumber("partitions.base_offset", one.baseOffset, NONE),
+    batches: one.batches?.length ? one.batches : EMPTY_BYTES,
+    startOffset: checkNumber("partitions.start_offset", one.startOffset, NONE),
+  }));
+  const logs = await broker.mirrorBatches(appends, timeoutMs);
+  return {
+    partitions: logs.map((log) => ("error" in log ? { error: errorMessage(log.error) } : log)),
+  };
+}
+
+async function report(
+  request: ottla.v1.ReportMirrorsRequest.$Properties,
+  call: AdminCall,
+): Promise<ottla.v1.ReportMirrorsResponse.$Properties> {
+  const reports = checkCount("reports", request.reports).map(
+    ({ endOffsets, progress, stop, topicId }) => ({
+      topicId: checkName("reports.topic_id", topicId),
+      progress: progress
+        ? {
+            caughtUpMs: progress.caughtUpMs ?? null,
+            lag: progress.lag ?? 0,
+            problem: progress.problem || null,
+          }
+        : undefined,
+      stop: stop ? { cause: stop.cause as MirrorStopCause, reason: stop.reason ?? "" } : undefined,
+      endOffsets: endOffsets?.length ? endOffsets : undefined,
+    }),
+  );
+  return await ask(call, "report-mirrors", { reports });
+}
+
+async function switchMirrors(
+  request: ottla.v1.SwitchMirrorsRequest.$Properties,
+  call: AdminCall,
+): Promise<ottla.v1.SwitchMirrorsResponse.$Properties> {
+  const action = checkName(
+    "action",
+    request.action,
+  ) as MirrorRequests["switch-mirrors"]["request"]["action"];
+  const topicIds = checkCount("topic_ids", request.topicIds, MIRROR_LIMITS.switchedTopicsCount);
+  return await ask(call, "switch-mirrors", { action, topicIds });
+}

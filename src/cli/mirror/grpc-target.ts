@@ -1,0 +1,141 @@
+/** The cluster that holds the mirrors, over the gRPC API. */
+
+import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
+import type { ErrorMessage } from "../../client/cluster/messages.ts";
+import { errorFrom } from "../../client/errors.ts";
+import type { ItemError } from "../../core/metadata/commands.ts";
+import {
+  MIRROR_LIMITS,
+  type MirrorReport,
+  type MirrorRequests,
+  type MirrorState,
+  type MirrorStopCause,
+} from "../../core/metadata/mirrors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { NONE } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { MirrorTarget } from "../../mirror/target.ts";
+import { itemError } from "../../server/operations/partitions.ts";
+import { type Asks, ATTEMPT_MS, retryingCalls } from "../cluster/restore/retrying-calls.ts";
+
+/** With their settings, this many topics stay within the fields that one request may have. */
+const FOLLOWED_COUNT = 250;
+
+/** A call fails if it has not succeeded after `timeoutMs`. */
+export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): MirrorTarget {
+  const { call } = retryingCalls(cluster, timeoutMs);
+  const asks: Asks<MirrorRequests> = {
+    async "describe-mirrors"() {
+      const { clusterId, mirrors, nowMs } = await call("DescribeMirrors", {});
+      // A spread would lose the fields at their defaults, which a message keeps on its prototype.
+      const described = mirrors.map((one) => ({
+        name: one.name,
+        topicId: one.topicId,
+        partitionsCount: one.partitionsCount,
+        leaderEpoch: one.leaderEpoch,
+        state: one.state as MirrorState,
+        source: one.source && { clusterId: one.source.clusterId, topicId: one.source.topicId },
+        sinceMs: one.sinceMs,
+        wasDemoted: one.wasDemoted,
+        reportedMs: one.reportedMs,
+        caughtUpMs: one.caughtUpMs,
+        lag: one.lag,
+        problem: one.problem,
+        stop: one.stop && { cause: one.stop.cause as MirrorStopCause, reason: one.stop.reason },
+        settings: one.settings,
+        overridden: one.overridden,
+        endOffsets: one.endOffsets.length === 0 ? null : one.endOffsets,
+      }));
+      return { clusterId, nowMs, mirrors: described };
+    },
+    async "follow-topics"({ topics: all, validateOnly }) {
+      const errors: (ItemError | null)[] = [];
+      for (const some of requestsOf(all, FOLLOWED_COUNT)) {
+        const topics = some.map((topic) => ({
+          ...topic,
+          topicId: topic.topicId ?? "",
+          state: topic.state ?? "",
+          sourceEpoch: Math.max(0, topic.sourceEpoch),
+        }));
+        const reply = await call("FollowTopics", { topics, validateOnly });
+        errors.push(...reply.topics.map(({ error }) => error && itemErrorFrom(error)));
+      }
+      return { errors };
+    },
+    async "report-mirrors"({ reports }) {
+      for (const some of requestsOf(reports, LIMITS.topicsPerRequestCount)) {
+        await call("ReportMirrors", { reports: some.map(reportMessage) });
+      }
+      return {};
+    },
+    async "switch-mirrors"(request) {
+      await call("SwitchMirrors", request);
+      return {};
+    },
+  };
+  return {
+    ask: (name, request) => asks[name](request),
+    async listTopics() {
+      const { topics } = await call("Metadata", {
+        topics: [],
+        noTopics: false,
+        allowAutoTopicCreation: false,
+      });
+      return topics.map(({ id, name }) => ({ name, topicId: id }));
+    },
+    leaderOf: (topic, partition) => cluster.cache.leader(topic, partition)?.leader ?? NONE,
+    async refreshLeaders(names) {
+      cluster.rotateBroker();
+      const { topics } = await cluster.refresh(names, { timeoutMs, allowAutoTopicCreation: false });
+      const denied = topics.find(({ error }) => error?.code === "TOPIC_AUTHORIZATION_FAILED");
+      if (denied?.error) throw errorFrom(denied.error, `${denied.name}: `);
+    },
+    async append(leader, partitions) {
+      const connection = cluster.connection(leader);
+      if (connection === undefined) {
+        throw new OttlaError(
+          "LEADER_NOT_AVAILABLE",
+          `the address of broker ${leader} is not known`,
+        );
+      }
+      const reply = await connection.call(
+        "MirrorBatches",
+        { partitions },
+        { timeoutMs: ATTEMPT_MS },
+      );
+      return reply.partitions.map(
+        ({ endOffset, error, isAppended, lastEpoch, lastStableOffset, startOffset }) =>
+          error === null
+            ? { isAppended, startOffset, lastStableOffset, endOffset, lastEpoch }
+            : { error: itemErrorFrom(error) },
+      );
+    },
+  };
+}
+
+/** An empty list is one request too, because it checks the caller's rights. */
+function* requestsOf<Item>(items: readonly Item[], count: number): Iterable<readonly Item[]> {
+  for (let at = 0; at === 0 || at < items.length; at += count) yield items.slice(at, at + count);
+}
+
+function reportMessage({ endOffsets = [], progress, stop, topicId }: MirrorReport) {
+  return {
+    topicId,
+    endOffsets,
+    stop: stop && { cause: stop.cause, reason: shortened(stop.reason) },
+    progress: progress && {
+      caughtUpMs: progress.caughtUpMs === null ? undefined : Math.floor(progress.caughtUpMs),
+      lag: progress.lag,
+      problem: shortened(progress.problem ?? ""),
+    },
+  };
+}
+
+function shortened(reason: string): string {
+  const most = MIRROR_LIMITS.reasonCharacters;
+  return reason.length <= most ? reason : `${reason.slice(0, most - 3)}...`;
+}
+
+function itemErrorFrom(error: ErrorMessage): ItemError {
+  return itemError(errorFrom(error));
+}

@@ -1,0 +1,339 @@
+/** Creates, updates and switches mirrors. The copier drives them, and may repeat every request. */
+import { compareText } from "../../base/text.ts";
+import { OttlaError } from "../../model/errors.ts";
+import type { TopicId } from "../../model/ids.ts";
+import { isInternalTopic } from "../../model/internal-topics.ts";
+import { MIRRORS_METADATA_VERSION, requireMetadataVersion } from "../../model/metadata-version.ts";
+import type { ConfigOperation, ItemError, NewTopic } from "../commands.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
+import { configResource } from "../image-configs.ts";
+import {
+  type DescribedMirror,
+  type FollowedTopic,
+  type MirrorProgressRecord,
+  type MirrorRequests,
+  mirrorOf,
+  newMark,
+  type StoredMark,
+} from "../mirrors.ts";
+import type { MetadataRecord } from "../records.ts";
+import { LEADER_EPOCH_STEP } from "../restores.ts";
+import { decideAlterConfigs } from "./alter-configs.ts";
+import { type DecideContext, type Decision, imageAfter, itemErrorOf } from "./decision.ts";
+import { partitionsCountIn } from "./topics/assignment.ts";
+import { addedPartitions } from "./topics/create-partitions.ts";
+import { checkTotal, decideCreateTopics, withMarks } from "./topics/create-topics.ts";
+
+type Asked<Name extends keyof MirrorRequests> = MirrorRequests[Name]["request"];
+type Decided<Name extends keyof MirrorRequests> = Decision<MirrorRequests[Name]["reply"]>;
+type Settings = StoredMark["settings"];
+
+export function decideDescribeMirrors(
+  image: MetadataImage,
+  _request: Asked<"describe-mirrors">,
+  { wallMs: nowMs = 0 }: DecideContext,
+): Decided<"describe-mirrors"> {
+  requireMirrors(image);
+  return {
+    records: [],
+    reply: { clusterId: image.clusterId ?? "", nowMs, mirrors: describeMirrors(image) },
+  };
+}
+
+/** Ordered by name. */
+export function describeMirrors(image: MetadataImage): DescribedMirror[] {
+  const mirrors = [...image.topics.values()].flatMap(
+    ({ id: topicId, mirror, name, partitions }) => {
+      if (mirror === undefined) return [];
+      const { ownEpoch: leaderEpoch, ...mark } = mirror;
+      const own = image.configs.get(configResource("topic", name));
+      const overridden = Object.keys(mark.settings).filter(
+        (key) => own?.get(key) !== mark.settings[key],
+      );
+      return [
+        { name, topicId, partitionsCount: partitions.length, leaderEpoch, overridden, ...mark },
+      ];
+    },
+  );
+  return mirrors.sort((left, right) => compareText(left.name, right.name));
+}
+
+export function decideFollowTopics(
+  image: MetadataImage,
+  { topics, validateOnly }: Asked<"follow-topics">,
+  { limit: _limit, ...context }: DecideContext,
+): Decided<"follow-topics"> {
+  requireMirrors(image);
+  checkDistinct(
+    "topics",
+    topics.map(({ name }) => name),
+  );
+  const records: MetadataRecord[] = [];
+  const missing = new Map<string, FollowedTopic>();
+  const errors = new Map<string, ItemError | null>();
+  let totalCount = partitionsCountIn(image);
+  const follow = (wanted: FollowedTopic): void => {
+    const { name, source, topicId } = wanted;
+    checkMirrorable(image, name);
+    if (source.clusterId === image.clusterId) {
+      throw refusal(
+        `the source has this cluster's id ${source.clusterId}; a cluster cannot mirror itself`,
+      );
+    }
+    const topic = topicByName(image, name);
+    if (topicId !== null && topicId !== topic?.id) throw deleted(topicId);
+    if (topic === undefined) {
+      missing.set(name, wanted);
+      return;
+    }
+    const addedCount = Math.max(0, wanted.partitionsCount - topic.partitions.length);
+    checkTotal(totalCount + addedCount);
+    const update = updateMirror(image, topic, wanted, context);
+    totalCount += addedCount;
+    records.push(...update.records);
+    errors.set(name, update.reply);
+  };
+  for (const wanted of topics) {
+    const error = itemErrorOf(() => follow(wanted));
+    if (error !== null) errors.set(wanted.name, error);
+  }
+  const asked = { topics: [...missing.values()].map(newTopic), validateOnly };
+  const creation = decideCreateTopics(imageAfter(image, records), asked, context);
+  for (const { error, name } of creation.reply.topics) errors.set(name, error);
+  const created = withMarks(creation.records, ({ name, topicId }) => {
+    const { settings, source, sourceEpoch } = missing.get(name)!;
+    const leaderEpoch = sourceEpoch + LEADER_EPOCH_STEP;
+    const mark = {
+      ...newMark(source, context.wallMs ?? 0, leaderEpoch),
+      settings: { ...settings },
+    };
+    return { leaderEpoch, marks: [{ type: "topic-mirror", topicId, mark }] };
+  });
+  return {
+    records: validateOnly ? [] : [...records, ...created],
+    reply: { errors: topics.map(({ name }) => errors.get(name) ?? null) },
+  };
+}
+
+function newTopic({
+  name,
+  overrides,
+  partitionsCount,
+  replicationFactor,
+  settings,
+}: FollowedTopic): NewTopic {
+  return {
+    name,
+    partitionsCount,
+    replicationFactor,
+    configs: { ...settings, ...overrides },
+    assignment: [],
+  };
+}
+
+/** Refused settings are the reply. A running mirror still gets its partitions and epochs, to go on copying. */
+function updateMirror(
+  image: MetadataImage,
+  topic: TopicImage,
+  wanted: FollowedTopic,
+  context: DecideContext,
+): Decision<ItemError | null> {
+  const { partitionsCount, sourceEpoch } = wanted;
+  const found = followedMark(topic, wanted);
+  const old = found.source === null ? attachedMark(image, topic, wanted, context) : found;
+  const { records: configs, reply: error } = copySettings(image, wanted, old.settings, context);
+  if (error !== null && found.state !== "mirroring") return { records: [], reply: error };
+  const isClose = old.ownEpoch < sourceEpoch + LEADER_EPOCH_STEP / 2;
+  const ownEpoch = isClose ? sourceEpoch + LEADER_EPOCH_STEP : old.ownEpoch;
+  const settings = error === null ? { ...wanted.settings } : old.settings;
+  const mark: StoredMark = { ...old, state: "mirroring", stop: null, ownEpoch, settings };
+  const added =
+    partitionsCount > topic.partitions.length
+      ? addedPartitions(
+          image,
+          { ...topic, mirror: mark },
+          { partitionsCount, assignment: [] },
+          context,
+        )
+      : [];
+  const isSame =
+    found.state === "mirroring" && !isClose && changedKeys(old.settings, settings).length === 0;
+  const marks: MetadataRecord[] = isSame ? [] : [{ type: "topic-mirror", topicId: topic.id, mark }];
+  return { records: [...marks, ...configs, ...added], reply: error };
+}
+
+/** A demoted topic gets new leader epochs. Its settings count as copied, so the source's replace them. */
+function attachedMark(
+  image: MetadataImage,
+  { name, partitions }: TopicImage,
+  wanted: FollowedTopic,
+  { wallMs = 0 }: DecideContext,
+): StoredMark {
+  const ownEpoch = Math.max(...partitions.map(({ leaderEpoch }) => leaderEpoch)) + 1;
+  const own = [...(image.configs.get(configResource("topic", name)) ?? [])];
+  const settings = Object.fromEntries(own.filter(([key]) => key in wanted.settings));
+  return { ...newMark(wanted.source, wallMs, ownEpoch), wasDemoted: true, settings };
+}
+
+/** Throws unless the topic may follow this source. */
+function followedMark({ mirror, name, partitions }: TopicImage, wanted: FollowedTopic): StoredMark {
+  const exists = (problem: string): OttlaError =>
+    new OttlaError(
+      "TOPIC_ALREADY_EXISTS",
+      `topic ${name} ${problem}; delete it, or leave it out with --exclude`,
+      { field: "name" },
+    );
+  if (mirror === undefined) throw exists("exists already and is not a mirror");
+  const { source, state } = mirror;
+  if (state === "promoted")
+    throw refusal(`topic ${name} was promoted, and takes no more copied records`);
+  const { clusterId, topicId } = source ?? wanted.source;
+  if (clusterId !== wanted.source.clusterId || topicId !== wanted.source.topicId) {
+    throw exists(`mirrors the topic with the id ${topicId} of cluster ${clusterId}`);
+  }
+  if (state !== "mirroring" && (state !== wanted.state || wanted.topicId === null)) {
+    throw refusal(`topic ${name} is ${stateOf(mirror)}`);
+  }
+  if (source === null && partitions.length > wanted.partitionsCount) {
+    throw exists(
+      `has ${partitions.length} partitions, and the source has ${wanted.partitionsCount}`,
+    );
+  }
+  return mirror;
+}
+
+/** A key whose value here differs from the copied one is an operator's, and stays. */
+function copySettings(
+  image: MetadataImage,
+  { name, settings }: FollowedTopic,
+  copied: Settings,
+  context: DecideContext,
+): Decision<ItemError | null> {
+  const own = image.configs.get(configResource("topic", name));
+  const operations = changedKeys(copied, settings)
+    .filter((key) => own?.get(key) === (Object.hasOwn(copied, key) ? copied[key] : undefined))
+    .map((key): ConfigOperation => {
+      const value = settings[key] ?? null;
+      return { key, operation: value === null ? "delete" : "set", value };
+    });
+  const resources = [{ resource: "topic" as const, name, operations }];
+  const { records, reply } = decideAlterConfigs(image, { resources, validateOnly: false }, context);
+  return { records, reply: reply.resources[0]?.error ?? null };
+}
+
+function changedKeys(before: Settings, after: Settings): string[] {
+  return Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
+}
+
+/** A report may cross a deletion or a switch, so a topic in another state is no error. */
+export function decideReportMirrors(
+  image: MetadataImage,
+  { reports }: Asked<"report-mirrors">,
+  { wallMs: reportedMs = 0 }: DecideContext,
+): Decided<"report-mirrors"> {
+  requireMirrors(image);
+  checkDistinct(
+    "reports",
+    reports.map(({ topicId }) => topicId),
+  );
+  const records: MetadataRecord[] = [];
+  const byProblem = new Map<string | null, MirrorProgressRecord["topics"][number][]>();
+  for (const { endOffsets, progress, stop, topicId } of reports) {
+    const mark = mirrorOf(image, topicId);
+    if (mark?.state === "promoted" && mark.endOffsets === null && endOffsets !== undefined) {
+      const { name, partitions } = image.topics.get(topicId)!;
+      if (endOffsets.length > partitions.length) {
+        const message = `endOffsets has ${endOffsets.length} entries; topic ${name} has ${partitions.length} partitions`;
+        throw new OttlaError("INVALID_REQUEST", message, { field: "endOffsets" });
+      }
+      records.push({ type: "topic-mirror", topicId, mark: { ...mark, endOffsets } });
+    }
+    if (mark?.state !== "mirroring") continue;
+    if (stop !== undefined)
+      records.push({ type: "topic-mirror", topicId, mark: { ...mark, state: "stopped", stop } });
+    if (progress === undefined) continue;
+    // The time never falls, so one in the future would hide a stale mirror.
+    const caughtUpMs =
+      progress.caughtUpMs === null
+        ? mark.caughtUpMs
+        : Math.max(mark.caughtUpMs ?? 0, Math.min(progress.caughtUpMs, reportedMs));
+    const topics = byProblem.get(progress.problem) ?? [];
+    byProblem.set(progress.problem, topics);
+    topics.push([topicId, caughtUpMs, progress.lag]);
+  }
+  for (const [problem, topics] of byProblem)
+    records.push({ type: "mirror-progress", reportedMs, problem, topics });
+  return { records, reply: {} };
+}
+
+export function decideSwitchMirrors(
+  image: MetadataImage,
+  request: Asked<"switch-mirrors">,
+  { wallMs: atMs = 0 }: DecideContext,
+): Decided<"switch-mirrors"> {
+  requireMirrors(image);
+  checkDistinct("topicIds", request.topicIds);
+  const { action } = request;
+  const topicIds = request.topicIds.filter((topicId) => {
+    const topic = image.topics.get(topicId);
+    if (topic === undefined) throw deleted(topicId);
+    checkMirrorable(image, topic.name);
+    return mustSwitch(topic, action);
+  });
+  const record = {
+    type: "mirrors-switched",
+    isWritable: action !== "demote",
+    atMs,
+    topicIds,
+  } as const;
+  return { records: topicIds.length === 0 ? [] : [record], reply: {} };
+}
+
+/** False if the topic is as the action would leave it. Throws if the action cannot take it. */
+function mustSwitch(
+  { mirror, name, restoring }: TopicImage,
+  action: Asked<"switch-mirrors">["action"],
+): boolean {
+  if (restoring !== undefined) throw refusal(`topic ${name} is being restored`);
+  const isWritable = mirror === undefined || mirror.state === "promoted";
+  if (action === "failover") return !isWritable;
+  if (action === "demote") {
+    if (isWritable || mirror.state === "demoted") return isWritable;
+    throw refusal(`topic ${name} is a mirror, and is read-only already`);
+  }
+  if (mirror === undefined) throw refusal(`topic ${name} is not a mirror`);
+  if (isWritable || mirror.state === "mirroring") return !isWritable;
+  throw refusal(
+    `topic ${name} is ${stateOf(mirror)}; \`ottla mirror failover\` makes it writable as it is`,
+  );
+}
+
+function stateOf({ state, stop }: StoredMark): string {
+  return stop === null ? state : `${state} (${stop.reason})`;
+}
+
+function checkMirrorable(image: MetadataImage, name: string): void {
+  if (isInternalTopic(name, image.metadataVersion))
+    throw refusal(`topic ${name} is internal, and cannot be mirrored`);
+}
+
+function checkDistinct(field: string, names: readonly string[]): void {
+  const seen = new Set<string>();
+  for (const name of names) {
+    if (seen.has(name))
+      throw new OttlaError("INVALID_REQUEST", `${field} lists ${name} more than once`, { field });
+    seen.add(name);
+  }
+}
+
+function requireMirrors({ metadataVersion }: MetadataImage): void {
+  requireMetadataVersion(metadataVersion, MIRRORS_METADATA_VERSION, "mirroring");
+}
+
+function deleted(topicId: TopicId): OttlaError {
+  return refusal(`the topic with the id ${topicId} does not exist in this cluster`);
+}
+
+function refusal(message: string): OttlaError {
+  return new OttlaError("MIRROR_REFUSED", message);
+}

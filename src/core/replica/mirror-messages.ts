@@ -1,0 +1,29 @@
+/** What a copier and the leader of a mirrored partition exchange. */
+import type { ItemError } from "../metadata/commands.ts";
+import type { LeaderEpoch, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+
+export interface MirrorAppend {
+  readonly topic: string;
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  /** The append holds only if the log ends here. With -1, it only asks about the log. */
+  readonly baseOffset: Offset;
+  /** Any number of batches without gaps, with their offsets and leader epochs. */
+  readonly batches: Uint8Array;
+  /** Raises the log start to this offset, if the log reaches it. */
+  readonly startOffset: Offset;
+}
+
+/** Everything below `endOffset` is committed. */
+export interface MirrorLog {
+  /** False if the log did not end at `baseOffset`. Nothing was changed then. */
+  readonly isAppended: boolean;
+  readonly startOffset: Offset;
+  readonly lastStableOffset: Offset;
+  /** For a promoted topic, the end of the copied records. */
+  readonly endOffset: Offset;
+  /** That of the last batch, or -1 without one. */
+  readonly lastEpoch: LeaderEpoch;
+}
+
+export type MirrorAppended = MirrorLog | { readonly error: ItemError };

@@ -1,0 +1,68 @@
+/** Validators for the requests about mirrors. */
+import { MIRROR_LIMITS, type MirrorRequests } from "../../core/metadata/mirrors.ts";
+import { NONE } from "../../core/model/ids.ts";
+import { LIMITS } from "../../core/model/limits.ts";
+import { configs, leaderEpoch } from "./restore-shapes.ts";
+import {
+  boolean,
+  integer,
+  list,
+  nullable,
+  object,
+  oneOf,
+  optional,
+  type Shape,
+  string,
+} from "./shapes.ts";
+
+const topicId = string(64);
+const name = string(1_000);
+const reason = string(MIRROR_LIMITS.reasonCharacters);
+const cause = oneOf(
+  "topic-deleted",
+  "topic-recreated",
+  "truncated",
+  "records-deleted",
+  "compacted",
+  "unsupported-batch",
+);
+
+export const MIRROR_SHAPES: {
+  readonly [Name in keyof MirrorRequests]: Shape<MirrorRequests[Name]["request"]>;
+} = {
+  "describe-mirrors": object({}),
+  "follow-topics": object({
+    topics: list(
+      object({
+        name,
+        topicId: nullable(topicId),
+        state: nullable(oneOf("mirroring", "stopped", "promoted", "demoted")),
+        source: object({ clusterId: name, topicId }),
+        partitionsCount: integer(1),
+        sourceEpoch: leaderEpoch,
+        settings: configs,
+        replicationFactor: integer(NONE),
+        overrides: configs,
+      }),
+      LIMITS.topicsPerRequestCount,
+    ),
+    validateOnly: boolean,
+  }),
+  "report-mirrors": object({
+    reports: list(
+      object({
+        topicId,
+        progress: optional(
+          object({ caughtUpMs: nullable(integer(0)), lag: integer(0), problem: nullable(reason) }),
+        ),
+        stop: optional(object({ cause, reason })),
+        endOffsets: optional(list(integer(0), LIMITS.partitionsPerTopicCount)),
+      }),
+      LIMITS.topicsPerRequestCount,
+    ),
+  }),
+  "switch-mirrors": object({
+    action: oneOf("promote", "failover", "demote"),
+    topicIds: list(topicId, MIRROR_LIMITS.switchedTopicsCount),
+  }),
+};

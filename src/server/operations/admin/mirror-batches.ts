@@ -1,0 +1,160 @@
+/** The leader's part of mirroring: it appends batches at the offsets that they have in the source. */
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { mirrorOf, type StoredMark } from "../../../core/metadata/mirrors.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
+import { NONE, type Offset, RETIRED_PRODUCER_IDS } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
+import { splitBatches } from "../../../core/record/batch.ts";
+import type {
+  MirrorAppend,
+  MirrorAppended,
+  MirrorLog,
+} from "../../../core/replica/mirror-messages.ts";
+import type { Ports } from "../../../ports/ports.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { MetadataBarrier } from "../metadata-barrier.ts";
+import { partitionError, topicRefusal } from "../partitions.ts";
+import type { Traffic } from "../traffic.ts";
+import { checkCopiedBatches, committed, requireMinIsr } from "./copied-batches.ts";
+import { type DeletionContext, within } from "./delete-records.ts";
+
+export interface MirrorBatchesContext extends DeletionContext {
+  readonly ports: Ports;
+  readonly image: () => MetadataImage;
+  readonly barrier: Pick<MetadataBarrier, "pass">;
+  readonly traffic: Traffic;
+}
+
+/** One slow partition delays the others of its request by no more than this. */
+const ITEM_MS = 5_000;
+const POLL_MS = 25;
+
+/** Each result describes a log that is committed to its end. */
+export async function mirrorBatches(
+  context: MirrorBatchesContext,
+  appends: readonly MirrorAppend[],
+  timeoutMs: number,
+): Promise<MirrorAppended[]> {
+  const { barrier, image, ports } = context;
+  const deadlineMs = ports.clock.monotonicMs() + Math.min(timeoutMs, ITEM_MS);
+  let passed: Promise<boolean> | undefined;
+  const answer = async (one: MirrorAppend): Promise<MirrorAppended> => {
+    try {
+      // A probe or a refusal must reflect the switch that the caller has just made.
+      if (one.baseOffset === NONE || mirrorOf(image(), one.topicId)?.state !== "mirroring") {
+        passed ??= barrier.pass();
+        if (!(await passed))
+          throw new OttlaError(
+            "LEADER_NOT_AVAILABLE",
+            "the broker cannot confirm that its metadata is current",
+          );
+      }
+      return await mirrorPartition(context, one, deadlineMs);
+    } catch (thrown) {
+      return { error: partitionError(one.topic, one.partition, thrown) };
+    }
+  };
+  const answers: Promise<MirrorAppended>[] = [];
+  for (const one of appends) {
+    if (answers.length > 0 && ports.turns.isSpent) await ports.turns.next("small", appends);
+    answers.push(answer(one));
+  }
+  return await Promise.all(answers);
+}
+
+async function mirrorPartition(
+  context: MirrorBatchesContext,
+  one: MirrorAppend,
+  deadlineMs: number,
+): Promise<MirrorLog> {
+  const { image, partitions, ports } = context;
+  const { baseOffset, partition, startOffset, topic } = one;
+  let leader = partitions.require(topic, partition);
+  while (
+    !leader.hasMatchedFollowers ||
+    leader.log.queuedBytes + one.batches.length > LIMITS.appendQueueBytes
+  ) {
+    if (ports.clock.monotonicMs() >= deadlineMs) {
+      const awaited = leader.hasMatchedFollowers ? "disk" : "followers";
+      throw new OttlaError(
+        "REQUEST_TIMED_OUT",
+        `the leader of ${topic}-${partition} waits for its ${awaited}`,
+      );
+    }
+    await ports.timers.sleep(POLL_MS);
+    leader = partitions.require(topic, partition);
+  }
+  const stale = topicRefusal(one.topicId, leader);
+  if (stale !== undefined) throw new OttlaError(stale.code, stale.message);
+  const mark = mirrorOf(image(), one.topicId);
+  if (baseOffset !== NONE && mark?.state !== "mirroring") {
+    throw new OttlaError(
+      "MIRROR_REFUSED",
+      `topic ${topic} is ${mark?.state ?? "not a mirror"}, and takes no copied records`,
+    );
+  }
+  const { log, whole } = leader;
+  const isAppended = mark !== undefined && baseOffset === log.logEndOffset;
+  if (isAppended && one.batches.length > 0) append(context, leader, mark, one.batches);
+  const endOffset = mark?.state === "promoted" ? copiedEnd(leader, mark) : log.logEndOffset;
+  const lastEpoch =
+    endOffset === whole.tiered?.endOffset ? whole.tiered.lastEpoch : whole.epochAt(endOffset - 1);
+  await committed(leader, log.logEndOffset, deadlineMs);
+  if (isAppended && startOffset > whole.logStartOffset && startOffset <= endOffset) {
+    await within(ports, ITEM_MS, raiseStart(context, leader, startOffset));
+  }
+  const lastStableOffset = Math.min(endOffset, log.lastStableOffset(leader.highWatermark));
+  return { isAppended, startOffset: whole.logStartOffset, lastStableOffset, endOffset, lastEpoch };
+}
+
+function append(
+  { ports, traffic }: MirrorBatchesContext,
+  leader: LeaderReplica,
+  { ownEpoch }: StoredMark,
+  bytes: Uint8Array,
+): void {
+  requireMinIsr(leader);
+  const batches = splitBatches(bytes);
+  let recordsCount = 0;
+  for (const { header } of batches) {
+    const { baseOffset, leaderEpoch, producerId } = header;
+    if (leaderEpoch >= ownEpoch) {
+      const message = `the batch for offset ${baseOffset} has leader epoch ${leaderEpoch}; the mirror takes epochs below ${ownEpoch} until FollowTopics raises that`;
+      throw new OttlaError("UNKNOWN_LEADER_EPOCH", message, { field: "batches" });
+    }
+    if (producerId >= 0 && producerId < RETIRED_PRODUCER_IDS) {
+      const message = `the batch for offset ${baseOffset} has producer id ${producerId}; expected -1, or at least ${RETIRED_PRODUCER_IDS}`;
+      throw new OttlaError("INVALID_RECORD", message, { field: "batches" });
+    }
+    recordsCount += header.recordsCount;
+  }
+  checkCopiedBatches(ports, leader, batches);
+  leader.appendPlaced(batches);
+  const counted = traffic.of(leader.name.topic);
+  counted.messagesIn += recordsCount;
+  counted.bytesIn += bytes.length;
+}
+
+/** The mark keeps the ends once they are reported, because retention deletes the epochs that show them. */
+function copiedEnd(
+  { log, name, whole }: LeaderReplica,
+  { endOffsets, ownEpoch }: StoredMark,
+): Offset {
+  if (endOffsets !== null) return endOffsets[name.partition] ?? 0;
+  if (whole.knowsEpoch(ownEpoch - 1))
+    return whole.epochEnd(ownEpoch - 1, log.logEndOffset).endOffset;
+  throw new OttlaError(
+    "OFFSET_NOT_AVAILABLE",
+    `the epochs of ${name.topic}-${name.partition} are being read from the object store`,
+  );
+}
+
+/** The remote start rises first: records that are only gone locally would be read from the store. */
+async function raiseStart(
+  { uploader }: MirrorBatchesContext,
+  leader: LeaderReplica,
+  offset: Offset,
+): Promise<void> {
+  await uploader?.deleteBefore(leader, offset);
+  if (!leader.closed) await leader.raiseLogStart(offset);
+}

@@ -14,6 +14,7 @@ import { registerConfig } from "./config/config.ts";
 import { registerDev } from "./dev/dev.ts";
 import { registerGroup } from "./group/group.ts";
 import { registerQueue } from "./group/queue.ts";
+import { registerMirror } from "./mirror/mirror.ts";
 import { registerMonitor } from "./monitor/monitor.ts";
 import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
@@ -45,6 +46,7 @@ export function makeProgram(): Command {
     registerSchema,
     registerCluster,
     registerBackup,
+    registerMirror,
     registerMonitor,
     registerConfig,
     registerUser,

@@ -32,6 +32,11 @@ export interface CompanionResult {
 export interface Companion {
   /** In the singular, such as "group". */
   readonly noun: string;
+  /**
+   * What the source had at this monotonic time is stored. A log start that the source got later must
+   * wait, because a stored position may be below it.
+   */
+  readonly copiedAtMs?: number;
   /** Changes nothing. Rejects if an address or a right is wrong. */
   check(topics: readonly string[]): Promise<CompanionResult>;
   /** Called about once a second, and again after it rejects. It sets its own pace, and may do nothing. */

@@ -26,10 +26,10 @@ const TUTORIALS = ["README.md", "docs/getting-started.md", "docs/concepts.md"];
 
 /** Every page of the manual that is not listed here must open with an example that runs. */
 const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
-  "has its own test in this file": ["simulation", "streams", "streams-state"],
+  "has its own test in this file": ["simulation", "standby", "streams", "streams-state"],
   "is a reference or a checklist": [
     ...["README", "capacity", "command", "configuration", "errors", "guarantees"],
-    ...["metrics", "performance", "production", "request-limits", "runbook"],
+    ...["metrics", "mirrors", "performance", "production", "request-limits", "runbook"],
     ...["sdk-reference", "troubleshooting"],
   ],
   "needs containers": ["deployment", "kubernetes", "object-store"],
@@ -247,6 +247,26 @@ it("docs/streams.md: the tutorial is one program, and prints what the page shows
   );
   fleet.child.kill("SIGINT");
   expect(tutorial).toContain(`// ${await outputOf(fleet)}\n`);
+});
+
+it("docs/standby.md: the failover prints what the page shows", async () => {
+  const offset = await freeOffset();
+  const standby = await startDev(offset, "--brokers 1 --data .ottla/standby");
+  const [produce, copy, ...rest] = openingOf(textOf("docs/standby.md")).map((step) => ({
+    ...step,
+    source: withoutNpx(step.source).replace("127.0.0.1:10192", "$STANDBY"),
+  }));
+  const setup = `PORT=${FIRST_GRPC_PORT + offset}; STANDBY=127.0.0.1:$PORT`;
+  await follow([produce]);
+  const copier = startStep({ ...copy, source: `${setup}; exec ${copy.source} 2>&1` });
+  await untilPrinted(copier, "it follows", (lines) =>
+    lines.some((line) => /^following/.test(line)),
+  );
+  copier.child.kill("SIGINT");
+  const plan = (await outputOf(copier)).split("\n", 3).join("\n");
+  expect(comparable(copy, plan)).toEqual(comparable(copy, copy.output));
+  await follow(rest, setup);
+  standby.child.kill("SIGTERM");
 });
 
 describe("examples", () => {

@@ -1,7 +1,9 @@
 /** `ottla mirror verify`: prints the progress and the results. */
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
+import { EXIT } from "../../main/exit-codes.ts";
 import type { MirrorContext } from "../../mirror/context.ts";
+import { isSelected, requireNamed } from "../../mirror/core/options.ts";
 import { type TopicVerdict, verifyTopic } from "../../mirror/verify/verify.ts";
 import {
   type Cell,
@@ -14,11 +16,24 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
+import { withClusters } from "./connect.ts";
+import { type MirrorOptions, selectionOf } from "./options.ts";
 import { targetSide } from "./verify-target.ts";
 
 const PROGRESS_MS = 2_000;
 /** For each topic. Under load, every partition has some lag. */
 const OMISSIONS_COUNT = 5;
+
+export async function runVerify(options: MirrorOptions): Promise<void> {
+  const selection = selectionOf(options);
+  const isEqual = await withClusters(options, async (context, cluster) => {
+    const { mirrors } = await context.target.ask("describe-mirrors", {});
+    const selected = mirrors.filter(({ name, source }) => source && isSelected(selection, name));
+    requireNamed(options.topics === undefined ? [] : selection.names, selected, "mirror");
+    return await printVerification(context, cluster, selected, options);
+  });
+  if (!isEqual) process.exitCode = EXIT.RECORDS_FAILED;
+}
 
 /** Resolves true if every topic could be compared, and none differs. `rateLimit` is in bytes a second. */
 export async function printVerification(

@@ -2,12 +2,13 @@
  * The starts, renewals and outcomes that have not been sent. Where locks outlive their leader, each is
  * repeated at the partition's current leader until one answers it.
  */
+
+import { groupBy } from "../../../core/base/group-by.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type { ShareResponse } from "../../cluster/messages.ts";
 import { isUnreachable } from "../../errors.ts";
 import { type Failure, failureAfter, isLeaderLost } from "./failure.ts";
-import { groupBy } from "./group-by.ts";
 import type { AcknowledgementKind, HeldRecord, LedPartition } from "./held-record.ts";
 import { isOpen, type Locks } from "./locks.ts";
 

@@ -4,6 +4,8 @@
  * An acquired record is withheld from other members, so credit is scarce. Leaders with a backlog
  * share the credit, and answer at once. A leader without a backlog gets a watch, which locks nothing.
  */
+
+import { groupBy } from "../../../core/base/group-by.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
 import type {
@@ -14,7 +16,6 @@ import type {
 import { errorFrom, isDenied } from "../../errors.ts";
 import { BlockLimit } from "./block-limit.ts";
 import { failureAfter, isLeaderLost } from "./failure.ts";
-import { groupBy } from "./group-by.ts";
 import type { HeldRecord, LedPartition, LockTerms, QueuePartition } from "./held-record.ts";
 import { type FetchPlan, LeaderStream, type PartitionState, STALL_MS } from "./leader-stream.ts";
 import { type LockEvents, type LockOptions, Locks } from "./locks.ts";

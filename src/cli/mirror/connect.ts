@@ -1,0 +1,56 @@
+/** Connects a mirror command to its clusters. */
+import { ClusterClient } from "../../client/cluster/cluster-client.ts";
+import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
+import type { Companion, MirrorContext } from "../../mirror/context.ts";
+import type { TargetContext } from "../../mirror/requests.ts";
+import { note, UsageError } from "../output.ts";
+import { grpcMirrorTarget } from "./grpc-target.ts";
+import type { MirrorOptions } from "./options.ts";
+import { openSource } from "./source/open-source.ts";
+
+export async function withTarget<Result>(
+  options: MirrorOptions,
+  use: (context: TargetContext, cluster: ClusterClient) => Promise<Result>,
+): Promise<Result> {
+  const cluster = new ClusterClient({
+    bootstrapServers: options.bootstrapServer,
+    clientId: MIRROR_CLIENT_ID,
+    ...options.security,
+    requestTimeoutMs: options.timeoutMs,
+  });
+  try {
+    const target = grpcMirrorTarget(cluster, options.timeoutMs);
+    return await use({ ports: cluster.environment, target }, cluster);
+  } finally {
+    cluster.close();
+  }
+}
+
+export async function withClusters<Result>(
+  options: MirrorOptions,
+  use: (context: MirrorContext, cluster: ClusterClient) => Promise<Result>,
+): Promise<Result> {
+  const { source: servers = [], sourceConfig: configFile, timeoutMs } = options;
+  if (servers.length === 0 && configFile === undefined)
+    throw new UsageError("required option '--source <host:port,...>' not specified");
+  const { source, warnings } = await openSource({ servers, configFile, timeoutMs });
+  warn(warnings);
+  try {
+    return await withTarget(options, (context, cluster) => use({ source, ...context }, cluster));
+  } finally {
+    source.close();
+  }
+}
+
+export function companionsOf(
+  context: MirrorContext,
+  cluster: ClusterClient,
+  options: MirrorOptions,
+): Companion[] {
+  const companions: Companion[] = [];
+  return companions;
+}
+
+export function warn(warnings: readonly string[]): void {
+  for (const text of warnings) note(`warning: ${text}`);
+}

@@ -1,0 +1,135 @@
+/** `ottla mirror`: copies topics from another cluster with their offsets, and switches over to them. */
+import { type Command, Option } from "commander";
+import { bootstrapServers, collect, integer } from "../arguments.ts";
+import { withCluster, withOutput } from "../common.ts";
+import { byteRate } from "../reassign/options.ts";
+import { type MirrorOptions, namePattern, startOffsets } from "./options.ts";
+
+const PATTERNS = `
+A pattern is a comma-separated list of regular expressions, each of which must match a whole name.`;
+
+export function registerMirror(program: Command): void {
+  const mirror = program
+    .command("mirror")
+    .description("move in from Kafka with the same offsets, or keep a standby");
+  const command = (name: string, description: string, help: string): Command => {
+    const topics = new Option("--topics <pattern>", "the topics, such as 'orders,billing-.*'")
+      .argParser(namePattern)
+      .makeOptionMandatory(name !== "status" && name !== "verify");
+    return mirror
+      .command(name)
+      .description(description)
+      .addOption(topics)
+      .option("--exclude <pattern>", "leave these topics out", namePattern)
+      .option("--schemas", "include the schema registry's topic", false)
+      .option("--schedules", "include an Ottla cluster's scheduled records", false)
+      .addHelpText("after", `${PATTERNS}\n${help}`);
+  };
+  const action = (given: Command, load: () => Promise<(options: MirrorOptions) => Promise<void>>) =>
+    withOutput(withCluster(given)).action(async (options: MirrorOptions) =>
+      (await load())(options),
+    );
+
+  const run = command(
+    "run",
+    "copy records, settings and groups' positions until it is stopped",
+    `The command only reads the source. It keeps no state, so you can kill it and run it again.
+
+Examples:
+  $ ottla mirror run --source kafka:9092 --topics '.*' --dry-run
+  $ ottla mirror run --source kafka:9093 --source-config client.properties --topics '.*' --rate-limit 50MB`,
+  );
+  withCopying(run)
+    .option(
+      "--config <key=value>",
+      "a setting of new mirrors, instead of the source's; repeatable",
+      collect,
+    )
+    .option(
+      "--replication-factor <n>",
+      "replicas of new mirrors (default: the cluster's)",
+      integer(1, 32_767),
+    )
+    .option(
+      "--start-at <topic:partition:offset>",
+      "where a new mirror starts; repeatable",
+      startOffsets,
+    )
+    .option("--dry-run", "show sizes and differences, and change nothing", false);
+  action(run, async () => (await import("./run.ts")).runCopier);
+
+  const status = command(
+    "status",
+    "show each mirror's state and lag",
+    `The copier reports every 5 seconds. This command does not contact the source.
+
+Example:
+  $ ottla mirror status`,
+  );
+  action(status, async () => (await import("./status.ts")).runStatus);
+
+  const verify = command(
+    "verify",
+    "compare the mirrors' records with the source's",
+    `It reads both clusters in full, and exits with 5 if a topic differs or cannot be compared.
+
+Example:
+  $ ottla mirror verify --source kafka:9092 --topics orders`,
+  );
+  action(withSource(verify), async () => (await import("./verify.ts")).runVerify);
+
+  const promote = command(
+    "promote",
+    "copy the rest from a source that has stopped growing, and make the topics writable",
+    `Stop the applications first, and start them with this cluster's address afterwards.
+
+Example:
+  $ ottla mirror promote --source kafka:9092 --topics '.*'`,
+  );
+  withCopying(promote)
+    .option("--quiet-ms <n>", "how long the source must not grow", integer(0, 86_400_000), 3_000)
+    .option("--force", "promote although groups still consume on the source", false);
+  action(promote, async () => (await import("./switch.ts")).runPromote);
+
+  const failover = command(
+    "failover",
+    "make the topics writable without the source, and show what may be missing",
+    `It also undoes \`ottla mirror demote\`.
+
+Example:
+  $ ottla mirror failover --topics '.*'`,
+  );
+  action(failover, async () => (await import("./switch.ts")).runFailover);
+
+  const demote = command(
+    "demote",
+    "make topics read-only, for a planned switch to their mirrors",
+    `After the switch, \`ottla mirror run\` turns them into mirrors without a new copy.
+
+Example:
+  $ ottla mirror demote --topics '.*' --schemas --schedules`,
+  );
+  action(demote, async () => (await import("./switch.ts")).runDemote);
+}
+
+function withSource(command: Command): Command {
+  return command
+    .option("--source <host:port,...>", "Kafka addresses of the source cluster", bootstrapServers)
+    .option("--source-config <file>", "a client.properties file with the source's TLS and login")
+    .option(
+      "--rate-limit <rate>",
+      "bytes per second to read, such as 50MB (default: no limit)",
+      byteRate,
+    );
+}
+
+function withCopying(command: Command): Command {
+  return withSource(command)
+    .option("--groups <pattern>", "copy only these groups' positions (default: all)", namePattern)
+    .option("--acls", "copy ACLs too", false)
+    .option(
+      "--skip-deleted <pattern>",
+      "topics that go on if the source deletes records before they are copied, as *-repartition topics do",
+      namePattern,
+    );
+}

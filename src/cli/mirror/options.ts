@@ -1,0 +1,94 @@
+/** The options of `ottla mirror`. */
+import { InvalidArgumentError } from "commander";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
+import {
+  type CopyOptions,
+  DEFAULT_COPY_OPTIONS,
+  type Selection,
+} from "../../mirror/core/options.ts";
+import { configs } from "../arguments.ts";
+import type { ClusterOptions, OutputOptions } from "../common.ts";
+
+/** Each subcommand has some of them. */
+export interface MirrorOptions extends ClusterOptions, OutputOptions {
+  readonly topics?: Selection;
+  readonly exclude?: Selection;
+  readonly schemas: boolean;
+  readonly schedules: boolean;
+  readonly source?: readonly string[];
+  readonly sourceConfig?: string;
+  readonly rateLimit?: number;
+  readonly groups?: Selection;
+  readonly acls: boolean;
+  readonly skipDeleted?: Selection;
+  readonly config?: readonly string[];
+  readonly replicationFactor?: number;
+  readonly startAt?: ReadonlyMap<string, number>;
+  readonly dryRun: boolean;
+  readonly quietMs: number;
+  readonly force: boolean;
+}
+
+/** A repeated option adds to the earlier pattern. A plain name matches only itself, even with dots. */
+export function namePattern(text: string, earlier?: Selection): Selection {
+  // A comma inside braces or brackets belongs to the expression.
+  const parts = text
+    .split(/,(?![^{[]*[}\]])/)
+    .map((part) => part.trim())
+    .filter((part) => part !== "");
+  if (parts.length === 0)
+    throw new InvalidArgumentError("It must not be empty; '.*' matches every name.");
+  const names = new Set(parts.filter((part) => /^[\w.-]+$/.test(part)));
+  const expressions = parts
+    .filter((part) => !names.has(part))
+    .map((part) => {
+      try {
+        return new RegExp(`^(?:${new RegExp(part).source})$`);
+      } catch {
+        throw new InvalidArgumentError(
+          `"${part}" must be a regular expression; '.*' matches every name.`,
+        );
+      }
+    });
+  return {
+    names: [...(earlier?.names ?? []), ...names],
+    matches: (name) =>
+      names.has(name) ||
+      expressions.some((one) => one.test(name)) ||
+      earlier?.matches(name) === true,
+  };
+}
+
+export function startOffsets(
+  text: string,
+  earlier?: ReadonlyMap<string, number>,
+): ReadonlyMap<string, number> {
+  const [, topic, partition, offset] = /^([^:]+):(\d{1,10}):(\d{1,15})$/.exec(text) ?? [];
+  if (topic === undefined) throw new InvalidArgumentError("It must be TOPIC:PARTITION:OFFSET.");
+  return new Map(earlier).set(`${topic}:${Number(partition)}`, Number(offset));
+}
+
+/** Without `--topics`, it selects everything. */
+export function selectionOf({ exclude, schedules, schemas, topics }: MirrorOptions): Selection {
+  const names = [...(topics?.names ?? [])];
+  if (schemas || topics === undefined) names.push(SCHEMAS_TOPIC);
+  if (schedules || topics === undefined) names.push(SCHEDULED_TOPIC);
+  return {
+    names: names.filter((name) => !exclude?.matches(name)),
+    matches: (name) => (topics?.matches(name) ?? true) && !exclude?.matches(name),
+  };
+}
+
+export function copyOptionsOf(options: MirrorOptions): CopyOptions {
+  const defaults = DEFAULT_COPY_OPTIONS;
+  return {
+    ...defaults,
+    skipsDeleted: (name) => options.skipDeleted?.matches(name) || defaults.skipsDeleted(name),
+    startAt: options.startAt ?? defaults.startAt,
+    rateLimit: options.rateLimit ?? defaults.rateLimit,
+    replicationFactor: options.replicationFactor ?? defaults.replicationFactor,
+    overrides: configs(options.config ?? []),
+    ...selectionOf(options),
+  };
+}

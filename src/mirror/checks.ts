@@ -1,0 +1,126 @@
+/** What is checked before a topic becomes a mirror. Each check returns its refusals by topic name. */
+import { groupBy } from "../core/base/group-by.ts";
+import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
+import { NONE } from "../core/model/ids.ts";
+import { slices } from "../server/backup/restore/core/plan.ts";
+import type { MirrorContext } from "./context.ts";
+import { unsupportedBatch } from "./core/batches.ts";
+import type { CopyOptions } from "./core/options.ts";
+import { highestEpoch, type TopicPair } from "./core/plan.ts";
+import { failAll, mirrorLogs, partitionsOf } from "./requests.ts";
+import type { Fetched, FetchPosition, MirrorSource, SourceTopic } from "./source/source.ts";
+import type { MirrorLog } from "./target.ts";
+
+const SAMPLE_BYTES = 16 * 1024;
+const SAMPLES_COUNT = 256;
+const LOGS_MS = 10_000;
+
+/** Reads the start of each partition, which proves the right to read and shows an old format. */
+export async function checkReadable(
+  source: MirrorSource,
+  topics: readonly SourceTopic[],
+  { startAt }: CopyOptions,
+): Promise<Map<string, string>> {
+  const refusals = new Map<string, string>();
+  const byName = new Map(topics.map((topic) => [topic.name, topic]));
+  const partitions = partitionsOf(topics);
+  const starts = topics.length === 0 ? [] : await source.listOffsets(partitions, "start");
+  const positions = partitions.flatMap(({ topic, partition }, index): FetchPosition[] => {
+    const start = starts[index]!;
+    if ("error" in start) {
+      refusals.set(topic, start.error.message);
+      return [];
+    }
+    const offset = Math.max(start.offset, startAt.get(`${topic}:${partition}`) ?? 0);
+    const { topicId } = byName.get(topic)!;
+    const epochs = { leaderEpoch: NONE, lastFetchedEpoch: NONE };
+    return [{ topic, topicId, partition, offset, maxBytes: SAMPLE_BYTES, ...epochs }];
+  });
+  const byLeader = groupBy(
+    positions,
+    (one) => byName.get(one.topic)!.partitions[one.partition]!.leader,
+  );
+  byLeader.delete(NONE);
+  const limits = { maxBytes: SAMPLE_BYTES * SAMPLES_COUNT, maxWaitMs: 0 };
+  const samples = [...byLeader].map(async ([leader, own]) => {
+    for (const some of slices(own, SAMPLES_COUNT)) {
+      const { partitions: results } = await source
+        .fetch(leader, some, limits)
+        .catch((thrown) => ({ partitions: failAll(some, thrown) }));
+      for (const [index, fetched] of results.entries()) {
+        const refusal = sampleRefusal(some[index]!, fetched, startAt);
+        if (refusal !== undefined) refusals.set(some[index]!.topic, refusal);
+      }
+    }
+  });
+  await Promise.all(samples);
+  return refusals;
+}
+
+function sampleRefusal(
+  asked: FetchPosition,
+  fetched: Fetched,
+  startAt: CopyOptions["startAt"],
+): string | undefined {
+  if ("records" in fetched) return unsupportedBatch(fetched.records, asked);
+  if ("diverging" in fetched) return undefined;
+  const { code, message } = fetched.error;
+  if (code !== "OFFSET_OUT_OF_RANGE")
+    return code.endsWith("AUTHORIZATION_FAILED") ? message : undefined;
+  const key = `${asked.topic}:${asked.partition}`;
+  return startAt.get(key) === asked.offset
+    ? `--start-at ${key}:${asked.offset} is beyond the end of the source's partition`
+    : undefined;
+}
+
+/**
+ * A demoted topic can mirror the source only if the source is its promoted mirror, and had all its
+ * records. The epoch of each partition's last batch then ends at the same offset in both logs.
+ */
+export async function checkContinued(
+  context: MirrorContext,
+  pairs: readonly TopicPair[],
+): Promise<Map<string, string>> {
+  const refusals = new Map<string, string>();
+  const logs = await mirrorLogs(
+    context,
+    pairs.map(({ mirror }) => mirror!),
+    LOGS_MS,
+  );
+  for (const { name, source } of pairs) {
+    const refusal = await continuationRefusal(context.source, source!, logs.get(name));
+    if (refusal !== undefined) refusals.set(name, refusal);
+  }
+  return refusals;
+}
+
+async function continuationRefusal(
+  source: MirrorSource,
+  topic: SourceTopic,
+  logs: readonly MirrorLog[] | undefined,
+): Promise<string | undefined> {
+  if (logs === undefined) return "one of its partitions has no working leader here";
+  if (logs.some(({ endOffset, lastStableOffset }) => lastStableOffset < endOffset))
+    return "it still has an open transaction here";
+  const unrelated =
+    "the source's topic is not a promoted mirror of it; delete it here for a new copy";
+  const mostEpoch = highestEpoch(topic) - LEADER_EPOCH_STEP / 2;
+  if (logs.length > topic.partitions.length || logs.some(({ lastEpoch }) => lastEpoch > mostEpoch))
+    return unrelated;
+  const asked = logs.flatMap(({ lastEpoch: epoch, startOffset, endOffset }, partition) =>
+    startOffset === endOffset || epoch === NONE
+      ? []
+      : [{ topic: topic.name, partition, epoch, endOffset }],
+  );
+  const lost: string[] = [];
+  for (const [index, end] of (await source.epochEnds(asked)).entries()) {
+    const { endOffset, partition } = asked[index]!;
+    if ("error" in end) return end.error.message;
+    if (end.endOffset > endOffset)
+      return `the source's partition ${partition} does not continue at offset ${endOffset}; delete the topic here for a new copy`;
+    if (end.endOffset < endOffset)
+      lost.push(`${Math.max(0, end.endOffset)} to ${endOffset - 1} of partition ${partition}`);
+  }
+  if (lost.length === 0) return undefined;
+  return `the source never got offsets ${lost.join(", ")}; save them with \`ottla consume\`, and delete the topic here for a new copy`;
+}

@@ -1,0 +1,75 @@
+/** Which topics a mirror command works on, and how the copier treats them. */
+import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import type { Offset } from "../../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
+
+/** No pattern selects these. Each has its own option. */
+export const SHARED_TOPICS: ReadonlyMap<string, string> = new Map([
+  [SCHEMAS_TOPIC, "--schemas"],
+  [SCHEDULED_TOPIC, "--schedules"],
+]);
+
+/** Stream processors delete these topics' records as soon as they have processed them. */
+const REPARTITION_TOPICS =
+  /-(?:repartition|subscription-(?:registration|response)(?:-\d+)?-topic)$/i;
+
+export interface Selection {
+  readonly matches: (topic: string) => boolean;
+  /** Topics that were given by name. The source hides a topic from a list without saying why. */
+  readonly names: readonly string[];
+}
+
+export interface CopyOptions extends Selection {
+  readonly skipsDeleted: (topic: string) => boolean;
+  /** By `topic:partition`. It applies to a partition that has nothing yet. */
+  readonly startAt: ReadonlyMap<string, Offset>;
+  /** Bytes per second. */
+  readonly rateLimit: number;
+  readonly replicationFactor: number;
+  readonly overrides: Readonly<Record<string, string>>;
+  /** The mirror has the groups' positions of this time. Records that were deleted later stay for them. */
+  readonly positionsAtMs: () => number;
+}
+
+export const DEFAULT_COPY_OPTIONS: Omit<CopyOptions, "matches"> = {
+  names: [],
+  skipsDeleted: (topic) => REPARTITION_TOPICS.test(topic),
+  startAt: new Map(),
+  rateLimit: Infinity,
+  replicationFactor: -1,
+  overrides: {},
+  positionsAtMs: () => Infinity,
+};
+
+export function isSelected({ matches, names }: Selection, topic: string): boolean {
+  return SHARED_TOPICS.has(topic) ? names.includes(topic) : matches(topic);
+}
+
+/** Refuses an empty selection, and a name with a typing error. */
+export function requireNamed(
+  names: readonly string[],
+  selected: readonly { readonly name: string }[],
+  noun: "mirror" | "topic",
+): void {
+  const found = new Set(selected.map(({ name }) => name));
+  const missing = names.filter((name) => !found.has(name) && !SHARED_TOPICS.has(name));
+  if (found.size > 0 && missing.length === 0) return;
+  const which = missing.length > 0 ? `named ${missing.join(", ")}` : "that --topics matches";
+  throw new OttlaError("MIRROR_REFUSED", `this cluster has no ${noun} ${which}`);
+}
+
+/** Schemas and schedules serve all topics, so they are switched together with the last of them. */
+export function selectedForSwitch(
+  selection: Selection,
+  mirrors: readonly DescribedMirror[],
+): DescribedMirror[] {
+  const selected = mirrors.filter(({ name }) => isSelected(selection, name));
+  requireNamed(selection.names, selected, "mirror");
+  const left = mirrors.filter(
+    ({ name, state }) => state !== "promoted" && !isSelected(selection, name),
+  );
+  const isLast = left.every(({ name }) => SHARED_TOPICS.has(name));
+  return isLast ? [...selected, ...left] : selected;
+}

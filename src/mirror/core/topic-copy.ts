@@ -1,0 +1,96 @@
+/** The copy of one topic: its partitions, and the rules that follow from its settings and its mark. */
+import type { DescribedMirror, MirrorStop } from "../../core/metadata/mirrors.ts";
+import type { Offset, TopicId } from "../../core/model/ids.ts";
+import type { Checksum } from "../../core/tier/document.ts";
+import { RETENTION_KEYS } from "../../server/backup/restore/core/topic-settings.ts";
+import type { CopiedTopic } from "../context.ts";
+import type { SourceSettings, SourceTopic } from "../source/source.ts";
+import type { CopyOptions } from "./options.ts";
+import { type CopyRules, PartitionCopy } from "./partition-copy.ts";
+import { copiedSettings, deleteRetentionOf, isOfOttla } from "./settings.ts";
+
+export class TopicCopy implements CopiedTopic, CopyRules {
+  readonly name: string;
+  readonly sourceId: TopicId;
+  readonly topicId: TopicId;
+  readonly skipsDeleted: boolean;
+  readonly partitions: PartitionCopy[] = [];
+  followsStart = true;
+  deleteRetentionMs = Infinity;
+  safeSinceMs = -Infinity;
+  mayEndInGap = false;
+  readonly #options: CopyOptions;
+  readonly #crc32c: Checksum;
+
+  constructor(mirror: DescribedMirror, options: CopyOptions, crc32c: Checksum) {
+    this.name = mirror.name;
+    this.sourceId = mirror.source!.topicId;
+    this.topicId = mirror.topicId;
+    this.skipsDeleted = options.skipsDeleted(mirror.name);
+    this.deleteRetentionMs = deleteRetentionOf(mirror.settings);
+    this.#options = options;
+    this.#crc32c = crc32c;
+  }
+
+  get endOffsets(): readonly Offset[] {
+    return this.partitions.map(({ endOffset }) => endOffset);
+  }
+
+  get caughtUpAtMs(): number {
+    return this.partitions.reduce((least, one) => Math.min(least, one.caughtUpAtMs), Infinity);
+  }
+
+  get lag(): number {
+    return this.partitions.reduce((sum, { lag }) => sum + lag, 0);
+  }
+
+  get stop(): MirrorStop | undefined {
+    return this.partitions.find(({ stop }) => stop !== undefined)?.stop;
+  }
+
+  positionsAtMs(): number {
+    return this.#options.positionsAtMs();
+  }
+
+  problem(nowMs: number): string | undefined {
+    return this.partitions.map((one) => one.problem(nowMs)).find((text) => text !== undefined);
+  }
+
+  /** `clockOffsetMs` is the controller's clock minus the copier's. */
+  setMark(mirror: DescribedMirror, clockOffsetMs: number): void {
+    // The source of a demoted topic may have taken writes long before the demotion.
+    const sinceMs = mirror.caughtUpMs ?? (mirror.wasDemoted ? -Infinity : mirror.sinceMs);
+    this.safeSinceMs = sinceMs - clockOffsetMs;
+    const hasOwnRetention = mirror.overridden.some((key) => RETENTION_KEYS.includes(key));
+    this.followsStart = this.skipsDeleted || !hasOwnRetention;
+    this.#grow(mirror.partitionsCount);
+  }
+
+  /** A longer retention of tombstones says nothing about those that were written before the change. */
+  setSettings(settings: SourceSettings, isCaughtUp: boolean): void {
+    const retentionMs = deleteRetentionOf(copiedSettings(settings).settings);
+    this.deleteRetentionMs = isCaughtUp
+      ? retentionMs
+      : Math.min(retentionMs, this.deleteRetentionMs);
+    this.mayEndInGap = retentionMs < Infinity && !isOfOttla(settings);
+  }
+
+  /** A partition that the target could not add keeps the topic from counting as caught up. */
+  setLeaders({ topicId, partitions }: SourceTopic): void {
+    if (topicId !== this.sourceId) return;
+    this.#grow(partitions.length);
+    for (const [index, { leader, leaderEpoch }] of partitions.entries())
+      Object.assign(this.partitions[index]!, { leader, leaderEpoch });
+  }
+
+  close(): void {
+    for (const copy of this.partitions) copy.close();
+  }
+
+  #grow(partitionsCount: number): void {
+    for (let index = this.partitions.length; index < partitionsCount; index++) {
+      const startAt = this.#options.startAt.get(`${this.name}:${index}`) ?? 0;
+      this.partitions.push(new PartitionCopy(this, index, startAt, this.#crc32c));
+    }
+  }
+}

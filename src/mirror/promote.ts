@@ -1,0 +1,188 @@
+/** `ottla mirror promote`: makes mirrors writable once they have everything that their source has. */
+import type { DescribedMirror } from "../core/metadata/mirrors.ts";
+import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import type { Offset } from "../core/model/ids.ts";
+import type { Companion, MirrorContext } from "./context.ts";
+import { Copier } from "./copier.ts";
+import { type CopyOptions, selectedForSwitch } from "./core/options.ts";
+import { explainStop } from "./core/plan.ts";
+import { recordEnds } from "./failover.ts";
+import { sourceOffsets } from "./requests.ts";
+import type { MirrorSource, SourceTopic } from "./source/source.ts";
+import { faultsOf, type PlannedTopic, survey } from "./survey.ts";
+
+const POLL_MS = 250;
+const GROWTH_CHECK_MS = 2_000;
+const LISTED_COUNT = 20;
+
+export interface PromoteOptions extends CopyOptions {
+  readonly companions: readonly Companion[];
+  /** The source must not grow for this long. */
+  readonly quietMs: number;
+  /** How long the drain may make no progress. */
+  readonly timeoutMs: number;
+  /** Turns the companions' obstacles into warnings. */
+  readonly force: boolean;
+  readonly onDraining: (lag: number) => void;
+}
+
+export interface Promotion {
+  readonly mirrors: readonly DescribedMirror[];
+  readonly counts: ReadonlyMap<string, number>;
+  readonly warnings: readonly string[];
+  /** One sentence for each partition that has grown on the source since it was promoted. */
+  readonly leftBehind: readonly string[];
+}
+
+type Ends = ReadonlyMap<string, readonly Offset[]>;
+
+export async function promote(context: MirrorContext, given: PromoteOptions): Promise<Promotion> {
+  const { source, target } = context;
+  const here = await target.ask("describe-mirrors", {});
+  const selected = selectedForSwitch(given, here.mirrors);
+  const options = { ...given, names: [...given.names, ...selected.map(({ name }) => name)] };
+  const { topics } = await survey(context, options, here);
+  refuseFor([...faultsOf(topics), ...topics.flatMap(notMirrored)]);
+  const open = topics.filter(({ step }) => step.action === "continue" || step.action === "resume");
+  const result = open.length > 0 ? await drainAndSwitch(context, options, open) : undefined;
+  const warnings = [...(result?.warnings ?? [])];
+  const mirrors = await recordEnds(context, selected, options.timeoutMs);
+  const ends = new Map(
+    mirrors.flatMap(({ endOffsets, name }) => (endOffsets ? [[name, endOffsets]] : [])),
+  );
+  for (const [name, drained] of result?.ends ?? []) if (!ends.has(name)) ends.set(name, drained);
+  const sources = topics.flatMap(({ mirror, name, source: topic }) =>
+    topic !== undefined && ends.has(name) && topic.topicId === mirror?.source?.topicId
+      ? [topic]
+      : [],
+  );
+  const leftBehind = await growth(source, sources, ends).catch((thrown) => {
+    warnings.push(
+      `the source was not checked again after the promotion: ${toOttlaError(thrown).message}`,
+    );
+    return [];
+  });
+  return { mirrors, counts: result?.counts ?? new Map(), warnings, leftBehind };
+}
+
+function notMirrored({ name, step, mirror }: PlannedTopic): string[] {
+  if (step.action !== "create" && step.action !== "attach") return [];
+  const what = mirror === undefined ? "has no mirror here" : "is demoted here";
+  return [
+    `topic ${name}: it ${what}; mirror it with \`ottla mirror run\`, or leave it out with --exclude`,
+  ];
+}
+
+async function drainAndSwitch(
+  context: MirrorContext,
+  options: PromoteOptions,
+  topics: readonly PlannedTopic[],
+): Promise<Pick<Promotion, "counts" | "warnings"> & { readonly ends: Ends }> {
+  const { source, target } = context;
+  const names = topics.map(({ name }) => name);
+  const sources = topics.map((topic) => topic.source!);
+  const obstacles = async (): Promise<string[]> =>
+    (await Promise.all(options.companions.map((one) => one.obstacles?.(names) ?? []))).flat();
+  const ends = await sourceOffsets(source, sources, "end");
+  const stable = await sourceOffsets(source, sources, "stable");
+  const transactions = differences(stable, ends).map(
+    ({ from, name, partition }) =>
+      `topic ${name}: partition ${partition} has an open transaction at offset ${from} on the source; stop its producer, and wait until it ends`,
+  );
+  const stillGrowing = async (now: readonly SourceTopic[] = sources) =>
+    (await growth(source, now, ends)).map((text) => `${text}; stop its producers first`);
+  refuseFor([
+    ...(await stillGrowing()),
+    ...transactions,
+    ...(options.force ? [] : await obstacles()),
+  ]);
+  const wanted = new Set(names);
+  const copier = new Copier(context, { ...options, names, matches: (name) => wanted.has(name) });
+  try {
+    refuseFor(faultsOf((await copier.update()).topics));
+    await drain(context, options, copier, { ends, stillGrowing });
+    const { topics: latest } = await copier.update();
+    refuseFor(faultsOf(latest));
+    const counts = new Map<string, number>();
+    const warnings: string[] = [];
+    for (const companion of options.companions) {
+      const result = await companion.finish(copier.topics);
+      counts.set(companion.noun, result.count);
+      warnings.push(...result.warnings);
+    }
+    if (options.force) warnings.push(...(await obstacles()));
+    else refuseFor(await obstacles());
+    await copier.report();
+    refuseFor(await stillGrowing(latest.flatMap((topic) => topic.source ?? [])));
+    const topicIds = topics.map(({ mirror }) => mirror!.topicId);
+    await target.ask("switch-mirrors", { action: "promote", topicIds });
+    return { counts, warnings, ends };
+  } finally {
+    copier.close();
+  }
+}
+
+async function drain(
+  { ports: { clock, timers } }: MirrorContext,
+  { onDraining, quietMs, timeoutMs }: PromoteOptions,
+  copier: Copier,
+  { ends, stillGrowing }: { readonly ends: Ends; readonly stillGrowing: () => Promise<string[]> },
+): Promise<void> {
+  const startMs = clock.monotonicMs();
+  let checkedMs = startMs;
+  let progress = { lag: -1, atMs: startMs };
+  for (;;) {
+    await timers.sleep(POLL_MS);
+    const { topics } = copier;
+    const stops = topics.flatMap(({ name, stop }) =>
+      stop ? [`topic ${name}: ${explainStop(stop)}`] : [],
+    );
+    if (stops.length > 0) await copier.report();
+    refuseFor(stops);
+    // Only a fetch at the mirror's end shows that the source has not diverged from it.
+    const behind = topics.filter(
+      ({ caughtUpAtMs, endOffsets, name }) =>
+        caughtUpAtMs === -Infinity ||
+        endOffsets.some((end, at) => end !== (ends.get(name)![at] ?? 0)),
+    );
+    const nowMs = clock.monotonicMs();
+    if (behind.length === 0 && nowMs - startMs >= quietMs) return;
+    const lag = behind.reduce((sum, topic) => sum + topic.lag, 0);
+    if (lag !== progress.lag) progress = { lag, atMs: nowMs };
+    if (nowMs - checkedMs >= GROWTH_CHECK_MS) {
+      checkedMs = nowMs;
+      refuseFor(await stillGrowing());
+      if (lag > 0) onDraining(lag);
+    }
+    if (nowMs - progress.atMs > timeoutMs) {
+      const stalled = `the copy made no progress for ${timeoutMs} ms`;
+      refuseFor(behind.map((topic) => `topic ${topic.name}: ${topic.problem(nowMs) ?? stalled}`));
+    }
+  }
+}
+
+async function growth(
+  source: MirrorSource,
+  topics: readonly SourceTopic[],
+  ends: Ends,
+): Promise<string[]> {
+  return differences(ends, await sourceOffsets(source, topics, "end")).map(
+    ({ from, name, partition, to }) =>
+      `topic ${name}: partition ${partition} grew from offset ${from} to ${to} on the source`,
+  );
+}
+
+function differences(lower: Ends, upper: Ends) {
+  return [...upper].flatMap(([name, offsets]) =>
+    offsets
+      .map((to, partition) => ({ name, partition, from: lower.get(name)?.[partition] ?? 0, to }))
+      .filter(({ from, to }) => to > from),
+  );
+}
+
+function refuseFor(reasons: readonly string[]): void {
+  if (reasons.length === 0) return;
+  const more = reasons.length > LISTED_COUNT ? [`and ${reasons.length - LISTED_COUNT} more`] : [];
+  const lines = ["nothing was promoted:", ...reasons.slice(0, LISTED_COUNT), ...more];
+  throw new OttlaError("MIRROR_REFUSED", lines.join("\n  "));
+}

@@ -115,7 +115,7 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
       const behindCount = topics.filter(({ caughtUpAtMs }) => caughtUpAtMs === -Infinity).length;
       const lag = topics.reduce((sum, topic) => sum + topic.lag, 0);
       // The other loop reports nothing while it waits for the source.
-      const state = `${behindCount} ${lag > 0 && behindCount > 0} ${topics.filter(({ stop }) => stop).length}`;
+      const state = `${topics.length} ${behindCount} ${lag > 0 && behindCount > 0} ${topics.filter(({ stop }) => stop).length}`;
       const nowMs = clock.monotonicMs();
       if (state !== earlierState || nowMs - reportedAtMs > UPDATE_MS + COMPANION_MS) await report();
       earlierState = state;

@@ -34,6 +34,8 @@ export interface CopyRules {
   readonly sourceId: TopicId;
   readonly topicId: TopicId;
   readonly skipsDeleted: boolean;
+  /** False during the first copy, which begins wherever the source starts. */
+  readonly wasCaughtUp: boolean;
   readonly followsStart: boolean;
   readonly positionsAtMs: () => number;
   /** How long the source keeps tombstones and markers. Infinity without compaction. */
@@ -179,12 +181,13 @@ export class PartitionCopy {
     const from = this.#continuedBy(asked);
     if (from === undefined) return;
     if (sourceStart > asked.offset) {
-      if (from.offset > 0 && !this.rules.skipsDeleted) {
+      const isLoss = from.offset > 0 || this.rules.wasCaughtUp;
+      if (isLoss && !this.rules.skipsDeleted) {
         const reason = `the source deleted offsets ${from.offset} to ${sourceStart - 1} of partition ${this.partition} before they were copied`;
         this.#suspect("records-deleted", reason, nowMs);
         return;
       }
-      if (from.offset > 0) this.skippedCount += sourceStart - asked.offset;
+      if (isLoss) this.skippedCount += sourceStart - asked.offset;
       this.#floor = sourceStart;
     } else if (
       asked.lastFetchedEpoch !== NONE &&

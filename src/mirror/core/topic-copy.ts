@@ -15,6 +15,7 @@ export class TopicCopy implements CopiedTopic, CopyRules {
   readonly topicId: TopicId;
   readonly skipsDeleted: boolean;
   readonly partitions: PartitionCopy[] = [];
+  wasCaughtUp = false;
   followsStart = true;
   deleteRetentionMs = Infinity;
   safeSinceMs = -Infinity;
@@ -61,6 +62,7 @@ export class TopicCopy implements CopiedTopic, CopyRules {
     // The source of a demoted topic may have taken writes long before the demotion.
     const sinceMs = mirror.caughtUpMs ?? (mirror.wasDemoted ? -Infinity : mirror.sinceMs);
     this.safeSinceMs = sinceMs - clockOffsetMs;
+    this.wasCaughtUp = mirror.caughtUpMs !== null;
     const hasOwnRetention = mirror.overridden.some((key) => RETENTION_KEYS.includes(key));
     this.followsStart = this.skipsDeleted || !hasOwnRetention;
     this.#grow(mirror.partitionsCount);

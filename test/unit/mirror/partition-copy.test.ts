@@ -159,6 +159,13 @@ describe("the copy of a partition", () => {
     expect([copy.stop?.cause, log.startOffset]).toEqual([cause, 0]);
   });
 
+  it("stops if the source deleted the first records of a partition that was empty", () => {
+    const { copy, misplace } = copyAt(0, { wasCaughtUp: true });
+    misplace(9);
+    misplace(9);
+    expect(copy.stop?.reason).toContain("deleted offsets 0 to 8");
+  });
+
   it("goes on if another copier has copied the deleted records", () => {
     const { copy, log, misplace } = copyAt(5);
     log.endOffset = 12;

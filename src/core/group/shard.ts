@@ -44,6 +44,7 @@ import { commitRefusal, fetchRefusal, offsetOwner } from "./consumer/offsets.ts"
 import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
+import { type PlacedPosition, refusedVerdicts } from "./mirrored.ts";
 import { fetchOffsets } from "./offsets/fetch.ts";
 import {
   OffsetManager,
@@ -360,6 +361,27 @@ export class GroupShard implements StateMachine {
       }
     }
     this.#answer(sequence, "commit", token, { error: undefined, partitions });
+    this.#groups.removeIfUnused(group);
+  }
+
+  /** Members are no obstacle, because they may read other topics. The answer is `Verdicts`. */
+  copyPositions(
+    token: Token,
+    groupId: string,
+    positions: readonly PlacedPosition[],
+    now: Now,
+  ): void {
+    this.proposals.nowMs = now.monotonicMs;
+    const group = this.#groups.get(groupId) ?? this.#groups.create(groupId);
+    const error = group.state === "Dead" ? deadGroup(groupId) : this.#offsetsRefusal(groupId);
+    const result =
+      error && positions.length > 0 ? refusedVerdicts(error) : this.#offsets.copy(group, positions);
+    this.proposals.answerAfter(this.proposals.lastSequence, {
+      token,
+      call: "kind",
+      result,
+      refuse: refusedVerdicts,
+    });
     this.#groups.removeIfUnused(group);
   }
 

@@ -40,6 +40,9 @@ export const QUEUE_REASONS = {
     "If the handlers hang, restart the workers and set maxProcessingMs. Otherwise add workers.",
   ),
   "not-fetching": stops("Check that the workers run, are not paused, and can reach the leader."),
+  "topic-read-only": warns(
+    "To run its jobs in this cluster, use ottla mirror promote or failover.",
+  ),
   "job-held-long": warns("If its handler hangs, restart that worker and set maxProcessingMs."),
   "jobs-isolated": warns("Find out why the workers died. More workers finish these jobs sooner."),
   "dead-letter-topic-missing": warns("Create the topic, or name another."),

@@ -33,6 +33,8 @@ export interface PartitionFacts {
   readonly partition: number;
   readonly config: Pick<TopicConfig, "cleanupPolicy" | "retentionMs" | "retentionBytes">;
   readonly hasWorkers: boolean;
+  /** The topic is a mirror, or is demoted. */
+  readonly isReadOnly?: boolean;
   readonly replicas: "enough" | "too-few" | "no-leader";
   /** Null if the leader did not answer. Undefined if the group has not read the partition. */
   readonly report: PartitionReport | null | undefined;
@@ -60,10 +62,20 @@ interface Pace {
 
 /** Returns at most one problem for each reason and topic, those that stop the queue first. */
 export function diagnose(facts: QueueFacts): QueueProblem[] {
-  const problems = [...ofQueue(facts), ...ofLosses(facts)];
+  const readOnly = facts.partitions.filter(({ isReadOnly }) => isReadOnly);
+  // A standby's queue is meant to wait, even if its settings say that it is paused.
+  const isStandby = readOnly.length > 0 && readOnly.length === facts.partitions.length;
+  const problems = [...ofQueue(facts), ...ofLosses(facts)].filter(
+    ({ stuck }) => !(isStandby && stuck),
+  );
+  for (const topic of new Set(readOnly.map(({ topic }) => topic))) {
+    const message = `Topic ${topic} is mirrored or demoted, so its jobs are not delivered here.`;
+    problems.push(queueProblem("topic-read-only", message, topic));
+  }
   const pace = paceOf(facts);
   const found = new Map<string, { readonly first: QueueProblem; moreCount: number }>();
   for (const partition of facts.partitions) {
+    if (partition.isReadOnly) continue;
     for (const [reason, message] of ofPartition(partition, facts, pace)) {
       const key = `${reason} ${partition.topic}`;
       const known = found.get(key);

@@ -1,4 +1,5 @@
 /** Decides how much longer than usual a log keeps records, because a queue has not finished them. */
+import type { MirrorMark } from "../metadata/mirrors.ts";
 import type { Offset, TopicId, TopicPartition } from "../model/ids.ts";
 import type { TopicStarts } from "./messages.ts";
 
@@ -9,6 +10,15 @@ export const NO_HOLD: JobHold = () => 0;
 
 /** Until its coordinator has answered, a group may need any topic. That must not stop retention for good. */
 export const UNANSWERED_MS = 600_000;
+
+/** A copier brings the queues' positions and settings at most this long after it begins a topic. */
+const QUEUES_COPIED_MS = 120_000;
+
+/** A new mirror may have jobs that the source holds past retention, for a queue that is not copied yet. */
+export function awaitsQueues(mark: MirrorMark | undefined): boolean {
+  if (mark?.state !== "mirroring") return false;
+  return mark.caughtUpMs === null || mark.caughtUpMs - mark.sinceMs < QUEUES_COPIED_MS;
+}
 
 interface HoldingGroup {
   readonly holdMs: number;

@@ -1,4 +1,5 @@
 /** A queue's partitions as its coordinator knows them: those with state, and those that workers want. */
+
 import type { ShareGroupConfig } from "../config/group-config.ts";
 import type { TopicConfig } from "../config/topic-config.ts";
 import type { DescribedShareOffset } from "../group/share/calls.ts";
@@ -7,6 +8,7 @@ import { longestDelayOf } from "../group/share/longest-delay.ts";
 import type { ShareStateValue } from "../group/share/records.ts";
 import { describeState } from "../group/share/states.ts";
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
+import { isReadOnly } from "../metadata/mirrors.ts";
 import { NONE } from "../model/ids.ts";
 import type { PartitionFacts } from "./diagnose.ts";
 import type { InspectedPartition, TopicStarts } from "./messages.ts";
@@ -41,6 +43,7 @@ export function partitionsOf(
         config,
         stored,
         isStarted: states !== undefined && stored?.state.startOffset !== NONE,
+        isReadOnly: isReadOnly(image, topicId),
         hasWorkers: subscription.has(topic),
         replicas: leader === NONE ? "no-leader" : isShort ? "too-few" : "enough",
       };

@@ -3,6 +3,7 @@
  * result with many items, each item has its own error.
  */
 
+import type { MirroredGroup, MirroredGroupResult } from "../../core/group/mirrored.ts";
 import type {
   ControllerRequests,
   ItemError,
@@ -100,6 +101,10 @@ export interface BrokerApi {
   ): Promise<readonly DeleteRecordsResult[]>;
   /** Appends to a partition that is being restored. */
   restoreBatches(request: RestoreBatches, timeoutMs: number): Promise<RestoredBatches>;
+  mirrorGroups(
+    groups: readonly MirroredGroup[],
+    timeoutMs: number,
+  ): Promise<readonly MirroredGroupResult[]>;
   /** Appends to mirrors. The results keep the order. */
   mirrorBatches(
     appends: readonly MirrorAppend[],

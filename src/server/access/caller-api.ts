@@ -414,6 +414,10 @@ export class CallerApi implements Operations {
     return this.#broker.alterShareGroupOffsets(...args);
   }
 
+  mirrorGroups(...args: Args<"mirrorGroups">): Result<"mirrorGroups"> {
+    return this.#broker.mirrorGroups(...args);
+  }
+
   deleteShareGroupOffsets(
     ...args: Args<"deleteShareGroupOffsets">
   ): Result<"deleteShareGroupOffsets"> {

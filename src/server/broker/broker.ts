@@ -4,6 +4,7 @@ import { utf8 } from "../../core/base/bytes.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { groupsConfig } from "../../core/config/groups-config.ts";
 import { transactionsConfig } from "../../core/config/transactions-config.ts";
+import type { MirroredGroup, MirroredGroupResult } from "../../core/group/mirrored.ts";
 import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type {
   ControllerRequests,
@@ -39,6 +40,7 @@ import type { GroupApi } from "../coordinator/groups/group-api.ts";
 import { GroupCoordinator } from "../coordinator/groups/group-coordinator.ts";
 import { GroupMetrics } from "../coordinator/groups/group-metrics.ts";
 import { LogEnds } from "../coordinator/groups/log-ends.ts";
+import { type MirrorGroupOptions, mirrorGroup } from "../coordinator/groups/mirror-group.ts";
 import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
 import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
@@ -662,6 +664,19 @@ export class Broker implements ListenerApi, BrokerAccess {
     ...call: Parameters<ShareGroupApi["deleteShareGroupOffsets"]>
   ): ReturnType<ShareGroupApi["deleteShareGroupOffsets"]> {
     return this.#shareGroups.coordinator.deleteShareGroupOffsets(...call);
+  }
+
+  mirrorGroups(
+    groups: readonly MirroredGroup[],
+    timeoutMs: number,
+  ): Promise<readonly MirroredGroupResult[]> {
+    const options: MirrorGroupOptions = {
+      groups: this.#groups,
+      image: () => this.#lifecycle.loader.image,
+      wallMs: () => this.#ports.clock.wallMs(),
+      alterConfigs: (request) => this.controller("alter-configs", request, timeoutMs),
+    };
+    return Promise.all(groups.map((group) => mirrorGroup(options, group)));
   }
 
   findTransactionCoordinator(

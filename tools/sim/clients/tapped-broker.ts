@@ -90,6 +90,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     shareGroupDescribe: (groupIds) => api.shareGroupDescribe(groupIds),
     describeShareGroupOffsets: (request) => api.describeShareGroupOffsets(request),
     alterShareGroupOffsets: (request) => api.alterShareGroupOffsets(request),
+    mirrorGroups: (groups, timeoutMs) => api.mirrorGroups(groups, timeoutMs),
     deleteShareGroupOffsets: (request) => api.deleteShareGroupOffsets(request),
     brokerId: api.brokerId,
     image: () => api.image(),

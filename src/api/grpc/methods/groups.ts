@@ -1,6 +1,9 @@
 /** Administration of consumer groups: the unary methods of the Groups service. */
 
+import { EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import type { AnyGroupState, DescribedGroup, GroupError } from "../../../core/group/calls.ts";
+import { MIRRORED_GROUPS_COUNT } from "../../../core/group/mirrored.ts";
+import { decodeRanges } from "../../../core/group/share/records.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { ottla } from "../../../gen/ottla.js";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
@@ -44,6 +47,7 @@ export const GROUP_METHODS = {
     v1.DeleteShareOffsetsResponse,
     deleteShareOffsets,
   ),
+  MirrorGroups: method(v1.MirrorGroupsRequest, v1.MirrorGroupsResponse, mirrorGroups),
 } as const;
 
 const STATES: readonly AnyGroupState[] = [
@@ -208,6 +212,37 @@ async function alterShareOffsets(
   });
   throwIf(result.error);
   return partitionsMessage(result);
+}
+
+async function mirrorGroups(
+  request: ottla.v1.MirrorGroupsRequest.$Properties,
+  { broker, timeoutMs }: AdminCall,
+): Promise<ottla.v1.MirrorGroupsResponse.$Properties> {
+  const groups = checkCount("groups", request.groups, MIRRORED_GROUPS_COUNT).map((group) => ({
+    groupId: group.groupId ?? "",
+    isShare: group.isShare === true,
+    readAtMs: group.readAtMs ?? 0,
+    settings: group.hasSettings ? (group.settings ?? {}) : null,
+    positions: checkCount("positions", group.positions, LIMITS.offsetsPerRequestCount).map(
+      (one) => ({
+        topicId: one.topicId ?? "",
+        partition: one.partition ?? 0,
+        offset: one.offset ?? 0,
+        leaderEpoch: one.leaderEpoch ?? 0,
+        metadata: one.metadata ?? "",
+        ranges: decodeRanges(one.ranges ?? EMPTY_BYTES),
+        isCapped: one.isCapped === true,
+      }),
+    ),
+  }));
+  const results = await broker.mirrorGroups(groups, timeoutMs);
+  return {
+    groups: results.map((one) => ({
+      ...one,
+      error: errorMessage(one.error),
+      warnings: [...one.warnings],
+    })),
+  };
 }
 
 async function deleteShareOffsets(

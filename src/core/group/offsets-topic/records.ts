@@ -41,6 +41,8 @@ export interface OffsetValue extends WideOffset {
   readonly expireTimestampMs: number;
   /** The id of the topic that it was committed for. Undefined in records written by Kafka. */
   readonly topicId?: TopicId | undefined;
+  /** From a mirror's source. The commit time is when it was read. From `metadata.version` 11. */
+  readonly isCopied?: boolean;
 }
 
 export interface MemberValue {
@@ -79,6 +81,8 @@ const FLEXIBLE = 4;
 const DEPARTURE_KEY = 10_000;
 const COMPLETING_TAG = 10_000;
 const TOPIC_ID_TAG = 10_001;
+/** Holds the topic id of a copied offset, in place of `TOPIC_ID_TAG`. */
+const COPIED_TAG = 10_002;
 const COMPLETING = "\u0001";
 
 /** Keys and offset values are small and frequent, so they share one buffer and are copied out. */
@@ -135,7 +139,8 @@ export function encodeOffsetValue(value: OffsetValue): Uint8Array {
   else writer.string(metadata);
   writer.int64(commitTimestampMs);
   if (version === 1) writer.int64(expireTimestampMs);
-  else if (topicId !== undefined) writeOnlyTag(writer, TOPIC_ID_TAG, topicId);
+  else if (topicId !== undefined)
+    writeOnlyTag(writer, value.isCopied ? COPIED_TAG : TOPIC_ID_TAG, topicId);
   return writer.toBytes();
 }
 
@@ -158,10 +163,14 @@ export function decodeOffsetValue(bytes: Uint8Array, likelyTopicId?: TopicId): O
     const commitTimestampMs = reader.int64();
     const expireTimestampMs = version === 1 ? reader.int64() : NONE;
     let topicId: TopicId | undefined;
+    let isCopied = false;
     readTags(reader, version, (tag, end) => {
-      if (tag === TOPIC_ID_TAG) topicId = reader.rawString(end, likelyTopicId);
+      isCopied ||= tag === COPIED_TAG;
+      if (tag === TOPIC_ID_TAG || tag === COPIED_TAG)
+        topicId = reader.rawString(end, likelyTopicId);
     });
     const value = { offset, leaderEpoch, metadata, commitTimestampMs, expireTimestampMs, topicId };
+    if (isCopied) return { ...value, isCopied };
     return exactOffset === undefined ? value : { ...value, exactOffset };
   });
 }

@@ -2,6 +2,7 @@
  * Commits, deletes and expires the offsets of groups. A change is proposed at once, and becomes
  * visible in the group's offset table when its record is committed.
  */
+
 import { utf8 } from "../../base/bytes.ts";
 import {
   PROPOSAL_MAX_BYTES,
@@ -21,6 +22,13 @@ import type {
   PartitionResult,
 } from "../calls.ts";
 import {
+  judgeOffset,
+  type PlacedPosition,
+  refusedVerdicts,
+  type Verdict,
+  type Verdicts,
+} from "../mirrored.ts";
+import {
   encodeOffsetKey,
   encodeOffsetValue,
   type GroupRecord,
@@ -34,6 +42,8 @@ export interface OffsetsConfig {
   readonly offsetMetadataMaxBytes: number;
   /** `offsets.retention.minutes`, in ms. */
   readonly offsetsRetentionMs: number;
+  /** The offsets of a mirrored or demoted topic do not expire. */
+  readonly isReadOnly?: (topicId: TopicId) => boolean;
 }
 
 /** A classic group or a consumer group. */
@@ -98,6 +108,28 @@ export class OffsetManager {
     return { sequence: this.#propose(group, changes, producer), partitions };
   }
 
+  /** The source has accepted the metadata, so only the record's format limits it. */
+  copy(group: OffsetOwner, positions: readonly PlacedPosition[]): Verdicts {
+    const changes: OffsetChange[] = [];
+    const verdicts: Verdict[] = [];
+    for (const position of positions) {
+      const { leaderEpoch, metadata, offset, partition, readAtMs, topic, topicId } = position;
+      const error = this.#metadataRefusal(metadata, STRING_MAX_BYTES);
+      if (error !== undefined) return refusedVerdicts(error);
+      const verdict = judgeOffset(group.offsets.get(topic, partition), position);
+      verdicts.push(verdict);
+      if (verdict !== "write") continue;
+      const times = { commitTimestampMs: readAtMs, expireTimestampMs: NONE };
+      changes.push({
+        topic,
+        partition,
+        value: { offset, leaderEpoch, metadata, ...times, topicId, isCopied: true },
+      });
+    }
+    this.#propose(group, changes);
+    return { error: undefined, verdicts };
+  }
+
   /** KIP-496: deletes only offsets of topics that the group does not subscribe to. */
   delete(group: OffsetOwner, request: DeleteOffsets): ProposedOffsets {
     const changes: OffsetChange[] = [];
@@ -151,7 +183,12 @@ export class OffsetManager {
       if (knowsTopics && group.isSubscribedTo(topic)) continue;
       const { value } = entry;
       if (isStable(entry) && value !== undefined && this.#isExpired(group, value, wallMs)) {
-        changes.push({ topic, partition, value: undefined });
+        // A copied offset gets a full retention time after the promotion.
+        const renewed = value.isCopied
+          ? { ...value, isCopied: false, commitTimestampMs: wallMs }
+          : undefined;
+        changes.push({ topic, partition, value: renewed });
+        kept ||= renewed !== undefined;
       } else kept = true;
     }
     if (kept) this.#propose(group, changes);
@@ -183,15 +220,18 @@ export class OffsetManager {
   }
 
   #isExpired(group: OffsetOwner, value: OffsetValue, wallMs: number): boolean {
+    if (this.#config.isReadOnly?.(value.topicId ?? "")) return false;
     if (value.expireTimestampMs !== NONE) return wallMs >= value.expireTimestampMs;
     const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : NONE;
     const sinceMs = Math.max(value.commitTimestampMs, emptySinceMs);
     return wallMs - sinceMs >= this.#config.offsetsRetentionMs;
   }
 
-  #metadataRefusal(metadata: string): GroupError | undefined {
+  #metadataRefusal(
+    metadata: string,
+    most = this.#config.offsetMetadataMaxBytes,
+  ): GroupError | undefined {
     // Kafka counts characters against this setting, despite its name.
-    const most = this.#config.offsetMetadataMaxBytes;
     if (metadata.length > most) {
       return metadataTooLarge(`${metadata.length} characters; the limit is ${most}`);
     }

@@ -73,6 +73,8 @@ export interface DescribeShareGroupOffsets {
   readonly partitions: readonly NamedPartition[] | null;
   /** With all partitions: also asks for `problems` and `lostCount`. */
   readonly diagnose?: boolean;
+  /** With all partitions: asks for `ranges` instead of the lag. */
+  readonly includeRanges?: boolean;
 }
 
 export interface SharePartitionResult extends NamedPartition {
@@ -93,6 +95,8 @@ export interface DescribedShareOffset extends SharePartitionResult {
   /** The part of the lag that members hold. Left out if there is none. */
   readonly lockedCount?: number;
   readonly lostCount?: number;
+  /** The jobs above the start offset, for a mirror. See `encodeRanges`. */
+  readonly ranges?: Uint8Array;
 }
 
 export interface DescribedShareOffsets {

@@ -7,11 +7,13 @@
  *   10003 (group, topic id, partition)  the state of a share partition
  *   10004 ()                            the last state epoch given out in this partition of the topic
  */
+
 import type { ProposedRecord } from "../../coordinator/proposal-queue.ts";
 import { MalformedFrame, WireReader } from "../../kafka-wire/reader.ts";
 import { WireWriter } from "../../kafka-wire/writer.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { type LeaderEpoch, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
+import { LIMITS } from "../../model/limits.ts";
 import type {
   JobLosses,
   SharePartitionId,
@@ -42,6 +44,8 @@ export interface ShareStateValue {
   readonly state: SharePartitionState;
   /** Extends the retention hold. From `metadata.version` 11. */
   readonly longestDelay?: LongestDelay | undefined;
+  /** When a copier read this state from a mirror's source. From `metadata.version` 11. */
+  readonly copiedAtMs?: number;
 }
 
 /** A null value is a tombstone. */
@@ -63,6 +67,8 @@ const STATE_EPOCH_KEY = 10_004;
 const VALUE_VERSION = 0;
 /** The version of a state that is followed by its locks, suspicions, receipts, losses and longest delay. */
 const LOCKS_VERSION = 1;
+/** The version of a state that is followed only by `copiedAtMs`. */
+const COPIED_VERSION = 2;
 /** The index is stored. */
 const STATES: readonly StoredDeliveryState[] = [
   "available",
@@ -94,7 +100,8 @@ export function stateRecord(id: SharePartitionId, value: ShareStateValue | null)
   const writer = beginKey(STATE_KEY, id.groupId);
   writer.string(id.topicId);
   writer.int32(id.partition);
-  const version = value !== null && needsLocksVersion(value) ? LOCKS_VERSION : VALUE_VERSION;
+  let version = value !== null && needsLocksVersion(value) ? LOCKS_VERSION : VALUE_VERSION;
+  if (value?.copiedAtMs !== undefined) version = COPIED_VERSION;
   return { key: writer.toBytes(), value: encodeValue(value, writeState, version) };
 }
 
@@ -128,11 +135,34 @@ export function decodeShareRecord(
       return { type: "member", groupId, memberId, value: decodeValue(value, readMember) };
     }
     const id = { groupId, topicId: reader.string(), partition: reader.int32() };
-    return { type: "state", ...id, value: decodeValue(value, readState, LOCKS_VERSION) };
+    return { type: "state", ...id, value: decodeValue(value, readState, COPIED_VERSION) };
   } catch (thrown) {
     if (!(thrown instanceof MalformedFrame)) throw thrown;
     const message = `a record of a share group is unreadable: ${thrown.message}`;
     throw new OttlaError("CORRUPT_MESSAGE", message);
+  }
+}
+
+/** The form in which ranges go to a mirror. Locks and suspicions stay behind with their workers. */
+export function encodeRanges(ranges: readonly StoredRange[]): Uint8Array {
+  writeRanges(scratch.reset(), ranges);
+  return scratch.toBytes();
+}
+
+/** Throws INVALID_REQUEST. */
+export function decodeRanges(bytes: Uint8Array): StoredRange[] {
+  const reader = new WireReader(bytes);
+  try {
+    if (bytes.length > LIMITS.groupMetadataBytes)
+      throw new MalformedFrame(`${bytes.length} bytes; the limit is ${LIMITS.groupMetadataBytes}`);
+    return bytes.length === 0 ? [] : readList(reader, () => readRange(reader));
+  } catch (thrown) {
+    if (!(thrown instanceof MalformedFrame)) throw thrown;
+    throw new OttlaError(
+      "INVALID_REQUEST",
+      `the ranges of a share partition are unreadable: ${thrown.message}`,
+      { field: "ranges" },
+    );
   }
 }
 
@@ -210,8 +240,18 @@ function writeState(writer: WireWriter, value: ShareStateValue, version: number)
   writer.int32(value.leaderEpoch);
   writer.int64(value.sequence);
   writer.int64(value.state.startOffset);
-  writer.compactCount(value.state.ranges.length);
-  for (const range of value.state.ranges) {
+  writeRanges(writer, value.state.ranges);
+  if (value.copiedAtMs !== undefined) writer.int64(value.copiedAtMs);
+  if (version !== LOCKS_VERSION) return;
+  writeLocks(writer, value.state);
+  writeLosses(writer, value.state.losses);
+  writer.uvarint(value.longestDelay?.lengthMs ?? 0);
+  if (value.longestDelay !== undefined) writer.int64(value.longestDelay.lastOffset);
+}
+
+function writeRanges(writer: WireWriter, ranges: readonly StoredRange[]): void {
+  writer.compactCount(ranges.length);
+  for (const range of ranges) {
     writer.int64(range.firstOffset);
     writer.int64(range.lastOffset);
     writer.uvarint(range.delay === undefined ? STATES.indexOf(range.state) : DELAYED);
@@ -221,11 +261,6 @@ function writeState(writer: WireWriter, value: ShareStateValue, version: number)
     writer.int64(range.delay.dueAtMs);
     writer.uvarint(range.delay.lengthMs);
   }
-  if (version !== LOCKS_VERSION) return;
-  writeLocks(writer, value.state);
-  writeLosses(writer, value.state.losses);
-  writer.uvarint(value.longestDelay?.lengthMs ?? 0);
-  if (value.longestDelay !== undefined) writer.int64(value.longestDelay.lastOffset);
 }
 
 function readState(reader: WireReader, version: number): ShareStateValue {
@@ -235,6 +270,7 @@ function readState(reader: WireReader, version: number): ShareStateValue {
     sequence: reader.int64(),
     state: { startOffset: reader.int64(), ranges: readList(reader, () => readRange(reader)) },
   };
+  if (version === COPIED_VERSION) return { ...value, copiedAtMs: reader.int64() };
   if (version !== LOCKS_VERSION) return value;
   const state = { ...readLocks(reader, value.state), ...readLosses(reader) };
   const lengthMs = reader.uvarint();

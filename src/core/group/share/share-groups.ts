@@ -2,6 +2,7 @@
  * The share groups of one partition of `__consumer_offsets`. It finds the group for each call, and
  * chooses the proposal that the answer must wait for.
  */
+
 import { DeadlineQueue } from "../../coordinator/deadline-queue.ts";
 import type { ProposedRecord } from "../../coordinator/proposal-queue.ts";
 import { NONE } from "../../model/ids.ts";
@@ -10,6 +11,7 @@ import type { GroupError, Now, Token } from "../calls.ts";
 import { JOIN_EPOCH } from "../consumer/calls.ts";
 import { noGroup, wrongType } from "../errors.ts";
 import type { GroupKind, GroupSummary, KindContext, TopicCatalog } from "../kind.ts";
+import { type PlacedPosition, refusedVerdicts } from "../mirrored.ts";
 import { proposeOffsetRecords } from "../offsets/offset-manager.ts";
 import {
   type AlterShareGroupOffsets,
@@ -21,7 +23,7 @@ import {
 } from "./calls.ts";
 import { ShareGroup, ShareMember } from "./group.ts";
 import { ShareMembership } from "./membership.ts";
-import { decodeShareRecord, type ShareRecord } from "./records.ts";
+import { decodeShareRecord, encodeRanges, type ShareRecord } from "./records.ts";
 import type { ShareGroupSettings } from "./settings.ts";
 import { refusedState, ShareStates, type StoredShareOffset } from "./states.ts";
 
@@ -139,10 +141,15 @@ export class ShareGroups implements GroupKind {
 
   describeOffsets(
     token: Token,
-    { groupId, partitions: asked }: DescribeShareGroupOffsets,
+    { groupId, includeRanges, partitions: asked }: DescribeShareGroupOffsets,
     now?: Now,
   ): void {
-    const partitions = this.#states.describe(this.#groups.get(groupId), asked, now?.wallMs);
+    const group = this.#groups.get(groupId);
+    const partitions = this.#states.describe(group, asked, now?.wallMs).map((one) => {
+      if (!includeRanges || asked !== null) return one;
+      const stored = group?.states.get(one.topicId ?? "")?.get(one.partition);
+      return { ...one, ranges: encodeRanges(stored?.state.ranges ?? []) };
+    });
     this.#answer<StoredShareOffsets>(token, { error: undefined, partitions }, refusedPartitions);
   }
 
@@ -152,15 +159,32 @@ export class ShareGroups implements GroupKind {
       this.#answer(token, refusedPartitions(group), refusedPartitions);
       return;
     }
-    const records: ProposedRecord[] = [];
-    if (!group.isRecorded) {
-      records.push(group.raiseEpoch());
-      this.#groups.set(group.id, group);
-      this.#retain(group, now);
-    }
+    const records = this.#add(group, now);
     const partitions = this.#states.alter(group, request.partitions, now, records);
     this.#propose(records, now);
     this.#answer<unknown>(token, { error: undefined, partitions }, refusedPartitions);
+  }
+
+  /** Members are no obstacle, because they get no jobs from a mirror. */
+  copyPositions(
+    token: Token,
+    groupId: string,
+    positions: readonly PlacedPosition[],
+    now: Now,
+  ): void {
+    const group = this.#findOrNew(groupId);
+    if ("code" in group || positions.length === 0) {
+      this.#answer(
+        token,
+        { error: "code" in group ? group : undefined, verdicts: [] },
+        refusedVerdicts,
+      );
+      return;
+    }
+    const records = this.#add(group, now);
+    const verdicts = this.#states.copy(group, positions, now, records);
+    this.#propose(records, now);
+    this.#answer(token, { error: undefined, verdicts }, refusedVerdicts);
   }
 
   deleteOffsets(token: Token, request: DeleteShareGroupOffsets, now: Now): void {
@@ -272,6 +296,14 @@ export class ShareGroups implements GroupKind {
   #findOrNew(groupId: string): ShareGroup | GroupError {
     const isFree = this.#context.typeOf(groupId) === undefined;
     return isFree ? new ShareGroup(groupId) : this.#find(groupId);
+  }
+
+  /** Returns the record of a new group, which must be proposed. */
+  #add(group: ShareGroup, now: Now): ProposedRecord[] {
+    if (group.isRecorded) return [];
+    this.#groups.set(group.id, group);
+    this.#retain(group, now);
+    return [group.raiseEpoch()];
   }
 
   #retain(group: ShareGroup, now: Now): void {

@@ -2,6 +2,7 @@
  * The stored state of share partitions: reads and writes by partition leaders, and an operator's
  * changes. Each method changes the group in memory, and adds to `records` what must be proposed.
  */
+
 import { type ProposedRecord, recordBytes } from "../../coordinator/proposal-queue.ts";
 import { NONE, type Offset, type TopicId, type TopicPartition } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
@@ -14,6 +15,7 @@ import {
 } from "../../model/share-state.ts";
 import type { GroupError, Now } from "../calls.ts";
 import type { TopicCatalog } from "../kind.ts";
+import { judgeShare, type PlacedPosition, type Verdict } from "../mirrored.ts";
 import {
   type AlterShareGroupOffsets,
   type DescribedShareOffset,
@@ -114,6 +116,27 @@ export class ShareStates {
       group.setState(id, value);
       records.push(stateRecord(id, value));
       return { topic, partition, topicId: known.id, error: undefined };
+    });
+  }
+
+  /** A partition that has no state on the source gets none here, and so starts at offset 0 on both. */
+  copy(
+    group: ShareGroup,
+    positions: readonly PlacedPosition[],
+    now: Now,
+    records: ProposedRecord[],
+  ): Verdict[] {
+    const stateEpoch = this.#nextStateEpoch(now, records);
+    return positions.map((position) => {
+      const stored = group.stateOf(position);
+      const verdict = judgeShare(stored, position);
+      if (verdict !== "write") return verdict;
+      const { leaderEpoch = NONE, sequence = NONE } = stored ?? {};
+      const state = { startOffset: position.offset, ranges: position.ranges };
+      const value = { stateEpoch, leaderEpoch, sequence, state, copiedAtMs: position.readAtMs };
+      group.setState(position, value);
+      records.push(stateRecord({ ...position, groupId: group.id }, value));
+      return verdict;
     });
   }
 

@@ -93,6 +93,7 @@ export class ShareGroupCoordinator implements ShareGroupApi {
       (groups, token, now) => groups.kind(ShareGroups).describeOffsets(token, request, now),
       refusedPartitions,
     );
+    if (request.includeRanges) return stored;
     const ends = new LogEnds(this.#ports, this.#options);
     const shareGroupId = request.groupId;
     await ends.refresh(

@@ -111,7 +111,7 @@ export class QueueMonitor {
     const known = partitionsOf(group, image, configOf);
     const reports = await links.ask(
       "inspect",
-      known.filter(({ isStarted }) => isStarted).map(({ id }) => id),
+      known.filter(({ isReadOnly, isStarted }) => isStarted && !isReadOnly).map(({ id }) => id),
       ({ partition, topicId }) => image.topics.get(topicId)?.partitions[partition]?.leader ?? NONE,
     );
     const partitions = known.map((one) => {
@@ -165,7 +165,7 @@ export class QueueMonitor {
     const before = new Set(this.#health.get(group)?.problems.map(({ reason }) => reason));
     this.#health.set(group, health);
     for (const { message, reason, remedy } of health.problems) {
-      if (before.has(reason) || this.#isClosed) continue;
+      if (before.has(reason) || reason === "topic-read-only" || this.#isClosed) continue;
       const fields = { groupId: group.id, reason, detail: message, action: remedy };
       this.#ports.logger.warn("a queue has a problem", fields);
     }

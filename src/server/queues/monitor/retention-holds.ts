@@ -2,13 +2,15 @@
  * Tells this broker's logs which records queues still need. Followers delete and compact on their own,
  * so every broker asks the coordinators. A cluster without such queues sends nothing.
  */
+
 import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of.ts";
 import { configuredGroups, GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts";
+import { mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { internalTopic, OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
-import { JobHolds } from "../../../core/queue/holds.ts";
+import { awaitsQueues, JobHolds } from "../../../core/queue/holds.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
@@ -42,7 +44,10 @@ export class RetentionHolds {
   holdMs(replica: ReplicaName, endOffset: Offset): number {
     const { loader, logs } = this.#lifecycle;
     if (internalTopic(replica.topic, loader.image.metadataVersion) !== undefined) return 0;
-    const holdMs = this.#holds.holdMs(replica, endOffset, this.#ports.clock.monotonicMs());
+    const { clock } = this.#ports;
+    const holdMs = awaitsQueues(mirrorOf(loader.image, replica.topicId))
+      ? Infinity
+      : this.#holds.holdMs(replica, endOffset, clock.monotonicMs());
     return holdMs > 0 && this.#lowDirectories.has(logs.pathOf(replica)) ? 0 : holdMs;
   }
 

@@ -6,6 +6,7 @@
 import { AssertionError, assert } from "../../../core/base/assert.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { isReadOnly, mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { SCHEDULES_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
@@ -169,6 +170,7 @@ export class SharePartition implements LeaderListener {
   deliverable(): ShareWindow | undefined {
     if (this.#committedVersion < this.#requiredVersion) return undefined;
     if (this.#context.settingsOf(this.#groupId).isPaused) return undefined;
+    if (this.#isReadOnly()) return undefined;
     const window = this.#current();
     window?.removeBelow(this.leader.whole.logStartOffset);
     return window;
@@ -412,6 +414,10 @@ export class SharePartition implements LeaderListener {
     };
   }
 
+  #isReadOnly(): boolean {
+    return isReadOnly(this.#context.image(), this.leader.name.topicId);
+  }
+
   #current(): ShareWindow | undefined {
     if (this.#window === undefined || this.#ended !== undefined) return undefined;
     this.#window.settings = this.#context.settingsOf(this.#groupId);
@@ -440,6 +446,9 @@ export class SharePartition implements LeaderListener {
   async #load(ifStarted: boolean): Promise<void> {
     const { settingsOf, count } = this.#context;
     for (let failures = 0; this.#ended === undefined; await this.#backOff(failures++)) {
+      // A copier writes a mirror's state. A demoted topic still takes the outcomes of running jobs.
+      if (this.#isReadOnly() && mirrorOf(this.#context.image(), this.leader.name.topicId)?.source)
+        continue;
       const { error, state, stateEpoch } = await readState(this.#context, () => ({
         ifStarted,
         ...this.#request(),
@@ -552,7 +561,7 @@ export class SharePartition implements LeaderListener {
     let failures = 0;
     while (this.#ended === undefined) {
       const dead = window.deadRanges(this.#committedVersion);
-      if (dead.length === 0) break;
+      if (dead.length === 0 || this.#isReadOnly()) break;
       const settings = settingsOf(this.#groupId);
       const isWanted = settings.deadLetterTopic !== "";
       try {

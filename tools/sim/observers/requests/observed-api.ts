@@ -83,6 +83,7 @@ export function observedApi(
     shareGroupDescribe: (groupIds) => api.shareGroupDescribe(groupIds),
     describeShareGroupOffsets: (request) => api.describeShareGroupOffsets(request),
     alterShareGroupOffsets: (request) => api.alterShareGroupOffsets(request),
+    mirrorGroups: (groups, timeoutMs) => api.mirrorGroups(groups, timeoutMs),
     deleteShareGroupOffsets: (request) => api.deleteShareGroupOffsets(request),
     listSchedules: (request) => api.listSchedules(request),
     cancelSchedule: (request) => api.cancelSchedule(request),

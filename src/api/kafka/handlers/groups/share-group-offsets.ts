@@ -19,6 +19,7 @@ export const describeShareGroupOffsets: Handler<"DescribeShareGroupOffsets"> = a
     const described = await broker.describeShareGroupOffsets({
       groupId,
       partitions: asked ?? null,
+      ...(request.includeRanges && { includeRanges: true }),
     });
     return { groupId, ...errorFields(described.error), topics: byTopic(described.partitions) };
   };

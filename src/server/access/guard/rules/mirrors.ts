@@ -42,6 +42,10 @@ export const MIRROR_RULES = {
     rights.require("MirrorBatches", "alter", "cluster");
     return await broker.mirrorBatches(appends, timeoutMs);
   },
+  async mirrorGroups({ broker, rights }, groups, timeoutMs) {
+    rights.require("MirrorGroups", "alter", "cluster");
+    return await broker.mirrorGroups(groups, timeoutMs);
+  },
 } satisfies Partial<Rules>;
 
 function topicOf({ broker }: Call, topicId: string): string {

@@ -365,6 +365,7 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
   DeleteOffsets: [[group("delete"), topic("read")], { groupId: "g", partitions }],
   DescribeShareOffsets: [[group("describe"), topic("describe")], { groupId: "g", partitions }],
   AlterShareOffsets: [["read group idle", topic("read")], { groupId: "idle", partitions }],
+  MirrorGroups: [[ALTER], { groups: [{ groupId: "idle" }] }],
   DeleteShareOffsets: [["delete group idle", topic("read")], { groupId: "idle", topics: ["t"] }],
   FindTransactionCoordinator: [[DESCRIBE_ID], { transactionalIds: ["x"] }],
   InitTransactions: [[WRITE_ID], { transactionalId: "x", transactionTimeoutMs: 10_000 }],

@@ -1,0 +1,40 @@
+/** Connects the copier of groups to the target's gRPC API. */
+import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
+import { errorFrom } from "../../client/errors.ts";
+import { encodeRanges } from "../../core/group/share/records.ts";
+import { NONE } from "../../core/model/ids.ts";
+import type { Companion, MirrorContext } from "../../mirror/context.ts";
+import { GroupCopier } from "../../mirror/groups/group-copier.ts";
+import type { SendGroups } from "../../mirror/groups/target-groups.ts";
+
+const CALL = { timeoutMs: 10_000 };
+
+export function groupCompanion(
+  context: MirrorContext,
+  cluster: ClusterClient,
+  matches: (groupId: string) => boolean,
+): Companion {
+  const send: SendGroups = async (broker, all) => {
+    const groups = all.map(({ positions, settings, ...group }) => ({
+      ...group,
+      positions: positions.map((one) => ({ ...one, ranges: encodeRanges(one.ranges) })),
+      hasSettings: settings !== null,
+      settings: settings ?? {},
+    }));
+    if (broker === NONE) cluster.rotateBroker();
+    else if (cluster.connection(broker) === undefined)
+      await cluster.refresh([], { ...CALL, allowAutoTopicCreation: false });
+    const response = await (cluster.connection(broker)?.call("MirrorGroups", { groups }, CALL) ??
+      cluster.find("MirrorGroups", { groups }, { ...CALL, hedge: false }));
+    return response.groups.map(({ coordinator, error, isOutdated, warnings }) => {
+      const cause = error === null ? undefined : errorFrom(error);
+      return {
+        error: cause && { code: cause.code, message: cause.message },
+        coordinator,
+        isOutdated,
+        warnings,
+      };
+    });
+  };
+  return new GroupCopier(context, send, matches);
+}

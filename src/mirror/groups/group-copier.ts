@@ -1,0 +1,339 @@
+/**
+ * Copies the groups' positions and settings. A reading is stored only once the topics have what the
+ * source had at its time, so that a failover repeats work instead of losing its results.
+ */
+import { count } from "../../core/base/text.ts";
+import type { MirroredGroup } from "../../core/group/mirrored.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { NONE, type TopicId } from "../../core/model/ids.ts";
+import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
+import type { Companion, CompanionResult, CopiedTopic, MirrorContext } from "../context.ts";
+import type { SourceCluster } from "../source/source.ts";
+import {
+  holdsStateOf,
+  onMirror,
+  PATIENCE_MS,
+  repeatsWarning,
+  TopicGate,
+} from "./core/positions.ts";
+import {
+  configuredGroups,
+  consumedTopics,
+  type GroupSettings,
+  readGroups,
+  readSettings,
+  type SourceGroup,
+  seesAllGroups,
+} from "./source-groups.ts";
+import { isRetriable, type SendGroups, TargetGroups } from "./target-groups.ts";
+
+interface Reading {
+  /** When it began, on the controller's wall clock. */
+  readonly readAtMs: number;
+  /** These two are on the monotonic clock. */
+  readonly startMs: number;
+  readonly doneMs: number;
+  readonly groups: readonly SourceGroup[];
+  readonly warnings: readonly string[];
+}
+
+const ROUND_MS = 5_000;
+/** Unchanged groups are sent again this often, because their positions on the target may have changed. */
+const REFRESH_MS = 60_000;
+const RETRY_MS = 250;
+const TIMEOUT_MS = 30_000;
+const NAMED_COUNT = 5;
+
+export class GroupCopier implements Companion {
+  readonly noun = "group";
+  copiedAtMs = -Infinity;
+  readonly #context: MirrorContext;
+  readonly #matches: (groupId: string) => boolean;
+  readonly #target: TargetGroups;
+  readonly #gate = new TopicGate();
+  /** These two only save requests, and are cleared at each refresh. */
+  readonly #stored = new Map<string, { readonly content: string; readonly warnings: string[] }>();
+  readonly #settings = new Map<string, GroupSettings | OttlaError | undefined>();
+  #waiting: Reading | undefined;
+  #nextReadMs = -Infinity;
+  #nextRefreshMs = -Infinity;
+  #result: CompanionResult = { count: 0, warnings: [] };
+
+  constructor(context: MirrorContext, send: SendGroups, matches: (groupId: string) => boolean) {
+    this.#context = context;
+    this.#matches = matches;
+    this.#target = new TargetGroups(context.ports, send);
+  }
+
+  async check(topics: readonly string[]): Promise<CompanionResult> {
+    const ids = await this.#idsOf(topics);
+    const { groups, warnings } = await this.#retrying(() => this.#read(ids, "complete"));
+    const repeats = groups.flatMap(({ groupId, positions }) => repeatsWarning(groupId, positions));
+    return { count: groups.filter(hasPositions).length, warnings: [...warnings, ...repeats] };
+  }
+
+  async follow(topics: () => readonly CopiedTopic[]): Promise<CompanionResult> {
+    const { clock } = this.#context.ports;
+    if (topics().length === 0) return { count: 0, warnings: [] };
+    if (this.#waiting === undefined && clock.monotonicMs() >= this.#nextReadMs) {
+      this.#nextReadMs = clock.monotonicMs() + ROUND_MS;
+      this.#waiting = await this.#read(sourceIds(topics()), "partial");
+    }
+    const reading = this.#waiting;
+    if (reading === undefined) return this.#result;
+    const stuck = this.#gate.pass(topics(), reading.doneMs, clock.monotonicMs());
+    if (stuck !== undefined) {
+      this.#waiting = undefined;
+      this.#result = await this.#storeWithout(stuck, reading, topics());
+      this.copiedAtMs = reading.startMs;
+    } else if (clock.monotonicMs() - reading.doneMs > PATIENCE_MS + ROUND_MS) {
+      const late =
+        "the groups' positions are over a minute old, because they wait for the topics to catch up";
+      return { ...this.#result, warnings: [...this.#result.warnings, late] };
+    }
+    return this.#result;
+  }
+
+  async obstacles(topics: readonly string[]): Promise<readonly string[]> {
+    const ids = await this.#idsOf(topics);
+    const consumed = await this.#retrying(async () => {
+      const { groups } = await this.#read(ids, "complete");
+      return await consumedTopics(
+        this.#context.source,
+        groups.filter(({ hasMembers }) => hasMembers),
+      );
+    });
+    const promoted = new Set(topics);
+    return [...consumed].flatMap(([groupId, all]) => {
+      const read = [...new Set(all)].filter((topic) => promoted.has(topic));
+      if (read.length === 0) return [];
+      return `group ${groupId} still has members that read ${named(read)} on the source; stop them first`;
+    });
+  }
+
+  finish(topics: readonly CopiedTopic[]): Promise<CompanionResult> {
+    const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
+    return this.#retrying(async () => {
+      const reading = await this.#read(sourceIds(topics), "stable");
+      const { failure, warnings } = await this.#store(reading, topics);
+      if (failure !== undefined) throw failure;
+      for (const { groupId, positions } of reading.groups) {
+        warnings.push(...repeatsWarning(groupId, positions, mirrors));
+        const beyond = positions.filter((one) => onMirror(one, mirrors.get(one.topic))?.isCapped);
+        if (beyond.length === 0) continue;
+        const partitions = named(beyond.map(({ partition, topic }) => `${topic}-${partition}`));
+        warnings.push(
+          `group ${groupId} has an offset beyond the end of ${partitions}, and continues at the end`,
+        );
+      }
+      return { count: reading.groups.filter(hasPositions).length, warnings };
+    });
+  }
+
+  /** Only a `partial` reading leaves out the groups that a retry could still get. */
+  async #read(
+    topics: ReadonlyMap<TopicId, string>,
+    kind: "partial" | "complete" | "stable",
+  ): Promise<Reading> {
+    const { ports, source, target } = this.#context;
+    if (kind !== "partial" || ports.clock.monotonicMs() >= this.#nextRefreshMs) {
+      this.#nextRefreshMs = ports.clock.monotonicMs() + REFRESH_MS;
+      this.#stored.clear();
+      this.#settings.clear();
+    }
+    const startMs = ports.clock.monotonicMs();
+    const requireStable = kind === "stable";
+    const cluster = await source.describe(requireStable ? undefined : []);
+    const { nowMs } = await target.ask("describe-mirrors", {});
+    const { errors, groups } = await readGroups(source, {
+      brokers: cluster.brokers,
+      matches: this.#matches,
+      topics,
+      requireStable,
+    });
+    const doneMs = ports.clock.monotonicMs();
+    if (requireStable) checkCoordinators(cluster, await source.describe());
+    groups.push(...(await this.#readSettings(groups)));
+    const warnings: string[] = [];
+    const noteErrors = (
+      what: string,
+      right: string,
+      errorOf: (group: SourceGroup) => unknown,
+    ): void => {
+      const denied: string[] = [];
+      for (const group of groups) {
+        const error = errorOf(group);
+        if (!(error instanceof OttlaError) || error.code === "GROUP_ID_NOT_FOUND") continue;
+        if (error.code === "GROUP_AUTHORIZATION_FAILED") denied.push(group.groupId);
+        else errors.push(error);
+      }
+      if (denied.length === 0) return;
+      warnings.push(
+        `the ${what} of ${count(denied.length, "group")} are not copied, because the source's login lacks ${right} on ${named(denied)}`,
+      );
+    };
+    noteErrors("positions", "Describe", ({ error }) => error);
+    noteErrors("settings", "DescribeConfigs", ({ groupId }) => this.#settings.get(groupId));
+    const failure = errors.find(({ code }) => code !== "UNSUPPORTED_VERSION");
+    if (kind !== "partial" && failure !== undefined) throw failure;
+    if (errors[0] !== undefined) warnings.push(`some groups cannot be read: ${errors[0].message}`);
+    if (!(await seesAllGroups(source))) {
+      warnings.push(
+        "groups may be missing: without Describe on the cluster, the source lists only the groups that its login may describe",
+      );
+    }
+    return {
+      readAtMs: Math.floor(nowMs),
+      startMs,
+      doneMs,
+      groups: groups.filter(({ error }) => error === undefined),
+      warnings,
+    };
+  }
+
+  /** Returns the groups that have only settings so far. */
+  async #readSettings(groups: readonly SourceGroup[]): Promise<SourceGroup[]> {
+    const { source } = this.#context;
+    const configured = new Set((await configuredGroups(source)).filter((id) => this.#matches(id)));
+    const listed = new Set(groups.map(({ groupId }) => groupId));
+    const unused = [...configured]
+      .filter((groupId) => !listed.has(groupId))
+      .map((groupId) => ({
+        groupId,
+        coordinator: NONE,
+        type: "",
+        hasMembers: false,
+        positions: [],
+      }));
+    const due = [...groups.filter(hasPositions), ...unused]
+      .filter(({ groupId, type }) => type !== "classic" || configured.has(groupId))
+      .filter(({ groupId, type }) => type === "share" || !this.#settings.has(groupId))
+      .map(({ groupId }) => groupId);
+    const settings = await readSettings(source, due);
+    for (const groupId of due) this.#settings.set(groupId, settings.get(groupId));
+    return unused;
+  }
+
+  /** A streams application still waits for its own topics, because its state would lack input for good. */
+  async #storeWithout(
+    stuck: readonly string[],
+    reading: Reading,
+    topics: readonly CopiedTopic[],
+  ): Promise<CompanionResult> {
+    const { mirrors } = await this.#context.target.ask("describe-mirrors", {});
+    const stopped = mirrors.filter(
+      ({ state, stop }) => state === "stopped" && stop?.cause !== "topic-deleted",
+    );
+    const behind = [...stuck, ...stopped.map(({ name }) => name)];
+    const warnings = [...reading.warnings];
+    const groups = reading.groups.filter(({ groupId, positions }) => {
+      const own = behind.find((topic) => holdsStateOf(groupId, topic));
+      if (own === undefined || positions.length === 0) return true;
+      warnings.push(`the positions of group ${groupId} are not copied until ${own} has caught up`);
+      return false;
+    });
+    const copiedCount = groups.filter(hasPositions).length;
+    if (behind.length > 0 && copiedCount > 0) {
+      warnings.push(
+        `the groups' positions are ahead of the copy of ${named(behind)}, so a failover would lose what their consumers wrote there`,
+      );
+    }
+    const stored = await this.#store({ ...reading, groups, warnings }, topics);
+    if (stored.failure !== undefined && stored.failure !== OUTDATED) throw stored.failure;
+    return { count: copiedCount, warnings: stored.warnings };
+  }
+
+  /** With a `failure`, some groups need another attempt. */
+  async #store(
+    reading: Reading,
+    topics: readonly CopiedTopic[],
+  ): Promise<{ warnings: string[]; failure: OttlaError | undefined }> {
+    const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
+    const changed: MirroredGroup[] = [];
+    const sent = new Map<string, { content: string; warnings: string[] }>();
+    for (const { groupId, positions: read, type } of reading.groups) {
+      const positions = read.flatMap((one) => onMirror(one, mirrors.get(one.topic)) ?? []);
+      const found = this.#settings.get(groupId) ?? null;
+      const settings = found instanceof OttlaError ? null : found;
+      if (positions.length === 0 && (type !== "" || settings === null)) continue;
+      const content = JSON.stringify([positions, settings]);
+      if (this.#stored.get(groupId)?.content === content) continue;
+      this.#stored.delete(groupId);
+      sent.set(groupId, { content, warnings: [] });
+      changed.push({
+        groupId,
+        isShare: type === "share",
+        readAtMs: reading.readAtMs,
+        positions,
+        settings,
+      });
+    }
+    let failure: OttlaError | undefined;
+    for (const [{ groupId }, result] of await this.#target.store(changed)) {
+      const { error, isOutdated } = result;
+      const warnings = error ? [`is not copied: ${error.message}`] : result.warnings;
+      sent.get(groupId)?.warnings.push(...warnings.map((text) => `group ${groupId} ${text}`));
+      if (!isOutdated && !isRetriable(result)) continue;
+      sent.delete(groupId);
+      failure = error
+        ? new OttlaError(error.code, `the target cannot store group ${groupId}: ${error.message}`)
+        : (failure ?? OUTDATED);
+    }
+    for (const [groupId, entry] of sent) this.#stored.set(groupId, entry);
+    const warnings = reading.groups.flatMap(
+      ({ groupId }) => this.#stored.get(groupId)?.warnings ?? [],
+    );
+    return { warnings: [...new Set([...reading.warnings, ...warnings])], failure };
+  }
+
+  async #idsOf(names: readonly string[]): Promise<Map<TopicId, string>> {
+    const { topics } = await this.#context.source.describe(names);
+    return new Map(topics.map(({ name, topicId }) => [topicId, name]));
+  }
+
+  async #retrying<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    const { clock, timers } = this.#context.ports;
+    const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
+    for (; ; await timers.sleep(RETRY_MS)) {
+      try {
+        return await attempt();
+      } catch (thrown) {
+        if (!toOttlaError(thrown).retriable || clock.monotonicMs() >= deadlineMs) throw thrown;
+      }
+    }
+  }
+}
+
+const OUTDATED = new OttlaError(
+  "UNSTABLE_OFFSET_COMMIT",
+  "the groups' positions on the source are still changing",
+);
+
+/** No broker lists the groups of a partition that has no leader, or whose leader is changing. */
+function checkCoordinators(...clusters: [SourceCluster, SourceCluster]): void {
+  const [before = [], after = []] = clusters.map(
+    ({ topics }) => topics.find(({ name }) => name === OFFSETS_TOPIC)?.partitions,
+  );
+  const at = after.findIndex(
+    ({ leader, leaderEpoch }, index) =>
+      leader === NONE || leaderEpoch !== before[index]?.leaderEpoch,
+  );
+  if (at < 0) return;
+  throw new OttlaError(
+    "COORDINATOR_NOT_AVAILABLE",
+    `${OFFSETS_TOPIC}-${at} has no stable leader on the source, so its groups cannot be read`,
+  );
+}
+
+function sourceIds(topics: readonly CopiedTopic[]): Map<TopicId, string> {
+  return new Map(topics.map(({ name, sourceId }) => [sourceId, name]));
+}
+
+function hasPositions({ positions }: SourceGroup): boolean {
+  return positions.length > 0;
+}
+
+function named(names: readonly string[]): string {
+  const more = names.length > NAMED_COUNT ? ` and ${names.length - NAMED_COUNT} more` : "";
+  return names.toSorted().slice(0, NAMED_COUNT).join(", ") + more;
+}

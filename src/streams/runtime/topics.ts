@@ -16,6 +16,7 @@ import {
   checkTask,
   discontinuity,
   type History,
+  isBehindMirror,
   knownInputs,
   lostChangelog,
   startOver,
@@ -60,6 +61,7 @@ export class Topics {
   readonly #internal: readonly string[];
   readonly #placement: KeyPlacement;
   readonly #ledger: Ledger;
+  readonly #committedTopics = new Set<string>();
   readonly #ids = new Map<string, string>();
   /** The instance's signal. A task's own must not end a refresh that other tasks wait for. */
   #stop: AbortSignal | undefined;
@@ -74,7 +76,12 @@ export class Topics {
     this.#settings = settings;
     const { applicationId } = settings;
     this.#ledger = new Ledger(clients, applicationId);
-    this.history = { applicationId, entries: this.#ledger.entries, ids: this.#ids };
+    this.history = {
+      applicationId,
+      entries: this.#ledger.entries,
+      ids: this.#ids,
+      committedTopics: this.#committedTopics,
+    };
     this.#sources = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
     this.#internal = plan.subtopologies.flatMap(internalTopics);
   }
@@ -155,6 +162,8 @@ export class Topics {
     );
     for (const each of [ledgerTopic, ...found])
       if (each !== undefined) this.#ids.set(each.name, each.id);
+    for (const { metadata, topic } of offsets)
+      if (hasNotes(metadata)) this.#committedTopics.add(topic);
     checkNoReset(this.history);
     checkJoins(this.history, this.#plan);
     // These rows are written only if all checks pass, because they rule out a recovery.
@@ -180,6 +189,7 @@ export class Topics {
       clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, possibleRewind(applicationId, topic));
     }
     this.#reportAddedStores(offsets);
+    this.#reportFailover(offsets);
     if (ledgerTopic !== undefined)
       await ledger.write([...discarded, ...(await this.#dropped(signal))], signal);
     if (hasLedger && ledgerTopic === undefined)
@@ -403,6 +413,15 @@ export class Topics {
       if (starts.every((start) => start === 0)) rows.push(ledgerRows.discarded(topicId));
     }
     return rows;
+  }
+
+  #reportFailover(offsets: readonly Committed[]): void {
+    const { history } = this;
+    const behind = knownInputs(history, offsets).filter((input) => isBehindMirror(history, input));
+    for (const topic of new Set(behind.map((input) => input.topic))) {
+      const message = `the last commits of ${topic} did not reach this cluster before its failover, so those records are processed again and may count twice; for exact results, ${startOver(history.applicationId)}`;
+      this.#clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, message);
+    }
   }
 
   #reportAddedStores(offsets: readonly Committed[]): void {

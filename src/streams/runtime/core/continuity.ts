@@ -1,7 +1,13 @@
 /** Decides whether an application can continue from its offsets without changing or losing state. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Plan, StoreOrigin, Subtopology } from "../../plan.ts";
-import { decodeStoreNotes, hasNotes, type StoreNote } from "./commit-notes.ts";
+import {
+  decodeStoreNotes,
+  encodeStoreNotes,
+  hasNotes,
+  notedEnd,
+  type StoreNote,
+} from "./commit-notes.ts";
 import {
   type Input,
   type LastCommit,
@@ -23,6 +29,8 @@ export interface History {
   readonly entries: LedgerEntries;
   /** The ids of the topics that exist. */
   readonly ids: ReadonlyMap<string, string>;
+  /** The inputs that had a commit of the application in some partition when the instance started. */
+  readonly committedTopics?: ReadonlySet<string>;
 }
 
 export function startOver(applicationId: string): string {
@@ -52,12 +60,23 @@ export function checkNoReset({ applicationId, entries }: History): void {
   throw new OttlaError("INVALID_CONFIG", message);
 }
 
-/** Topic ids from before a restore cannot be compared. */
+/** Topic ids from before a restore, or from the source of a mirror, cannot be compared. */
 function isRestored(
   { applicationId, ids }: History,
   entry: { readonly ledgerId: string },
 ): boolean {
   return entry.ledgerId !== ids.get(`${applicationId}${LEDGER_SUFFIX}`);
+}
+
+/** Whether a note was committed before a restore or on a mirror's source, where its changelog had another id. */
+export function isCopiedNote(history: History, { store, topicId }: StoreNote): boolean {
+  return history.entries.inputs.some((input) => {
+    const last = history.entries.lastCommit(input) as LastCommit;
+    return (
+      isRestored(history, last) &&
+      notedEnd(decodeStoreNotes(last.metadata), store, topicId) !== undefined
+    );
+  });
 }
 
 /** A re-created input has other records, so its predecessor's commit says nothing about it. */
@@ -68,9 +87,26 @@ export function lastCommitOf(history: History, input: Input): LastCommit | undef
   return isSame ? last : undefined;
 }
 
+/**
+ * Whether a failover lost the input's last commits: a mirror gets offsets later than the ledger. An
+ * operator's rewind differs in that it removes the notes, or all offsets of a topic.
+ */
+export function isBehindMirror(history: History, input: Committed): boolean {
+  const { metadata, offset, topic } = input;
+  const last = history.entries.lastCommit(input);
+  if (last === undefined || !isRestored(history, last) || Math.max(0, offset) >= last.offset)
+    return false;
+  return offset < 0 ? history.committedTopics?.has(topic) === true : hasNotes(metadata);
+}
+
 /** An offset that an operator has moved forward gets back the notes of the last commit. */
 export function withNotes(history: History, input: Committed): Committed {
   const last = lastCommitOf(history, input);
+  if (input.offset < 0 && isBehindMirror(history, input)) {
+    // Even the first commit is lost, and the changelogs may lack any part of it.
+    const notes = decodeStoreNotes(last?.metadata ?? "").map((note) => ({ ...note, end: 0 }));
+    return { ...input, metadata: encodeStoreNotes(notes) };
+  }
   if (hasNotes(input.metadata) || last === undefined || input.offset < last.offset) return input;
   return { ...input, metadata: last.metadata };
 }
@@ -126,6 +162,7 @@ function checkNotRewound(history: History, { lineage }: Plan, input: Committed):
   const { offset, partition, topic } = input;
   const last = lastCommitOf(history, input);
   if (last === undefined || Math.max(0, offset) >= last.offset) return;
+  if (isBehindMirror(history, input)) return;
   const holder = lineage.fed.get(topic)?.findLast((name) => {
     const id = ids.get(name);
     return id !== undefined && (isRestored(history, last) || last.fedIds.includes(id));

@@ -8,6 +8,8 @@ interface Changelog {
   readonly partition: number;
   /** The notes about its store. */
   readonly notes: readonly StoreNote[];
+  /** Another id is expected then, and compaction may have left no record. */
+  readonly isCopied?: boolean;
 }
 
 interface Inspection {
@@ -19,7 +21,7 @@ interface Inspection {
 
 export async function inspectChangelog(
   clients: Clients,
-  { notes, partition, topic }: Changelog,
+  { isCopied, notes, partition, topic }: Changelog,
   signal: AbortSignal,
 ): Promise<Inspection> {
   const [start, [last]] = await Promise.all([
@@ -39,6 +41,7 @@ export async function inspectChangelog(
   if (
     ownEnd === undefined &&
     committedEnd > 0 &&
+    !(isCopied && end >= committedEnd) &&
     !(await hasRecords(clients, { topic, partition, end }, signal))
   ) {
     return found("was deleted and recreated, but its store has committed state");

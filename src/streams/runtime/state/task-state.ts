@@ -4,7 +4,7 @@ import type { Entry } from "../../../ports/key-value-store.ts";
 import type { PlannedStore, ScanRange, StateChange, StateReader } from "../../plan.ts";
 import type { Clients } from "../clients.ts";
 import { encodeStoreNotes, LEDGER_NOTES, notedEnd, type StoreNote } from "../core/commit-notes.ts";
-import { lostChangelog } from "../core/continuity.ts";
+import { isCopiedNote, lostChangelog } from "../core/continuity.ts";
 import { localName } from "../core/task-assignor.ts";
 import { together } from "../signals.ts";
 import type { Topics } from "../topics.ts";
@@ -82,9 +82,11 @@ export class TaskState implements StateReader {
       const topic = topics.changelog(store.changelogTopic);
       const recordsEnd = notedEnd(notes, store.name, topic.id);
       const own = notes.filter((note) => note.store === store.name);
+      const isCopied =
+        recordsEnd === undefined && own.some((note) => isCopiedNote(topics.history, note));
       const { end: offset, problem } = await inspectChangelog(
         clients,
-        { topic, partition, notes: own },
+        { topic, partition, notes: own, isCopied },
         stop,
       );
       if (problem !== undefined) throw lostChangelog(topics.history.applicationId, problem);

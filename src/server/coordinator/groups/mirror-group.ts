@@ -101,7 +101,9 @@ function place(
     }
     if (mark?.state !== "mirroring") return [];
     // A gap from compaction gets the next batch's epoch here, so a position in it would look truncated.
-    const leaderEpoch = mark.settings["cleanup.policy"]?.includes("compact") ? NONE : position.leaderEpoch;
+    const leaderEpoch = mark.settings["cleanup.policy"]?.includes("compact")
+      ? NONE
+      : position.leaderEpoch;
     return {
       ...position,
       leaderEpoch,

@@ -1,9 +1,11 @@
 /** Connects a mirror command to its clusters. */
+
 import { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
 import type { Companion, MirrorContext } from "../../mirror/context.ts";
 import type { TargetContext } from "../../mirror/requests.ts";
 import { note, UsageError } from "../output.ts";
+import { groupCompanion } from "./groups.ts";
 import { grpcMirrorTarget } from "./grpc-target.ts";
 import type { MirrorOptions } from "./options.ts";
 import { openSource } from "./source/open-source.ts";
@@ -47,7 +49,9 @@ export function companionsOf(
   cluster: ClusterClient,
   options: MirrorOptions,
 ): Companion[] {
-  const companions: Companion[] = [];
+  const companions: Companion[] = [
+    groupCompanion(context, cluster, options.groups?.matches ?? (() => true)),
+  ];
   return companions;
 }
 

@@ -33,6 +33,7 @@ interface Reading {
   /** These two are on the monotonic clock. */
   readonly startMs: number;
   readonly doneMs: number;
+  readonly isComplete: boolean;
   readonly groups: readonly SourceGroup[];
   readonly warnings: readonly string[];
 }
@@ -85,7 +86,6 @@ export class GroupCopier implements Companion {
     if (stuck !== undefined) {
       this.#waiting = undefined;
       this.#result = await this.#storeWithout(stuck, reading, topics());
-      this.copiedAtMs = reading.startMs;
     } else if (clock.monotonicMs() - reading.doneMs > PATIENCE_MS + ROUND_MS) {
       const late =
         "the groups' positions are over a minute old, because they wait for the topics to catch up";
@@ -186,6 +186,7 @@ export class GroupCopier implements Companion {
       readAtMs: Math.floor(nowMs),
       startMs,
       doneMs,
+      isComplete: failure?.retriable !== true,
       groups: groups.filter(({ error }) => error === undefined),
       warnings,
     };
@@ -240,6 +241,8 @@ export class GroupCopier implements Companion {
     }
     const stored = await this.#store({ ...reading, groups, warnings }, topics);
     if (stored.failure !== undefined && stored.failure !== OUTDATED) throw stored.failure;
+    if (reading.isComplete && groups.length === reading.groups.length)
+      this.copiedAtMs = reading.startMs;
     return { count: copiedCount, warnings: stored.warnings };
   }
 

@@ -1,6 +1,6 @@
 /** Reads the source's groups: their positions, their settings and their members' topics. */
 
-import { groupedBy } from "../../api/kafka/handlers/common/grouped.ts";
+import { groupBy } from "../../core/base/group-by.ts";
 import {
   CONSUMER_PROTOCOL_TYPE,
   subscribedTopics,
@@ -153,8 +153,8 @@ async function fetchStarts(source: MirrorSource, groups: readonly SourceGroup[])
           offset,
           leaderEpoch: NONE,
           metadata: "",
-          ranges: decodeRanges(ranges),
-          lag: ranges.length > 0 ? undefined : lag,
+          ranges: ranges ? decodeRanges(ranges) : [],
+          lag: ranges ? undefined : lag,
         }),
       );
     }
@@ -225,8 +225,8 @@ export async function consumedTopics(
   const topics = new Map(
     groups.map(({ groupId, positions }) => [groupId, positions.map(({ topic }) => topic)]),
   );
-  const alike = groupedBy(groups, ({ coordinator, type }) => `${coordinator} ${type}`);
-  for (const some of alike.flatMap(([, all]) => slices(all, GROUPS_PER_REQUEST))) {
+  const alike = groupBy(groups, ({ coordinator, type }) => `${coordinator} ${type}`);
+  for (const some of [...alike.values()].flatMap((all) => slices(all, GROUPS_PER_REQUEST))) {
     const { coordinator, type } = some[0] as SourceGroup;
     const groupIds = some.map(({ groupId }) => groupId);
     const request = () => ({ groupIds, groups: groupIds, includeAuthorizedOperations: false });

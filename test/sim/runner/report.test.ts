@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { DEFAULT_BUDGET, type World } from "../../../src/simulation/world/world.ts";
-import { cpuTimeMs, RunLimit } from "../../../tools/sim/runner/run-limit.ts";
+import { cpuTimeMs, isRunnable, RunLimit } from "../../../tools/sim/runner/run-limit.ts";
 import { timelineOf } from "../../../tools/sim/runner/timeline.ts";
 import { runWorld } from "../../../tools/sim/simulations/run-world.ts";
 
@@ -78,4 +78,17 @@ test.runIf(process.platform === "linux")("a process's processor time is read", (
   expect(used).toBeGreaterThanOrEqual((before.user + before.system) / 1_000 - slackMs);
   expect(used).toBeLessThanOrEqual((after.user + after.system) / 1_000 + slackMs);
   expect(cpuTimeMs(0)).toBeUndefined();
+});
+
+test("a run may wait for a core for any time", () => {
+  const limit = new RunLimit({ limitMs: 10_000, nowMs: 0, usedMs: 0 });
+  for (let second = 1; second < 100; second++) {
+    expect(limit.isOver(second * 1_000, 10, true)).toBe(false);
+  }
+  expect(limit.isOver(100_000, 10_000, true)).toBe(true);
+});
+
+test.runIf(process.platform === "linux")("a sleeping process is not runnable", async () => {
+  expect(isRunnable(process.pid)).toBe(true);
+  await expect.poll(() => isRunnable(process.ppid)).toBe(false);
 });

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { playFlags } from "../runner/node-flags.ts";
-import { cpuTimeMs, LIMIT_TICK_MS, RunLimit } from "../runner/run-limit.ts";
+import { cpuTimeMs, isRunnable, LIMIT_TICK_MS, RunLimit } from "../runner/run-limit.ts";
 import { buildPlayer } from "./build.ts";
 import type { Mutant } from "./mutant.ts";
 import type { PlayLine } from "./play.ts";
@@ -123,7 +123,7 @@ function play(
     new RunLimit({ limitMs: SILENT_MS, nowMs: performance.now(), usedMs: usedMs() });
   let limit = newLimit();
   const watch = setInterval(() => {
-    isHung ||= limit.isOver(performance.now(), usedMs());
+    isHung ||= limit.isOver(performance.now(), usedMs(), isRunnable(child.pid ?? 0));
     if (isHung) child.kill("SIGKILL");
   }, LIMIT_TICK_MS).unref();
   createInterface({ input: child.stdout }).on("line", (text) => {

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import type { SimulationResult } from "../simulations/run-world.ts";
 import type { Job } from "./job.ts";
 import { playFlags } from "./node-flags.ts";
-import { cpuTimeMs, LIMIT_TICK_MS, RunLimit } from "./run-limit.ts";
+import { cpuTimeMs, isRunnable, LIMIT_TICK_MS, RunLimit } from "./run-limit.ts";
 import type { WorkerReply, WorkerRequest } from "./worker.ts";
 
 export interface Played {
@@ -89,7 +89,7 @@ export class Pool {
       const limitMs = limitSeconds * 1000;
       const limit = new RunLimit({ limitMs, nowMs: performance.now(), usedMs: used() });
       const timer = setInterval(() => {
-        if (!limit.isOver(performance.now(), used())) return;
+        if (!limit.isOver(performance.now(), used(), isRunnable(child.pid ?? 0))) return;
         this.#discard(child);
         end({ type: "unknown", why: `no result within ${limitSeconds} s of processor time` });
       }, LIMIT_TICK_MS);

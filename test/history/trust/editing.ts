@@ -28,16 +28,22 @@ export interface Sent {
   readonly completedAt: number;
 }
 
+export function tablesOf(lines: readonly HistoryLine[]): HistoryTables {
+  const tables = new HistoryTables();
+  for (const line of lines) tables.take(line);
+  tables.finish();
+  return tables;
+}
+
 export class Site {
   readonly lines: readonly HistoryLine[];
   readonly prng: Prng;
-  readonly tables = new HistoryTables();
+  readonly tables: HistoryTables;
 
-  constructor(lines: readonly HistoryLine[], prng: Prng) {
+  constructor(lines: readonly HistoryLine[], prng: Prng, tables = tablesOf(lines)) {
     this.lines = lines;
     this.prng = prng;
-    for (const line of lines) this.tables.take(line);
-    this.tables.finish();
+    this.tables = tables;
   }
 
   /** Of `items` one, drawn; undefined when there is none. */

@@ -4,16 +4,17 @@
 work="$(mktemp -d)"
 # Name prefix of every container, volume and network of this run.
 containers="ottla-ci-$$"
-# The process id of the steps that run in the background.
-background=""
+# `on_idle_cores` sets these: a prefix for each command, and the time that it may wait for a core.
+launcher=(env)
+waiting_seconds=0
 
 # run SECONDS COMMAND...: runs the command in its own process group, and kills what it leaves behind.
 # A failure is recorded, and fails CI at the end.
 run() {
-  local seconds="$1" began="$SECONDS" status=0 group
+  local seconds="$(($1 + waiting_seconds))" began="$SECONDS" status=0 group
   shift
   echo "== $*"
-  setsid timeout --kill-after=10 "$seconds" "$@" &
+  setsid timeout --kill-after=10 "$seconds" "${launcher[@]}" "$@" &
   group=$!
   touch "$work/group.$group"
   wait "$group" || status=$?
@@ -39,22 +40,30 @@ steps() {
   done
 }
 
-# Runs steps beside those that follow. `wait_for_background` prints their output.
+# in_background LANE NAME...: runs steps beside those that follow. `wait_for LANE` prints their output.
 in_background() {
-  steps "$@" >"$work/background.log" 2>&1 &
-  background=$!
+  steps "${@:2}" >"$work/$1.log" 2>&1 &
+  echo "$!" >"$work/lane.$1"
 }
 
-wait_for_background() {
-  wait "$background" || echo "the background steps ended early" >>"$work/failed"
-  background=""
-  cat "$work/background.log"
+wait_for() {
+  wait "$(<"$work/lane.$1")" || echo "the steps of the $1 lane ended early" >>"$work/failed"
+  rm "$work/lane.$1"
+  cat "$work/$1.log"
 }
 
 two_at_a_time() {
-  in_background "$@"
+  in_background second "$@"
   steps "$@"
-  wait_for_background
+  wait_for second
+}
+
+# Linux shares the CPU between sessions before it looks at a process's priority. `run` gives each
+# command its own session, so that session needs the lowest priority too.
+on_idle_cores() {
+  local lower='[ ! -e /proc/self/autogroup ] || echo 19 >/proc/self/autogroup; exec "$@"'
+  local launcher=(sh -c "$lower" sh chrt --idle 0) waiting_seconds=3600
+  in_background idle "$@"
 }
 
 # Prints the times and the summary, and exits with the result.
@@ -86,7 +95,9 @@ stop_docker() {
 # Prints nothing, so that the summary stays the last line.
 cleanup() {
   set +e
-  if [[ -n "$background" ]]; then kill "$background"; fi
+  for file in "$work"/lane.*; do
+    if [[ -e "$file" ]]; then kill "$(<"$file")"; fi
+  done
   for file in "$work"/group.*; do
     if [[ -e "$file" ]]; then kill -- "-${file##*.}"; fi
   done

@@ -9,6 +9,7 @@ import {
   type QueueMessage,
 } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
+import { textOf } from "../tidy/source-files.ts";
 
 const topic = "jobs";
 const small = { brokers: 1, topics: [{ name: topic, partitions: 1 }] };
@@ -355,7 +356,8 @@ test.each([
 });
 
 test.each([
-  [undefined, []],
+  [undefined, [1, 1]],
+  [MINUTE_MS, []],
   [1_000, [1, 1]],
 ])("close with timeout %s costs jobs beside a loop no attempt", async (timeoutMs, repeats) => {
   await simulate(small, async (sim) => {
@@ -365,7 +367,7 @@ test.each([
     })();
     await sim.until(() => queue.status().runningJobs === 2);
     await queue.close({ timeoutMs });
-    expect(/waits for its running jobs/.test(stalls.join())).toBe(timeoutMs === undefined);
+    expect(/timeoutMs.* jobs beside a loop/.test(stalls.join())).toBe(timeoutMs !== 1_000);
     expect(await repeatsOfTwo(sim)).toEqual(repeats);
   });
 });
@@ -383,12 +385,26 @@ async function repeatsOfTwo(sim: Simulation): Promise<number[]> {
 
 type Pool = (queue: QueueConsumer, job: (message: QueueMessage) => Promise<void>) => Promise<void>;
 
+const PATIENT = { timeoutMs: 30 * MINUTE_MS };
+
 const pools = {
   "calls next concurrently": async (queue, job) => {
     const iterator = queue[Symbol.asyncIterator]();
     for (const { value } of await Promise.all([iterator.next(), iterator.next()])) void job(value);
     void iterator.next();
+    void queue.close(PATIENT);
   },
+  "shares an iterator": (queue, job) =>
+    new Promise((begun) => {
+      const iterator = queue.messages();
+      const loop = async () => {
+        for await (const message of iterator) {
+          if (message.offset === 1) begun();
+          await job(message);
+        }
+      };
+      void Promise.all([loop(), loop(), loop()]);
+    }),
   "calls next by hand": async (queue, job) => {
     const iterator = queue.messages();
     void job((await iterator.next()).value);
@@ -409,20 +425,23 @@ const pools = {
     for await (const message of queue) {
       void job(message);
       if (message.offset === 0) continue;
-      void queue.close();
+      void queue.close(PATIENT);
       break;
     }
   },
   "awaits close in its body": async (queue, job) => {
     for await (const message of queue) {
       if (message.offset === 0) void job(message);
-      else await queue.close();
+      else {
+        void queue.close(PATIENT);
+        await queue.close();
+      }
     }
   },
   "starts a job and awaits close": async (queue, job) => {
     for await (const message of queue) {
       void job(message);
-      if (message.offset === 1) await queue.close();
+      if (message.offset === 1) await queue.close(PATIENT);
     }
   },
   "was left before close": async (queue) => {
@@ -432,12 +451,13 @@ const pools = {
 
 test.each([
   ["calls next concurrently", [40_000, 35_000], []],
+  ["shares an iterator", [40_000, 35_000], []],
   ["calls next by hand", [5_000, 40_000], [1]],
   ["is ended by its signal", [5_000, 40_000], [1]],
   ["breaks during close", [35_000, 40_000], []],
   ["awaits close in its body", [40_000], [1]],
   ["starts a job and awaits close", [45_000, 35_000], []],
-  ["was left before close", [], [2, 2]],
+  ["was left before close", [], [1, 2]],
 ] as const)(
   "close of a pool that %s, with jobs of %j ms, repeats %j",
   async (name, jobsMs, repeats) => {
@@ -452,6 +472,69 @@ test.each([
     });
   },
 );
+
+test.each(["ends", "breaks", "breaks at its first message", "awaits close"])(
+  "a partial batch holds close for 30 s and spends no attempt, if its loop %s",
+  async (how) => {
+    await simulate(small, async (sim) => {
+      const { queue } = await workerOf(sim, 2);
+      let isFull = false;
+      void (async () => {
+        for await (const { offset } of queue) {
+          isFull = offset === 1 || how.includes("first");
+          if (!isFull) continue;
+          await (how === "awaits close" ? queue.close() : sim.runFor(2_000));
+          if (how !== "ends") break;
+        }
+      })();
+      await sim.until(() => isFull);
+      expect(await Promise.race([queue.close().then(() => true), sim.runFor(32_000)])).toBe(true);
+      expect(await repeatsOfTwo(sim)).toEqual([1, 1]);
+    });
+  },
+);
+
+test.each([
+  ["alone", 1, [1, 2, 3, 4, 5]],
+  ["after it calls close", 1, [1, 2, 3, 4, 5]],
+  ["in a batch", 3, [1, 1, 2, 3, 4, 5]],
+])("a message whose loop throws %s reaches its limit", async (how, size, expected) => {
+  await simulate(small, async (sim) => {
+    const counts: number[] = [];
+    const work = async () => {
+      await using queue = (await workerOf(sim, size)).queue;
+      const batch: QueueMessage[] = [];
+      for await (const message of queue)
+        if (batch.push(message) === size) {
+          const poison = batch.find(({ offset }) => offset === 0);
+          if (poison === undefined) return;
+          counts.push(poison.deliveryCount);
+          if (how.includes("close")) void queue.close({ timeoutMs: 1_000 });
+          throw new Error("poison");
+        }
+    };
+    for (const _ of expected) await expect(work()).rejects.toThrow("poison");
+    await work();
+    expect(counts).toEqual(expected);
+  });
+});
+
+test("the manual's batch loop saves its partial batch at a deploy", async () => {
+  const [, source] = /## Deploys.*?```js\n(.*?)```/s.exec(textOf("docs/queues.md"))!;
+  const run = new Function("process", "queue", "saveAndAck", `return (async () => {${source}})()`);
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 103);
+    const sizes: number[] = [];
+    const once = (_: string, stop: () => void) => sim.runFor(10_000).then(stop);
+    await run({ once }, queue, async (batch: QueueMessage[]) => {
+      sizes.push(batch.length);
+      await sim.runFor(1_000);
+      for (const { ack } of batch) void ack();
+    });
+    const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect([sizes, partitions]).toMatchObject([[100, 3], [{ waiting: 0, active: 0 }]]);
+  });
+});
 
 test("a handler that gives up awaiting close aborts no other job", async () => {
   await simulate(small, async (sim) => {

@@ -184,17 +184,12 @@ export class QueueDriver<Key, Value> {
     this.#touch();
   }
 
-  /**
-   * Releases the messages that the application has not settled. One that a finished loop has left
-   * behind may have made it throw, so its delivery counts.
-   */
-  releaseAll(isInterrupted: (record: HeldRecord) => boolean): void {
+  /** Releases the messages that the application has not settled. Only the `blamed` spend an attempt. */
+  releaseAll(blamed: readonly HeldRecord[]): void {
     const { locks } = this.core;
     const error = closedError("queue consumer");
-    for (const record of locks.open()) {
-      if (isInterrupted(record) || record.state === "waiting") locks.handBack(record, error);
-      else locks.giveUp(record, error);
-    }
+    for (const record of blamed) locks.giveUp(record, error);
+    for (const record of locks.open()) locks.handBack(record, error);
     this.#touch();
   }
 

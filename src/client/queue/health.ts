@@ -137,7 +137,7 @@ export class QueueHealth {
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
     if (stopping.aborted && jobs.length > 0) {
       findings.push({
-        text: "the queue consumer is stopping, and waits for its running jobs; close({ timeoutMs }) limits the wait, a loop must settle every message that it took, and a job must not await close()",
+        text: "the queue consumer is stopping, and waits for its running jobs; pass close({ timeoutMs }) to limit the wait, or to give jobs beside a loop more than 30 s; a loop must settle every message that it took, and a job must not await close()",
         isProblem: false,
       });
     }

@@ -33,8 +33,8 @@ export type QueueEvents = Omit<ConsumerEvents, "commit">;
 export interface QueueCloseOptions {
   /**
    * How long to wait for messages in progress, in ms. Then they are released, and other workers run
-   * them again. Default: 30 minutes (or `maxProcessingMs`, if set) for the messages of a handler or of
-   * a `for await` loop that is active at the call, and 30 s for any other.
+   * them again. Default: 30 minutes (or `maxProcessingMs`, if set) for the current message of a handler
+   * or of a `for await` loop's body, and 30 s for any other. Set it if longer jobs run beside a loop.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -76,6 +76,8 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
+  /** Whether the first call of `close` had a timeout, which replaces the default limits. */
+  #hasTimeout = false;
   /** Handlers that await `close`, and so cannot finish before it. */
   #closersCount = 0;
 
@@ -133,48 +135,54 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   #iterate(
-    loop: Loop,
+    first: Loop,
     signal: AbortSignal | undefined,
   ): AsyncIterableIterator<QueueMessage<Key, Value>> {
     const done = { done: true, value: undefined } as const;
     let end: (() => void) | undefined;
     let isDone = false;
-    const finish = (): typeof done => {
+    let loopsCount = 0;
+    const finish = (loop: Loop): typeof done => {
       if (!isDone) end?.();
       isDone = true;
+      if (loop.isInterrupted === true) this.#loops.moveOn(loop);
       this.#loops.active.delete(loop);
+      this.#driver.stepped.notify();
       return done;
     };
     // A generator would queue `return` behind a `next` that waits for a message.
-    const iterator: AsyncIterableIterator<QueueMessage<Key, Value>> = {
-      [Symbol.asyncIterator]: () => {
-        loop.places = loopsOver(iterator[Symbol.asyncIterator]);
-        return iterator;
+    const iteratorOf = (loop: Loop): AsyncIterableIterator<QueueMessage<Key, Value>> => ({
+      [Symbol.asyncIterator]() {
+        const places = loopsOver(this[Symbol.asyncIterator]);
+        // Loops that share an iterator each have a current message.
+        if (loopsCount++ > 0) return iteratorOf({ places });
+        loop.places = places;
+        return this;
       },
       next: async () => {
-        if (isDone) return done;
-        end ??= this.#begin(iterator, signal);
+        if (isDone) return finish(loop);
+        end ??= this.#begin(first, signal);
         if (loop.places.length > 0) this.#loops.active.add(loop);
         this.#loops.moveOn(loop);
-        const taken = signal?.aborted === true ? undefined : await this.#driver.take(iterator);
+        const taken = signal?.aborted === true ? undefined : await this.#driver.take(first);
         // A pool calls `next` concurrently, so another call may have got a record meanwhile.
         this.#loops.moveOn(loop);
         loop.record = taken?.delivery.record;
         if (taken !== undefined) return { done: false, value: taken.message };
-        if (isDone) return done;
-        finish();
+        if (isDone) return finish(loop);
+        finish(loop);
         this.#throwIfFailed(signal);
         return done;
       },
       return: async () => {
-        if (isDone) return done;
+        if (isDone) return finish(loop);
         // During a shutdown, a pool's loop may break right after it has started a job.
         loop.isLeft = this.#closing === undefined && signal?.aborted !== true;
         if (!loop.isLeft && loop.isConcurrent === true) this.#loops.moveOn(loop);
-        return finish();
+        return finish(loop);
       },
-    };
-    return iterator;
+    });
+    return iteratorOf(first);
   }
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
@@ -234,7 +242,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     // A stack trace shows the awaiters only after an `await`.
     await Promise.resolve();
     const jobsCount = (): number =>
-      this.#health.running.size + this.#loops.jobsCount(this.#begun());
+      this.#health.running.size + this.#loops.jobsCount(this.#hasTimeout ? this.#begun() : []);
     const countAtAwait = this.#awaitingJob() && jobsCount();
     await waitAtMost(closing, CLOSE_MS.other, timers);
     if (this.#closed.signal.aborted) return closing;
@@ -268,7 +276,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   /** Waits for the messages in progress. If `close` has a timeout, only `#overdue` limits that. */
-  async #drain(isRead: boolean, hasTimeout: boolean): Promise<void> {
+  async #drain(isRead: boolean): Promise<void> {
     const driver = this.#driver;
     const waitWhile = (isBusy: () => boolean, defaultMs: number): Promise<void> => {
       const finished = async (): Promise<void> => {
@@ -276,13 +284,15 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
         while (isBusy()) await driver.stepped.next;
       };
       const ended = abortable(finished(), this.#overdue.signal).catch(() => undefined);
-      return hasTimeout ? ended : waitAtMost(ended, defaultMs, this.#cluster.environment.timers);
+      return this.#hasTimeout
+        ? ended
+        : waitAtMost(ended, defaultMs, this.#cluster.environment.timers);
     };
     const { maxProcessingMs } = this.#options;
     const jobMs = Number.isFinite(maxProcessingMs) ? maxProcessingMs : CLOSE_MS.job;
     const isAwaited = (record: HeldRecord): boolean => isRead || this.#loops.isOutlivedBy(record);
     await Promise.all([
-      waitWhile(() => isRead && this.#loops.jobsCount(this.#begun()) > 0, jobMs),
+      waitWhile(() => isRead && this.#loops.jobsCount() > 0, jobMs),
       waitWhile(() => this.#begun().some(isAwaited), CLOSE_MS.other),
     ]);
   }
@@ -290,14 +300,17 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   async #close(timeoutMs: number | undefined): Promise<void> {
     const driver = this.#driver;
     const { timers } = this.#cluster.environment;
+    this.#hasTimeout = timeoutMs !== undefined;
+    const caller = this.#awaitingJob();
+    for (const loop of this.#loops.active) loop.isInterrupted = loop !== caller;
     driver.stop();
     const left = driver.membership.leave();
     // Without a run or a loop, the messages that have begun may never be settled.
     const isRead = driver.readersCount > 0;
     this.#health.start();
-    await this.#drain(isRead, timeoutMs !== undefined);
+    await this.#drain(isRead);
     this.#health.stop();
-    driver.releaseAll((record) => driver.readersCount > 0 || this.#loops.isOutlivedBy(record));
+    driver.releaseAll(driver.readersCount > 0 ? [] : this.#loops.blamed(this.#begun()));
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

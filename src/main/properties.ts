@@ -57,6 +57,7 @@ export function parseProperties(
   text: string,
   source: string,
   onRepeated?: (repeated: RepeatedKey) => void,
+  keyShape: RegExp = KEY_SHAPE,
 ): ReadonlyMap<string, string> {
   let previous = "";
   const properties = new Map<string, string>();
@@ -70,7 +71,7 @@ export function parseProperties(
     const end = endOfKey(line.text);
     const key = unescaped(line.text.slice(0, end), fail);
     const separator = /^[ \t\f]*(?:[=:]|(?=\S))[ \t\f]*/.exec(line.text.slice(end));
-    if (mayHoldSecret(previous) && !KEY_SHAPE.test(key)) {
+    if (mayHoldSecret(previous) && !keyShape.test(key)) {
       fail(`this is not a setting; if it continues ${previous}, end the line before it with "\\"`);
     }
     previous = key;

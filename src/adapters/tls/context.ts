@@ -105,6 +105,25 @@ export function buildContext(settings: TlsSettings, files: TlsFiles, nowMs: numb
   };
 }
 
+/** The key store is optional, and Node's authorities replace a missing trust store. Throws INVALID_CONFIG. */
+export function buildClientContext(
+  settings: TlsSettings,
+  files: TlsFiles,
+  nowMs: number,
+): SecureContext {
+  const { keyStore, maxVersion, minVersion, trustStore } = settings;
+  const own = keyStore.sources.length > 0 ? buildContext(settings, files, nowMs) : undefined;
+  if (own !== undefined) checkNotExpired(settings, own, nowMs);
+  const { trusted } = own ?? storeOf(trustStore, settings, files, "trust");
+  const [source] = trustStore.sources;
+  if (source !== undefined && trusted.length === 0) throw invalid(source, "has no certificate");
+  return createSecureContext({
+    ...(own?.options ?? { minVersion, maxVersion, ...chooseCiphers(settings).options }),
+    ca: source && trusted.map(String),
+    allowPartialTrustChain: true,
+  });
+}
+
 function isValidAt({ validFrom, validTo }: X509Certificate, nowMs: number): boolean {
   return Date.parse(validFrom) <= nowMs && nowMs <= Date.parse(validTo);
 }

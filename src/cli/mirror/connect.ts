@@ -5,6 +5,7 @@ import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
 import type { Companion, MirrorContext } from "../../mirror/context.ts";
 import type { TargetContext } from "../../mirror/requests.ts";
 import { note, UsageError } from "../output.ts";
+import { aclCompanion } from "./acls.ts";
 import { groupCompanion } from "./groups.ts";
 import { grpcMirrorTarget } from "./grpc-target.ts";
 import type { MirrorOptions } from "./options.ts";
@@ -52,6 +53,7 @@ export function companionsOf(
   const companions: Companion[] = [
     groupCompanion(context, cluster, options.groups?.matches ?? (() => true)),
   ];
+  if (options.acls) companions.push(aclCompanion(context, cluster));
   return companions;
 }
 

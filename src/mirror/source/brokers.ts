@@ -4,13 +4,13 @@ import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import type { RequestInputs, Responses } from "../../core/kafka-wire/messages.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
+import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
 import type { ByteStream } from "../../ports/byte-streams.ts";
 import type { PeerAddress } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { KafkaConnection } from "./kafka-connection.ts";
 import { metadataRequest, type SaslLogin, Session } from "./session.ts";
 
-const CLIENT_ID = "ottla-mirror";
 const CONNECT_TIMEOUT_MS = 5_000;
 /** After a failure, other brokers are preferred for this long. */
 const AVOID_MS = 30_000;
@@ -104,11 +104,9 @@ export class SourceBrokers {
   /** Reports wrong advertised addresses at the first call, although the bootstrap server answers. */
   async #connectFirst(): Promise<void> {
     await this.#firstOpen(this.#bootstrap);
-    try {
-      await this.#firstOpen(this.#liveLinks());
-    } finally {
-      for (const { session } of this.#bootstrap) session?.connection.closeWhenIdle();
-    }
+    // Closing them makes another attempt learn the addresses again.
+    for (const { session } of this.#bootstrap) session?.connection.closeWhenIdle();
+    await this.#firstOpen(this.#liveLinks());
     this.hasConnected = true;
   }
 
@@ -190,7 +188,7 @@ export class SourceBrokers {
     signal.throwIfAborted();
     const connecting = connect(address);
     const stream = "onData" in connecting ? connecting : await connecting;
-    const connection = new KafkaConnection(stream, ports.timers, CLIENT_ID);
+    const connection = new KafkaConnection(stream, ports.timers, MIRROR_CLIENT_ID);
     for (const each of this.#connections) if (each.ended) this.#connections.delete(each);
     this.#connections.add(connection);
     const session = new Session(connection, ports.clock, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));

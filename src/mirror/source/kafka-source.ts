@@ -120,7 +120,9 @@ export function kafkaSource(options: SourceOptions): MirrorSource {
     }
   };
 
-  const fetch: MirrorSource["fetch"] = async (leader, positions, { maxBytes, maxWaitMs }) => {
+  const fetch: MirrorSource["fetch"] = async (leader, positions, limits) => {
+    const { maxBytes, maxWaitMs } = limits;
+    const isolationLevel = limits.readCommitted ? 1 : 0;
     const topics = topicRuns(positions).map((run) => ({
       topic: run[0].topic,
       topicId: run[0].topicId,
@@ -138,7 +140,14 @@ export function kafkaSource(options: SourceOptions): MirrorSource {
       "Fetch",
       (version) => {
         isByName = version < FETCH_WITH_TOPIC_IDS;
-        return { maxWaitMs, minBytes: 1, maxBytes, topics, forgottenTopicsData: [] };
+        return {
+          maxWaitMs,
+          minBytes: 1,
+          maxBytes,
+          isolationLevel,
+          topics,
+          forgottenTopicsData: [],
+        };
       },
       maxWaitMs,
     );
@@ -201,13 +210,11 @@ export function kafkaSource(options: SourceOptions): MirrorSource {
   const describeSettings: MirrorSource["describeSettings"] = (topics) =>
     retried<string, ReturnType<typeof settingsOf>>(topics, String, async (left, results) => {
       for (let at = 0; at < left.length; at += SETTINGS_TOPICS_COUNT) {
-        const resources = left
-          .slice(at, at + SETTINGS_TOPICS_COUNT)
-          .map((resourceName) => ({
-            resourceType: TOPIC_RESOURCE,
-            resourceName,
-            configurationKeys: null,
-          }));
+        const resources = left.slice(at, at + SETTINGS_TOPICS_COUNT).map((resourceName) => ({
+          resourceType: TOPIC_RESOURCE,
+          resourceName,
+          configurationKeys: null,
+        }));
         const response = await brokers.ask("any", "DescribeConfigs", () => ({ resources }));
         for (const result of response.results) results.set(result.resourceName, settingsOf(result));
       }

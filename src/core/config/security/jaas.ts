@@ -26,9 +26,15 @@ export function usersOfJaasConfig(field: string, text: string): StaticUsers {
     const message = `${field} is not valid; expected ${MODULE_FORM}`;
     throw new OttlaError("INVALID_CONFIG", message, { field });
   };
+  const module = parseLoginModule(text, refuse);
+  return module.name === PLAIN_MODULE ? usersOf([module]) : refuse();
+}
+
+/** Calls `refuse` unless the text is exactly one module. */
+export function parseLoginModule(text: string, refuse: () => never): LoginModule {
   const scanner = new Scanner(text, refuse);
   const module = moduleOf(scanner);
-  return module.name === PLAIN_MODULE && scanner.isAtEnd() ? usersOf([module]) : refuse();
+  return scanner.isAtEnd() ? module : refuse();
 }
 
 export interface JaasFile {

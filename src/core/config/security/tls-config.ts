@@ -41,10 +41,11 @@ export interface TlsSettings {
 /** Old configurations list others too. Those are never offered. */
 export const TLS_VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];
 
-/** Undefined for a listener without TLS. Throws INVALID_CONFIG. */
+/** Undefined for a listener without TLS. A client needs no key store. Throws INVALID_CONFIG. */
 export function tlsSettingsOf(
   { properties }: Pick<SecuritySources, "properties">,
   listener: Pick<Listener, "name" | "tls" | "login"> & Partial<Pick<Listener, "protocol">>,
+  side: "broker" | "client" = "broker",
 ): TlsSettings | undefined {
   if (listener.tls !== true) return undefined;
   const values = new ListenerValues(properties, listener);
@@ -53,7 +54,7 @@ export function tlsSettingsOf(
     ["ssl.certificate.location", "ssl.key.location"],
     ["ssl.keystore.certificate.chain", "ssl.keystore.key"],
   ]);
-  if (keyStore.sources.length === 0) {
+  if (keyStore.sources.length === 0 && side === "broker") {
     const allowed = `a key store, or ssl.certificate.location and ssl.key.location, because listener ${listener.name} uses TLS; ottla security init creates them`;
     refuse("ssl.keystore.location", undefined, allowed);
   }

@@ -109,6 +109,7 @@ export function fetchedOf(
       lastStableOffset,
       highWatermark,
       records: each.records ?? EMPTY_BYTES,
+      aborted: each.abortedTransactions ?? [],
     };
   });
 }

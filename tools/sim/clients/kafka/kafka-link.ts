@@ -8,9 +8,9 @@ import type { ApiName } from "../../../../src/core/kafka-wire/api-keys.ts";
 import type { RequestInputs, Responses } from "../../../../src/core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { ERRORS, type ErrorCode, OttlaError } from "../../../../src/core/model/errors.ts";
+import { KafkaConnection } from "../../../../src/mirror/source/kafka-connection.ts";
 import type { ByteStream } from "../../../../src/ports/byte-streams.ts";
 import type { PeerAddress } from "../../../../src/ports/peer-network.ts";
-import { KafkaConnection } from "./kafka-connection.ts";
 
 export interface KafkaClientOptions {
   /** `host:port` of listeners that speak Kafka's protocol. */

@@ -4,11 +4,11 @@ import type { Responses } from "../../../../src/core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { splitBatches } from "../../../../src/core/record/batch.ts";
 import { BatchBuilder, decodeRecords } from "../../../../src/core/record/records.ts";
+import { KafkaConnection } from "../../../../src/mirror/source/kafka-connection.ts";
 import type { Ports } from "../../../../src/ports/ports.ts";
 import { brokerName } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
-import { KafkaConnection } from "../../clients/kafka/kafka-connection.ts";
 import { SimByteStreams } from "../../clients/transport/sim-byte-streams.ts";
 import { KAFKA_PORT } from "../../cluster/cluster-config.ts";
 import { DEDICATED_CONTROLLER, scenario, TOPIC } from "../script/script.ts";
@@ -148,7 +148,7 @@ class KafkaClient {
 
   #connect(host: string): KafkaConnection {
     const stream = this.#streams.connect({ host, port: KAFKA_PORT });
-    return new KafkaConnection(stream, this.#ports.timers);
+    return new KafkaConnection(stream, this.#ports.timers, "sim");
   }
 
   #anybody(): KafkaConnection {

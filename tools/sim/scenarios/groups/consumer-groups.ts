@@ -3,10 +3,10 @@ import { encodeNotes } from "../../../../src/client/consumer/group/core/leader-n
 import { LEAVE_EPOCH } from "../../../../src/core/group/consumer/calls.ts";
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
+import { KafkaConnection } from "../../../../src/mirror/source/kafka-connection.ts";
 import { brokerName } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
 import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts";
-import { KafkaConnection } from "../../clients/kafka/kafka-connection.ts";
 import { SimByteStreams } from "../../clients/transport/sim-byte-streams.ts";
 import { KAFKA_PORT } from "../../cluster/cluster-config.ts";
 import { membershipRecords } from "../../observers/logs/membership-log.ts";
@@ -223,7 +223,7 @@ const closedConnection = scenario(
     for (const request of [{ ...leaving.request, memberEpoch: LEAVE_EPOCH }, ghost.request]) {
       const address = { host: brokerName(group.coordinator), port: KAFKA_PORT };
       const stream = new SimByteStreams(ports.network).connect(address);
-      const connection = new KafkaConnection(stream, ports.timers);
+      const connection = new KafkaConnection(stream, ports.timers, "sim");
       const answers = Promise.allSettled([
         connection.ask("Fetch", 11, fetch),
         connection.ask("ConsumerGroupHeartbeat", 1, { ...request, topicPartitions: [] }),

@@ -86,7 +86,7 @@ function nameOf<Name>(field: string, code: number, names: readonly Name[]): Name
   throw invalidRequest(`${field} is ${code}; expected ${FIRST} to ${FIRST + names.length - 1}`);
 }
 
-function bindingOf(creation: Requests["CreateAcls"]["creations"][number]): AclBinding {
+export function bindingOf(creation: Requests["CreateAcls"]["creations"][number]): AclBinding {
   const { host, principal, resourceName, resourcePatternType } = creation;
   const patternType = PATTERN_TYPES[resourcePatternType - FIRST];
   if (patternType === undefined || patternType === "match") {

@@ -91,7 +91,7 @@ function inOrder(acls: readonly AclBinding[], first: AclBinding["permission"]): 
   ];
 }
 
-function checkBinding({ host, principal, resourceName, resourceType }: AclBinding): void {
+export function checkBinding({ host, principal, resourceName, resourceType }: AclBinding): void {
   checkName("resourceName", resourceName, "INVALID_REQUEST");
   checkName("principal", principal, "INVALID_REQUEST");
   checkName("host", host, "INVALID_REQUEST");

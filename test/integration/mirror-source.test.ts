@@ -1,0 +1,220 @@
+/** `--source-config` and `--acls` against Ottla's own listeners. */
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text as bodyOf } from "node:stream/consumers";
+import { pathToFileURL } from "node:url";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { aclCompanion } from "../../src/cli/mirror/acls.ts";
+import { grpcMirrorTarget } from "../../src/cli/mirror/grpc-target.ts";
+import { readClientProperties } from "../../src/cli/mirror/source/client-properties.ts";
+import { loginOf } from "../../src/cli/mirror/source/logins.ts";
+import { openSource } from "../../src/cli/mirror/source/open-source.ts";
+import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
+import { Admin, type NewAcl } from "../../src/client/index.ts";
+import { text, utf8 } from "../../src/core/base/bytes.ts";
+import type { CopiedTopic } from "../../src/mirror/context.ts";
+import { startCluster } from "../../src/testing/index.ts";
+import { AUDIENCE, ISSUER, oauthProvider } from "../support/oauth-provider.ts";
+
+const SECRET = "hunter2\\é-hunter2";
+const USER = `sasl.username=a=b,c\nsasl.password=${SECRET}`;
+const JAAS = "sasl.jaas.config=org.apache.kafka.common.security";
+const OAUTH = "sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url";
+const directory = mkdtempSync(join(tmpdir(), "ottla-source-"));
+const provider = await oauthProvider();
+let secure: Awaited<ReturnType<typeof startCluster>>;
+let plain: typeof secure;
+
+function file(name: string, content: string): string {
+  writeFileSync(join(directory, name), content);
+  return join(directory, name);
+}
+
+async function open(properties: string, servers = secure.kafkaBootstrapServers) {
+  const opened = await openSource({
+    servers,
+    configFile: file("client", properties),
+    timeoutMs: 60_000,
+  });
+  onTestFinished(() => opened.source.close());
+  return { ...opened, cluster: await opened.source.describe() };
+}
+
+const overTls = (lines: string) =>
+  open(`security.protocol=sasl_ssl\nssl.ca.location=${secure.security.caFile}\n${lines}`);
+
+beforeAll(async () => {
+  secure = await startCluster({
+    brokers: 1,
+    secure: true,
+    topics: ["orders"],
+    properties: {
+      "listener.name.sasl_ssl.sasl.enabled.mechanisms":
+        "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
+      "sasl.oauthbearer.jwks.endpoint.url": pathToFileURL(file("keys", provider.keySet)).href,
+      "sasl.oauthbearer.expected.issuer": ISSUER,
+      "sasl.oauthbearer.expected.audience": AUDIENCE,
+    },
+  });
+  plain = await startCluster({
+    brokers: 1,
+    topics: ["orders"],
+    autoCreateTopics: true,
+    properties: {
+      "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+      "allow.everyone.if.no.acl.found": true,
+    },
+  });
+  await using admin = new Admin(secure.clientOptions);
+  await admin.createUser("a=b,c", SECRET);
+});
+
+afterAll(async () => {
+  await Promise.all([secure?.stop(), plain?.stop()]);
+  rmSync(directory, { recursive: true });
+});
+
+const generated = (kind: string) =>
+  readFileSync(join(secure.security.directory, `${kind}.properties`), "utf8");
+
+it.each(["java", "librdkafka"])("takes %s.properties, with its servers", async (kind) => {
+  const { cluster, warnings } = await open(`${generated(kind)}\nacks=all\ngroup.id=g`, []);
+  expect(cluster.topics.map(({ name }) => name)).toContain("orders");
+  expect(warnings).toEqual([expect.stringMatching(/ignoring acks, group.id$/)]);
+});
+
+it.each(["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"])(
+  "logs in with %s, and names a missing right",
+  async (name) => {
+    const { source } = await overTls(`sasl.mechanisms=${name}\n${USER}`);
+    expect(await source.describeSettings(["orders"])).toMatchObject([
+      { error: { message: expect.stringContaining("needs DescribeConfigs") } },
+    ]);
+  },
+);
+
+it("takes a password and a token from files", async () => {
+  const secrets = file("secrets", `password=${secure.security.password}`);
+  for (const lines of [
+    `sasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password=\${file:${secrets}:password}`,
+    `${OAUTH}=${pathToFileURL(file("token", `${await provider.token()}\n`))}`,
+  ])
+    expect((await overTls(lines)).cluster.brokers).toEqual([1]);
+});
+
+it("gets one token for its connections with client credentials", async () => {
+  const forms: string[] = [];
+  const server = createServer(async (request, response) => {
+    forms.push(await bodyOf(request));
+    const isKnown = request.headers.authorization === `Basic ${btoa("id:right")}`;
+    const body = isKnown
+      ? { access_token: await provider.token(), expires_in: 3_600 }
+      : { error: "invalid_client" };
+    response.writeHead(isKnown ? 200 : 401).end(JSON.stringify(body));
+  }).listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const endpoint = `${OAUTH}=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const jaas = `${endpoint}\n${JAAS}.oauthbearer.OAuthBearerLoginModule required clientId=id clientSecret=wrong scope=s extension_pool=p;`;
+  await overTls(`${jaas}\nsasl.oauthbearer.client.credentials.client.secret=right`);
+  expect(forms).toEqual(["grant_type=client_credentials&scope=s"]);
+  await expect(overTls(jaas)).rejects.toThrow("HTTP 401, invalid_client");
+});
+
+it.each([
+  ["security.protocol=PLAINTEXT", "the listener uses TLS"],
+  ["security.protocol=SSL", "needs a SASL login (PLAIN, "],
+  ["security.protocol=SSL\nssl.ca.location=", "certificate is not trusted"],
+  ["security.protocol=SSL\nssl.crl.location=x", "ssl.crl.location is not a supported"],
+  [`sasl.mechanism=SCRAM-SHA-512\n${USER}x`, "login was refused"],
+  [`${OAUTH}=${pathToFileURL(file("bad-token", "hunter2"))}`, "was refused"],
+  [USER, "means GSSAPI"],
+  ["sasl.mechanism=AWS_MSK_IAM", '"AWS_MSK_IAM"; supported: PLAIN'],
+  [`sasl.mechanism=PLAIN sasl.password=${SECRET}`, "supported: PLAIN"],
+  [
+    `sasl.mechanism=PLAIN\n${JAAS}.plain.PlainLoginModule required password="${SECRET}"`,
+    "semicolon",
+  ],
+  [`acks=1\n${SECRET}`, "line 4: expected key=value"],
+])("explains mistake %# without the secret", async (lines, expected) => {
+  const message = await overTls(lines).catch(String);
+  expect(message).toContain(expected);
+  expect(message).not.toContain("hunter2");
+});
+
+it("names a port of the wrong kind", async () => {
+  await expect(open("", plain.bootstrapServers)).rejects.toThrow("serves gRPC");
+  await expect(open("", [plain.httpUrl])).rejects.toThrow("serves HTTP");
+  const kafka = plain.kafkaBootstrapServers;
+  await expect(open("security.protocol=SSL", kafka)).rejects.toThrow(/uses? TLS/);
+  await expect(
+    open(`security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n${USER}`, kafka),
+  ).rejects.toThrow("does not use SASL");
+});
+
+it("refuses a broker that does not know the SCRAM password", async () => {
+  const { run } = await loginOf(
+    readClientProperties(file("client", `sasl.mechanism=SCRAM-SHA-256\n${USER}`)),
+    1,
+  );
+  const reply = (sent: string) =>
+    sent.startsWith("n,,") ? `r=${sent.split(",r=")[1]}x,s=AAAA,i=4096` : `v=${"A".repeat(43)}=`;
+  await expect(run(async (sent) => utf8(reply(text(sent))))).rejects.toThrow("signature is wrong");
+});
+
+it("reports Ottla's topic ids, and creates no topic", async () => {
+  const { source } = await open("", plain.kafkaBootstrapServers);
+  await using admin = new Admin(plain.clientOptions);
+  const { errors, topics } = await source.describe(["orders", "missing"]);
+  expect(errors.get("missing")?.code).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+  expect(await admin.describeTopics(["orders"])).toMatchObject([{ id: topics[0]?.topicId }]);
+});
+
+it("copies ACLs, follows revocations, and keeps the target's own and the copier's access", async () => {
+  await using from = new Admin(secure.clientOptions);
+  await using to = new Admin(plain.clientOptions);
+  const cluster = new ClusterClient(plain.clientOptions);
+  onTestFinished(() => cluster.close());
+  const { source } = await open(generated("java"));
+  const context = { source, ports: cluster.environment, target: grpcMirrorTarget(cluster, 60_000) };
+  const copier = aclCompanion(context, cluster);
+  const topics = [{ name: "orders" } as CopiedTopic];
+  const acl = (
+    user: string,
+    resourceType: NewAcl["resourceType"],
+    resourceName: string,
+  ): NewAcl => ({ principal: `User:${user}`, resourceType, resourceName, operation: "describe" });
+  const users = async () =>
+    (await to.describeAcls()).map(({ principal }) => principal.slice(5)).sort();
+  await from.createAcls([
+    acl("reader", "topic", "orders"),
+    acl("member", "group", "g"),
+    acl("writer", "transactional-id", "t"),
+    acl("other", "topic", "other"),
+    acl("operator", "cluster", "kafka-cluster"),
+  ]);
+  expect(await copier.check(["orders"])).toMatchObject({
+    count: 3,
+    warnings: [
+      expect.stringMatching(/not copied.*operator/),
+      expect.stringMatching(/SCRAM.*a=b,c/),
+    ],
+  });
+
+  // The topic's first ACL ends allow.everyone.if.no.acl.found for it.
+  await expect(copier.finish(topics)).rejects.toThrow("would deny the copier");
+  expect(await users()).toEqual([]);
+  await to.createAcls([acl("ANONYMOUS", "topic", "*")]);
+  await copier.finish(topics);
+  expect(await users()).toEqual(["ANONYMOUS", "member", "reader", "writer"]);
+
+  await from.deleteAcls([{ principal: "User:reader" }]);
+  const restarted = await aclCompanion(context, cluster).finish(topics);
+  expect(restarted.warnings.join()).toMatch(/only the target has the ACL "allow User:reader/);
+  await copier.finish(topics);
+  expect(await users()).toEqual(["ANONYMOUS", "member", "writer"]);
+});

@@ -21,6 +21,7 @@ import { jobs, orderPerKey } from "./workloads/jobs/jobs.ts";
 import { bytesPerJob, mixedLengths, rollingRestarts } from "./workloads/jobs/real-jobs.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
+import { mirror } from "./workloads/mirror/mirror.ts";
 import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
@@ -51,7 +52,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -116,6 +117,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   failover: () => failover(kills),
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
+  mirror: () => mirror(Number(options.scale)),
   "small-backups": () => smallBackups(runs, Number(options.scale)),
   groups: () => groups(runs),
   bullmq: () => jobs(runs, Number(options.scale), options.baseline),

@@ -651,7 +651,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   ): ReturnType<ShareGroupApi["describeShareGroupOffsets"]> {
     const isDiagnosis = request.diagnose === true && request.partitions === null;
     const inspected = isDiagnosis ? await this.#queues.monitor.inspect(request.groupId) : undefined;
-    return inspected ?? (await this.#shareGroups.coordinator.describeShareGroupOffsets(request));
+    return await this.#shareGroups.coordinator.describeShareGroupOffsets(request, inspected);
   }
 
   alterShareGroupOffsets(

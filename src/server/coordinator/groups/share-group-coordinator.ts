@@ -1,4 +1,5 @@
 /** A broker's coordinator of share groups: validates each request and passes it to the group's shard. */
+
 import type { GroupError } from "../../../core/group/calls.ts";
 import {
   type AlteredShareOffsets,
@@ -20,6 +21,7 @@ import {
   type StoredShareOffsets,
 } from "../../../core/group/share/share-groups.ts";
 import { refusedState, shareLag } from "../../../core/group/share/states.ts";
+import { isReadOnly } from "../../../core/metadata/mirrors.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import {
@@ -82,9 +84,26 @@ export class ShareGroupCoordinator implements ShareGroupApi {
     );
   }
 
+  /** An inspection has newer counts than the stored state, but none for read-only topics. */
   async describeShareGroupOffsets(
     request: DescribeShareGroupOffsets,
+    inspected?: DescribedShareOffsets,
   ): Promise<DescribedShareOffsets> {
+    if (inspected === undefined) return await this.#describeStored(request);
+    const image = this.#options.image();
+    const partitions = inspected.partitions.filter(({ topicId = "" }) =>
+      isReadOnly(image, topicId),
+    );
+    if (partitions.length === 0) return inspected;
+    const stored = await this.#describeStored({ groupId: request.groupId, partitions });
+    const counted = new Map(partitions.map((one, at) => [one, stored.partitions[at]]));
+    return {
+      ...inspected,
+      partitions: inspected.partitions.map((one) => ({ ...one, ...counted.get(one) })),
+    };
+  }
+
+  async #describeStored(request: DescribeShareGroupOffsets): Promise<DescribedShareOffsets> {
     const shard =
       checkCount("partitions", request.partitions?.length ?? 0) ??
       this.#shardFor(request.groupId, "refusal");

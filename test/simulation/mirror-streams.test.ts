@@ -1,0 +1,108 @@
+/** A streams application that moves between two simulated clusters, with its state directory. */
+import { expect, test, vi } from "vitest";
+import { simEnvironment } from "../../src/simulation/transport/sim-environment.ts";
+import { createIncarnation } from "../../src/simulation/world/sim-ports.ts";
+import { codecs, Streams, Topology } from "../../src/streams/index.ts";
+import { processOn } from "../../tools/sim/backups/restored-cluster.ts";
+import { numbers, SUM } from "../../tools/sim/scenarios/streams/stage.ts";
+import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
+
+/** Each record has its own key after the `keyBy`, so a sum says how often it was counted. */
+async function application(a: Site, b: Site) {
+  await a.admin.createTopics([{ name: "in", partitions: 2 }]);
+  const { node } = processOn(a.cluster, "app");
+  b.cluster.network.attach(node);
+  let sentCount = 0;
+  let app: Streams;
+  let failure: unknown;
+  return {
+    start({ cluster, options }: Site): Streams {
+      if (node.incarnation) node.crash();
+      const topology = new Topology();
+      topology
+        .stream(numbers("in"))
+        .keyBy("ids", (_, { key }) => `id ${key}`, {
+          key: codecs.string,
+          value: codecs.json<number>(),
+        })
+        .aggregate("sums", SUM);
+      const environment = simEnvironment(createIncarnation(node, cluster.network).ports);
+      app = new Streams(topology, {
+        ...options,
+        environment,
+        applicationId: "app",
+        stateDir: "/state",
+      });
+      app.run().catch((error) => {
+        failure = error;
+      });
+      return app;
+    },
+    send: ({ producer }: Site, partition = sentCount % 2) =>
+      producer.send({ topic: "in", partition, key: `${sentCount++}`, value: "1" }),
+    async counts(): Promise<number[]> {
+      if (failure) throw failure;
+      const sums = app.query<string, number>("sums" as never);
+      return await Promise.all(
+        Array.from({ length: sentCount }, async (_, at) => (await sums.get(`id ${at}`)) ?? 0),
+      );
+    },
+  };
+}
+
+test("results stay exact through a promotion and the way back", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    const { counts, send, start } = await application(a, b);
+    for (const [from, to] of [
+      [a, b],
+      [b, a],
+    ] as const) {
+      const app = start(from);
+      const copier = mirror(from, to).run();
+      for (let left = 10; left > 0; left--) await send(from).then(() => sleep(1_200));
+      await app.close();
+      await send(from);
+      await mirror(to, from).demote();
+      await mirror(from, to).promote();
+      copier.kill();
+    }
+    start(a);
+    await until(async () => !(await counts()).includes(0));
+    expect(await counts()).toEqual(Array(22).fill(1));
+  }));
+
+test.each(["app-sums-changelog", "app-ids-repartition", "app-streams.ledger"])(
+  "a failover loses no input if the mirror lacks the end of %s",
+  (torn) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      const warn = vi.spyOn(process, "emitWarning").mockReturnValue().mockClear();
+      const { counts, send, start } = await application(a, b);
+      start(a);
+      await send(a, 0);
+      await until(async () => !(await counts()).includes(0));
+      const link = mirror(a, b);
+      const copier = link.run();
+      for (let left = 8; left > 0; left--) await send(a, 0).then(() => sleep(1_000));
+      const { source } = link.context;
+      const { fetch } = source;
+      source.fetch = async (leader, positions, limits) => {
+        const fetched = await fetch(leader, positions, limits);
+        const error = { code: "KAFKA_STORAGE_ERROR", message: "a failed disk" } as const;
+        return {
+          ...fetched,
+          partitions: fetched.partitions.map((one, at) =>
+            positions[at]?.topic === torn ? { error } : one,
+          ),
+        };
+      };
+      // Partition 1 has its first commit in this time, and the application purges its repartition topic.
+      for (let left = 10; left > 0; left--) await send(a).then(() => sleep(4_000));
+      copier.kill();
+      await mirror(a, b).failover();
+      start(b);
+      await send(b);
+      await until(async () => !(await counts()).includes(0));
+      expect((await counts())[0]).toBe(1);
+      expect(warn.mock.calls.join()).toContain("may count twice");
+    }),
+);

@@ -1,0 +1,44 @@
+import { expect, test } from "vitest";
+import type { Clients } from "../../../src/streams/runtime/clients.ts";
+import { isBehindMirror, isCopiedNote } from "../../../src/streams/runtime/core/continuity.ts";
+import { LedgerEntries, ledgerRows } from "../../../src/streams/runtime/core/ledger-entries.ts";
+import { inspectChangelog } from "../../../src/streams/runtime/state/changelog-check.ts";
+
+const commit = { topic: "in", partition: 0, offset: 9, metadata: "streams/1 sums:old:4" };
+const entries = new LedgerEntries().with([
+  ledgerRows.commit(commit, { ...commit, ledgerId: "source", topicId: "", fedIds: [] }),
+]);
+const on = (ledgerId: string) => ({
+  applicationId: "app",
+  entries,
+  ids: new Map([["app-streams.ledger", ledgerId]]),
+});
+
+test("a mirrored changelog may be compacted to nothing, but not short", async () => {
+  const note = { store: "sums", topicId: "old", end: 4 };
+  const problemOf = async (ledgerId: string, offset: number) => {
+    const feed = { add: () => ({ position: offset }), remove: () => undefined };
+    const clients = {
+      feed,
+      logStart: () => 0,
+      highWatermarks: () => [{ offset }],
+    } as unknown as Clients;
+    const changelog = {
+      topic: { name: "c", id: "new" },
+      partition: 0,
+      notes: [note],
+      isCopied: isCopiedNote(on(ledgerId), note),
+    };
+    return (await inspectChangelog(clients, changelog, new AbortController().signal)).problem;
+  };
+  expect(await problemOf("mirror", 4)).toBeUndefined();
+  expect(await problemOf("mirror", 3)).toContain("has committed state");
+  expect(await problemOf("source", 4)).toContain("deleted and recreated");
+});
+
+test("an operator's rewind or deletion on a promoted mirror is not taken for a failover", () => {
+  expect(isBehindMirror(on("mirror"), { ...commit, offset: 5 })).toBe(true);
+  expect(isBehindMirror(on("source"), { ...commit, offset: 5 })).toBe(false);
+  for (const offset of [5, -1])
+    expect(isBehindMirror(on("mirror"), { ...commit, offset, metadata: "" })).toBe(false);
+});

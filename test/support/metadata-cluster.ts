@@ -243,7 +243,7 @@ export class MetadataCluster {
       this.records.push(record);
       const follower = records[index + 1];
       // A topic and its partitions always lie in one entry.
-      const open = follower?.type === "partition" || follower?.type === "config";
+      const open = ["partition", "config", "topic-mirror"].includes(follower?.type ?? "");
       if (!open) expectNone(checkImage(this.image));
     });
   }

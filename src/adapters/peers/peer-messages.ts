@@ -146,6 +146,7 @@ function decodeReplicationUp(bytes: Buffer): ReplicationUp {
         leaderEpoch: each.leaderEpoch ?? 0,
         fetchOffset: each.fetchOffset ?? 0,
         lastFetchedEpoch: each.lastFetchedEpoch ?? 0,
+        highWatermark: each.highWatermark || undefined,
         logStartOffset: each.logStartOffset ?? 0,
       })),
     };

@@ -16,6 +16,7 @@ const REMEMBERED_COUNT = 10_000;
 const FINAL: ReadonlySet<ErrorCode> = new Set([
   "INVALID_RECORD",
   "INVALID_TIMESTAMP",
+  "POLICY_VIOLATION",
   "TOPIC_AUTHORIZATION_FAILED",
 ]);
 /** At these, Java's producer splits a batch of several records and sends the parts. */

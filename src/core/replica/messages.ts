@@ -29,6 +29,8 @@ export interface FetchStart {
    */
   readonly lastFetchedEpoch: LeaderEpoch;
   readonly logStartOffset: Offset;
+  /** The follower's. Only the leader of a mirror reads it. */
+  readonly highWatermark?: Offset | undefined;
 }
 
 export interface FetchProgress {

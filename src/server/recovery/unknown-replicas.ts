@@ -70,7 +70,7 @@ export function withUnknownReplicas(
         adding: [],
         removing: [],
         leader: NONE,
-        leaderEpoch: 0,
+        leaderEpoch: known?.mirror?.ownEpoch ?? 0,
         partitionEpoch: 0,
       });
     }

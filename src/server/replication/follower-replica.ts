@@ -33,6 +33,7 @@ export interface FollowerReplicaOptions {
   readonly mayLoseCommitted: () => boolean;
   /** Whether a reassignment is adding this replica. */
   readonly isBeingAdded: () => boolean;
+  readonly wasMirrored: () => boolean;
   readonly deleteRetentionMs: () => number;
   readonly onChangeNeeded: (change: LogChange) => void;
   /** Called when the log start offset must be raised to match the leader's. */
@@ -146,6 +147,7 @@ export class FollowerReplica implements ReadableReplica {
       fetchOffset: log.logEndOffset,
       lastFetchedEpoch: log.epochs.latest,
       logStartOffset: log.logStartOffset,
+      highWatermark: this.#highWatermark,
     };
   }
 
@@ -170,7 +172,8 @@ export class FollowerReplica implements ReadableReplica {
       return { action: "reset", offset, producers: log.producers.idleSince(offset) };
     }
     // If the leader's log starts later, it refuses the next fetch and names its start.
-    if (this.#mayMissMarker(batches)) return { action: "reset", offset: 0, producers: [] };
+    if (this.#mayMissMarker(batches, fetched.highWatermark))
+      return { action: "reset", offset: 0, producers: [] };
     let end = log.logEndOffset;
     let epoch = log.epochs.latest;
     for (const batch of batches) {
@@ -245,12 +248,12 @@ export class FollowerReplica implements ReadableReplica {
    * Compaction keeps a marker only for the replicas that are assigned. A broker that was away while
    * the partition was moved off it and back still has its old log, and the leader may have removed the
    * marker of a transaction that is open there. A replica that gets compacted batches is not in sync,
-   * so it can discard its log.
+   * so it can discard its log. Only a mirror's batches may be compacted before they are committed.
    *
    * After a restart the metadata shows the reassignment. After a network partition the first batches
    * may arrive before the metadata, so a long silence counts too.
    */
-  #mayMissMarker(batches: readonly Batch[]): boolean {
+  #mayMissMarker(batches: readonly Batch[], committedEnd: Offset): boolean {
     const { log } = this;
     const { deleteRetentionMs, isBeingAdded } = this.#options;
     const nowMs = this.#ports.clock.monotonicMs();
@@ -262,7 +265,10 @@ export class FollowerReplica implements ReadableReplica {
     if (openOffset === undefined) return false;
     const isOld =
       openOffset < this.#endAtAbsence || (openOffset < this.#firstLogEnd && isBeingAdded());
-    return isOld && batches.some(({ header }) => isCompacted(header));
+    const cleanableEnd = this.#options.wasMirrored() ? committedEnd : Number.POSITIVE_INFINITY;
+    return (
+      isOld && batches.some(({ header }) => isCompacted(header) && header.baseOffset < cleanableEnd)
+    );
   }
 
   #reset({ logStartOffset: offset, producers }: FetchRefusal): LogChange | undefined {

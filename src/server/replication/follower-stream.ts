@@ -37,6 +37,8 @@ export interface Lookup {
   readonly leader: LeaderReplica | undefined;
   /** -1 if this broker does not know the partition. */
   readonly leaderEpoch: LeaderEpoch;
+  /** Batches of lower epochs were copied by a mirror. */
+  readonly ownEpoch?: LeaderEpoch | undefined;
   readonly isReplica: (id: BrokerId) => boolean;
 }
 
@@ -233,7 +235,7 @@ export class FollowerStream implements FeedOwner {
 
   #start(start: FetchStart): void {
     const key = partitionKey(start.topicId, start.partition);
-    const { leader, leaderEpoch, isReplica } = this.#options.lookup(start);
+    const { leader, leaderEpoch, isReplica, ownEpoch = 0 } = this.#options.lookup(start);
     if (start.leaderEpoch < leaderEpoch) {
       this.#refuseStart(start, "FENCED_LEADER_EPOCH");
       return;
@@ -253,10 +255,15 @@ export class FollowerStream implements FeedOwner {
       return;
     }
     const { epochs, logEndOffset, logStartOffset } = leader.log;
-    const { fetchOffset, lastFetchedEpoch } = start;
+    const { fetchOffset, highWatermark = 0, lastFetchedEpoch } = start;
     const feed = new PartitionFeed(this, { start, leader });
     if (lastFetchedEpoch !== NONE) {
-      const end = epochs.endOf(lastFetchedEpoch, logEndOffset);
+      // Equal epochs do not prove that copied batches are equal, so only the committed ones stay.
+      const hasCopiedTail = lastFetchedEpoch < ownEpoch && highWatermark < fetchOffset;
+      const end =
+        hasCopiedTail && leader.mayHaveOtherCopy(this.#brokerId)
+          ? { epoch: lastFetchedEpoch, endOffset: highWatermark }
+          : epochs.endOf(lastFetchedEpoch, logEndOffset);
       if (end.epoch === NONE) {
         // The logs have no epoch in common, so the follower must restart from this log's start.
         feed.refuseOutOfRange();

@@ -58,6 +58,8 @@ export class LeaderReplica implements ReadableReplica {
   readonly log: PartitionLog;
   readonly whole: WholeLog;
   readonly leaderEpoch: LeaderEpoch;
+  /** The log end when this replica became leader. */
+  readonly epochStartOffset: Offset;
   readonly #ports: Ports;
   readonly #core: PartitionLeader;
   readonly #cleaned: FollowersCleaned;
@@ -93,6 +95,7 @@ export class LeaderReplica implements ReadableReplica {
     this.whole = options.whole;
     this.log = log;
     this.leaderEpoch = state.leaderEpoch;
+    this.epochStartOffset = log.logEndOffset;
     this.#config = config;
     this.#matched = new Set([options.self]);
     this.#state = state;

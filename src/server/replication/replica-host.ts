@@ -544,6 +544,7 @@ export class ReplicaHost {
       mayLoseCommitted: () => this.#owner.mayLoseCommitted(this),
       divergesAt: () => this.#tier.divergesAt(log),
       isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
+      wasMirrored: () => this.#owner.mirrorOf(this.name) !== undefined,
       deleteRetentionMs: () => this.#assignment.config.deleteRetentionMs,
       onChangeNeeded: (change) => this.#changeLog(follower, change),
       onLogStartDue: (offset) => this.#raiseLogStart(offset),

@@ -479,6 +479,7 @@ export class ReplicaManager implements ReplicaOwner {
     return {
       leader: host?.leader,
       leaderEpoch: state?.leaderEpoch ?? NONE,
+      ownEpoch: this.mirrorOf({ topicId, partition })?.ownEpoch,
       isReplica: (id) => state?.replicas.includes(id) === true,
     };
   }

@@ -8,9 +8,15 @@ export function abortRetiredTransactions(
   { clock, codecs }: Pick<Ports, "clock" | "codecs">,
   leader: LeaderReplica,
 ): void {
-  for (const { producerId, epoch, transactionStart } of leader.log.producers.entries()) {
+  for (const {
+    producerId,
+    epoch,
+    lastMarker,
+    transactionStart,
+  } of leader.log.producers.entries()) {
     if (transactionStart === undefined || producerId < RETIRED_PRODUCER_IDS) continue;
-    const marker = { producerId, producerEpoch: epoch, committed: false, coordinatorEpoch: 0 };
+    const coordinatorEpoch = lastMarker?.coordinatorEpoch ?? 0;
+    const marker = { producerId, producerEpoch: epoch, committed: false, coordinatorEpoch };
     leader.append(buildMarker(marker, Math.floor(clock.wallMs()), codecs.crc32c));
   }
 }

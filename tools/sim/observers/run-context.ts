@@ -344,3 +344,13 @@ export function logStart(context: RunContext, node: string, key: string): Offset
 export function logEnd(context: RunContext, node: string, key: string): Offset {
   return Math.max(context.logs.log(node, key)?.endOffset ?? 0, logStart(context, node, key));
 }
+
+/** Whether the batch comes from a mirror's source. */
+export function isMirrored(
+  context: RunContext,
+  key: string,
+  { leaderEpoch }: { readonly leaderEpoch: number },
+): boolean {
+  const topic = context.newestImage().topics.get(key.slice(0, key.lastIndexOf("-")));
+  return leaderEpoch < (topic?.mirror?.ownEpoch ?? 0);
+}

@@ -29,9 +29,7 @@ export class CompactionGuard {
 
   /** An offset that no cleaning of these batches has passed, on this replica or on an earlier leader. */
   get cleanedOffset(): Offset {
-    const { log, leaderEpoch } = this.#leader;
-    const last = log.epochs.starts.at(-1);
-    const epochStart = last?.epoch === leaderEpoch ? last.startOffset : log.logEndOffset;
+    const { epochStartOffset: epochStart, log } = this.#leader;
     return Math.max(epochStart, log.compaction.reachedOffset);
   }
 

@@ -23,7 +23,6 @@ interface Pin {
   /** The partition's start, as clients saw it. */
   readonly startOffset: Offset;
   readonly localStart: Offset;
-  readonly localEnd: Offset;
   readonly epochs: LeaderEpochs;
 }
 
@@ -68,7 +67,6 @@ export class PinnedLog implements LocalLog {
       sinceMs: this.#options.clock.monotonicMs(),
       startOffset,
       localStart: log.logStartOffset,
-      localEnd: log.logEndOffset,
       epochs: new LeaderEpochs(log.epochs.starts),
     };
   }
@@ -101,15 +99,19 @@ export class PinnedLog implements LocalLog {
   #neededOffset(): Offset {
     const pin = this.#current();
     if (pin === undefined) return Number.POSITIVE_INFINITY;
+    // The log asks before each deletion, and then forgets the epochs of the deleted records.
+    for (const { epoch, startOffset } of this.#leader.log.epochs.starts) {
+      if (epoch > pin.epochs.latest) pin.epochs.assign(epoch, startOffset);
+    }
     const remote = this.#options.remote();
     // Local retention goes on, because it deletes only what the store has.
     return Math.max(pin.localStart, remote?.tiered === true ? remote.endOffset : 0);
   }
 
   #epochAt(offset: Offset): LeaderEpoch {
-    const { leaderEpoch, log } = this.#leader;
+    const { log } = this.#leader;
     const pin = this.#current();
     if (pin === undefined || offset >= log.logStartOffset) return log.epochs.epochAt(offset);
-    return offset < pin.localEnd ? pin.epochs.epochAt(offset) : leaderEpoch;
+    return pin.epochs.epochAt(offset);
   }
 }

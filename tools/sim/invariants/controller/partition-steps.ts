@@ -18,24 +18,32 @@ export interface PartitionStep {
 export function partitionSteps({ records, before, after }: MetadataStep): readonly PartitionStep[] {
   const states = new Map<string, PartitionImage>();
   const steps: PartitionStep[] = [];
-  const apply = (record: PartitionRecord | PartitionChangeRecord): void => {
+  const apply = (record: PartitionRecord | PartitionChangeRecord, lowestEpoch = 0): void => {
     const key = partitionKey(record.topicId, record.partition);
     const old = states.get(key) ?? partitionByKey(before, key);
     const next =
-      old === undefined || record.type === "partition" ? whole(record) : changed(old, record);
+      old === undefined || record.type === "partition"
+        ? whole(record)
+        : changed(old, record, lowestEpoch);
     states.set(key, next);
     steps.push({ key, record, before: old, after: next });
   };
+  /** New epochs under the same leaders: for all partitions, or for those below `lowestEpoch`. */
+  const renew = (topicId: string, lowestEpoch?: number): void => {
+    for (const [partition, old] of before.topics.get(topicId)?.partitions.entries() ?? []) {
+      const { leader, leaderEpoch } = states.get(partitionKey(topicId, partition)) ?? old;
+      if (lowestEpoch !== undefined && leaderEpoch >= lowestEpoch) continue;
+      apply({ type: "partition-change", topicId, partition, leader }, lowestEpoch);
+    }
+  };
   for (const record of records) {
     if (record.type === "partition" || record.type === "partition-change") apply(record);
+    if (record.type === "topic-mirror") renew(record.topicId, record.mark.ownEpoch);
+    if (record.type === "mirrors-switched") for (const id of record.topicIds) renew(id);
     if (record.type !== "restore-finished") continue;
-    // The end of a restore gives each of its partitions a new epoch under the same leader.
-    for (const { id: topicId, partitions, restoring } of before.topics.values()) {
+    for (const { id: topicId, restoring } of before.topics.values()) {
       if (restoring === undefined || after.topics.get(topicId)?.restoring !== undefined) continue;
-      for (const [partition, old] of partitions.entries()) {
-        const { leader } = states.get(partitionKey(topicId, partition)) ?? old;
-        apply({ type: "partition-change", topicId, partition, leader });
-      }
+      renew(topicId);
     }
   }
   return steps;
@@ -51,7 +59,11 @@ function whole(record: PartitionRecord | PartitionChangeRecord): PartitionImage 
   return state;
 }
 
-function changed(old: PartitionImage, record: PartitionChangeRecord): PartitionImage {
+function changed(
+  old: PartitionImage,
+  record: PartitionChangeRecord,
+  lowestEpoch: number,
+): PartitionImage {
   const {
     type: _type,
     topicId: _topicId,
@@ -62,7 +74,7 @@ function changed(old: PartitionImage, record: PartitionChangeRecord): PartitionI
   return {
     ...old,
     ...fields,
-    leaderEpoch: old.leaderEpoch + (fields.leader === undefined ? 0 : 1),
+    leaderEpoch: Math.max(lowestEpoch, old.leaderEpoch + (fields.leader === undefined ? 0 : 1)),
     partitionEpoch: old.partitionEpoch + 1,
   };
 }

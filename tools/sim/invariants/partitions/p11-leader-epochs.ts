@@ -10,7 +10,7 @@ import { partitionSteps } from "../controller/partition-steps.ts";
 export function leaderEpochs(context: RunContext): Invariant {
   /** By partition and leader epoch. */
   const leaders = new Map<string, Map<number, number>>();
-  /** A restored partition's first epoch. The batches of its backup keep their earlier ones. */
+  /** A restored or mirrored partition's first epoch. The copied batches keep their earlier ones. */
   const restoredBelow = new Map<string, number>();
   return {
     onMetadata(step) {
@@ -19,6 +19,8 @@ export function leaderEpochs(context: RunContext): Invariant {
         if (isNew && step.records.some(({ type }) => type === "topic-restoring")) {
           restoredBelow.set(key, after.leaderEpoch);
         }
+        const mark = step.after.topics.get(record.topicId)?.mirror;
+        if (mark?.source) restoredBelow.set(key, mark.ownEpoch);
         const ofKey = entryOf(leaders, key, newMap);
         if (after.leader !== -1) ofKey.set(after.leaderEpoch, after.leader);
       }

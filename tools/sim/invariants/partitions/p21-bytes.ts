@@ -17,6 +17,7 @@ import { PositionMap } from "../../observers/position-map.ts";
 import {
   describeBatch,
   type Invariant,
+  isMirrored,
   type RunContext,
   topicOfKey,
 } from "../../observers/run-context.ts";
@@ -64,15 +65,20 @@ export function storedBytes(context: RunContext): Invariant {
     onRestoreCall: noteSent,
     onWritten(log, batch, _index, restored) {
       const { baseOffset, leaderEpoch } = batch;
-      const known = first.get(log.key, leaderEpoch, baseOffset);
+      // Two leaders of a mirror may get different versions of an offset.
+      const isOther =
+        isMirrored(context, log.key, batch) &&
+        first.get(log.key, leaderEpoch, baseOffset) !== undefined;
+      const key = isOther ? `${log.key} ${batch.crc}` : log.key;
+      const known = first.get(key, leaderEpoch, baseOffset);
       if (restored) {
         // On its way as the process died, it reached the disk all the same.
         if (known === undefined && isSound(batch))
-          first.set(log.key, leaderEpoch, baseOffset, batch.bytes);
+          first.set(key, leaderEpoch, baseOffset, batch.bytes);
         return;
       }
       if (known === undefined) {
-        first.set(log.key, leaderEpoch, baseOffset, batch.bytes);
+        first.set(key, leaderEpoch, baseOffset, batch.bytes);
         checkFirst(log.key, batch, log.node);
       } else if (Buffer.compare(known, batch.bytes) !== 0) {
         context.fail(
@@ -84,7 +90,9 @@ export function storedBytes(context: RunContext): Invariant {
     onMetadata: ({ records }) => trimmed.onMetadata(records),
     onFetched({ where, key }, { batches }) {
       for (const { header, bytes } of batches) {
-        const known = first.get(key ?? "", header.leaderEpoch, header.baseOffset);
+        const known =
+          first.get(`${key} ${header.crc}`, header.leaderEpoch, header.baseOffset) ??
+          first.get(key ?? "", header.leaderEpoch, header.baseOffset);
         if (known !== undefined && Buffer.compare(known, bytes) === 0) continue;
         // gRPC serves an empty batch in place of an aborted one.
         if (context.transactions.isEmptiedAbort(key ?? "", header)) continue;

@@ -14,6 +14,7 @@ import { PositionMap } from "../../observers/position-map.ts";
 import {
   describeBatch,
   type Invariant,
+  isMirrored,
   logEnd,
   logStart,
   partitionsOf,
@@ -45,6 +46,8 @@ export function logMatching(context: RunContext): Invariant {
           `${log.node} wrote ${log.key}${describeBatch(batch)} after ${describeBatch(before)}`,
         );
       }
+      // Two leaders of a mirror may get different versions of an offset. Only one may be committed.
+      if (isMirrored(context, log.key, batch)) return;
       const previous = before ?? (batch.baseOffset === 0 ? "start" : undefined);
       const known = seen.get(log.key, batch.leaderEpoch, batch.baseOffset);
       if (known === undefined) {

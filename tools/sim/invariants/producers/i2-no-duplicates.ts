@@ -15,6 +15,7 @@ import { entryOf, newMap } from "../../observers/position-map.ts";
 import {
   describeBatch,
   type Invariant,
+  isMirrored,
   logStart,
   type RunContext,
 } from "../../observers/run-context.ts";
@@ -89,7 +90,8 @@ export function noDuplicates(context: RunContext): Invariant {
       entryOf(firstKeys, `${names.get(key)} ${header.producerId}`, () => key);
     },
     onWritten(log, batch, index, restored) {
-      if (batch.producerId < 0) return;
+      // A mirror has the gaps that compaction left in its source.
+      if (batch.producerId < 0 || isMirrored(context, log.key, batch)) return;
       if (!restored) checkEpoch(log, batch, index);
       // Markers and transactional offsets have no sequence.
       if (batch.baseSequence < 0) return;

@@ -165,6 +165,22 @@ monitor:
   enabled: false
   intervalMs: 100
 
+# `ottla mirror run`, which copies topics from a Kafka or Ottla cluster into this one.
+mirror:
+  enabled: false
+  # The source's Kafka listeners, as host:port,host:port.
+  source: ""
+  # Regular expressions that match whole names.
+  topics: []
+  # A Secret with the key client.properties, and the stores that it names. Only the copier mounts it, at
+  # /etc/ottla/source.
+  sourceSecret: ""
+  # Further options of the command, such as [--schemas, --schedules, --rate-limit=10MB].
+  extraArgs: []
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 512Mi }
+
 # These two need the Prometheus Operator.
 serviceMonitor:
   enabled: false

@@ -53,17 +53,19 @@ describe("deploy/compose.yaml", () => {
     readonly services: Readonly<Record<string, Broker>>;
   };
 
-  it.each(["compose.yaml", "compose.secure.yaml", "compose.store.yaml"])(
-    "%s follows the Compose specification",
-    (name) => {
-      const file = parse(withDefaults(textOf("deploy", name)), { merge: true }) as unknown;
-      // It names its own draft in a way that no validator knows, and its formats, too.
-      const ajv = new Ajv2019({ strict: false, validateFormats: false, validateSchema: false });
-      const validate = ajv.compile(withoutIds(composeSchema));
-      expect([validate(file), validate.errors]).toEqual([true, null]);
-      expect(validate({ services: { broker: { imagee: "x" } } })).toBe(false);
-    },
-  );
+  it.each([
+    "compose.yaml",
+    "compose.secure.yaml",
+    "compose.store.yaml",
+    "../examples/standby/compose.yaml",
+  ])("%s follows the Compose specification", (name) => {
+    const file = parse(withDefaults(textOf("deploy", name)), { merge: true }) as unknown;
+    // It names its own draft in a way that no validator knows, and its formats, too.
+    const ajv = new Ajv2019({ strict: false, validateFormats: false, validateSchema: false });
+    const validate = ajv.compile(withoutIds(composeSchema));
+    expect([validate(file), validate.errors]).toEqual([true, null]);
+    expect(validate({ services: { broker: { imagee: "x" } } })).toBe(false);
+  });
 
   it("publishes Grafana, which has no login, on loopback only", () => {
     expect(file.services.grafana?.ports).toEqual(["127.0.0.1:3000:3000"]);

@@ -84,6 +84,15 @@ name label. Each kind of pod therefore has a name of its own. */}}
 {{- if .Values.monitor.enabled }}
 {{- $all = append $all (dict "name" "monitor" "acls" (list $describe (dict "operation" "all" "resourceType" "topic" "resourceName" "ottla-monitor"))) }}
 {{- end }}
+{{- if (.Values.mirror).enabled }}
+{{- $acls := list (dict "operation" "alter" "resourceType" "cluster") }}
+{{- $acls = append $acls (dict "operation" "read" "resourceType" "topic" "resourceName" "*") }}
+{{- if contains "--schema-registry" (toJson .Values.mirror.extraArgs) }}
+{{- $acls = append $acls (dict "operation" "alter-configs" "resourceType" "cluster") }}
+{{- $acls = append $acls (dict "operation" "all" "resourceType" "subject" "resourceName" "*") }}
+{{- end }}
+{{- $all = append $all (dict "name" "mirror" "acls" $acls) }}
+{{- end }}
 {{- $users := dict }}
 {{- range $all }}
 {{- if hasKey $users .name }}{{ fail (printf "users: %s is listed twice, or is a user of the chart itself" .name) }}{{ end }}

@@ -16,6 +16,9 @@
 {{- if hasKey $v.config . }}{{ fail (printf "config: the chart sets %s for each pod, so it cannot be given" .) }}{{ end }}
 {{- end }}
 {{- if and $v.users (not $secure) }}{{ fail "users needs security.enabled=true" }}{{ end }}
+{{- with $v.mirror }}
+{{- if and .enabled (not (and .source .topics)) }}{{ fail "mirror.enabled needs mirror.source and mirror.topics" }}{{ end }}
+{{- end }}
 {{- if $v.ingress.enabled }}
 {{- if not $v.ingress.host }}{{ fail "ingress.enabled needs ingress.host" }}{{ end }}
 {{- if not (or $secure $v.ingress.allowAnonymous) }}

@@ -29,6 +29,7 @@ spec:
       {{- end }}
 
 {{- $users := without (include "ottla.users" . | fromJson | keys | sortAlpha) "admin" "monitor" }}
+{{- if ($v.mirror).enabled }}{{ $users = without $users "mirror" }}{{ end }}
 {{- $spec := dict "brokers" $v.replicas "topics" $v.topics "users" (include "ottla.setupUsers" (prepend $users .) | fromJsonArray) }}
 {{- /* Without access to the cluster, as in `helm template`, every upgrade counts as adding brokers. */}}
 {{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}

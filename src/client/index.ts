@@ -55,6 +55,7 @@ export type {
   MemberReconciliation,
 } from "./admin/group-admin.ts";
 export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
+export type { MirrorDescription } from "./admin/mirror-admin.ts";
 export type {
   BrokerLoad,
   ExecutablePlan,

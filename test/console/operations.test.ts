@@ -8,6 +8,7 @@ import { Admin, Producer } from "../../src/client/index.ts";
 import { BrokerProcess } from "../../src/main/broker-process.ts";
 import { freePorts, localBrokerProperties } from "../../src/main/local-cluster.ts";
 import { startCluster } from "../../src/testing/index.ts";
+import { createSampleMirrors } from "../../tools/support/sample-mirrors.ts";
 import { callApi } from "../support/http-api.ts";
 import { buildNextRelease, NEXT_LEVEL } from "../support/next-release.ts";
 import { accessibilityViolations, launchBrowser, openTab } from "./browser.ts";
@@ -103,6 +104,30 @@ it("lists a controller-only node in the quorum, without a link to a broker's pag
   await shows("Node 2");
   const links = page.getByLabel("Members of the quorum").getByRole("link");
   await expect.poll(() => links.allTextContents()).toEqual(["Broker 1"]);
+});
+
+it("shows mirrors, and offers writes only after a promotion", async () => {
+  await using cluster = await startCluster({ brokers: 1 });
+  await createSampleMirrors(cluster.clientOptions);
+  const link = (name: string | RegExp) => page.getByRole("link", { name, exact: true });
+  const writes = link(/Produce|Import|Empty topic|Add partitions/);
+
+  await page.goto(cluster.consoleUrl!);
+  await page.locator(".notice").getByRole("link", { name: "behind" }).click();
+  await shows(/^Lag: 1,200 · Caught up: 2 h/);
+  await shows("High watermark");
+  expect(await writes.count()).toBe(0);
+  await link("Records").click();
+  await shows("No records yet");
+  expect(await writes.count()).toBe(0);
+  await expectAccessible("mirror");
+
+  await link("Topics").first().click();
+  for (const state of ["Mirroring", "First copy", "Stale", "Stopped"]) await shows(state);
+  await shows("the source's topic was deleted");
+  await expectAccessible("mirrors");
+  await link("moved").click();
+  await expect.poll(() => writes.count()).toBe(4);
 });
 
 it("makes a backup, and shows it and a topic's remote size", async () => {

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { Admin, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
+import { createSampleMirrors } from "../../tools/support/sample-mirrors.ts";
 import { LoneMember } from "../support/group-member.ts";
 import { CATALOGUE, samplesOf, seriesLabels } from "../support/metric-catalogue.ts";
 
@@ -46,6 +47,7 @@ beforeAll(async () => {
       configs: { "cleanup.policy": "compact" },
     },
   ]);
+  await createSampleMirrors(cluster.clientOptions);
   await using producer = new Producer({ bootstrapServers });
   for (let partition = 0; partition < 3; partition++) {
     await producer.send({ topic: TOPIC, partition, value: "one" });
@@ -148,7 +150,7 @@ it("shows every metric of the catalogue, with its labels", async () => {
 });
 
 it("shows what belongs to the whole cluster once", async () => {
-  const once = /^kafka_(topic_|consumergroup_|cluster_partition_)/;
+  const once = /^(kafka_(topic_|consumergroup_|cluster_partition_)|ottla_mirror_)/;
   await eventually("no two brokers show the same series", async () => {
     const seen = new Set<string>();
     let repeatedCount = 0;

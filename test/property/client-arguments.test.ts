@@ -178,6 +178,7 @@ describe("Admin", () => {
     createBackup: [call],
     startBackup: [call],
     describeBackups: [call],
+    describeMirrors: [call],
     listRestorePoints: [call],
     verifyBackup: [{ ...call, point: "p" }],
     upgradeCluster: [{ ...change, metadataVersion: 1 }],

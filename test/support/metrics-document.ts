@@ -54,6 +54,11 @@ const SECTIONS: readonly Section[] = [
     holds: begins("kafka_server_brokertopicmetrics_remote", "ottla_remote_", "ottla_backup"),
   },
   {
+    title: "Mirrors",
+    intro: "The active controller exports these for each running or stopped [mirror](mirrors.md).",
+    holds: begins("ottla_mirror_"),
+  },
+  {
     title: "Traffic",
     intro:
       'An empty `topic` label marks the broker total, as in Kafka. Filter `topic!=""` or `topic=""`; a sum over both counts twice.',

@@ -24,6 +24,7 @@ import {
   readAlerts,
 } from "../support/monitoring-files.ts";
 import { parsePromql } from "../support/promql.ts";
+import { createSampleMirrors } from "../support/sample-mirrors.ts";
 import { scriptCommand } from "../support/script-command.ts";
 import { LightLoad, TOPICS } from "./light-load.ts";
 import type { PrometheusApi } from "./prometheus-api.ts";
@@ -99,6 +100,7 @@ async function monitor(directory: string, binaries: PrometheusBinaries): Promise
   const load = await LightLoad.start(cluster.bootstrapServers);
   try {
     await load.backUp();
+    await createSampleMirrors(cluster.clientOptions);
     say("a cluster under load is scraped");
     await rulesAreWell(server.api);
     await panelsHaveData(server.api, (where) => !where.endsWith(AFTER_FAULT));

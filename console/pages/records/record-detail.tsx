@@ -16,6 +16,7 @@ import { Loaded } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { REGISTRY_OPTION } from "../schemas/command.ts";
 import { subjectHref, TYPE_NAMES } from "../schemas/names.ts";
+import { takesWrites } from "../topics/mirror.tsx";
 import {
   base64Of,
   bytesOf,
@@ -107,7 +108,7 @@ function RecordDrawer(props: Props & { partition: number; offset: number }): VNo
                   }),
                 })}
               />
-              {!topic.internal && (
+              {takesWrites(topic) && (
                 <div>
                   <Button icon="send" label="Send again" href={hrefWith({ dialog: "resend" })} />
                 </div>

@@ -10,6 +10,7 @@ import { Command } from "../../ui/code.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Empty, Loading } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
+import { takesWrites } from "../topics/mirror.tsx";
 import { Produce } from "./produce.tsx";
 import { ReadFailure } from "./read-failure.tsx";
 import { OpenRecord } from "./record-detail.tsx";
@@ -44,8 +45,10 @@ export function Records({ topic }: { topic: Topic }): VNode {
       {selection.filter === undefined && (
         <Command line={ottla("consume", [topic.name], consumeOptions(selection))} />
       )}
-      {dialog === "produce" && <Produce topic={topic.name} onWritten={onWritten} />}
-      {dialog === "import" && <Import topic={topic} onWritten={onWritten} />}
+      {dialog === "produce" && !topic.readOnly && (
+        <Produce topic={topic.name} onWritten={onWritten} />
+      )}
+      {dialog === "import" && !topic.readOnly && <Import topic={topic} onWritten={onWritten} />}
       {dialog === "export" && <Export topic={topic} selection={selection} />}
     </>
   );
@@ -118,12 +121,12 @@ function NoRecords({ topic, selection }: Omit<ViewProps, "reload">): VNode {
         icon="records"
         title="No records yet"
         actions={
-          !topic.internal && (
+          takesWrites(topic) && (
             <Button label="Produce the first record" href={hrefWith({ dialog: "produce" })} />
           )
         }
       >
-        Write one here, or import a file.
+        {takesWrites(topic) && "Write one here, or import a file."}
       </Empty>
     );
   }

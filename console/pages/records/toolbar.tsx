@@ -7,6 +7,7 @@ import { hrefWith, navigate, type Query } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Select } from "../../ui/fields.tsx";
 import { Icon } from "../../ui/icon.tsx";
+import { takesWrites } from "../topics/mirror.tsx";
 import { type Selection, STARTS, type Start } from "./selection.ts";
 
 /** With more partitions than this, the user types the number. */
@@ -132,7 +133,7 @@ export function Toolbar(props: { topic: Topic; selection: Selection; reload: () 
         onClick={() => show({ live: !live, from: null, at: null })}
       />
       <Button iconOnly icon="download" label="Export" href={hrefWith({ dialog: "export" })} />
-      {!topic.internal && (
+      {takesWrites(topic) && (
         <Button iconOnly icon="upload" label="Import" href={hrefWith({ dialog: "import" })} />
       )}
     </form>

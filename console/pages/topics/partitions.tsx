@@ -13,6 +13,7 @@ import { Loaded } from "../../ui/states.tsx";
 import { Badge, Meter } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { AddPartitions } from "./dialogs.tsx";
+import { takesWrites } from "./mirror.tsx";
 
 export function Partitions({ topic }: { topic: Topic }): VNode {
   const resource = useApi<PartitionPage>(path`/topics/${topic.name}/partitions`, pageQuery());
@@ -31,7 +32,7 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
             <span class="replica">In sync</span>
             <span class="replica behind">Out of sync</span>
           </p>
-          {!topic.internal && (
+          {takesWrites(topic) && (
             <Button icon="plus" label="Add partitions" href={hrefWith({ dialog: "partitions" })} />
           )}
         </div>
@@ -110,7 +111,7 @@ export function Partitions({ topic }: { topic: Topic }): VNode {
         </Loaded>
       </Card>
       <Command line={ottla("topic describe", [topic.name])} />
-      {param("dialog") === "partitions" && <AddPartitions topic={topic} />}
+      {param("dialog") === "partitions" && !topic.readOnly && <AddPartitions topic={topic} />}
     </>
   );
 }

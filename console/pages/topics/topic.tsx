@@ -16,6 +16,7 @@ import { Records } from "../records/records.tsx";
 import { SettingsList } from "../settings.tsx";
 import { Consumers } from "./consumers.tsx";
 import { DeleteTopic, EditSetting, EmptyTopic } from "./dialogs.tsx";
+import { MirrorNotice } from "./mirror.tsx";
 import { Partitions } from "./partitions.tsx";
 import { Related } from "./related.tsx";
 
@@ -43,7 +44,7 @@ export function TopicHealth({ topic }: { topic: Topic }): VNode {
     );
   return (
     <Badge tone="good" dot>
-      In sync
+      {topic.readOnly ? "Replicas in sync" : "In sync"}
     </Badge>
   );
 }
@@ -84,32 +85,37 @@ export function TopicView({ name, tab }: { name: string; tab: string | undefined
       actions={
         topic?.internal === false && (
           <>
-            <Button
-              icon="erase"
-              iconOnly
-              label="Empty topic"
-              href={hrefWith({ dialog: "empty" })}
-            />
+            {!topic.readOnly && (
+              <Button
+                icon="erase"
+                iconOnly
+                label="Empty topic"
+                href={hrefWith({ dialog: "empty" })}
+              />
+            )}
             <Button
               icon="trash"
               iconOnly
               label="Delete topic"
               href={hrefWith({ dialog: "delete" })}
             />
-            <Button
-              kind="primary"
-              icon="send"
-              label="Produce"
-              href={
-                tab === undefined
-                  ? hrefWith({ dialog: "produce" })
-                  : topicHref(name, undefined, { dialog: "produce" })
-              }
-            />
+            {!topic.readOnly && (
+              <Button
+                kind="primary"
+                icon="send"
+                label="Produce"
+                href={
+                  tab === undefined
+                    ? hrefWith({ dialog: "produce" })
+                    : topicHref(name, undefined, { dialog: "produce" })
+                }
+              />
+            )}
           </>
         )
       }
     >
+      {topic?.readOnly && <MirrorNotice topic={topic} />}
       <Tabs
         label="Topic"
         current={current.label}
@@ -119,7 +125,7 @@ export function TopicView({ name, tab }: { name: string; tab: string | undefined
         {(value) => <current.View key={`${value.id} ${emptiedCount}`} topic={value} />}
       </Loaded>
       {topic && param("dialog") === "delete" && <DeleteTopic topic={topic} />}
-      {topic && param("dialog") === "empty" && (
+      {topic && !topic.readOnly && param("dialog") === "empty" && (
         <EmptyTopic topic={topic} onEmptied={() => setEmptiedCount(emptiedCount + 1)} />
       )}
     </Page>

@@ -14,6 +14,7 @@ import { Empty, Loaded } from "../../ui/states.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { CreateTopic } from "./create-topic.tsx";
+import { MIRROR_COLUMNS } from "./mirror.tsx";
 import { TopicHealth, TopicView } from "./topic.tsx";
 
 const COLUMNS: readonly Column<Topic>[] = [
@@ -120,11 +121,15 @@ function TopicList(): VNode {
               );
             }
             const hasRemote = page.topics.some(({ remoteSizeBytes }) => remoteSizeBytes > 0);
+            const columns = [...COLUMNS];
+            if (page.topics.some(({ readOnly }) => readOnly))
+              columns.splice(2, 0, ...MIRROR_COLUMNS);
+            if (hasRemote) columns.push(REMOTE_SIZE);
             return (
               <>
                 <Table
                   label="List of topics"
-                  columns={hasRemote ? [...COLUMNS, REMOTE_SIZE] : COLUMNS}
+                  columns={columns}
                   rows={page.topics}
                   rowKey={({ name }) => name}
                   rowHref={({ name }) => topicHref(name)}

@@ -17,6 +17,7 @@ const RATE = "[$__rate_interval]";
 
 const byTopic = (name: string): string => `sum by (topic) (rate(${name}{${OWN}}${RATE}))`;
 const sumByTopic = (name: string): string => `sum by (topic) (${name}{${OWN}})`;
+const maxByTopic = (name: string): string => `max by (topic) (${name}{${T}})`;
 const legend = "{{topic}}";
 
 export const TOPICS_DASHBOARD: Dashboard = {
@@ -167,13 +168,33 @@ export const TOPICS_DASHBOARD: Dashboard = {
       [{ expr: `ottla_remote_upload_pending_seconds{${C}}`, legend: "{{instance}}" }],
       { unit: "s" },
     ),
+    row("Mirrors"),
+    lines(
+      "Time since caught up",
+      [{ expr: maxByTopic("ottla_mirror_caught_up_age_seconds"), legend }],
+      { unit: "s", width: 6 },
+    ),
+    lines("Mirror lag", [{ expr: maxByTopic("ottla_mirror_lag"), legend }], { width: 6 }),
+    lines(
+      "Time since the copier's report",
+      [{ expr: maxByTopic("ottla_mirror_report_age_seconds"), legend }],
+      { unit: "s", width: 6 },
+    ),
+    lines(
+      "Stale and stopped mirrors",
+      [
+        { expr: `sum(ottla_mirror_stale{${T}})`, legend: "stale" },
+        { expr: `sum(ottla_mirror_stopped{${T}})`, legend: "stopped" },
+      ],
+      { width: 6 },
+    ),
     row("Scheduled records"),
     lines("Pending records", [{ expr: sumByTopic("ottla_scheduled_records"), legend }], {
       width: 6,
     }),
     lines(
       "Oldest overdue record",
-      [{ expr: `max by (topic) (ottla_scheduled_overdue_seconds{${T}})`, legend }],
+      [{ expr: maxByTopic("ottla_scheduled_overdue_seconds"), legend }],
       { unit: "s", width: 6 },
     ),
     lines(

@@ -1087,3 +1087,69 @@ tests:
               summary: "Scheduled records were dropped: refused"
               description: "Their topic was deleted, or its settings no longer allow them."
               runbook: "docs/runbook.md#ottlaschedulesdropped"
+  - name: "mirrors: one stays stale across a controller failover, and then catches up"
+    interval: 1m
+    input_series:
+      - series: 'ottla_mirror_stale{topic="orders",instance="broker-1:9292",cluster="ottla"}'
+        values: '0 1 1 1 stale'
+      - series: 'ottla_mirror_stale{topic="orders",instance="broker-2:9292",cluster="ottla"}'
+        values: '_x4 1x4 0x3'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaMirrorStale
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: OttlaMirrorStale
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, topic: orders }
+            exp_annotations:
+              summary: "The mirror of orders is stale"
+              description: "A failover would lose the records that were written since it was last caught up."
+              runbook: "docs/runbook.md#ottlamirrorstale"
+      - eval_time: 10m
+        alertname: OttlaMirrorStale
+        exp_alerts: []
+  - name: "mirrors: a long first copy is stale only if it does not gain on its source"
+    interval: 1m
+    input_series:
+      - series: 'ottla_mirror_lag{topic="gaining",instance="broker-1:9292",cluster="ottla"}'
+        values: '0 9000-10x70'
+      - series: 'ottla_mirror_lag{topic="losing",instance="broker-1:9292",cluster="ottla"}'
+        values: '9000+10x70'
+      - series: 'ottla_mirror_lag{topic="current",instance="broker-1:9292",cluster="ottla"}'
+        values: '5x70'
+      - series: 'ottla_mirror_caught_up_age_seconds{topic="current",instance="broker-1:9292",cluster="ottla"}'
+        values: '3x70'
+      - series: 'ottla_mirror_lag{topic="halted",instance="broker-1:9292",cluster="ottla"}'
+        values: '5x70'
+      - series: 'ottla_mirror_stopped{topic="halted",instance="broker-1:9292",cluster="ottla"}'
+        values: '1x70'
+    alert_rule_test:
+      - eval_time: 59m
+        alertname: OttlaMirrorStale
+        exp_alerts: []
+      - eval_time: 66m
+        alertname: OttlaMirrorStale
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, topic: losing }
+            exp_annotations:
+              summary: "The mirror of losing is stale"
+              description: "A failover would lose the records that were written since it was last caught up."
+              runbook: "docs/runbook.md#ottlamirrorstale"
+  - name: "mirrors: one stops"
+    interval: 1m
+    input_series:
+      - series: 'ottla_mirror_stopped{topic="orders",instance="broker-1:9292",cluster="ottla"}'
+        values: '0x2 1x4'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: OttlaMirrorStopped
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: OttlaMirrorStopped
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: ottla, topic: orders }
+            exp_annotations:
+              summary: "The mirror of orders has stopped"
+              description: "It keeps its records, but copies no more until an operator acts."
+              runbook: "docs/runbook.md#ottlamirrorstopped"

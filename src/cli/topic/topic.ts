@@ -1,7 +1,12 @@
 /** `ottla topic ...` */
 import type { Command } from "commander";
 import { fetchUsage, totalUsage, type UsageOf } from "../../api/services/inspect/topic-usage.ts";
-import type { ConfigEntry, ResourceConfig, TopicDescription } from "../../client/index.ts";
+import type {
+  ConfigEntry,
+  MirrorDescription,
+  ResourceConfig,
+  TopicDescription,
+} from "../../client/index.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import { collect, configs, integer, recordsBefore, replicaAssignment } from "../arguments.ts";
 import {
@@ -20,6 +25,7 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
+import { fetchMirrors, formatMirror } from "./topic-mirror.ts";
 import { formatSize } from "./topic-usage.ts";
 
 type Options = ClusterOptions & OutputOptions;
@@ -166,12 +172,16 @@ Examples:
           const some = resources.slice(at, at + DESCRIBED_AT_ONCE_COUNT);
           described.push(...(await admin.describeConfigs(some)));
         }
-        const usageOf = await fetchUsage(admin, topics);
+        const [usageOf, mirrors] = await Promise.all([
+          fetchUsage(admin, topics),
+          fetchMirrors(admin),
+        ]);
         for (const [index, each] of topics.entries()) {
           const entries = described[index]?.entries ?? [];
+          const mirror = mirrors.get(each.name);
           if (options.output === "json")
-            await writeJson(descriptionOf(each, entries, usageOf, options));
-          else await printDescription(each, entries, usageOf, options);
+            await writeJson({ ...descriptionOf(each, entries, usageOf, options), mirror });
+          else await printDescription(each, entries, usageOf, mirror, options);
         }
       });
     });
@@ -360,6 +370,7 @@ async function printDescription(
   topic: TopicDescription,
   entries: readonly ConfigEntry[],
   usageOf: UsageOf,
+  mirror: MirrorDescription | undefined,
   options: DescribeOptions,
 ): Promise<void> {
   const { name, id, partitionCount, replicationFactor } = summaryOf(topic);
@@ -367,6 +378,7 @@ async function printDescription(
   await writeLine(
     `Topic: ${name}  TopicId: ${id}  PartitionCount: ${partitionCount}  ReplicationFactor: ${replicationFactor}  Configs: ${printable(changed.join(","))}`,
   );
+  if (mirror !== undefined) await writeLine(formatMirror(mirror));
   const head = ["Topic", "Partition", "Leader", "Replicas", "Isr", "Elr", "LastKnownElr"];
   const hasRemote = topic.partitions.some(
     ({ partition }) => (usageOf(name, partition).remoteSizeBytes ?? 0) > 0,

@@ -56,6 +56,7 @@ import {
 } from "./group-listing.ts";
 import { throwFirst, throwItem, throwPartitions } from "./item-errors.ts";
 import * as logs from "./log-admin.ts";
+import { describeMirrors, type MirrorDescription } from "./mirror-admin.ts";
 import { PendingCalls } from "./pending-calls.ts";
 import * as jobs from "./reassignment-admin.ts";
 import * as parseJob from "./reassignment-arguments.ts";
@@ -844,6 +845,13 @@ export class Admin implements AsyncDisposable {
     const wanted = parse.partitionTransaction(transaction, "transaction");
     await this.#run(parse.callOptions(options), (call) =>
       transactions.abortPartitionTransaction(this.#cluster, wanted, call),
+    );
+  }
+
+  /** Lists the mirrored, promoted and demoted topics by name. An older cluster has none. */
+  async describeMirrors(options: CallOptions = {}): Promise<readonly MirrorDescription[]> {
+    return await this.#run(parse.callOptions(options), (call) =>
+      describeMirrors(this.#cluster, call),
     );
   }
 

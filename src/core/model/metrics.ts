@@ -291,6 +291,26 @@ export const GAUGES = {
     help: "On the active controller: notes in the object store that keep objects which the metadata does not account for.",
     labels: [],
   },
+  ottla_mirror_caught_up_age_seconds: {
+    help: "Time since a mirror last had all of its source's records. Absent during the first copy.",
+    labels: ["topic"],
+  },
+  ottla_mirror_report_age_seconds: {
+    help: "Time since a copier last reported on a mirror, or since the mirror was created.",
+    labels: ["topic"],
+  },
+  ottla_mirror_lag: {
+    help: "Offsets that the source has and the mirror lacks, at the last report.",
+    labels: ["topic"],
+  },
+  ottla_mirror_stale: {
+    help: "1 while either age of a running mirror exceeds a minute, or its first copy is failing.",
+    labels: ["topic"],
+  },
+  ottla_mirror_stopped: {
+    help: "1 if a mirror has stopped because its source cannot continue it.",
+    labels: ["topic"],
+  },
   ottla_backup_late: {
     help: "1 on the active controller while the schedule has missed a complete restore point by more than one interval.",
     labels: [],

@@ -354,6 +354,33 @@ groups:
           summary: "Scheduled backups are late"
           description: The newest complete restore point is more than two intervals old.
           runbook: docs/runbook.md#ottlabackuplate
+  - name: ottla-mirrors
+    rules:
+      # The second part finds a first copy that has not gained on its source in an hour.
+      - alert: OttlaMirrorStale
+        expr: >-
+          max by (cluster, topic) (ottla_mirror_stale) > 0
+          or (
+            max by (cluster, topic) (ottla_mirror_lag) >= max by (cluster, topic) (ottla_mirror_lag offset 1h > 0)
+            unless max by (cluster, topic) (ottla_mirror_caught_up_age_seconds)
+            unless max by (cluster, topic) (ottla_mirror_stopped) > 0
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The mirror of {{ $labels.topic }} is stale"
+          description: A failover would lose the records that were written since it was last caught up.
+          runbook: docs/runbook.md#ottlamirrorstale
+      - alert: OttlaMirrorStopped
+        expr: max by (cluster, topic) (ottla_mirror_stopped) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The mirror of {{ $labels.topic }} has stopped"
+          description: It keeps its records, but copies no more until an operator acts.
+          runbook: docs/runbook.md#ottlamirrorstopped
   - name: ottla-tls
     rules:
       - alert: OttlaCertificateExpiring

@@ -11,6 +11,7 @@ import { ACCESS_ROUTES } from "./routes/access.ts";
 import { BACKUP_ROUTES } from "./routes/backups.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
 import { GROUP_ROUTES } from "./routes/groups.ts";
+import { MIRROR_ROUTES } from "./routes/mirrors.ts";
 import { OPERATION_ROUTES } from "./routes/operations.ts";
 import { QUEUE_ROUTES } from "./routes/queues.ts";
 import { RECORD_ROUTES } from "./routes/records.ts";
@@ -61,6 +62,7 @@ export const ROUTES: readonly Route[] = [
   ...TRANSACTION_ROUTES,
   ...SCHEDULE_ROUTES,
   ...BACKUP_ROUTES,
+  ...MIRROR_ROUTES,
   ...ACCESS_ROUTES,
 ];
 

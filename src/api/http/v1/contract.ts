@@ -93,6 +93,8 @@ export const Problem = z.object({
     "under-replicated",
     "disk-full",
     "diverged-replicas",
+    "mirror-stopped",
+    "mirror-stale",
   ]),
   severity: z.enum(["error", "warning"]),
   sentence: z.string(),
@@ -182,6 +184,24 @@ export const TopicsQuery = z.strictObject({
   internal: flag.default(false).describe("Include internal topics"),
 });
 
+export const Mirror = z.object({
+  topic: z.string(),
+  state: z.enum(["mirroring", "stopped", "promoted", "demoted"]),
+  stale: z
+    .boolean()
+    .describe("Mirroring, but an age exceeds a minute or the first copy is failing"),
+  sourceClusterId: z.string().nullable().describe("Null for a demoted topic"),
+  lag: int.describe("Offsets that the source has and the mirror lacks, at the last report"),
+  caughtUpAgeMs: int.nullable().describe("Null during the first copy"),
+  reportAgeMs: int.describe("Since a copier's last report, or since the mirror was created"),
+  problem: z.string().nullable().describe("Why copying is failing"),
+  stopReason: z.string().nullable(),
+});
+export type Mirror = z.infer<typeof Mirror>;
+
+/** `GET /api/v1/mirrors` */
+export const MirrorPage = z.object({ mirrors: z.array(Mirror), ...page });
+
 /** `GET /api/v1/topics/{topic}` */
 export const Topic = z.object({
   name: z.string(),
@@ -196,6 +216,8 @@ export const Topic = z.object({
   records: int.nullable().describe("Sum of the offset ranges; null if a leader did not answer"),
   sizeBytes: int.nullable().describe("Of the leaders' replicas; null if a leader did not answer"),
   remoteSizeBytes: int.describe("In the object store, for backups or tiered storage"),
+  readOnly: z.boolean().describe("A mirror or a demoted topic, which refuses writes"),
+  mirror: Mirror.nullable().describe("Also null for a caller who may not describe the cluster"),
 });
 export type Topic = z.infer<typeof Topic>;
 

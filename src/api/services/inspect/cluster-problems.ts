@@ -1,4 +1,5 @@
 /** Says in sentences what is wrong with a cluster, the most serious problem first. */
+import type { MirrorDescription } from "../../../client/index.ts";
 import { compareText, count } from "../../../core/base/text.ts";
 import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
 
@@ -11,6 +12,8 @@ export interface ClusterProblem {
     | "broker-shutting-down"
     | "offline-partitions"
     | "under-min-isr"
+    | "mirror-stopped"
+    | "mirror-stale"
     | "under-replicated";
   readonly severity: "error" | "warning";
   readonly sentence: string;
@@ -27,6 +30,7 @@ export interface ClusterState {
   readonly minIsrOf: (topic: string) => number;
   /** What each broker says about itself. Default: nothing. */
   readonly reports?: ReadonlyMap<number, BrokerReport | undefined>;
+  readonly mirrors?: readonly Pick<MirrorDescription, "topic" | "state" | "stale">[];
 }
 
 interface BrokerReport {
@@ -61,12 +65,8 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     predicate: string,
   ): void => {
     if (partitionsCount === 0) return;
-    const topics = names.slice(0, NAMED_COUNT);
-    const more =
-      names.length > topics.length
-        ? ` and ${count(names.length - topics.length, "more topic")}`
-        : "";
-    const subject = `${count(partitionsCount, "partition")} of ${topics.join(", ")}${more}`;
+    const { text, topics } = firstFew(names);
+    const subject = `${count(partitionsCount, "partition")} of ${text}`;
     const sentence = `${subject} ${partitionsCount === 1 ? "has" : "have"} ${predicate}`;
     problems.push({ ...problem, sentence, topics });
   };
@@ -79,6 +79,21 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     { kind: "under-min-isr", severity: "error" },
     underMinIsr(state),
     "fewer in-sync replicas than min.insync.replicas: writes with acks=all fail, and new records stay unreadable.",
+  );
+  const mirrors = (
+    problem: Pick<ClusterProblem, "kind" | "severity">,
+    found: ClusterState["mirrors"],
+    predicate: string,
+  ): void => {
+    if (!found?.length) return;
+    const { text, topics } = firstFew(found.map(({ topic }) => topic).sort(applicationsFirst));
+    const subject = found.length === 1 ? `mirror of ${text} is` : `mirrors of ${text} are`;
+    problems.push({ ...problem, sentence: `The ${subject} ${predicate}`, topics });
+  };
+  mirrors(
+    { kind: "mirror-stopped", severity: "error" },
+    state.mirrors?.filter((mirror) => mirror.state === "stopped"),
+    "stopped: no more records are copied. See OttlaMirrorStopped in the runbook.",
   );
   for (const { directories, fenced, id, inControlledShutdown } of state.brokers) {
     const isBroker = directories?.length !== 0;
@@ -94,7 +109,19 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     affected(state, ({ isr, leader, replicas }) => leader >= 0 && isr.length < replicas.length),
     "replicas that are out of sync, so fewer further failures can be tolerated.",
   );
+  mirrors(
+    { kind: "mirror-stale", severity: "warning" },
+    state.mirrors?.filter(({ stale }) => stale),
+    "stale: the copier is down, cannot read the source, or is falling behind.",
+  );
   return problems;
+}
+
+function firstFew(names: readonly string[]): { text: string; topics: readonly string[] } {
+  const topics = names.slice(0, NAMED_COUNT);
+  const restCount = names.length - topics.length;
+  const more = restCount > 0 ? ` and ${count(restCount, "more topic")}` : "";
+  return { text: topics.join(", ") + more, topics };
 }
 
 interface Affected {

@@ -11,6 +11,7 @@ import { TimeSlices } from "../../concurrency/time-slices.ts";
 import type { MetadataLog } from "../../quorum/metadata-log.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { Logs } from "../../storage/log-api.ts";
+import { showMirrors } from "./mirror-metrics.ts";
 import { showPartitions } from "./partition-metrics.ts";
 
 export interface BrokerMetricsOptions {
@@ -55,6 +56,9 @@ export function registerBrokerMetrics(ports: Ports, options: BrokerMetricsOption
     );
     await showPartitions(set, ports, options);
     await showTopics(set, ports, options);
+    // The marks' times are on the controller's clock, and a mirror may have no partition leader.
+    if (options.metadataLog.status().role === "leader")
+      await showMirrors(set, ports, options.image());
   });
 }
 

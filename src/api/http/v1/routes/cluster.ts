@@ -15,6 +15,7 @@ import type { Exchange } from "../../exchange.ts";
 import { Cluster, LogDirs, Settings } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
 import { type Call, type Route, route } from "../route.ts";
+import { mirrorsAmong } from "./mirrors.ts";
 import { settingsOf } from "./settings.ts";
 
 /** Operators look at the cluster during an outage, so a silent peer may cost only this long. */
@@ -129,7 +130,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
       underMinIsrPartitions: underMinIsr(state).partitionsCount,
       offlinePartitions: counted.offlineCount,
     },
-    problems: clusterProblems({ reports, ...state }),
+    problems: clusterProblems({ reports, mirrors: mirrorsAmong(exchange, topics), ...state }),
     bootstrap: {
       kafka: addresses(exchange, brokers, "PLAINTEXT"),
       grpc: addresses(exchange, brokers, "GRPC"),

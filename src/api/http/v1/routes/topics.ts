@@ -4,6 +4,7 @@ import type { TopicDescription } from "../../../../client/index.ts";
 import { resolveConfig } from "../../../../core/config/values.ts";
 import { type MetadataImage, topicByName } from "../../../../core/metadata/image.ts";
 import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
+import { isReadOnly } from "../../../../core/metadata/mirrors.ts";
 import { remoteLogOf } from "../../../../core/metadata/remote-logs.ts";
 import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
 import { tally } from "../../../services/inspect/cluster-tally.ts";
@@ -27,6 +28,7 @@ import {
 import { countsAsInternal } from "../internal.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
+import { mirrorsAmong } from "./mirrors.ts";
 import { settingsOf } from "./settings.ts";
 
 /** How long a change may take to reach this broker's metadata before the response leaves anyway. */
@@ -230,6 +232,7 @@ async function summaries(call: Call<never>, names: readonly string[]): Promise<r
   const topics = await describe(call, names);
   const usageOf = await call.gateway.withAdmin(caller, (admin) => fetchUsage(admin, topics));
   const image = broker.image();
+  const mirrors = new Map(mirrorsAmong(call.exchange, topics).map((each) => [each.topic, each]));
   return topics.map((topic) => {
     const { id, name, partitions } = topic;
     const { offlineCount, underReplicatedCount } = tally([topic]);
@@ -248,6 +251,8 @@ async function summaries(call: Call<never>, names: readonly string[]): Promise<r
       records: recordsCount,
       sizeBytes,
       remoteSizeBytes: remoteSizeOf(image, id, partitions),
+      readOnly: isReadOnly(image, id),
+      mirror: mirrors.get(name) ?? null,
     };
   });
 }

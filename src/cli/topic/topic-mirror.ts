@@ -1,0 +1,27 @@
+/** What `ottla topic describe` says about a mirrored topic. */
+import { span } from "../../api/services/inspect/group-wording.ts";
+import type { Admin, MirrorDescription } from "../../client/index.ts";
+import { printable } from "../output.ts";
+
+/** Operators describe topics during an outage, so a missing controller may cost only this long. */
+const PATIENCE_MS = 1_500;
+
+/** Never rejects: a topic is worth showing without a controller, or the right to describe the cluster. */
+export async function fetchMirrors(admin: Admin): Promise<ReadonlyMap<string, MirrorDescription>> {
+  const mirrors = await admin.describeMirrors({ timeoutMs: PATIENCE_MS }).catch(() => []);
+  return new Map(mirrors.map((mirror) => [mirror.topic, mirror]));
+}
+
+export function formatMirror(mirror: MirrorDescription): string {
+  const { caughtUpAgeMs, lag, problem, sourceClusterId, stale, state, stopReason } = mirror;
+  const access = state === "promoted" ? "writable" : "read-only";
+  const parts = [`Mirror: ${stale ? "stale" : state} (${access})`];
+  if (sourceClusterId !== null) parts.push(`SourceCluster: ${sourceClusterId}`);
+  if (state === "mirroring" || state === "stopped") {
+    const caughtUp = caughtUpAgeMs === null ? "not yet" : `${span(caughtUpAgeMs)} ago`;
+    parts.push(`Lag: ${lag}`, `CaughtUp: ${caughtUp}`);
+    const reason = stopReason ?? problem;
+    if (reason !== null) parts.push(`Problem: ${reason}`);
+  }
+  return printable(parts.join("  "));
+}

@@ -1,0 +1,98 @@
+/** Mirrors as the SDK, the command, the HTTP API and the metrics show them. */
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import https from "node:https";
+import { text as textOf } from "node:stream/consumers";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { Admin } from "../../src/client/index.ts";
+import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { createSampleMirrors } from "../../tools/support/sample-mirrors.ts";
+import { ottla } from "../support/cli.ts";
+
+const MIRRORS = [
+  { topic: "behind", stale: true, lag: 1_200, problem: expect.stringContaining("kafka-1") },
+  { topic: "copying", stale: false, lag: 5e9, caughtUpAgeMs: null },
+  { topic: "current", state: "mirroring", stale: false, problem: null },
+  { topic: "halted", state: "stopped", stopReason: "the source's topic was deleted" },
+  { topic: "moved", state: "promoted" },
+];
+
+let cluster: Cluster;
+let admin: Admin;
+
+async function read(path: string, { username, password } = cluster.security.auth) {
+  const options = { ca: readFileSync(cluster.security.caFile), auth: `${username}:${password}` };
+  const [response] = await once(https.get(cluster.httpUrl + path, options), "response");
+  return { status: response.statusCode, text: await textOf(response) };
+}
+
+const get = async (path: string, login = cluster.security.auth) =>
+  JSON.parse((await read(`/api/v1${path}`, login)).text);
+
+const describeTopics = (names: readonly string[], login = cluster.security.auth) =>
+  ottla(["topic", "describe", ...names, "-b", cluster.bootstrapServers.join()], {
+    environment: {
+      OTTLA_CA_FILE: cluster.security.caFile,
+      OTTLA_USERNAME: login.username,
+      OTTLA_PASSWORD: login.password,
+    },
+  });
+
+beforeAll(async () => {
+  cluster = await startCluster({ brokers: 1, secure: true });
+  admin = new Admin(cluster.clientOptions);
+  await createSampleMirrors(cluster.clientOptions);
+  await admin.createTopics([{ name: "plain", partitions: 1 }]);
+});
+afterAll(async () => {
+  await admin.close();
+  await cluster.stop();
+});
+
+it("lists the same mirrors in the SDK and over HTTP", async () => {
+  expect(await admin.describeMirrors()).toMatchObject(MIRRORS);
+  expect(await get("/mirrors?offset=1")).toMatchObject({ mirrors: MIRRORS.slice(1), total: 5 });
+  expect((await get("/topics")).topics).toMatchObject([
+    ...MIRRORS.map((mirror) => ({ mirror, readOnly: mirror.topic !== "moved" })),
+    { name: "plain", mirror: null, readOnly: false },
+  ]);
+});
+
+it("counts stopped and stale mirrors as problems, and stays ready", async () => {
+  expect((await get("/cluster")).problems).toMatchObject([
+    { kind: "mirror-stopped", topics: ["halted"] },
+    { kind: "mirror-stale", topics: ["behind"] },
+  ]);
+  expect((await read("/health/caught-up")).status).toBe(200);
+});
+
+it("exports no age during a first copy, and nothing after a promotion", async () => {
+  const { text } = await read("/metrics");
+  expect(text).toContain('ottla_mirror_stale{topic="behind"} 1');
+  expect(text).toContain('ottla_mirror_stopped{topic="halted"} 1');
+  expect(text).toMatch(/caught_up_age_seconds\{topic="behind"\} 7\d{3}\b/);
+  expect(text).not.toMatch(/caught_up_age_seconds\{topic="copying"|ottla_mirror.*"moved"/);
+});
+
+it("says in `topic describe` that a topic is a mirror", async () => {
+  const { stdout } = await describeTopics(["behind", "halted", "moved", "plain"]);
+  expect(stdout.replace(/ {2}SourceCluster: \S+/g, "").match(/^Mirror.*/gm)).toEqual([
+    "Mirror: stale (read-only)  Lag: 1200  CaughtUp: 2 h ago  Problem: cannot connect to the source at kafka-1:9092",
+    "Mirror: stopped (read-only)  Lag: 0  CaughtUp: not yet  Problem: the source's topic was deleted",
+    "Mirror: promoted (writable)",
+  ]);
+});
+
+it("shows a topic without its mirror to a user who may not describe the cluster", async () => {
+  const login = { username: "alice", password: "hunter2" };
+  await admin.createUser(login.username, login.password);
+  await admin.createAcls([
+    { principal: "User:alice", operation: "all", resourceType: "topic", resourceName: "behind" },
+  ]);
+  await expect
+    .poll(() => get("/topics/behind", login), { timeout: 60_000 })
+    .toMatchObject({ readOnly: true, mirror: null });
+  expect((await get("/cluster", login)).problems).toEqual([]);
+  const { code, stderr, stdout } = await describeTopics(["behind"], login);
+  expect([code, stderr, stdout.match(/^(Topic|Mirror):/gm)]).toEqual([0, "", ["Topic:"]]);
+});

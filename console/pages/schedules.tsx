@@ -26,15 +26,15 @@ const SUMMARY = "A scheduled record waits in the cluster, and appears in its top
 /** A topic's name has no slash, so the first one ends it. */
 const itemOf = ({ topic, scheduleId }: Schedule): string => `${topic}/${scheduleId}`;
 
-const toneOf = ({ reason }: { reason: string }) => (reason === "throttled" ? "warn" : "bad");
+/** The reasons that are no fault. */
+const WAITS: Readonly<Record<string, string>> = { throttled: "Throttled", standby: "Standby" };
+const toneOf = ({ reason }: { reason: string }) => (reason in WAITS ? "warn" : "bad");
 
 function dueIn({ deliverAt, stopped }: Schedule): VNode | string {
   if (stopped !== null) {
     return (
       <span title={stopped.message}>
-        <Badge tone={toneOf(stopped)}>
-          {stopped.reason === "throttled" ? "Throttled" : "Stopped"}
-        </Badge>
+        <Badge tone={toneOf(stopped)}>{WAITS[stopped.reason] ?? "Stopped"}</Badge>
       </span>
     );
   }

@@ -87,6 +87,7 @@ export const STOP_REASONS = [
   "unavailable",
   "refused",
   "transaction",
+  "standby",
 ] as const;
 
 /** Why a scheduled record cannot be delivered. */

@@ -8,6 +8,8 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { utf8 } from "../base/bytes.ts";
+import { partitionOfKey } from "../base/murmur2.ts";
 import type { ErrorCode } from "../model/errors.ts";
 import type { ProducerId, TopicId } from "../model/ids.ts";
 import { RETIRED_PRODUCER_IDS } from "../model/ids.ts";
@@ -18,6 +20,8 @@ import type { Claim } from "./records.ts";
 
 export interface LaneStart {
   readonly home: TopicId;
+  /** `__scheduled` was a mirror. */
+  readonly isPromoted?: boolean;
   readonly hasClaim: boolean;
   readonly isParking: boolean;
   readonly partitionsCount: number;
@@ -27,7 +31,7 @@ export interface LaneView {
   readonly monotonicMs: number;
   /** Records up to this time are due. */
   readonly nowMs: number;
-  /** `blocked`: the partition has no leader, or the owner of a parking lane must wait. */
+  /** `blocked`: the partition cannot be written, or the owner of a parking lane must wait. */
   readonly target: "missing" | "blocked" | "open";
   readonly partitionsCount: number;
 }
@@ -46,11 +50,17 @@ const KEPT_MS = 600_000;
 const WARN_AFTER_MS = 10_000;
 const WARN_EVERY_MS = 60_000;
 const SEQUENCE_MODULUS = 0x8000_0000;
+const EPOCHS_COUNT = 32_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export class LaneState {
   /** The id of `__scheduled`. */
   readonly #home: TopicId;
+  /**
+   * After two switches, a log can have one retired producer id from both clusters. An epoch for each
+   * cluster keeps the target from taking a claim for a repeat of the other producer's batch.
+   */
+  readonly #producerEpoch: number | undefined;
   readonly #isParking: boolean;
   /** No pending record lies before this place, except those that the running step has read. */
   #from = LAST_PLACE;
@@ -71,10 +81,11 @@ export class LaneState {
   #partitionsCount: number;
   #sweepFrom: DuePlace | undefined;
 
-  constructor({ hasClaim, home, isParking, partitionsCount }: LaneStart) {
+  constructor({ hasClaim, home, isParking, isPromoted, partitionsCount }: LaneStart) {
     this.#isParking = isParking;
     this.#partitionsCount = partitionsCount;
     this.#home = home;
+    this.#producerEpoch = isPromoted ? 1 + partitionOfKey(utf8(home), EPOCHS_COUNT) : undefined;
     this.#claim = hasClaim ? "unsent" : "none";
   }
 
@@ -218,7 +229,14 @@ export class LaneState {
   newClaim(recordsCount: number, dueMs: number): Claim {
     assert(this.#producer !== undefined, "a claim needs a producer id");
     const { id: producerId, sequence } = this.#producer;
-    return { home: this.#home, producerId, sequence, recordsCount, dueMs };
+    return {
+      home: this.#home,
+      producerId,
+      producerEpoch: this.#producerEpoch,
+      sequence,
+      recordsCount,
+      dueMs,
+    };
   }
 
   onClaimed(claim: Claim): void {
@@ -237,7 +255,7 @@ export class LaneState {
     const { home, producerId } = stored;
     assert(this.#claim === "unsent", "only an unsent claim is sent again");
     this.#unsent = stored;
-    // A restore has changed the producer ids in the target's log, which may hold this batch.
+    // A restore or a mirror has changed the producer ids in the target's log, which may hold this batch.
     const isRestored = home !== this.#home;
     return isRestored ? { ...stored, producerId: producerId + RETIRED_PRODUCER_IDS } : stored;
   }
@@ -245,8 +263,10 @@ export class LaneState {
   onSent(monotonicMs: number): void {
     assert(this.#claim === "unsent", "a batch is claimed before it is sent");
     this.#claim = "sent";
+    // Another cluster's claim is cleared at once. After a switch back, it would be sent under its old id.
+    const isInherited = (this.#unsent?.home ?? this.#home) !== this.#home;
     this.#unsent = undefined;
-    this.#sentMs = monotonicMs;
+    this.#sentMs = isInherited ? monotonicMs - IDLE_MS : monotonicMs;
   }
 
   onClaimCleared(): void {
@@ -256,7 +276,11 @@ export class LaneState {
 }
 
 export function isSequenceGap(code: ErrorCode): boolean {
-  return code === "OUT_OF_ORDER_SEQUENCE_NUMBER" || code === "UNKNOWN_PRODUCER_ID";
+  return (
+    code === "OUT_OF_ORDER_SEQUENCE_NUMBER" ||
+    code === "UNKNOWN_PRODUCER_ID" ||
+    code === "INVALID_PRODUCER_EPOCH"
+  );
 }
 
 /**

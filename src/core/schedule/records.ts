@@ -8,7 +8,7 @@
  * | `r =<time> r<topic> <id>` | The receipt of a delivered record with an id and a fixed time |
  * | `v<id>`, `v` | Always a tombstone, in the place of a duplicate or of a retry |
  * | `c<lane>` | The `Claim` that the lane is delivering, with the records of its batch |
- * | `b<lane>` | The lane's `Binding`, after a restore |
+ * | `b<lane>` | The lane's `Binding`, after a restore or a promotion |
  *
  * A value is the length of a JSON object, that object, and bytes.
  */
@@ -29,7 +29,7 @@ export interface LaneTarget {
   readonly topic: string;
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
-  /** The id that `__scheduled` had. A restore gives every topic a new id. */
+  /** The id that `__scheduled` had. A restore or a mirror gives every topic a new id. */
   readonly home: TopicId;
 }
 
@@ -72,6 +72,8 @@ export interface Timing {
 export interface Claim {
   readonly home: TopicId;
   readonly producerId: ProducerId;
+  /** Default 0. */
+  readonly producerEpoch?: number | undefined;
   readonly sequence: number;
   readonly recordsCount: number;
   /** Of the first record. */
@@ -180,7 +182,7 @@ export function batchOfClaim(
     baseTimestamp: nowMs,
     maxTimestamp: nowMs,
     producerId: head.producerId,
-    producerEpoch: 0,
+    producerEpoch: head.producerEpoch ?? 0,
     baseSequence: head.sequence,
     recordsCount: head.recordsCount,
   };

@@ -3,9 +3,8 @@
  * passes the reservation on to an empty record in the topic's *expiry lane*, which is due when the
  * reservation ends and is then deleted instead of delivered.
  */
-import { NONE, type TopicId } from "../model/ids.ts";
+import { NONE } from "../model/ids.ts";
 import {
-  type Binding,
   type Change,
   idOfKey,
   laneName,
@@ -56,17 +55,6 @@ export function placeholder(key: string, verdict: Exclude<Verdict, "original">):
 
 export const isPlaceholderKey = (key: string): boolean => key.startsWith("v");
 export const isDuplicateKey = (key: string): boolean => isPlaceholderKey(key) && key.length > 1;
-
-/** The id that the lane's topic has in the cluster of `home`. Undefined until a restored lane is bound. */
-export function boundTopicId(
-  lane: string,
-  home: TopicId,
-  binding: Binding | undefined,
-): TopicId | undefined {
-  const target = laneTarget(lane);
-  if (target.home === home) return target.topicId;
-  return binding?.home === home ? binding.topicId : undefined;
-}
 
 /**
  * Returns the holders that the steps change. A record may outlast its reservation, as with a long

@@ -287,6 +287,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       if (!this.#partitions.isRestoring(leader.name.topicId)) this.#groups.onLeaderStarted(leader);
       this.#transactions.onLeaderStarted(leader);
       if (leader.name.topic === SCHEDULED_TOPIC) this.#schedules.sync();
+      if (leader.name.topic === SCHEMAS_TOPIC) this.schemaLog.onLeaderStarted(leader);
     };
     for (const { leader } of replicas.hosts()) {
       if (leader !== undefined) lifecycle.onLeaderStarted(leader);

@@ -6,11 +6,13 @@
 import { utf8 } from "../../core/base/bytes.ts";
 import type { GroupsConfig } from "../../core/config/groups-config.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../core/metadata/image.ts";
+import { mirrorOf, readOnlyError } from "../../core/metadata/mirrors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset, type TopicId } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { OWNER_KEY, ownerValue, SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 import {
+  type Batch,
   compressionOf,
   isControl,
   lastOffset,
@@ -91,6 +93,19 @@ export class SchemaLog {
     return this.#options.partitions.leader(SCHEMAS_TOPIC, 0) !== undefined;
   }
 
+  /** Set while the topic is a mirror, or is demoted. */
+  get readOnlyReason(): string | undefined {
+    const image = this.#options.image();
+    return readOnlyError(image, image.topicIds.get(SCHEMAS_TOPIC) ?? "")?.message;
+  }
+
+  /** Adopts a promoted topic at once, so that a backup or a mirror of it has this cluster's record. */
+  onLeaderStarted(leader: LeaderReplica): void {
+    const isPromoted = mirrorOf(this.#options.image(), leader.name.topicId)?.state === "promoted";
+    // The first request repeats a scan that failed, and reports the error.
+    if (isPromoted) this.#scan(leader).catch(() => undefined);
+  }
+
   /** Returns undefined only if the controller confirms that the topic does not exist. */
   async topic(): Promise<TopicImage | undefined> {
     const { barrier, image } = this.#options;
@@ -154,7 +169,7 @@ export class SchemaLog {
     const { offset, records } = await this.#page(leader, start, highWatermark);
     if (leader.closed) throw leaderChanged();
     const next = { topicId, offset, lastEpoch: epochBefore(offset) };
-    const isWritable = this.#owned.has(leader) || this.#isNew(leader);
+    const isWritable = !this.readOnlyReason && (this.#owned.has(leader) || this.#isNew(leader));
     return { records, isFirst: !continues, next, highWatermark, isWritable };
   }
 
@@ -172,12 +187,9 @@ export class SchemaLog {
     const mark: TextRecord[] = this.#owned.has(leader)
       ? []
       : [[OWNER_KEY, ownerValue(leader.name.topicId)]];
-    const proposals = [...mark, ...records].map(([key, value]) => [
-      { key: utf8(key), value: value === null ? null : utf8(value) },
-    ]);
-    const batches = (await sealBatches(proposals, this.#ports, "none")).flatMap(splitBatches);
+    const batches = await this.#seal([...mark, ...records]);
     const { log } = leader;
-    if (leader.closed || log.logEndOffset !== end.offset) return false;
+    if (leader.closed || this.readOnlyReason || log.logEndOffset !== end.offset) return false;
     if (end.offset > log.logStartOffset && log.epochs.epochAt(end.offset - 1) !== end.lastEpoch)
       return false;
     if (leader.underMinIsr) {
@@ -197,6 +209,13 @@ export class SchemaLog {
     });
   }
 
+  async #seal(records: readonly TextRecord[]): Promise<Batch[]> {
+    const proposals = records.map(([key, value]) => [
+      { key: utf8(key), value: value === null ? null : utf8(value) },
+    ]);
+    return (await sealBatches(proposals, this.#ports, "none")).flatMap(splitBatches);
+  }
+
   /** Between its creation and its first record, only the settings show that the registry made the topic. */
   #isNew({ log }: LeaderReplica): boolean {
     const configs = this.#options.image().configs.get(`topic:${SCHEMAS_TOPIC}`);
@@ -204,20 +223,36 @@ export class SchemaLog {
     return log.logEndOffset === 0 && wanted.every(([key, value]) => configs?.get(key) === value);
   }
 
-  /** Looks for the owner's record, once per leadership. */
+  /**
+   * Looks for the owner's record, once per leadership. A promoted topic is taken over if the source's
+   * registry owned it. It may also have an older record of this cluster, which compaction will remove.
+   */
   #scan(leader: LeaderReplica): Promise<void> {
     const scan = async (): Promise<void> => {
       const { logEndOffset, logStartOffset } = leader.log;
       const mark = ownerValue(leader.name.topicId);
-      for (let at = logStartOffset; at < logEndOffset && !this.#owned.has(leader); ) {
+      const mirror = mirrorOf(this.#options.image(), leader.name.topicId);
+      const source = mirror?.state === "promoted" ? mirror.source : null;
+      let owner: string | null = null;
+      let isOwn = false;
+      for (let at = logStartOffset; at < logEndOffset && (source !== null || !isOwn); ) {
         // Retention may delete the beginning of a user's topic during the scan.
         const from = Math.max(at, leader.log.logStartOffset);
         const { offset, records } = await this.#page(leader, from, logEndOffset);
-        if (records.some(([key, value]) => key === OWNER_KEY && value === mark))
-          this.#owned.add(leader);
+        for (const [key, value] of records) {
+          if (key === OWNER_KEY) owner = value;
+          isOwn ||= owner === mark;
+        }
         at = offset;
         await this.#ports.timers.yield();
       }
+      if (source !== null && owner === ownerValue(source.topicId)) {
+        const batches = await this.#seal([[OWNER_KEY, mark]]);
+        if (leader.closed || this.readOnlyReason) throw leaderChanged();
+        for (const batch of batches) leader.append(batch);
+        isOwn = true;
+      }
+      if (isOwn) this.#owned.add(leader);
     };
     const scanned =
       this.#scans.get(leader) ??

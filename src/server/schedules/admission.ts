@@ -8,6 +8,7 @@ import { partitionOfKey } from "../../core/base/murmur2.ts";
 import type { TopicConfig } from "../../core/config/topic-config.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../core/metadata/image.ts";
+import { readOnlyError } from "../../core/metadata/mirrors.ts";
 import { partitionOfDeduplication } from "../../core/model/deduplication.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { isInternalTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
@@ -195,6 +196,8 @@ export class Admission {
     if (isNamed) this.#checkHome("the id", id, partitionOfSchedule);
     if (when.type === "cancel")
       return { key: logKey, isNamed, timing: undefined, content: EMPTY_BYTES };
+    const readOnly = readOnlyError(image(), target.id);
+    if (readOnly !== undefined) throw refusal(readOnly.message);
     const { length: count } = target.partitions;
     const partition =
       request.partition ?? (key === null ? this.#spread % count : partitionOfKey(key, count));

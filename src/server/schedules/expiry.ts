@@ -1,15 +1,8 @@
 /** Deletes the reservations and receipts that have ended, or whose topic is deleted, for one scheduler. */
-import { NONE, type TopicId } from "../../core/model/ids.ts";
+import { NONE } from "../../core/model/ids.ts";
 import { compareDue, type DuePlace } from "../../core/model/schedules.ts";
 import { FIRST_PLACE, LAST_PLACE } from "../../core/schedule/index-draft.ts";
-import {
-  type Binding,
-  bindingKey,
-  type Change,
-  laneTarget,
-  pack,
-} from "../../core/schedule/records.ts";
-import { boundTopicId } from "../../core/schedule/reservations.ts";
+import { type Change, laneTarget } from "../../core/schedule/records.ts";
 import type { SetGauge } from "../../ports/meter.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -30,9 +23,9 @@ export class Expiry {
   }
 
   tick(): void {
-    const { closed, index } = this.#scheduler;
+    const { closed, index, standby } = this.#scheduler;
     if (this.#isRunning || closed || index.offset < this.#loadedOffset) return;
-    if (index.expiringCounts.size === 0) return;
+    if (standby !== undefined || index.expiringCounts.size === 0) return;
     this.#isRunning = true;
     // A failure of the index or the log is reported there. The next tick starts over.
     void this.#run()
@@ -71,8 +64,8 @@ export class Expiry {
 
   async #ended(lane: string): Promise<Change[]> {
     const { broker, index } = this.#scheduler;
-    const topicId = await this.#topicIdOf(lane);
-    const isMissing = (): boolean => !broker.image().topics.has(topicId);
+    const topicId = await this.#scheduler.bind(lane);
+    const isMissing = (): boolean => topicId !== undefined && !broker.image().topics.has(topicId);
     // An earlier leader's metadata may have been newer than this one's.
     const isDeleted = isMissing() && (await broker.barrier.pass()) && isMissing();
     const untilMs = isDeleted ? LAST_PLACE.dueMs - 1 : broker.now().earliestMs;
@@ -87,20 +80,6 @@ export class Expiry {
       return isTaken;
     });
     return tombstones;
-  }
-
-  /** After a restore, the ids belong to the topic that first has the name, as pending records do. */
-  async #topicIdOf(lane: string): Promise<TopicId> {
-    const scheduler = this.#scheduler;
-    const home = scheduler.leader.name.topicId;
-    const key = bindingKey(lane);
-    const bound =
-      boundTopicId(lane, home, undefined) ??
-      boundTopicId(lane, home, (await scheduler.index.get<Binding>(key))?.head);
-    if (bound !== undefined) return bound;
-    const topicId = scheduler.broker.image().topicIds.get(laneTarget(lane).topic) ?? "";
-    await scheduler.indexed(scheduler.append([[key, pack({ home, topicId } satisfies Binding)]]));
-    return topicId;
   }
 
   #lower(lane: string, place: DuePlace): void {

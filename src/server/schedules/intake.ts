@@ -16,7 +16,7 @@ import { StoredState, type StoredStateOptions } from "./stored-state.ts";
 
 export interface IntakeOptions
   extends StoredStateOptions,
-    Pick<AdmissionOptions, "barrier" | "image" | "topicConfig"> {
+    Pick<AdmissionOptions, "barrier" | "topicConfig"> {
   readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
 }
 

@@ -7,6 +7,7 @@ import { AssertionError, assert } from "../../core/base/assert.ts";
 import type { TopicConfig } from "../../core/config/topic-config.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import { type MetadataImage, type PartitionImage, topicByName } from "../../core/metadata/image.ts";
+import { mirrorOf, readOnlyError } from "../../core/metadata/mirrors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
   type BrokerId,
@@ -31,9 +32,7 @@ import {
 import { chargeRuns, type OwnerAccess, OwnerGate } from "../../core/schedule/owners.ts";
 import type { RecentWrites } from "../../core/schedule/recent-writes.ts";
 import {
-  type Binding,
   batchOfClaim,
-  bindingKey,
   type Change,
   type Claim,
   claimKey,
@@ -73,6 +72,9 @@ export interface LaneHost {
   readonly writes: RecentWrites;
   readonly broker: BrokerServices;
   readonly closed: boolean;
+  /** Set while `__scheduled` is read-only. No lane exists then. */
+  readonly standby: ScheduleStop | undefined;
+  bind(lane: string): Promise<TopicId | undefined>;
   append(changes: readonly Change[]): Offset;
   committed(endOffset: Offset): Promise<void>;
   indexed(endOffset: Offset): Promise<void>;
@@ -87,7 +89,7 @@ export class Lane {
   readonly #ports: Ports;
   readonly #host: LaneHost;
   readonly name: string;
-  /** The target's id in this cluster. Undefined until a restored lane is bound. */
+  /** The target's id in this cluster. Undefined until a lane from another cluster is bound. */
   #topicId: TopicId | undefined;
   readonly #state: LaneState;
   /** Only a parking lane has one. */
@@ -104,6 +106,7 @@ export class Lane {
     this.#gate = owner && new OwnerGate(host.broker.access, owner, this.target.topic);
     this.#state = new LaneState({
       home: host.leader.name.topicId,
+      isPromoted: mirrorOf(host.broker.image(), host.leader.name.topicId) !== undefined,
       hasClaim,
       isParking: owner !== undefined,
       partitionsCount: this.#partitionsCount(),
@@ -154,15 +157,34 @@ export class Lane {
   }
 
   #blocker(): ScheduleStop | undefined {
+    const { partition, topic } = this.target;
+    const readOnly = readOnlyError(this.#host.broker.image(), this.#topicId ?? "");
+    if (readOnly !== undefined) return { reason: "unavailable", message: readOnly.message };
+    if (this.#isAwaited())
+      return {
+        reason: "unavailable",
+        message: `${topic}-${partition} was not mirrored to this cluster; create it, or cancel its records`,
+      };
     if (this.#partition()?.leader === NONE) return this.#noLeader();
     return this.#gate?.stop(this.#ports.clock.monotonicMs());
   }
 
+  /** Whether the target partition has not been deleted, but has yet to be created in this cluster. */
+  #isAwaited(): boolean {
+    if (this.#partition() !== undefined) return false;
+    const image = this.#host.broker.image();
+    if (mirrorOf(image, this.#host.leader.name.topicId) === undefined) return false;
+    return this.#topicId === undefined
+      ? !image.topicIds.has(this.target.topic)
+      : image.topics.has(this.#topicId);
+  }
+
   #view(): LaneView {
+    const isMissing = this.#partition() === undefined && !this.#isAwaited();
     return {
       monotonicMs: this.#ports.clock.monotonicMs(),
       nowMs: this.#host.broker.now().earliestMs,
-      target: this.#partition() === undefined ? "missing" : this.#blocker() ? "blocked" : "open",
+      target: isMissing ? "missing" : this.#blocker() ? "blocked" : "open",
       partitionsCount: this.#partitionsCount(),
     };
   }
@@ -186,7 +208,7 @@ export class Lane {
 
   async #step(): Promise<"ended" | undefined> {
     const host = this.#host;
-    this.#topicId ??= await this.#bind();
+    if (this.#partition() === undefined) this.#topicId = await host.bind(this.name);
     if (this.#state.sweepFrom !== undefined) await this.#sweep(this.#state.sweepFrom);
     const leader = this.#partition()?.leader ?? NONE;
     const step = this.#state.beginStep(this.#view());
@@ -215,18 +237,6 @@ export class Lane {
 
   #partitionsCount(): number {
     return topicByName(this.#host.broker.image(), this.target.topic)?.partitions.length ?? 0;
-  }
-
-  /** After a restore, the lane's topic is the one that first has its name. The log remembers which. */
-  async #bind(): Promise<TopicId> {
-    const { broker, index, leader } = this.#host;
-    const key = bindingKey(this.name);
-    const home = leader.name.topicId;
-    const known = (await index.get<Binding>(key))?.head;
-    if (known?.home === home) return known.topicId;
-    const topicId = broker.image().topicIds.get(this.target.topic) ?? "";
-    await this.#host.indexed(this.#host.append([[key, pack({ home, topicId } satisfies Binding)]]));
-    return topicId;
   }
 
   /** Calls `claim` with the records that are due at `untilMs`, and moves past them. */
@@ -263,7 +273,7 @@ export class Lane {
   async #sweep(from: DuePlace): Promise<void> {
     const page = new DueRecords(LAST_PLACE.dueMs - 1);
     const endOffset = await this.#read(from, page, ({ free }) => {
-      const { moves } = this.#route(free);
+      const moves = this.#topicId === undefined ? [] : this.#route(free).moves;
       return moves.length === 0 ? 0 : this.#host.append(moves);
     });
     await this.#host.indexed(endOffset);
@@ -408,7 +418,8 @@ export class Lane {
         "the topic is not known, and the controller does not answer",
       );
     }
-    if (this.#partition() !== undefined) return undefined;
+    this.#topicId = await host.bind(this.name);
+    if (this.#view().target !== "missing" || this.#topicId === undefined) return undefined;
     const key = claimKey(this.name);
     const unsent = this.#state.claim === "unsent" ? await host.index.get<Claim>(key) : undefined;
     const endOffset = await this.#take(LAST_PLACE.dueMs - 1, (records) => {

@@ -70,7 +70,7 @@ export function stoppedLanes(host: LaneHost): StoppedSchedules[] {
 }
 
 function describe(
-  { broker }: LaneHost,
+  { broker, standby }: LaneHost,
   record: PendingRecord,
   laneStop: ScheduleStop | undefined,
 ): PendingSchedule {
@@ -97,6 +97,6 @@ function describe(
     timeZone,
     sizeBytes: content.length,
     owner: owner?.principal ?? "",
-    stopped: ownStop ?? laneStop ?? null,
+    stopped: standby ?? ownStop ?? laneStop ?? null,
   };
 }

@@ -1,13 +1,22 @@
 /** Runs the lanes of one partition of `__scheduled`, for one leadership and one opening of its index. */
 
+import { isReadOnly, readOnlyError } from "../../core/metadata/mirrors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import type { BrokerId, Offset } from "../../core/model/ids.ts";
-import type { DuePlace } from "../../core/model/schedules.ts";
+import type { BrokerId, Offset, TopicId } from "../../core/model/ids.ts";
+import type { DuePlace, ScheduleStop } from "../../core/model/schedules.ts";
 import { readBatchHeader } from "../../core/record/batch.ts";
 import { BatchBuilder } from "../../core/record/records.ts";
+import { boundTopic } from "../../core/schedule/binding.ts";
 import { type Entry, FIRST_PLACE } from "../../core/schedule/index-draft.ts";
 import type { RecentWrites } from "../../core/schedule/recent-writes.ts";
-import { type Change, recordKey } from "../../core/schedule/records.ts";
+import {
+  type Binding,
+  bindingKey,
+  type Change,
+  laneTarget,
+  pack,
+  recordKey,
+} from "../../core/schedule/records.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Semaphore } from "../concurrency/semaphore.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
@@ -28,12 +37,17 @@ const NO_PRODUCER = { codec: "none", producerId: -1, producerEpoch: -1, baseSequ
 /** Batches in flight to one broker. Each broker has its own, so a frozen one holds up no other. */
 const SENDS_PER_BROKER_COUNT = 8;
 const WAIT_MS = 5_000;
+const STANDBY: ScheduleStop = {
+  reason: "standby",
+  message: "this cluster delivers nothing until its schedules are promoted",
+};
 
 export class Scheduler implements LaneHost, LeaderListener {
   readonly leader: LeaderReplica;
   readonly index: ScheduleIndex;
   readonly writes: RecentWrites;
   readonly broker: BrokerServices;
+  readonly standby: ScheduleStop | undefined;
   readonly #ports: Ports;
   readonly #lanes = new Map<string, Lane>();
   readonly #sends = new Map<BrokerId, Semaphore>();
@@ -47,6 +61,8 @@ export class Scheduler implements LaneHost, LeaderListener {
     this.index = index;
     this.writes = writes;
     this.broker = broker;
+    // A promotion or a demotion starts a new leadership.
+    this.standby = isReadOnly(broker.image(), leader.name.topicId) ? STANDBY : undefined;
     this.#startedMs = ports.clock.monotonicMs();
     leader.addReader(this);
     this.onWatermark();
@@ -94,6 +110,8 @@ export class Scheduler implements LaneHost, LeaderListener {
   /** Appends the changes as one batch, and returns the offset after it. */
   append(changes: readonly Change[]): Offset {
     if (this.closed) throw this.#gone();
+    const readOnly = readOnlyError(this.broker.image(), this.leader.name.topicId);
+    if (readOnly !== undefined) throw readOnly;
     const { clock, codecs } = this.#ports;
     const builder = new BatchBuilder(
       changes.reduce((sum, [key, value]) => sum + 16 + key.length + (value?.length ?? 0), 64),
@@ -103,6 +121,18 @@ export class Scheduler implements LaneHost, LeaderListener {
     const bytes = builder.seal({ crc32c: codecs.crc32c, ...NO_PRODUCER });
     this.leader.append({ bytes, header: readBatchHeader(bytes) });
     return this.leader.log.logEndOffset;
+  }
+
+  /** Returns the id of the lane's topic, as `boundTopic` decides it. The log remembers the choice. */
+  async bind(lane: string): Promise<TopicId | undefined> {
+    const home = this.leader.name.topicId;
+    const own = laneTarget(lane);
+    if (own.home === home && this.broker.image().topics.has(own.topicId)) return own.topicId;
+    const key = bindingKey(lane);
+    const stored = (await this.index.get<Binding>(key))?.head;
+    const { isNew, topicId } = boundTopic(this.broker.image(), home, lane, stored);
+    if (isNew) await this.indexed(this.append([[key, pack({ home, topicId })]]));
+    return topicId;
   }
 
   /** An appended batch is either committed or lost with the leadership, so only that ends the wait. */
@@ -156,6 +186,7 @@ export class Scheduler implements LaneHost, LeaderListener {
     const claimed = new Set(await this.index.claimedLanes());
     if (this.closed) return;
     this.#isLoaded = true;
+    if (this.standby !== undefined) return;
     this.index.onAdded = (added) => {
       for (const [lane, place] of added) this.#wake(lane, place, false);
     };

@@ -8,6 +8,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset, type PartitionIndex, partitionKey } from "../../core/model/ids.ts";
 import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { mergeStops, partitionOfSchedule } from "../../core/model/schedules.ts";
+import { laneTarget } from "../../core/schedule/records.ts";
 import { SteadyClock } from "../../core/schedule/steady-clock.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { SetGauge } from "../../ports/meter.ts";
@@ -275,6 +276,9 @@ export class Schedules implements ScheduleApi {
       if (scheduler === undefined || scheduler.closed) continue;
       const nowMs = this.#broker.now().earliestMs;
       if (scheduler.loadingMs > 0) add(SCHEDULED_TOPIC, 0, scheduler.loadingMs);
+      if (scheduler.standby !== undefined) {
+        for (const [lane, count] of index.counts) add(laneTarget(lane).topic, count, 0);
+      }
       for (const lane of scheduler.lanes()) {
         add(lane.target.topic, index.counts.get(lane.name) ?? 0, nowMs - lane.state.oldestDueMs);
       }

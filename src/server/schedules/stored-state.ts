@@ -1,9 +1,11 @@
 /** What the leader of a partition of `__scheduled` has stored, for admitting a client's batch. */
+import type { MetadataImage } from "../../core/metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
+import { boundTopic } from "../../core/schedule/binding.ts";
 import { RecentHolders } from "../../core/schedule/recent-holders.ts";
 import { type Binding, bindingKey, laneTarget, type Timing } from "../../core/schedule/records.ts";
-import { boundTopicId, type Holder } from "../../core/schedule/reservations.ts";
+import type { Holder } from "../../core/schedule/reservations.ts";
 import type { TimeBounds } from "../../core/schedule/steady-clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
@@ -13,6 +15,7 @@ export interface StoredStateOptions {
   readonly leader: LeaderReplica;
   /** Undefined while it is closed. */
   readonly index: () => ScheduleIndex | undefined;
+  readonly image: () => MetadataImage;
   readonly now: () => TimeBounds;
 }
 
@@ -113,12 +116,15 @@ export class StoredState {
   ): Promise<Map<string, Found>> {
     const home = this.#options.leader.name.topicId;
     const lanes = new Set([...found.values()].map(({ lane }) => lane));
-    const restored = [...lanes].filter((lane) => laneTarget(lane).home !== home);
-    const bindings = await index.heads<Binding>(restored.map(bindingKey));
+    const image = this.#options.image();
+    const moved = [...lanes].filter(
+      (lane) => !image.topics.has(laneTarget(lane).topicId) || laneTarget(lane).home !== home,
+    );
+    const bindings = await index.heads<Binding>(moved.map(bindingKey));
     for (const [key, { lane }] of found) {
       const { topicId } = laneTarget(wanted.get(key) as string);
-      const bound = boundTopicId(lane, home, bindings.get(bindingKey(lane)));
-      if (bound !== undefined && bound !== topicId) found.delete(key);
+      const bound = boundTopic(image, home, lane, bindings.get(bindingKey(lane)));
+      if (bound.topicId !== topicId) found.delete(key);
     }
     return found;
   }

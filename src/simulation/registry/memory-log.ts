@@ -2,12 +2,13 @@
 import type { PartitionImage, TopicImage } from "../../core/metadata/image.ts";
 import { type LogPage, SCHEMAS_TOPIC, type SchemaLog } from "../../server/operations/schema-log.ts";
 
-export function memoryLog(leader: number): Omit<SchemaLog, "produce"> {
+export function memoryLog(leader: number): Omit<SchemaLog, "produce" | "onLeaderStarted"> {
   const partition = { leader, leaderEpoch: 0 } as PartitionImage;
   const topic: TopicImage = { id: SCHEMAS_TOPIC, name: SCHEMAS_TOPIC, partitions: [partition] };
   const records: LogPage["records"][number][] = [];
   return {
     isLeader: true,
+    readOnlyReason: undefined,
     topic: async () => topic,
     create: async () => topic,
     read: async ({ from }) => ({

@@ -53,7 +53,7 @@ export const DEDUPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: "recreated-topic-inherits-ids",
     file: "src/server/schedules/stored-state.ts",
-    find: "bound !== undefined && bound !== topicId",
+    find: "bound.topicId !== topicId",
     replace: "false",
     scenario: "deduplication-restored",
     seeds: "cluster",

@@ -39,7 +39,7 @@ import {
 import { hash, LogFollower } from "./log-follower.ts";
 import { asRegistryError, SchemaChecks } from "./schema-checks.ts";
 import { type Operation, SubjectRights } from "./subject-rights.ts";
-import { Writer } from "./writer.ts";
+import { checkNotMirrored, Writer } from "./writer.ts";
 
 export interface RegistryOptions {
   readonly broker: BrokerAccess;
@@ -101,7 +101,7 @@ export class Registry {
     });
   }
 
-  /** Another registry may be writing the topic, and Ottla has not adopted it. */
+  /** The topic is a mirror, or another registry may be writing it. */
   get isForeign(): boolean {
     return !this.#follower.isWritable;
   }
@@ -217,6 +217,7 @@ export class Registry {
 
   /** An adopted topic may have a retention time, which would delete schemas. */
   async #configure(caller: Caller, { partitions }: TopicImage, timeoutMs: number): Promise<void> {
+    checkNotMirrored(this.#options.log);
     if (partitions.length > 1) {
       const message = `topic ${SCHEMAS_TOPIC} has ${partitions.length} partitions; copy it into a topic with one partition`;
       throw new RegistryError("notPermitted", message);

@@ -105,6 +105,7 @@ export class Writer {
       }
       const { records, result } = await this.#decide(state, change, checks);
       if (change.kind !== "adopt" && records.length === 0) return result;
+      checkNotMirrored(log);
       if (change.kind !== "adopt" && !isWritable) {
         const message = `the registry is read-only, because Ottla did not create ${SCHEMAS_TOPIC}; stop the registry that writes to it, then POST /registry/adopt`;
         throw new RegistryError("notPermitted", message);
@@ -203,6 +204,11 @@ export class Writer {
     const isSame = holder !== undefined && (await checks.isSame(state, candidate, holder));
     return isSame ? { ...candidate, schema: holder.schema } : candidate;
   }
+}
+
+export function checkNotMirrored({ readOnlyReason }: SchemaLog): void {
+  if (readOnlyReason === undefined) return;
+  throw new RegistryError("notPermitted", `the registry is read-only: ${readOnlyReason}`);
 }
 
 /** A version that inherits the number of its predecessor gets its own. */

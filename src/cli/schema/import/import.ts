@@ -82,6 +82,36 @@ export async function importSchemas(
   };
 }
 
+/** Changes nothing. Reports the conflicts, and returns the number of versions that the target would share. */
+export async function previewImport(
+  sourceRegistry: SchemaRegistry,
+  targetRegistry: SchemaRegistry,
+  reporter: Reporter,
+): Promise<number> {
+  const source = await readContents(new Steps(sourceRegistry, reporter), "source");
+  const target = await readContents(
+    new Steps(targetRegistry, reporter),
+    "target",
+    source.settings.keys(),
+  );
+  const { missing, present } = await planOf(source, target, targetRegistry, reporter.failure);
+  const idOf = ({ id, subject }: Version): string => `${contextPrefix(subject)}${id}`;
+  const holders = new Map([...target.versions.values()].map((each) => [idOf(each), each]));
+  const importable = missing.filter((version) => {
+    const holder = holders.get(idOf(version));
+    const isFree =
+      holder === undefined ||
+      holder.schema === version.schema ||
+      source.versions.get(nameOf(holder))?.id === holder.id;
+    if (!isFree)
+      reporter.failure(
+        `${nameOf(version)} needs id ${version.id}, which ${nameOf(holder)} has in the target`,
+      );
+    return isFree;
+  });
+  return present + importable.length;
+}
+
 async function planOf(
   source: Contents,
   target: Contents,

@@ -2,8 +2,9 @@
 import { compareText } from "../../base/text.ts";
 import { OttlaError } from "../../model/errors.ts";
 import type { TopicId } from "../../model/ids.ts";
-import { isInternalTopic } from "../../model/internal-topics.ts";
+import { isInternalTopic, SCHEDULED_TOPIC } from "../../model/internal-topics.ts";
 import { MIRRORS_METADATA_VERSION, requireMetadataVersion } from "../../model/metadata-version.ts";
+import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
 import type { ConfigOperation, ItemError, NewTopic } from "../commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import { configResource } from "../image-configs.ts";
@@ -115,6 +116,9 @@ export function decideFollowTopics(
   };
 }
 
+/** Schedules and schemas ignore the cluster's relaxed defaults, as they do in a topic that brokers create. */
+const DURABLE: Settings = { "flush.messages": "1", "unclean.leader.election.enable": "false" };
+
 function newTopic({
   name,
   overrides,
@@ -126,7 +130,10 @@ function newTopic({
     name,
     partitionsCount,
     replicationFactor,
-    configs: { ...settings, ...overrides },
+    configs: {
+      ...settings,
+      ...(name === SCHEDULED_TOPIC || name === SCHEMAS_TOPIC ? DURABLE : overrides),
+    },
     assignment: [],
   };
 }
@@ -313,7 +320,7 @@ function stateOf({ state, stop }: StoredMark): string {
 }
 
 function checkMirrorable(image: MetadataImage, name: string): void {
-  if (isInternalTopic(name, image.metadataVersion))
+  if (name !== SCHEDULED_TOPIC && isInternalTopic(name, image.metadataVersion))
     throw refusal(`topic ${name} is internal, and cannot be mirrored`);
 }
 

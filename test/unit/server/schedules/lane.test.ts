@@ -2,6 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
+import { readBatchHeader } from "../../../../src/core/record/batch.ts";
+import { ProducerStates } from "../../../../src/core/replica/producer-states.ts";
 import { draftClaim } from "../../../../src/core/schedule/claim.ts";
 import { DueRecords, type PendingRecord } from "../../../../src/core/schedule/due-records.ts";
 import { LAST_PLACE } from "../../../../src/core/schedule/index-draft.ts";
@@ -15,6 +17,8 @@ import {
 import { OwnerGate } from "../../../../src/core/schedule/owners.ts";
 import { RecentWrites } from "../../../../src/core/schedule/recent-writes.ts";
 import {
+  batchOfClaim,
+  type Claim,
   encodeContent,
   isFirstOfKey,
   laneTarget,
@@ -65,6 +69,22 @@ describe("a lane", () => {
     expect(lane.waitMs(at(2_000))).toBe(Number.POSITIVE_INFINITY);
     lane.onAdded(place(9_000));
     expect(lane.waitMs(at(2_000))).toBe(7_000);
+  });
+
+  test("clears another cluster's claim at once, and is not mistaken for that cluster's producer", () => {
+    const [first, promoted] = [laneOf(), laneOf({ home: "b", isPromoted: true, hasClaim: true })];
+    for (const lane of [first, promoted]) lane.onProducerId(7);
+    const inherited = promoted.resend(first.newClaim(1, 0));
+    promoted.onSent(5_000);
+    expect(promoted.beginStep(at(5_000))).toBe("clear claim");
+    const returned = laneOf({ isPromoted: true, hasClaim: true }).resend(promoted.newClaim(1, 0));
+    const headerOf = (head: Claim) =>
+      readBatchHeader(batchOfClaim({ head, body: utf8("record") }, 0, () => 0));
+    const producers = new ProducerStates();
+    producers.update(headerOf(inherited));
+    expect(returned.producerId).toBe(inherited.producerId);
+    expect(producers.check(headerOf(inherited))).toBeDefined();
+    expect(producers.check(headerOf(returned))).toBeUndefined();
   });
 
   test("uses up sequences only for appended claims, and wraps them as Kafka does", () => {

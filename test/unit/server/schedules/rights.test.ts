@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { BatchBuilder } from "../../../../src/core/record/records.ts";
+import type { StreamedPartition } from "../../../../src/server/operations/fetch/fetch-api.ts";
 import { aclOf, GuardedBroker } from "../access/guard/guard-fixture.ts";
 
 let broker: GuardedBroker;
@@ -50,6 +51,45 @@ test("a listing has only the topics that the caller may describe", async () => {
   const request = { partition: 0, topic: undefined, from: { dueMs: 0, offset: 0 }, limit: 10 };
   const { pendingCount, schedules } = await broker.settle(broker.as("bob").listSchedules(request));
   expect([pendingCount, schedules.map(({ topic }) => topic)]).toEqual([1, ["mine"]]);
+});
+
+test("only a mirror with a right on the cluster reads __scheduled, over either listener", async () => {
+  await broker.add([
+    aclOf("all", "read topic *"),
+    aclOf("peer", "cluster-action cluster"),
+    aclOf("admin", "alter cluster"),
+  ]);
+  const one = {
+    topic: "__scheduled",
+    partition: 0,
+    offset: 0,
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: -1,
+    maxBytes: 1,
+  };
+  for (const [user, clientId, expected] of [
+    ["root", "app", "TOPIC_AUTHORIZATION_FAILED"],
+    ["all", "ottla-mirror", "CLUSTER_AUTHORIZATION_FAILED"],
+    ["peer", "ottla-mirror", 1],
+    ["admin", "ottla-mirror", 1],
+  ] as const) {
+    const api = broker.bare.as({ ...broker.as(user).caller, clientId });
+    const results: Pick<StreamedPartition, "batches" | "error">[] = [];
+    const stream = api.openFetch((fetched) => void results.push(...fetched));
+    stream.start({ ...one, handle: 1, isMirror: api.isMirror });
+    stream.credit(1);
+    results.push(
+      ...(await broker.settle(
+        api.fetchOnce([one], { minBytes: 1, maxBytes: 1, maxWaitMs: 100 }).done,
+      )),
+    );
+    await broker.sleep(100);
+    stream.close();
+    expect(results.map(({ batches, error }) => error?.code ?? batches.length)).toEqual([
+      expected,
+      expected,
+    ]);
+  }
 });
 
 test("an id in the wrong partition is refused with the right one", async () => {

@@ -102,6 +102,7 @@ async function continuationRefusal(
   if (logs === undefined) return "one of its partitions has no working leader here";
   if (logs.some(({ endOffset, lastStableOffset }) => lastStableOffset < endOffset))
     return "it still has an open transaction here";
+  if (logs.every(({ endOffset }) => endOffset === 0)) return undefined;
   const unrelated =
     "the source's topic is not a promoted mirror of it; delete it here for a new copy";
   const mostEpoch = highestEpoch(topic) - LEADER_EPOCH_STEP / 2;

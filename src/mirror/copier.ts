@@ -10,6 +10,7 @@ import type { MirrorContext } from "./context.ts";
 import type { CopyOptions } from "./core/options.ts";
 import { followRequest } from "./core/plan.ts";
 import { TopicCopy } from "./core/topic-copy.ts";
+import { demoteUnused } from "./shared-topics.ts";
 import type { SourceSettings } from "./source/source.ts";
 import { checkTopics, follow, type PlannedTopic, refuse, type Survey, survey } from "./survey.ts";
 import { Transfer } from "./transfer.ts";
@@ -98,6 +99,10 @@ export class Copier {
     const found = await survey(context, options, await this.#describe(), this.#settings);
     const { topics } = found;
     await checkTopics(context, options, topics);
+    await demoteUnused(
+      context,
+      topics.map(({ step }) => step),
+    );
     const caughtUp = new Set(
       this.topics.filter((one) => one.caughtUpAtMs >= this.#surveyedAtMs).map(({ name }) => name),
     );

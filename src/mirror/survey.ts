@@ -9,6 +9,7 @@ import { checkContinued, checkReadable } from "./checks.ts";
 import type { MirrorContext } from "./context.ts";
 import { type CopyOptions, isSelected, SHARED_TOPICS } from "./core/options.ts";
 import { followRequest, nextStep, type Step, type TopicPair } from "./core/plan.ts";
+import { firstStep } from "./shared-topics.ts";
 import type { SourceSettings } from "./source/source.ts";
 
 const FOLLOWED_AT_ONCE_COUNT = 20;
@@ -92,11 +93,13 @@ export async function checkTopics(
 ): Promise<void> {
   const withAction = (...actions: Step["action"][]) =>
     topics.filter(({ step }) => actions.includes(step.action));
+  for (const topic of withAction("create"))
+    if (SHARED_TOPICS.has(topic.name)) topic.step = await firstStep(context, topic);
   const requests = withAction("create", "attach").map(
     (topic) => followRequest(topic, options, false)!,
   );
   refuse(topics, await follow(context, requests, { validateOnly: true }));
-  const sources = withAction("create", "attach").map(({ source }) => source!);
+  const sources = withAction("create", "attach", "reuse").map(({ source }) => source!);
   refuse(topics, await checkReadable(context.source, sources, options));
   refuse(topics, await checkContinued(context, withAction("attach")));
 }

@@ -1,7 +1,7 @@
 /** The Ottla cluster that holds the mirrors, as the copier sees it. */
 
 import type { MirrorRequests } from "../core/metadata/mirrors.ts";
-import type { BrokerId, PartitionIndex, TopicId } from "../core/model/ids.ts";
+import type { BrokerId, Offset, PartitionIndex, TopicId } from "../core/model/ids.ts";
 import type { MirrorAppend, MirrorAppended, MirrorLog } from "../core/replica/mirror-messages.ts";
 
 export type { MirrorAppend, MirrorAppended, MirrorLog };
@@ -19,6 +19,8 @@ export interface MirrorTarget {
   ): Promise<MirrorRequests[Name]["reply"]>;
   /** Includes the internal topics. */
   listTopics(): Promise<readonly TargetTopic[]>;
+  /** The high watermarks of any topic, by partition. */
+  endOffsets(topic: string): Promise<readonly Offset[]>;
   /** From the cache that `refreshLeaders` fills; -1 if unknown. */
   leaderOf(topic: string, partition: PartitionIndex): BrokerId;
   refreshLeaders(topics: readonly string[]): Promise<void>;

@@ -9,6 +9,7 @@ import { aclCompanion } from "./acls.ts";
 import { groupCompanion } from "./groups.ts";
 import { grpcMirrorTarget } from "./grpc-target.ts";
 import type { MirrorOptions } from "./options.ts";
+import { schemaCompanion } from "./schemas.ts";
 import { openSource } from "./source/open-source.ts";
 
 export async function withTarget<Result>(
@@ -54,6 +55,8 @@ export function companionsOf(
     groupCompanion(context, cluster, options.groups?.matches ?? (() => true)),
   ];
   if (options.acls) companions.push(aclCompanion(context, cluster));
+  if (options.registries)
+    companions.push(schemaCompanion(context.ports.clock, ...options.registries));
   return companions;
 }
 

@@ -1,5 +1,6 @@
 /** The cluster that holds the mirrors, over the gRPC API. */
 
+import { listOffsets } from "../../client/admin/log-admin.ts";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import type { ErrorMessage } from "../../client/cluster/messages.ts";
 import { errorFrom } from "../../client/errors.ts";
@@ -82,6 +83,16 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
         allowAutoTopicCreation: false,
       });
       return topics.map(({ id, name }) => ({ name, topicId: id }));
+    },
+    async endOffsets(topic) {
+      await cluster.refresh([topic], { timeoutMs, allowAutoTopicCreation: false });
+      const queries = (cluster.cache.topic(topic)?.partitions ?? []).map(({ partition }) => ({
+        topic,
+        partition,
+        offset: "end" as const,
+      }));
+      const listed = await listOffsets(cluster, queries, { readCommitted: false }, { timeoutMs });
+      return listed.map(({ offset }) => offset);
     },
     leaderOf: (topic, partition) => cluster.cache.leader(topic, partition)?.leader ?? NONE,
     async refreshLeaders(names) {

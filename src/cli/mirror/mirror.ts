@@ -1,8 +1,10 @@
 /** `ottla mirror`: copies topics from another cluster with their offsets, and switches over to them. */
 import { type Command, Option } from "commander";
-import { bootstrapServers, collect, integer } from "../arguments.ts";
+import { bootstrapServers, collect, integer, registryUrls } from "../arguments.ts";
 import { withCluster, withOutput } from "../common.ts";
+import { UsageError } from "../output.ts";
 import { byteRate } from "../reassign/options.ts";
+import { openRegistry, registryOf, withRegistry } from "../schema/connection.ts";
 import { type MirrorOptions, namePattern, startOffsets } from "./options.ts";
 
 const PATTERNS = `
@@ -27,7 +29,7 @@ export function registerMirror(program: Command): void {
   };
   const action = (given: Command, load: () => Promise<(options: MirrorOptions) => Promise<void>>) =>
     withOutput(withCluster(given)).action(async (options: MirrorOptions) =>
-      (await load())(options),
+      (await load())({ ...options, ...(await registriesOf(given)) }),
     );
 
   const run = command(
@@ -112,6 +114,22 @@ Example:
   action(demote, async () => (await import("./switch.ts")).runDemote);
 }
 
+/** The URL is parsed here, because Commander's error would print a password in it. */
+async function registriesOf(command: Command): Promise<Pick<MirrorOptions, "registries">> {
+  const { schemaRegistry, timeoutMs } = command.opts<{
+    schemaRegistry?: string;
+    timeoutMs: number;
+  }>();
+  if (schemaRegistry === undefined) {
+    if (command.getOptionValueSource("registryUrl") !== "cli") return {};
+    throw new UsageError(
+      "--registry-url names the target's registry; give the source's with --schema-registry",
+    );
+  }
+  const source = await openRegistry(registryUrls(schemaRegistry), timeoutMs);
+  return { registries: [source, await registryOf(command)] };
+}
+
 function withSource(command: Command): Command {
   return command
     .option("--source <host:port,...>", "Kafka addresses of the source cluster", bootstrapServers)
@@ -124,7 +142,13 @@ function withSource(command: Command): Command {
 }
 
 function withCopying(command: Command): Command {
-  return withSource(command)
+  const registry = new Option(
+    "--schema-registry <url,...>",
+    "import the schemas of this registry into that of --registry-url",
+  )
+    .env("OTTLA_SOURCE_REGISTRY_URL")
+    .conflicts("schemas");
+  return withRegistry(withSource(command).addOption(registry))
     .option("--groups <pattern>", "copy only these groups' positions (default: all)", namePattern)
     .option("--acls", "copy ACLs too", false)
     .option(

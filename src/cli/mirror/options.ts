@@ -1,5 +1,6 @@
 /** The options of `ottla mirror`. */
 import { InvalidArgumentError } from "commander";
+import type { SchemaRegistry } from "../../client/schema/index.ts";
 import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 import {
@@ -16,6 +17,8 @@ export interface MirrorOptions extends ClusterOptions, OutputOptions {
   readonly exclude?: Selection;
   readonly schemas: boolean;
   readonly schedules: boolean;
+  /** From `--schema-registry` and `--registry-url`. */
+  readonly registries?: readonly [source: SchemaRegistry, target: SchemaRegistry];
   readonly source?: readonly string[];
   readonly sourceConfig?: string;
   readonly rateLimit?: number;

@@ -39,10 +39,9 @@ export function schemaCompanion(
       const { failures, reporter } = collector();
       return { count: await previewImport(source, target, reporter), warnings: failures };
     },
-    async follow(topics) {
+    async follow() {
       const startedMs = clock.monotonicMs();
-      // Once all topics are promoted, an import would undo what applications change in the target.
-      if (startedMs < nextMs || topics().length === 0) return last;
+      if (startedMs < nextMs) return last;
       await copy().finally(() => {
         const nowMs = clock.monotonicMs();
         nextMs = nowMs + Math.max(PAUSE_MS, PAUSE_FACTOR * (nowMs - startedMs));

@@ -2,7 +2,7 @@
 import type { ItemError } from "../../core/metadata/commands.ts";
 import type { DescribedMirror, FollowedTopic, MirrorStop } from "../../core/metadata/mirrors.ts";
 import { LEADER_EPOCH_STEP } from "../../core/metadata/restores.ts";
-import type { ClusterId } from "../../core/model/ids.ts";
+import type { ClusterId, TopicId } from "../../core/model/ids.ts";
 import type { SourceSettings, SourceTopic } from "../source/source.ts";
 import { type CopyOptions, SHARED_TOPICS } from "./options.ts";
 import { copiedSettings, DELETE_RETENTION, deleteRetentionOf } from "./settings.ts";
@@ -19,6 +19,7 @@ export interface TopicPair {
 
 export type Step =
   | { readonly action: "create" | "attach" | "resume" | "continue" | "promoted" | "absent" }
+  | { readonly action: "reuse"; readonly topicId: TopicId }
   | { readonly action: "refused" | "stopped"; readonly reason: string }
   | ({ readonly action: "stop" } & MirrorStop);
 

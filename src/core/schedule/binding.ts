@@ -26,7 +26,8 @@ export function boundTopic(
   const isCopiedAgain = named?.mirror !== undefined && named.id !== known;
   if (known !== undefined && !isCopiedAgain) return { topicId: known, isNew: false };
   // The topic was left out of the mirror. A switch back would carry the loss of its records to the source.
-  if (named === undefined && mirrorOf(image, home) !== undefined)
-    return { topicId: undefined, isNew: false };
+  const isAwaited = binding?.home === home;
+  if (named === undefined && (isAwaited || mirrorOf(image, home) !== undefined))
+    return { topicId: undefined, isNew: !isAwaited };
   return { topicId: named?.id ?? "", isNew: true };
 }

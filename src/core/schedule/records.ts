@@ -83,7 +83,8 @@ export interface Claim {
 /** The id that the lane's topic has in the cluster of `home`, or "" if it has no such topic. */
 export interface Binding {
   readonly home: TopicId;
-  readonly topicId: TopicId;
+  /** Absent while the lane waits for a topic that was not mirrored. */
+  readonly topicId?: TopicId;
 }
 
 export interface Packed<Head> {

@@ -173,10 +173,9 @@ export class Lane {
   #isAwaited(): boolean {
     if (this.#partition() !== undefined) return false;
     const image = this.#host.broker.image();
-    if (mirrorOf(image, this.#host.leader.name.topicId) === undefined) return false;
-    return this.#topicId === undefined
-      ? !image.topicIds.has(this.target.topic)
-      : image.topics.has(this.#topicId);
+    if (this.#topicId === undefined) return !image.topicIds.has(this.target.topic);
+    const isPromoted = mirrorOf(image, this.#host.leader.name.topicId) !== undefined;
+    return isPromoted && image.topics.has(this.#topicId);
   }
 
   #view(): LaneView {

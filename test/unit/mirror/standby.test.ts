@@ -107,12 +107,12 @@ type Site = ReturnType<typeof siteOf>;
 function onTwoSites(name: string, run: (a: Site, b: Site) => Promise<void>): void {
   test(name, async () => {
     const world = new World(1);
-// The registry needs the broker itself, which the simulator wraps.
-const start = vi.spyOn(Broker, "start");
+    // The registry needs the broker itself, which the simulator wraps.
+    const start = vi.spyOn(Broker, "start");
     const [a, b] = [await startSite(world, "a"), await startSite(world, "b")];
     const brokers = await Promise.all(start.mock.results.map(({ value }) => value));
-start.mockRestore();
-const sites = [siteOf("a", a, b, brokers[0]), siteOf("b", b, a, brokers[1])] as const;
+    start.mockRestore();
+    const sites = [siteOf("a", a, b, brokers[0]), siteOf("b", b, a, brokers[1])] as const;
     await world.settle(
       sites[0].admin.createTopics(
         ["jobs", "local"].map((topic) => ({ name: topic, partitions: 1 })),
@@ -187,6 +187,10 @@ onTwoSites(
     ).toMatch(/local-0 was not mirrored.*jobs is a read-only/);
     expect(await b.values("jobs")).toEqual(copied);
     await failover(b.context, ALL, 10_000);
+    // A switch that is called off removes the marks.
+    await demote(b.context, ALL);
+    await failover(b.context, ALL, 10_000);
+    await b.sleep(1_000);
     await b.admin.createTopics([{ name: "local", partitions: 1 }]);
     await b.sleep(2_000);
     const values = await b.values("jobs");
@@ -287,18 +291,31 @@ onTwoSites(
   },
 );
 
-onTwoSites("verify accepts a source that was compacted, but not a key that only it has deleted", async (a, b) => {
-  const configs = { "cleanup.policy": "compact", "segment.ms": "1000", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "10000" };
-  await a.admin.createTopics([{ name: "keys", partitions: 1, configs }]);
-  const send = (key: string, value: string | null) => a.producer.send({ topic: "keys", key, value });
-  const verdictAfterCleaning = async () => {
-    for (let round = 0; round < 4; round++) await a.sleep(16_000).then(() => send("other", "x"));
-    return (await b.verify()).find(({ topic }) => topic === "keys")?.partitions[0];
-  };
-  await Promise.all([send("replaced", "1"), send("deleted", "1")]);
-  await b.copy();
-  await send("replaced", "2");
-  expect(await verdictAfterCleaning()).toMatchObject({ toOffset: 2, equalRecords: 1, difference: null });
-  await send("deleted", null);
-  expect(await verdictAfterCleaning()).toMatchObject({ difference: { offset: 1 } });
-});
+onTwoSites(
+  "verify accepts a source that was compacted, but not a key that only it has deleted",
+  async (a, b) => {
+    const configs = {
+      "cleanup.policy": "compact",
+      "segment.ms": "1000",
+      "min.cleanable.dirty.ratio": "0",
+      "delete.retention.ms": "10000",
+    };
+    await a.admin.createTopics([{ name: "keys", partitions: 1, configs }]);
+    const send = (key: string, value: string | null) =>
+      a.producer.send({ topic: "keys", key, value });
+    const verdictAfterCleaning = async () => {
+      for (let round = 0; round < 4; round++) await a.sleep(16_000).then(() => send("other", "x"));
+      return (await b.verify()).find(({ topic }) => topic === "keys")?.partitions[0];
+    };
+    await Promise.all([send("replaced", "1"), send("deleted", "1")]);
+    await b.copy();
+    await send("replaced", "2");
+    expect(await verdictAfterCleaning()).toMatchObject({
+      toOffset: 2,
+      equalRecords: 1,
+      difference: null,
+    });
+    await send("deleted", null);
+    expect(await verdictAfterCleaning()).toMatchObject({ difference: { offset: 1 } });
+  },
+);

@@ -57,7 +57,9 @@ const LAYERS = {
   "server/coordinator": layer(`${DATA} server/replication`),
   "server/tiering": layer(`${DATA} server/replication`),
   "server/links": layer(`${COMMON} core/metadata ports`),
-  "server/operations": layer(`${DATA} ${server("quorum replication coordinator tiering links")}`),
+  "server/operations": layer(
+    `${DATA} core/registry ${server("quorum replication coordinator tiering links")}`,
+  ),
   "server/lifecycle": layer(
     `${DATA} ${server("quorum replication controller coordinator tiering operations")}`,
   ),

@@ -66,6 +66,8 @@ export interface MirrorMark extends MirrorProgress {
 export interface StoredMark extends MirrorMark {
   /** Copied batches have leader epochs below this one, and no partition has. */
   readonly ownEpoch: LeaderEpoch;
+  /** When a failover promoted the topic. */
+  readonly failoverMs?: number;
 }
 
 /** Sets the mark, and raises the partitions' leader epochs to its `ownEpoch`. */
@@ -90,6 +92,7 @@ export interface MirrorProgressRecord {
 export interface MirrorsSwitchedRecord {
   readonly type: "mirrors-switched";
   readonly isWritable: boolean;
+  readonly isFailover?: boolean;
   readonly atMs: number;
   readonly topicIds: readonly TopicId[];
 }
@@ -149,10 +152,18 @@ export function newMark(
 
 export function switchedMark(
   mark: StoredMark | undefined,
-  { atMs, isWritable }: MirrorsSwitchedRecord,
+  { atMs, isFailover, isWritable }: MirrorsSwitchedRecord,
 ): StoredMark | undefined {
   if (!isWritable) return newMark(null, atMs, mark?.ownEpoch ?? 0);
-  return mark?.source ? { ...mark, state: "promoted" } : undefined;
+  if (!mark?.source) return undefined;
+  return { ...mark, state: "promoted", ...(isFailover && { failoverMs: atMs }) };
+}
+
+export function lastFailoverMs({ topics }: Image): number | undefined {
+  let lastMs: number | undefined;
+  for (const { mirror } of topics.values())
+    if (mirror?.failoverMs !== undefined) lastMs = Math.max(lastMs ?? 0, mirror.failoverMs);
+  return lastMs;
 }
 
 export interface DescribedMirror extends MirrorMark {

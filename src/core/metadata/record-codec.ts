@@ -92,6 +92,7 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     version: 1,
     since: MIRRORS_METADATA_VERSION,
     required: ["isWritable", "atMs", "topicIds"],
+    optional: ["isFailover"],
   },
   "remove-topic": { version: 1, since: 1, required: ["topicId"] },
   partition: {

@@ -69,7 +69,7 @@ export function register(state: RegistryState, submission: Submission): Decision
   const context = contextOf(subject);
   if (submission.id === undefined) checkReferences(state, submission);
   const twins = state.withContent(context, submission);
-  const id = submission.id ?? first(twins)?.id ?? (state.highestIds.get(context) ?? 0) + 1;
+  const id = submission.id ?? first(twins)?.id ?? state.nextId(context);
   const holder = first(state.withId(context, id));
   if (holder !== undefined && !twins.has(holder)) {
     const message = `id ${id} belongs to another schema, version ${holder.version} of subject '${holder.subject}'; import into a context of its own`;

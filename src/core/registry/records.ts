@@ -21,6 +21,7 @@ import {
 
 /** Other registries skip NOOP records, so Ottla's own data travels in them. */
 const HIGHEST_ID = "__ottla_highest_id";
+const ID_FLOOR = "__ottla_id_floor";
 
 /** Its metadata or rule set may be empty, which counts in a GUID. */
 export type StoredVersion = Omit<Version, "guid"> & { readonly guid?: string | undefined };
@@ -33,6 +34,7 @@ export type Entry =
   | { readonly kind: "config"; readonly scope: Scope; readonly config: Config | undefined }
   | { readonly kind: "mode"; readonly scope: Scope; readonly mode: Mode | undefined }
   | { readonly kind: "highestId"; readonly context: string; readonly id: number }
+  | { readonly kind: "idFloor"; readonly id: number; readonly failoverMs: number }
   | { readonly kind: "context"; readonly context: string }
   | { readonly kind: "ignored" };
 
@@ -72,6 +74,11 @@ export function scopeRecord(
 /** Precedes a permanent deletion, so that compaction cannot free an id. */
 export function highestIdRecord(context: string, id: number): LogRecord {
   return scopeRecord("NOOP", joinSubject(context, HIGHEST_ID), { id });
+}
+
+/** New ids lie above `id` in every context, because a failover can also lose a whole context. */
+export function idFloorRecord(id: number, failoverMs: number): LogRecord {
+  return scopeRecord("NOOP", ID_FLOOR, { id, failoverMs });
 }
 
 /** Returns undefined for a malformed record. */
@@ -115,7 +122,9 @@ function entryOf(key: JsonObject, value: JsonObject | undefined): Entry | undefi
         : IGNORED;
     case "NOOP": {
       const { context, name } = splitSubject(scope ?? "");
-      const id = value?.["id"];
+      const { failoverMs, id } = value ?? {};
+      if (name === ID_FLOOR && isCount(id) && typeof failoverMs === "number")
+        return { kind: "idFloor", id, failoverMs };
       return name === HIGHEST_ID && isCount(id) ? { kind: "highestId", context, id } : IGNORED;
     }
     default:

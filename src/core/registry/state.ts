@@ -44,6 +44,7 @@ export class RegistryState {
   readonly #byOtherGuid = new Index();
   readonly #byContent = new Index();
   readonly #byReference = new Index();
+  #idFloor = 0;
   #versionsCount = 0;
   #storedCharacters = 0;
 
@@ -69,6 +70,10 @@ export class RegistryState {
   }
   get storedCharacters(): number {
     return this.#storedCharacters;
+  }
+
+  nextId(context: string): number {
+    return Math.max(this.#idFloor, this.#highestIds.get(context) ?? 0) + 1;
   }
 
   versionsOf(subject: string): readonly Version[] {
@@ -135,6 +140,9 @@ export class RegistryState {
         break;
       case "highestId":
         this.#raise(entry.context, entry.id);
+        break;
+      case "idFloor":
+        this.#idFloor = entry.id;
         break;
       case "context":
         this.#raise(entry.context, 0);

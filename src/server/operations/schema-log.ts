@@ -6,7 +6,7 @@
 import { utf8 } from "../../core/base/bytes.ts";
 import type { GroupsConfig } from "../../core/config/groups-config.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../core/metadata/image.ts";
-import { mirrorOf, readOnlyError } from "../../core/metadata/mirrors.ts";
+import { lastFailoverMs, mirrorOf, readOnlyError } from "../../core/metadata/mirrors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset, type TopicId } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
@@ -20,6 +20,7 @@ import {
   splitBatches,
 } from "../../core/record/batch.ts";
 import { decodeRecords } from "../../core/record/records.ts";
+import { idFloorRecord, readEntry } from "../../core/registry/records.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { sealBatches } from "../coordinator/batches.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
@@ -41,6 +42,8 @@ export const SCHEMAS_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
 };
 
 const PAGE_BYTES = 256 * 1024;
+/** Far more ids than a source assigns while its mirror is behind. */
+const SKIPPED_IDS_COUNT = 10_000;
 const decoder = new TextDecoder();
 
 type TextRecord = readonly [key: string, value: string | null];
@@ -83,6 +86,11 @@ export class SchemaLog {
   readonly #options: SchemaLogOptions;
   readonly #scans = new WeakMap<LeaderReplica, Promise<void>>();
   readonly #owned = new WeakSet<LeaderReplica>();
+  /** The metadata whose failovers the leader's log is known to account for. */
+  readonly #checked = new WeakMap<
+    LeaderReplica,
+    { topics: MetadataImage["topics"]; failoverMs: number | undefined }
+  >();
 
   constructor(ports: Ports, options: SchemaLogOptions) {
     this.#ports = ports;
@@ -103,7 +111,10 @@ export class SchemaLog {
   onLeaderStarted(leader: LeaderReplica): void {
     const isPromoted = mirrorOf(this.#options.image(), leader.name.topicId)?.state === "promoted";
     // The first request repeats a scan that failed, and reports the error.
-    if (isPromoted) this.#scan(leader).catch(() => undefined);
+    if (isPromoted)
+      this.#scan(leader)
+        .then(() => this.#skipLostIds(leader))
+        .catch(() => undefined);
   }
 
   /** Returns undefined only if the controller confirms that the topic does not exist. */
@@ -156,6 +167,7 @@ export class SchemaLog {
     const refusal = topicRefusal(topicId, leader) ?? epochRefusal(leaderEpoch, leader);
     if (refusal !== undefined) throw new OttlaError(refusal.code, refusal.message);
     await this.#scan(leader);
+    await this.#skipLostIds(leader);
     checkSettled(leader);
     const { highWatermark, log } = leader;
     const epochBefore = (offset: Offset) =>
@@ -169,7 +181,7 @@ export class SchemaLog {
     const { offset, records } = await this.#page(leader, start, highWatermark);
     if (leader.closed) throw leaderChanged();
     const next = { topicId, offset, lastEpoch: epochBefore(offset) };
-    const isWritable = !this.readOnlyReason && (this.#owned.has(leader) || this.#isNew(leader));
+    const isWritable = this.#isWritable(leader);
     return { records, isFirst: !continues, next, highWatermark, isWritable };
   }
 
@@ -216,6 +228,10 @@ export class SchemaLog {
     return (await sealBatches(proposals, this.#ports, "none")).flatMap(splitBatches);
   }
 
+  #isWritable(leader: LeaderReplica): boolean {
+    return !this.readOnlyReason && (this.#owned.has(leader) || this.#isNew(leader));
+  }
+
   /** Between its creation and its first record, only the settings show that the registry made the topic. */
   #isNew({ log }: LeaderReplica): boolean {
     const configs = this.#options.image().configs.get(`topic:${SCHEMAS_TOPIC}`);
@@ -229,29 +245,17 @@ export class SchemaLog {
    */
   #scan(leader: LeaderReplica): Promise<void> {
     const scan = async (): Promise<void> => {
-      const { logEndOffset, logStartOffset } = leader.log;
       const mark = ownerValue(leader.name.topicId);
       const mirror = mirrorOf(this.#options.image(), leader.name.topicId);
       const source = mirror?.state === "promoted" ? mirror.source : null;
       let owner: string | null = null;
       let isOwn = false;
-      for (let at = logStartOffset; at < logEndOffset && (source !== null || !isOwn); ) {
-        // Retention may delete the beginning of a user's topic during the scan.
-        const from = Math.max(at, leader.log.logStartOffset);
-        const { offset, records } = await this.#page(leader, from, logEndOffset);
-        for (const [key, value] of records) {
-          if (key === OWNER_KEY) owner = value;
-          isOwn ||= owner === mark;
-        }
-        at = offset;
-        await this.#ports.timers.yield();
+      for await (const [key, value] of this.#records(leader)) {
+        if (key === OWNER_KEY) owner = value;
+        isOwn ||= owner === mark;
+        if (isOwn && source === null) break;
       }
-      if (source !== null && owner === ownerValue(source.topicId)) {
-        const batches = await this.#seal([[OWNER_KEY, mark]]);
-        if (leader.closed || this.readOnlyReason) throw leaderChanged();
-        for (const batch of batches) leader.append(batch);
-        isOwn = true;
-      }
+      if (source !== null && owner === ownerValue(source.topicId)) await this.#takeOver(leader, []);
       if (isOwn) this.#owned.add(leader);
     };
     const scanned =
@@ -262,6 +266,57 @@ export class SchemaLog {
       });
     this.#scans.set(leader, scanned);
     return scanned;
+  }
+
+  /**
+   * After a failover, copied records can have the id of a schema that was not copied. Another schema
+   * with that id would decode them wrongly. Any topic's failover counts, because the schemas may have
+   * come from an import, or `_schemas` may have been too new to have a mirror.
+   */
+  async #skipLostIds(leader: LeaderReplica): Promise<void> {
+    const { topics } = this.#options.image();
+    const { topicId } = leader.name;
+    const checked = this.#checked.get(leader);
+    if (
+      checked?.topics === topics ||
+      topics.get(topicId)?.restoring !== undefined ||
+      !this.#isWritable(leader)
+    )
+      return;
+    const failoverMs = lastFailoverMs({ topics });
+    if (failoverMs !== undefined && failoverMs !== checked?.failoverMs) {
+      let highestId = 0;
+      let isSkipped = false;
+      for await (const record of this.#records(leader)) {
+        const entry = readEntry(record);
+        const holder = entry?.kind === "version" ? entry.version : entry;
+        if (holder !== undefined && "id" in holder) highestId = Math.max(highestId, holder.id);
+        isSkipped ||= entry?.kind === "idFloor" && entry.failoverMs === failoverMs;
+      }
+      if (!isSkipped)
+        await this.#takeOver(leader, [idFloorRecord(highestId + SKIPPED_IDS_COUNT, failoverMs)]);
+    }
+    this.#checked.set(leader, { topics, failoverMs });
+  }
+
+  async #takeOver(leader: LeaderReplica, records: readonly TextRecord[]): Promise<void> {
+    const batches = await this.#seal([[OWNER_KEY, ownerValue(leader.name.topicId)], ...records]);
+    if (leader.closed || this.readOnlyReason) throw leaderChanged();
+    for (const batch of batches) leader.append(batch);
+    this.#owned.add(leader);
+  }
+
+  /** Includes uncommitted records. */
+  async *#records(leader: LeaderReplica): AsyncGenerator<TextRecord> {
+    const { logEndOffset, logStartOffset } = leader.log;
+    for (let at = logStartOffset; at < logEndOffset; ) {
+      // Retention may delete the beginning of a user's topic during the scan.
+      const from = Math.max(at, leader.log.logStartOffset);
+      const { offset, records } = await this.#page(leader, from, logEndOffset);
+      yield* records;
+      at = offset;
+      await this.#ports.timers.yield();
+    }
   }
 
   async #page({ log }: LeaderReplica, from: Offset, upTo: Offset) {

@@ -54,10 +54,10 @@ function siteOf(name: string, own: Cluster, other: Cluster, broker: Broker) {
     admin: new Admin(options),
     producer: new Producer(options),
     sleep: (ms: number) => ports.timers.sleep(ms),
-    register: (type: string) =>
+    register: (type: string, subject = type) =>
       schemas.change({
         kind: "register",
-        submission: { subject: type, schema: `"${type}"`, type: "AVRO", references: [] },
+        submission: { subject, schema: `"${type}"`, type: "AVRO", references: [] },
       }),
     promote: () =>
       promote(context, { ...ALL, quietMs: 0, timeoutMs: 10_000, force: false, onDraining: ignore }),
@@ -319,3 +319,47 @@ onTwoSites(
     expect(await verdictAfterCleaning()).toMatchObject({ difference: { offset: 1 } });
   },
 );
+
+onTwoSites(
+  "the ids of schemas that a failover lost stay unused, also after the way back",
+  async (a, b) => {
+    await a.register("int");
+    await a.producer.send({ topic: "jobs", value: "late", delayMs: 30_000 });
+    await b.copy();
+    await a.register("long");
+    await a.register("long", ":.new:lost");
+    await a.producer.send({ topic: "jobs", value: "lost", delayMs: 30_000 });
+    await failover(b.context, ALL, 10_000);
+    await demote(a.context, ALL);
+    expect((await planMirror(a.context, ALL, [])).faults).toEqual(
+      Array(2).fill(expect.stringContaining("never got offsets")),
+    );
+    await a.admin.deleteTopics(ALL.names);
+    await a.copy();
+    await demote(b.context, ALL);
+    await a.promote();
+    expect(await a.register("float")).toMatchObject({ id: 10_002 });
+    expect(await a.register("float", ":.new:other")).toMatchObject({ id: 10_002 });
+    await b.copy();
+    await failover(b.context, ALL, 10_000);
+    expect(await b.register("double")).toMatchObject({ id: 20_003 });
+    // A switch that is called off starts new leaderships, and skips no more ids.
+    await demote(b.context, { ...ALL, matches: () => false });
+    await failover(b.context, ALL, 10_000);
+    expect(await b.register("bytes")).toMatchObject({ id: 20_004 });
+    await b.sleep(30_000);
+    expect(await b.values("jobs")).toEqual(["late"]);
+  },
+);
+
+for (const ownCount of [0, 1]) {
+  onTwoSites(
+    `a failover skips ids in an unmirrored registry with ${ownCount} schemas`,
+    async (_, b) => {
+      if (ownCount > 0) await b.register("int");
+      await b.copy();
+      await failover(b.context, ALL, 10_000);
+      expect(await b.register("long")).toMatchObject({ id: 10_001 + ownCount });
+    },
+  );
+}

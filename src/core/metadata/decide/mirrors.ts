@@ -46,7 +46,7 @@ export function describeMirrors(image: MetadataImage): DescribedMirror[] {
   const mirrors = [...image.topics.values()].flatMap(
     ({ id: topicId, mirror, name, partitions }) => {
       if (mirror === undefined) return [];
-      const { ownEpoch: leaderEpoch, ...mark } = mirror;
+      const { ownEpoch: leaderEpoch, failoverMs: _failoverMs, ...mark } = mirror;
       const own = image.configs.get(configResource("topic", name));
       const overridden = Object.keys(mark.settings).filter(
         (key) => own?.get(key) !== mark.settings[key],
@@ -290,6 +290,7 @@ export function decideSwitchMirrors(
   const record = {
     type: "mirrors-switched",
     isWritable: action !== "demote",
+    isFailover: action === "failover",
     atMs,
     topicIds,
   } as const;

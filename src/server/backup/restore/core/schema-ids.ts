@@ -15,6 +15,7 @@ import { NO_PRODUCER } from "./batches.ts";
 
 export class SchemaIds {
   readonly #highest = new Map<string, number>([[DEFAULT_CONTEXT, 0]]);
+  #floor = 0;
 
   add(batch: Batch): void {
     const { header } = batch;
@@ -22,6 +23,7 @@ export class SchemaIds {
     for (const { key, value } of decodeRecords(header, recordsSection(batch))) {
       const entry = key && value ? readEntry([text(key), text(value)]) : undefined;
       if (entry?.kind === "highestId") this.#raise(entry.context, entry.id);
+      if (entry?.kind === "idFloor") this.#floor = entry.id;
       if (entry?.kind === "version")
         this.#raise(splitSubject(entry.version.subject).context, entry.version.id);
     }
@@ -29,7 +31,8 @@ export class SchemaIds {
 
   /** Batches of one record each that skip an id for every lost offset. */
   skip(lostCount: number, timestamp: number, crc32c: Checksum): Batch[] {
-    return [...this.#highest].map(([context, id]) => {
+    return [...this.#highest].map(([context, highest]) => {
+      const id = Math.max(highest, this.#floor);
       this.#raise(context, id + lostCount);
       const [key, value] = highestIdRecord(context, id + lostCount);
       const builder = new BatchBuilder(0);

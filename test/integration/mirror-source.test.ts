@@ -62,7 +62,7 @@ beforeAll(async () => {
   });
   plain = await startCluster({
     brokers: 1,
-    topics: ["orders"],
+    topics: ["orders", "own"],
     autoCreateTopics: true,
     properties: {
       "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -181,7 +181,8 @@ it("copies ACLs, follows revocations, and keeps the target's own and the copier'
   onTestFinished(() => cluster.close());
   const { source } = await open(generated("java"));
   const context = { source, ports: cluster.environment, target: grpcMirrorTarget(cluster, 60_000) };
-  const copier = aclCompanion(context, cluster);
+  const scope = { matches: (name: string) => name !== "other", hasSchemas: false };
+  const copier = aclCompanion(context, cluster, scope);
   const topics = [{ name: "orders" } as CopiedTopic];
   const acl = (
     user: string,
@@ -213,8 +214,20 @@ it("copies ACLs, follows revocations, and keeps the target's own and the copier'
   expect(await users()).toEqual(["ANONYMOUS", "member", "reader", "writer"]);
 
   await from.deleteAcls([{ principal: "User:reader" }]);
-  const restarted = await aclCompanion(context, cluster).finish(topics);
+  const restarted = await aclCompanion(context, cluster, scope).finish(topics);
   expect(restarted.warnings.join()).toMatch(/only the target has the ACL "allow User:reader/);
   await copier.finish(topics);
   expect(await users()).toEqual(["ANONYMOUS", "member", "writer"]);
+
+  await from.createAcls([
+    acl("schemas", "subject", "orders-value"),
+    acl("future", "topic", "orders-dead"),
+    acl("stranger", "topic", "own"),
+  ]);
+  expect((await copier.finish(topics)).warnings.join()).toContain("not copied without --schemas");
+  await aclCompanion(context, cluster, { ...scope, hasSchemas: true }).finish(topics);
+  expect(await users()).toEqual(["ANONYMOUS", "future", "member", "schemas", "writer"]);
+  expect(await to.describeAcls({ principal: "User:schemas" })).toMatchObject([
+    { resourceType: "subject" },
+  ]);
 });

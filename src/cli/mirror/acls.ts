@@ -4,11 +4,16 @@ import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { AclBinding } from "../../core/security/acl/binding.ts";
 import { aclCopier } from "../../mirror/acls/acl-copier.ts";
+import type { AclScope } from "../../mirror/acls/core/plan.ts";
 import type { Companion, MirrorContext } from "../../mirror/context.ts";
 
 const REQUEST_ACLS_COUNT = 1_000;
 
-export function aclCompanion(context: MirrorContext, cluster: ClusterClient): Companion {
+export function aclCompanion(
+  context: MirrorContext,
+  cluster: ClusterClient,
+  scope: AclScope,
+): Companion {
   const call = { timeoutMs: cluster.options.requestTimeoutMs, hedge: false };
   const change = async (
     name: "CreateAcls" | "DeleteAcls",
@@ -20,16 +25,20 @@ export function aclCompanion(context: MirrorContext, cluster: ClusterClient): Co
       throwFirstResult((await cluster.find(name, request, call).catch(onTarget)).results, "acls");
     }
   };
-  return aclCopier(context, {
-    list: async () =>
-      (await cluster.find("DescribeAcls", { filter: {} }, call).catch(onTarget)).acls.map(
-        describedAcl,
-      ),
-    users: async () =>
-      (await cluster.find("ListUsers", {}, call).catch(onTarget)).users.map(({ name }) => name),
-    create: (acls) => change("CreateAcls", acls),
-    remove: (acls) => change("DeleteAcls", acls),
-  });
+  return aclCopier(
+    context,
+    {
+      list: async () =>
+        (await cluster.find("DescribeAcls", { filter: {} }, call).catch(onTarget)).acls.map(
+          describedAcl,
+        ),
+      users: async () =>
+        (await cluster.find("ListUsers", {}, call).catch(onTarget)).users.map(({ name }) => name),
+      create: (acls) => change("CreateAcls", acls),
+      remove: (acls) => change("DeleteAcls", acls),
+    },
+    scope,
+  );
 }
 
 function onTarget({ code, message }: OttlaError): never {

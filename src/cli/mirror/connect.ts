@@ -3,12 +3,13 @@
 import { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
 import type { Companion, MirrorContext } from "../../mirror/context.ts";
+import { isSelected } from "../../mirror/core/options.ts";
 import type { TargetContext } from "../../mirror/requests.ts";
 import { note, UsageError } from "../output.ts";
 import { aclCompanion } from "./acls.ts";
 import { groupCompanion } from "./groups.ts";
 import { grpcMirrorTarget } from "./grpc-target.ts";
-import type { MirrorOptions } from "./options.ts";
+import { type MirrorOptions, selectionOf } from "./options.ts";
 import { schemaCompanion } from "./schemas.ts";
 import { openSource } from "./source/open-source.ts";
 
@@ -54,7 +55,14 @@ export function companionsOf(
   const companions: Companion[] = [
     groupCompanion(context, cluster, options.groups?.matches ?? (() => true)),
   ];
-  if (options.acls) companions.push(aclCompanion(context, cluster));
+  if (options.acls) {
+    const selection = selectionOf(options);
+    const scope = {
+      matches: (topic: string) => isSelected(selection, topic),
+      hasSchemas: options.schemas || options.registries !== undefined,
+    };
+    companions.push(aclCompanion(context, cluster, scope));
+  }
   if (options.registries)
     companions.push(schemaCompanion(context.ports.clock, ...options.registries));
   return companions;

@@ -1,5 +1,5 @@
-/** Copies the ACLs of the mirrored topics, of groups and of transactional ids. */
-import { bindingOf } from "../../api/kafka/handlers/security/acls.ts";
+/** Copies the ACLs of the mirrored topics, of groups, of transactional ids and of schema subjects. */
+import { describedBinding } from "../../api/kafka/handlers/security/acls.ts";
 import { count } from "../../core/base/text.ts";
 import { checkBinding } from "../../core/metadata/decide/security/acls.ts";
 import { ERRORS, OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -7,7 +7,7 @@ import { type AclBinding, aclKey } from "../../core/security/acl/binding.ts";
 import type { Companion, CompanionResult, CopiedTopic, MirrorContext } from "../context.ts";
 import { throwIfFailed } from "../source/core/responses.ts";
 import type { MirrorSource } from "../source/source.ts";
-import { type AclPlan, examples, planAcls } from "./core/plan.ts";
+import { type AclPlan, type AclScope, examples, planAcls } from "./core/plan.ts";
 
 const INTERVAL_MS = 10_000;
 /** Time for a new ACL to reach the target's brokers. */
@@ -22,7 +22,11 @@ export interface TargetAcls {
   remove(acls: readonly AclBinding[]): Promise<void>;
 }
 
-export function aclCopier({ ports, source, target }: MirrorContext, acls: TargetAcls): Companion {
+export function aclCopier(
+  { ports, source, target }: MirrorContext,
+  acls: TargetAcls,
+  scope: AclScope,
+): Companion {
   const created = new Set<string>();
   /** A change that locked the copier out is tried again only after either cluster's ACLs change. */
   let lockedOutBy: string | undefined;
@@ -35,7 +39,15 @@ export function aclCopier({ ports, source, target }: MirrorContext, acls: Target
   ): Promise<AclPlan & { readonly existing: readonly AclBinding[] }> {
     const found = await sourceAcls(source);
     const existing = await acls.list();
-    const planned = planAcls({ source: found.acls, target: existing, created, topics });
+    const targetTopics = (await target.listTopics()).map(({ name }) => name);
+    const planned = planAcls({
+      source: found.acls,
+      target: existing,
+      created,
+      topics,
+      targetTopics,
+      scope,
+    });
     const users = await missingUsers(source, new Set(await acls.users()));
     return { ...planned, existing, warnings: [...found.warnings, ...planned.warnings, ...users] };
   }
@@ -106,6 +118,7 @@ async function sourceAcls(
     hostFilter: null,
     operation: ANY,
     permissionType: ANY,
+    includeSubjects: true,
   }));
   if (errorCode === ERRORS.SECURITY_DISABLED.kafka) {
     throw new OttlaError("SECURITY_DISABLED", "the source has no authorizer; leave out --acls");
@@ -116,7 +129,7 @@ async function sourceAcls(
   for (const { acls: entries, patternType, resourceName, resourceType } of resources) {
     for (const entry of entries) {
       try {
-        const acl = bindingOf({
+        const acl = describedBinding({
           ...entry,
           resourceName,
           resourceType,

@@ -1,5 +1,6 @@
 /** Decides which ACLs to create and delete on the target. */
 import { count } from "../../../core/base/text.ts";
+import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
 import {
   type AclBinding,
   aclKey,
@@ -10,12 +11,20 @@ import {
 
 const EXAMPLES_COUNT = 5;
 
+export interface AclScope {
+  /** Whether a topic with this name would be mirrored. */
+  readonly matches: (topic: string) => boolean;
+  readonly hasSchemas: boolean;
+}
+
 export interface AclState {
+  readonly scope: AclScope;
   readonly source: readonly AclBinding[];
   readonly target: readonly AclBinding[];
   /** The keys of the ACLs that this process created. Any other one may be the target's own. */
   readonly created: ReadonlySet<string>;
   readonly topics: readonly string[];
+  readonly targetTopics: readonly string[];
 }
 
 export interface AclPlan {
@@ -27,14 +36,21 @@ export interface AclPlan {
   readonly warnings: readonly string[];
 }
 
-export function planAcls({ created, source, target, topics }: AclState): AclPlan {
-  const names = new Set(topics);
+export function planAcls({
+  created,
+  scope,
+  source,
+  target,
+  targetTopics,
+  topics,
+}: AclState): AclPlan {
+  const [coversMirror, coversExisting] = [coverage(topics), coverage(targetTopics)];
   const isInScope = (acl: AclBinding): boolean => {
+    if (acl.resourceType === "subject") return scope.hasSchemas || topics.includes(SCHEMAS_TOPIC);
     if (acl.resourceType !== "topic")
       return ["group", "transactional-id"].includes(acl.resourceType);
-    return isPattern(acl)
-      ? topics.some((name) => coversName(acl, name))
-      : names.has(acl.resourceName);
+    // An application creates some topics only when it needs them, such as those for dead letters.
+    return coversMirror(acl) || (scope.matches(acl.resourceName) && !coversExisting(acl));
   };
   const wanted = source.filter(isInScope);
   const [sourceKeys, targetKeys] = [new Set(source.map(aclKey)), new Set(target.map(aclKey))];
@@ -47,7 +63,11 @@ export function planAcls({ created, source, target, topics }: AclState): AclPlan
     remove,
     warnings: [
       ...about(
-        source.filter((acl) => acl.resourceType !== "topic" && !isInScope(acl)),
+        source.filter((acl) => acl.resourceType === "subject" && !isInScope(acl)),
+        "not copied without --schemas",
+      ),
+      ...about(
+        source.filter((acl) => !["topic", "subject"].includes(acl.resourceType) && !isInScope(acl)),
         "not copied, because the target has its own administrators",
       ),
       ...about(
@@ -82,6 +102,12 @@ function about(acls: readonly AclBinding[], what: string): string[] {
   return acls.length === 0
     ? []
     : [`${count(acls.length, "ACL")} ${what}: ${examples(acls.map(formatAcl))}`];
+}
+
+function coverage(topics: readonly string[]): (acl: AclBinding) => boolean {
+  const names = new Set(topics);
+  return (acl) =>
+    isPattern(acl) ? topics.some((name) => coversName(acl, name)) : names.has(acl.resourceName);
 }
 
 function isPattern({ patternType, resourceName }: AclBinding): boolean {

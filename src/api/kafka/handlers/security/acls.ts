@@ -1,4 +1,4 @@
-/** DescribeAcls, CreateAcls and DeleteAcls. They neither show nor change the ACLs of subjects. */
+/** DescribeAcls, CreateAcls and DeleteAcls. Kafka's clients neither see nor change the ACLs of subjects. */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import {
@@ -16,6 +16,8 @@ import { askForValid } from "../common/valid-items.ts";
 /** In each list, the first name has the number 2 in the protocol. 0 is unknown, and 1 is any. */
 const FIRST = 2;
 const ANY = 1;
+/** Appears only in the response to `includeSubjects`. */
+const SUBJECT_RESOURCE_TYPE = 100;
 const RESOURCE_TYPES: readonly ResourceType[] = [
   "topic",
   "group",
@@ -34,7 +36,8 @@ export function describeAcls(
   type Fields = ReturnType<typeof fieldsOf>;
   try {
     const resources = new Map<string, Fields & { acls: Fields[] }>();
-    for (const acl of broker.describeAcls(filterOf(request))) {
+    const filter = { ...filterOf(request), excludeSubjects: !request.includeSubjects };
+    for (const acl of broker.describeAcls(filter)) {
       const fields = fieldsOf(acl);
       const key = `${fields.resourceType} ${fields.patternType} ${fields.resourceName}`;
       const resource = resources.get(key) ?? { ...fields, acls: [] };
@@ -86,7 +89,7 @@ function nameOf<Name>(field: string, code: number, names: readonly Name[]): Name
   throw invalidRequest(`${field} is ${code}; expected ${FIRST} to ${FIRST + names.length - 1}`);
 }
 
-export function bindingOf(creation: Requests["CreateAcls"]["creations"][number]): AclBinding {
+function bindingOf(creation: Requests["CreateAcls"]["creations"][number]): AclBinding {
   const { host, principal, resourceName, resourcePatternType } = creation;
   const patternType = PATTERN_TYPES[resourcePatternType - FIRST];
   if (patternType === undefined || patternType === "match") {
@@ -105,7 +108,13 @@ export function bindingOf(creation: Requests["CreateAcls"]["creations"][number])
   };
 }
 
-function filterOf(filter: Requests["DescribeAcls"]): AclFilter {
+/** Reads an ACL of a DescribeAcls response. */
+export function describedBinding(fields: Parameters<typeof bindingOf>[0]): AclBinding {
+  if (fields.resourceType !== SUBJECT_RESOURCE_TYPE) return bindingOf(fields);
+  return { ...bindingOf({ ...fields, resourceType: FIRST }), resourceType: "subject" };
+}
+
+function filterOf(filter: Requests["DeleteAcls"]["filters"][number]): AclFilter {
   const unlessAny = <Name>(
     field: string,
     code: number,
@@ -125,7 +134,10 @@ function filterOf(filter: Requests["DescribeAcls"]): AclFilter {
 
 function fieldsOf(acl: AclBinding) {
   return {
-    resourceType: FIRST + RESOURCE_TYPES.indexOf(acl.resourceType),
+    resourceType:
+      acl.resourceType === "subject"
+        ? SUBJECT_RESOURCE_TYPE
+        : FIRST + RESOURCE_TYPES.indexOf(acl.resourceType),
     resourceName: acl.resourceName,
     patternType: FIRST + PATTERN_TYPES.indexOf(acl.patternType),
     principal: acl.principal,

@@ -142,6 +142,7 @@ describe("the Fetch stream", () => {
         currentLeaderEpoch: -1,
         lastFetchedEpoch: -1,
         isolationLevel: "read_uncommitted",
+        isMirror: false,
         maxBytes: 1_000_000,
       },
       "credit 1000",

@@ -6,6 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { formatSnapshot, snapshotFileOf, takeSnapshot } from "./api/snapshot.ts";
 import { buildRelease, FORMATS, fixturesOf, loadBuild, RELEASES, REPOSITORY } from "./builds.ts";
 import { SHUTDOWNS } from "./data/manifest.ts";
+import { hasMirrors, writeMirrorFixture } from "./data/mirrors.ts";
 import { writeStreamsFixture } from "./data/streams.ts";
 import { hasWatermarks, writeBacklogFixture } from "./data/streams-backlog.ts";
 import { writeFixture } from "./data/write-fixture.ts";
@@ -27,4 +28,5 @@ if (release !== undefined) {
 for (const shutdown of SHUTDOWNS) await writeFixture(build, fixtures, shutdown);
 if (release?.hasStreams) await writeStreamsFixture(build, release);
 if (hasWatermarks(fixtures)) await writeBacklogFixture(build, fixtures);
+if (hasMirrors(fixtures)) await writeMirrorFixture(build, fixtures);
 console.log(`Wrote ${fixturesOf(fixtures)}`);

@@ -100,7 +100,7 @@ async function copy(
   return copied;
 }
 
-/** Both copies pay for the relays' CPU. */
+/** All copies pay for the relays' CPU. The first may find cold caches, so the faster of two is the baseline. */
 async function overRelays(sites: Sites, backlog: Backlog): Promise<[Copy, Copy]> {
   let delayMs = 0;
   const ports = sites.kafka.map((address) => Number(address.split(":")[1]));
@@ -109,9 +109,12 @@ async function overRelays(sites: Sites, backlog: Backlog): Promise<[Copy, Copy]>
   );
   const relayed = { ...sites, kafka: ports.map((port) => `127.0.0.1:${port + RELAY_PORTS}`) };
   try {
-    const near = await copy(relayed, backlog);
+    const before = await copy(relayed, backlog);
     delayMs = ROUND_TRIP_MS;
-    return [near, await copy(relayed, backlog)];
+    const far = await copy(relayed, backlog);
+    delayMs = 0;
+    const after = await copy(relayed, backlog);
+    return [before.megabytesPerSecond > after.megabytesPerSecond ? before : after, far];
   } finally {
     for (const relay of relays) relay.close();
   }

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import kafkajs, { type Admin, type Kafka } from "kafkajs";
 import { sendOnce } from "../support/send-once.ts";
+import { startKafka } from "./apache-kafka.ts";
 import { examplePath, installJars, JAVA } from "./jars.ts";
 import { toolCommand } from "./java-tools.ts";
 import { LongRun } from "./programs.ts";
-import { startKafka } from "./single-kafka.ts";
 import { check, difference, type Suite, type SuiteContext } from "./suite.ts";
 
 const EXAMPLE = "mirror-maker";
@@ -166,20 +166,20 @@ async function checkFlow(context: SuiteContext, source: Side, target: Side, topi
 
 async function mirror(context: SuiteContext, tool: readonly string[], jars: string): Promise<void> {
   const { checks, directory, kafkaServers } = context;
-  const broker = await startKafka(tool, directory);
-  const [kafka, ottla] = [sideOf("Kafka", broker.address), sideOf("Ottla", kafkaServers)];
+  await using broker = await startKafka({ tool, directory, brokersCount: 1 });
+  const address = broker.addresses.join();
+  const [kafka, ottla] = [sideOf("Kafka", address), sideOf("Ottla", kafkaServers)];
   let mirrorMaker: LongRun | undefined;
   try {
     const isUp = () => kafka.admin.connect().then(() => []);
     const [down] = await settled(isUp, performance.now() + WITHIN_MS);
-    if (down !== undefined)
-      throw new Error(`Kafka did not start: ${down} ${broker.process.stderr}`);
+    if (down !== undefined) throw new Error(`Kafka did not start: ${down} ${broker.logs()}`);
     await ottla.admin.connect();
     await Promise.all([fill(kafka, "orders-mirrored"), fill(ottla, "invoices-mirrored")]);
     const example = readFileSync(examplePath(EXAMPLE, "mm2.properties"), "utf8");
     // In a properties file, the last value of a name wins. This Kafka has one broker.
     const settings = `${example.replaceAll("replication.factor=3", "replication.factor=1")}
-kafka.bootstrap.servers=${broker.address}
+kafka.bootstrap.servers=${address}
 ottla.bootstrap.servers=${kafkaServers}
 offset.storage.partitions=1
 status.storage.partitions=1
@@ -196,7 +196,6 @@ status.storage.partitions=1
   } finally {
     await mirrorMaker?.kill();
     await Promise.allSettled([kafka.admin.disconnect(), ottla.admin.disconnect()]);
-    await broker.process.kill();
   }
 }
 

@@ -14,6 +14,8 @@ const TAIL_CHARACTERS = 3_000;
 
 export interface ProgramOptions {
   readonly input?: string;
+  /** Keeps the input open, for `LongRun.write`. */
+  readonly isInteractive?: boolean;
   readonly environment?: Readonly<Record<string, string>>;
   readonly directory?: string;
   /** The account to run as. Only root may choose one. */
@@ -49,7 +51,7 @@ function start(command: readonly string[], options: ProgramOptions): ChildProces
   child.on("close", () => living.delete(child));
   // A program that ends without reading its input is judged by what it says, not by the broken pipe.
   child.stdin?.on("error", () => undefined);
-  child.stdin?.end(options.input ?? "");
+  if (!options.isInteractive) child.stdin?.end(options.input ?? "");
   return child;
 }
 
@@ -145,6 +147,14 @@ export class LongRun {
 
   get stderr(): string {
     return this.#stderr;
+  }
+
+  get ended(): Promise<void> {
+    return this.#ended;
+  }
+
+  write(line: string): void {
+    this.#child.stdin?.write(`${line}\n`);
   }
 
   async kill(): Promise<void> {

@@ -21,6 +21,7 @@ import { kafkaStreams } from "./kafka-streams.ts";
 import { kafkatsFlow } from "./kafkats-flow.ts";
 import { kcat } from "./kcat.ts";
 import { loginsSuite } from "./logins.ts";
+import { fullMigration, migration } from "./migration/suites.ts";
 import { mirrorMaker } from "./mirror-maker.ts";
 import { nestjs } from "./nestjs.ts";
 import { newGroupsSuite } from "./new-groups.ts";
@@ -50,6 +51,8 @@ const SUITES: readonly Suite[] = [
   loginsSuite(reportNotRun),
   ...TRANSACTION_SUITES,
   newGroupsSuite(reportNotRun),
+  migration,
+  fullMigration,
   mirrorMaker,
   kafkaStreams,
   kafkatsFlow,

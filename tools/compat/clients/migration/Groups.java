@@ -1,0 +1,98 @@
+import static java.util.stream.Collectors.*;
+import static org.apache.kafka.common.IsolationLevel.READ_COMMITTED;
+
+import java.time.Duration;
+import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
+import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
+import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.common.TopicPartition;
+
+/** One group for each protocol, which is also its id, and what it received from each cluster. */
+class Groups {
+  static final List<String> TOPICS = List.of("orders", "payments");
+  static final Duration POLL = Duration.ofMillis(100);
+
+  record Delivery(String group, Side side, TopicPartition partition, long offset) {}
+
+  final List<Worker> workers = new ArrayList<>();
+  final List<String> ids;
+  private final Set<Delivery> deliveries = ConcurrentHashMap.newKeySet();
+
+  Groups(List<String> ids) {
+    this.ids = ids;
+  }
+
+  void start(Side side) {
+    for (var id : ids) {
+      if (id.equals("share")) {
+        var consumer = new KafkaShareConsumer<String, String>(side.consumerSettings(Map.of("group.id", id)));
+        consumer.subscribe(TOPICS);
+        workers.add(new Worker("group " + id, consumer, () -> {
+          boolean received = note(id, side, consumer.poll(POLL));
+          consumer.commitSync();
+          return received;
+        }));
+      } else {
+        var consumer = new KafkaConsumer<String, String>(side.consumerSettings(Map.of(
+            "group.id", id, "group.protocol", id, "isolation.level", "read_committed",
+            "auto.offset.reset", "earliest", "auto.commit.interval.ms", 500)));
+        consumer.subscribe(TOPICS);
+        workers.add(new Worker("group " + id, consumer, () -> note(id, side, consumer.poll(POLL))));
+      }
+    }
+  }
+
+  String comparePositions(Side kafka, Side ottla) throws Exception {
+    var all = new ArrayList<>(ids);
+    all.add("word-count");
+    for (var id : all) {
+      var expected = positions(kafka, id);
+      Check.that(!expected.isEmpty(), "group " + id + " has no positions on Kafka");
+      Check.equal("group " + id + " on Ottla", positions(ottla, id), expected);
+    }
+    return String.join(", ", all);
+  }
+
+  /** Waits until each group has every committed record. Ottla must have sent it only those that were left. */
+  String check(Side kafka, Side ottla, Ledger ledger) throws Exception {
+    var starts = kafka.starts(TOPICS);
+    var expected = new HashSet<Delivery>();
+    for (var id : ids) {
+      var positions = positions(kafka, id);
+      for (var partition : starts.keySet()) {
+        for (long offset : ledger.log(partition, READ_COMMITTED).tailMap(starts.get(partition)).keySet()) {
+          // Kafka tells only a share group's start offset, so finished jobs above it run again.
+          boolean repeats = id.equals("share") && offset >= positions.get(partition).offset();
+          if (repeats || !deliveries.contains(new Delivery(id, kafka, partition, offset))) {
+            expected.add(new Delivery(id, ottla, partition, offset));
+          }
+        }
+      }
+    }
+    for (var delivery : expected) Check.eventually(delivery + " arrives", () -> deliveries.contains(delivery));
+    Worker.stop(workers);
+    var extra = deliveries.stream().filter(one -> one.side == ottla && !expected.contains(one)).limit(5).toList();
+    Check.that(extra.isEmpty(), "repeated or aborted: " + extra);
+    var again = expected.stream()
+        .filter(one -> deliveries.contains(new Delivery(one.group, kafka, one.partition, one.offset)))
+        .collect(groupingBy(Delivery::partition, counting()));
+    return "%d deliveries from Kafka, %d from Ottla; jobs that ran again: %s"
+        .formatted(deliveries.size() - expected.size(), expected.size(), again);
+  }
+
+  private boolean note(String id, Side side, ConsumerRecords<String, String> records) {
+    for (var record : records) {
+      deliveries.add(new Delivery(id, side, new TopicPartition(record.topic(), record.partition()), record.offset()));
+    }
+    return !records.isEmpty();
+  }
+
+  private static Map<TopicPartition, OffsetAndMetadata> positions(Side side, String id) throws Exception {
+    if (!id.equals("share")) return side.admin.listConsumerGroupOffsets(id).partitionsToOffsetAndMetadata().get();
+    var positions = new HashMap<TopicPartition, OffsetAndMetadata>();
+    side.admin.listShareGroupOffsets(Map.of(id, new ListShareGroupOffsetsSpec())).all().get().get(id)
+        .forEach((partition, info) -> positions.put(partition, new OffsetAndMetadata(info.startOffset())));
+    return positions;
+  }
+}

@@ -405,6 +405,22 @@ const pools = {
       };
       void Promise.all([loop(), loop(), loop()]);
     }),
+  "shares an iterator that a signal ends": async (queue, job) => {
+    const stop = new AbortController();
+    const iterator = queue.messages({ signal: stop.signal });
+    const loop = async () => {
+      for await (const message of iterator) {
+        if (message.offset === 1) stop.abort();
+        await job(message);
+      }
+    };
+    await expect(Promise.all([loop(), loop(), loop()])).rejects.toThrow();
+  },
+  "drops its iterator": async (queue, job) => {
+    const iterator = queue[Symbol.asyncIterator]();
+    void job((await iterator.next()).value);
+    void job((await iterator.next()).value);
+  },
   "calls next by hand": async (queue, job) => {
     const iterator = queue.messages();
     void job((await iterator.next()).value);
@@ -452,6 +468,8 @@ const pools = {
 test.each([
   ["calls next concurrently", [40_000, 35_000], []],
   ["shares an iterator", [40_000, 35_000], []],
+  ["shares an iterator that a signal ends", [40_000, 35_000], []],
+  ["drops its iterator", [5_000, 40_000], [1]],
   ["calls next by hand", [5_000, 40_000], [1]],
   ["is ended by its signal", [5_000, 40_000], [1]],
   ["breaks during close", [35_000, 40_000], []],
@@ -497,7 +515,7 @@ test.each(["ends", "breaks", "breaks at its first message", "awaits close"])(
 test.each([
   ["alone", 1, [1, 2, 3, 4, 5]],
   ["after it calls close", 1, [1, 2, 3, 4, 5]],
-  ["in a batch", 3, [1, 1, 2, 3, 4, 5]],
+  ["in a batch", 3, [1, 1, 2, 3, 4, 5, 5]],
 ])("a message whose loop throws %s reaches its limit", async (how, size, expected) => {
   await simulate(small, async (sim) => {
     const counts: number[] = [];
@@ -516,6 +534,54 @@ test.each([
     for (const _ of expected) await expect(work()).rejects.toThrow("poison");
     await work();
     expect(counts).toEqual(expected);
+  });
+});
+
+test("a message that fails its whole batch is the only one that is given up", async () => {
+  await simulate(small, async (sim) => {
+    await workerOf(sim, 18);
+    const saved = new Set<number>();
+    const work = async () => {
+      await using queue = (await workerOf(sim, 1)).queue;
+      const batch: QueueMessage[] = [];
+      const save = () => {
+        if (batch.some(({ offset }) => offset === 0)) throw new Error("poison");
+        for (const { ack, offset } of batch.splice(0)) void ack().then(() => saved.add(offset));
+      };
+      void sim.runFor(30_000).then(() => queue.close());
+      for await (const message of queue) if (batch.push(message) === 3) save();
+      save();
+    };
+    let failuresCount = 0;
+    for (let boot = 0; boot < 9; boot++) await work().catch(() => failuresCount++);
+    expect([failuresCount, saved.size]).toEqual([7, 26]);
+  });
+});
+
+test("a batch that a timeout signal ends spends an attempt if it is not settled", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 2);
+    const window = new AbortController();
+    const collect = async () => {
+      for await (const { offset } of queue.messages({ signal: window.signal }))
+        if (offset === 1) window.abort(new DOMException("timed out", "TimeoutError"));
+    };
+    await expect(collect()).rejects.toThrow();
+    await queue.close();
+    expect(await repeatsOfTwo(sim)).toEqual([1, 2]);
+  });
+});
+
+test("a loop can save its partial batch after a body that outlasts 30 s of close", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 2);
+    const batch: QueueMessage[] = [];
+    void sim.until(() => batch.length === 2).then(() => queue.close());
+    for await (const message of queue) if (batch.push(message) === 2) await sim.runFor(40_000);
+    await sim.runFor(2_000);
+    for (const { ack } of batch) void ack();
+    await queue.close();
+    expect(await repeatsOfTwo(sim)).toEqual([]);
   });
 });
 

@@ -12,7 +12,7 @@ import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
 import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
 import type { HeldRecord } from "./core/held-record.ts";
-import { type Loop, Loops } from "./core/loops.ts";
+import { type Loop, Loops, spared } from "./core/loops.ts";
 import { QueueDriver } from "./driver.ts";
 import { frameName, HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
@@ -40,8 +40,10 @@ export interface QueueCloseOptions {
 }
 
 /** How long `close` waits by default. A job may hang, and any other message may never be settled. */
-const CLOSE_MS = { job: 30 * 60_000, other: 30_000 } as const;
+const CLOSE_MS = { job: 30 * 60_000, other: 30_000, afterJobs: 10_000 } as const;
 const JOBS_CHECK_MS = 1_000;
+/** How long a record is postponed if it must not join a loop's batch. */
+const APART_MS = 5_000;
 /** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
 
@@ -150,6 +152,26 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       this.#driver.stepped.notify();
       return done;
     };
+    const next = async (loop: Loop): Promise<IteratorResult<QueueMessage<Key, Value>>> => {
+      if (isDone) return finish(loop);
+      end ??= this.#begin(first, signal);
+      if (loop.places.length > 0) this.#loops.active.add(loop);
+      this.#loops.moveOn(loop);
+      const taken = signal?.aborted === true ? undefined : await this.#driver.take(first);
+      // A pool calls `next` concurrently, so another call may have got a record meanwhile.
+      this.#loops.moveOn(loop);
+      if (taken !== undefined && !this.#loops.admit(taken.delivery.record)) {
+        this.#driver.postpone(taken.delivery.record, APART_MS);
+        return next(loop);
+      }
+      loop.record = taken?.delivery.record;
+      if (taken !== undefined) return { done: false, value: taken.message };
+      if (isDone) return finish(loop);
+      loop.isTimedOut = (signal?.reason as Error | undefined)?.name === "TimeoutError";
+      finish(loop);
+      this.#throwIfFailed(signal);
+      return done;
+    };
     // A generator would queue `return` behind a `next` that waits for a message.
     const iteratorOf = (loop: Loop): AsyncIterableIterator<QueueMessage<Key, Value>> => ({
       [Symbol.asyncIterator]() {
@@ -159,20 +181,9 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
         loop.places = places;
         return this;
       },
-      next: async () => {
-        if (isDone) return finish(loop);
-        end ??= this.#begin(first, signal);
-        if (loop.places.length > 0) this.#loops.active.add(loop);
-        this.#loops.moveOn(loop);
-        const taken = signal?.aborted === true ? undefined : await this.#driver.take(first);
-        // A pool calls `next` concurrently, so another call may have got a record meanwhile.
-        this.#loops.moveOn(loop);
-        loop.record = taken?.delivery.record;
-        if (taken !== undefined) return { done: false, value: taken.message };
-        if (isDone) return finish(loop);
-        finish(loop);
-        this.#throwIfFailed(signal);
-        return done;
+      get next() {
+        loop.nextReadsCount = (loop.nextReadsCount ?? 0) + 1;
+        return () => next(loop);
       },
       return: async () => {
         if (isDone) return finish(loop);
@@ -291,10 +302,13 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const { maxProcessingMs } = this.#options;
     const jobMs = Number.isFinite(maxProcessingMs) ? maxProcessingMs : CLOSE_MS.job;
     const isAwaited = (record: HeldRecord): boolean => isRead || this.#loops.isOutlivedBy(record);
-    await Promise.all([
-      waitWhile(() => isRead && this.#loops.jobsCount() > 0, jobMs),
-      waitWhile(() => this.#begun().some(isAwaited), CLOSE_MS.other),
-    ]);
+    const hasJobs = (): boolean => this.#loops.jobsCount() > 0;
+    const hasOutlived = (): boolean => this.#begun().some((each) => this.#loops.isOutlivedBy(each));
+    const others = waitWhile(() => this.#begun().some(isAwaited), CLOSE_MS.other);
+    await waitWhile(hasJobs, jobMs);
+    // A loop can save its partial batch only after its body has finished.
+    if (!hasJobs() && hasOutlived()) await waitWhile(hasOutlived, CLOSE_MS.afterJobs);
+    await others;
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
@@ -310,7 +324,10 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     this.#health.start();
     await this.#drain(isRead);
     this.#health.stop();
-    driver.releaseAll(driver.readersCount > 0 ? [] : this.#loops.blamed(this.#begun()));
+    const blamed = driver.readersCount > 0 ? [] : this.#loops.blamed(this.#begun());
+    for (const record of spared(blamed))
+      driver.core.locks.end(record, closedError("queue consumer"));
+    driver.releaseAll(blamed);
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

@@ -237,10 +237,15 @@ groups:
 
   - name: ottla-consumers
     rules:
+      # In a mirror, a group without members has only copied positions, which outlive the source's group.
       - alert: OttlaConsumerLagGrowing
         expr: >-
           kafka_consumergroup_lag_sum > 1000
           and delta(kafka_consumergroup_lag_sum[5m]) > 0
+          unless (
+            kafka_consumergroup_lag_sum and on (cluster, topic) ottla_mirror_lag
+            unless on (cluster, consumergroup) kafka_consumergroup_members > 0
+          )
         for: 5m
         labels:
           severity: warning
@@ -249,7 +254,13 @@ groups:
           description: The group consumes more slowly than producers write, or has stopped.
           runbook: docs/runbook.md#ottlaconsumerlaggrowing
       - alert: OttlaConsumerLate
-        expr: kafka_consumergroup_group_max_lag_seconds > 300
+        expr: >-
+          kafka_consumergroup_group_max_lag_seconds > 300
+          unless on (cluster, group) (
+            kafka_consumergroup_group_lag_seconds and on (cluster, topic) ottla_mirror_lag
+            unless on (cluster, group) (kafka_consumergroup_group_lag_seconds > 300 unless on (cluster, topic) ottla_mirror_lag)
+            unless on (cluster, group) label_replace(kafka_consumergroup_members > 0, "group", "$1", "consumergroup", "(.*)")
+          )
         for: 5m
         labels:
           severity: warning
@@ -267,7 +278,7 @@ groups:
           description: The records reached the delivery count limit and will not be delivered again.
           runbook: docs/runbook.md#ottlasharerecordsfailing
       - alert: OttlaQueueNearRetention
-        expr: ottla_consumergroup_retention_used_ratio > 0.75
+        expr: ottla_consumergroup_retention_used_ratio > 0.75 unless on (cluster, topic) ottla_mirror_lag
         for: 1m
         labels:
           severity: warning

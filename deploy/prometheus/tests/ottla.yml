@@ -621,6 +621,39 @@ tests:
               summary: "Group late is 6m 40s behind"
               description: "This is the age of the oldest record that the group has not committed."
               runbook: "docs/runbook.md#ottlaconsumerlate"
+  - name: "copied positions in a mirror"
+    interval: 15s
+    input_series:
+      - series: 'ottla_mirror_lag{topic="copy",cluster="ottla"}'
+        values: '0x60'
+      - series: 'kafka_consumergroup_group_max_lag_seconds{group="gone",cluster="ottla"}'
+        values: '400x60'
+      - series: 'kafka_consumergroup_group_lag_seconds{group="gone",topic="copy",cluster="ottla"}'
+        values: '400x60'
+      - series: 'kafka_consumergroup_group_max_lag_seconds{group="moved",cluster="ottla"}'
+        values: '400x60'
+      - series: 'kafka_consumergroup_group_lag_seconds{group="moved",topic="copy",cluster="ottla"}'
+        values: '400x60'
+      - series: 'kafka_consumergroup_group_max_lag_seconds{group="mixed",cluster="ottla"}'
+        values: '400x60'
+      - series: 'kafka_consumergroup_group_lag_seconds{group="mixed",topic="copy",cluster="ottla"}'
+        values: '400x60'
+      - series: 'kafka_consumergroup_group_lag_seconds{group="mixed",topic="own",cluster="ottla"}'
+        values: '400x60'
+      - series: 'kafka_consumergroup_members{consumergroup="moved",cluster="ottla"}'
+        values: '1x60'
+      - series: 'kafka_consumergroup_lag_sum{consumergroup="gone",topic="copy",cluster="ottla"}'
+        values: '2000+100x60'
+      - series: 'ottla_consumergroup_retention_used_ratio{consumergroup="gone",topic="copy",cluster="ottla"}'
+        values: '1x60'
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertname=~"Ottla(Consumer|Queue).*"})
+        eval_time: 12m
+        exp_samples:
+          - labels: '{alertname="OttlaConsumerLate",group="mixed"}'
+            value: 1
+          - labels: '{alertname="OttlaConsumerLate",group="moved"}'
+            value: 1
   - name: "records of a share group that use up their deliveries"
     interval: 15s
     input_series:

@@ -8,8 +8,8 @@ import { numbers, SUM } from "../../tools/sim/scenarios/streams/stage.ts";
 import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 
 /** Each record has its own key after the `keyBy`, so a sum says how often it was counted. */
-async function application(a: Site, b: Site) {
-  await a.admin.createTopics([{ name: "in", partitions: 2 }]);
+async function application(a: Site, b: Site, ...others: string[]) {
+  await a.admin.createTopics(["in", ...others].map((name) => ({ name, partitions: 2 })));
   const { node } = processOn(a.cluster, "app");
   b.cluster.network.attach(node);
   let sentCount = 0;
@@ -26,6 +26,7 @@ async function application(a: Site, b: Site) {
           value: codecs.json<number>(),
         })
         .aggregate("sums", SUM);
+      for (const name of others) topology.stream(numbers(name)).aggregate(name, SUM);
       const environment = simEnvironment(createIncarnation(node, cluster.network).ports);
       app = new Streams(topology, {
         ...options,
@@ -106,3 +107,33 @@ test.each(["app-sums-changelog", "app-ids-repartition", "app-streams.ledger"])(
       expect(warn.mock.calls.join()).toContain("may count twice");
     }),
 );
+
+test("an input whose first commit a failover lost is read again, but not one whose offsets were deleted later", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue().mockClear();
+    const { counts, send, start } = await application(a, b, "rare");
+    const isCounted = async () => !(await counts()).includes(0);
+    const hasOffset = async (topic: string, site = b) =>
+      (await site.admin.listGroupOffsets("app")).some((one) => one.topic === topic);
+    start(a);
+    await send(a, 0);
+    await until(isCounted);
+    const link = mirror(a, b);
+    const copier = link.run();
+    await until(() => hasOffset("in"));
+    link.groups.follow = async () => ({ count: 0, warnings: [] });
+    await a.producer.send({ topic: "rare", key: "k", value: "1" });
+    await until(() => hasOffset("rare", a));
+    await sleep(1_000);
+    copier.kill();
+    await mirror(a, b).failover();
+    expect(await hasOffset("rare")).toBe(false);
+    const app = start(b);
+    await until(async () => (await isCounted()) && (await hasOffset("rare")));
+    expect(warn.mock.calls.join()).toContain("the last commits of rare did not reach");
+    await app.close();
+    await b.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 0 }]);
+    start(b);
+    await sleep(5_000);
+    await expect(counts()).rejects.toThrow("no committed offset for in-0");
+  }));

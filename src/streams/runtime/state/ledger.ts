@@ -17,6 +17,7 @@ const CONFIGS = {
   "segment.bytes": 1024 * 1024,
   "min.compaction.lag.ms": 0,
   // Compaction keeps transaction markers this long. A day of them would slow every start.
+  // Never write a tombstone here: a mirror of a ledger may fall further behind than this.
   "delete.retention.ms": 300_000,
 };
 

@@ -108,16 +108,17 @@ async function continuationRefusal(
   const mostEpoch = highestEpoch(topic) - LEADER_EPOCH_STEP / 2;
   if (logs.length > topic.partitions.length || logs.some(({ lastEpoch }) => lastEpoch > mostEpoch))
     return unrelated;
-  const asked = logs.flatMap(({ lastEpoch: epoch, startOffset, endOffset }, partition) =>
-    startOffset === endOffset || epoch === NONE
-      ? []
-      : [{ topic: topic.name, partition, epoch, endOffset }],
-  );
+  const asked = logs.flatMap(({ lastEpoch, startOffset, endOffset }, partition) => {
+    // An emptied log may have forgotten its epoch. The source's copied batches end with `mostEpoch`.
+    const epoch = lastEpoch === NONE ? mostEpoch : lastEpoch;
+    const isEmpty = startOffset === endOffset;
+    return endOffset === 0 ? [] : [{ topic: topic.name, partition, epoch, endOffset, isEmpty }];
+  });
   const lost: string[] = [];
   for (const [index, end] of (await source.epochEnds(asked)).entries()) {
-    const { endOffset, partition } = asked[index]!;
+    const { endOffset, isEmpty, partition } = asked[index]!;
     if ("error" in end) return end.error.message;
-    if (end.endOffset > endOffset)
+    if (end.endOffset > endOffset && !isEmpty)
       return `the source's partition ${partition} does not continue at offset ${endOffset}; delete the topic here for a new copy`;
     if (end.endOffset < endOffset)
       lost.push(`${Math.max(0, end.endOffset)} to ${endOffset - 1} of partition ${partition}`);

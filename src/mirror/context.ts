@@ -26,6 +26,8 @@ export interface CompanionResult {
   readonly count: number;
   /** One sentence for each thing that is left out or treated differently. */
   readonly warnings: readonly string[];
+  /** From `finish`: the obstacles that only the last copy shows. */
+  readonly obstacles?: readonly string[];
 }
 
 /** Something that is copied beside the records, such as the groups' positions. */

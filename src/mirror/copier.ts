@@ -6,7 +6,7 @@ import type { DescribedMirror, MirrorReport, MirrorRequests } from "../core/meta
 import { toOttlaError } from "../core/model/errors.ts";
 import type { TopicId } from "../core/model/ids.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
-import type { MirrorContext } from "./context.ts";
+import type { CopiedTopic, MirrorContext } from "./context.ts";
 import type { CopyOptions } from "./core/options.ts";
 import { followRequest } from "./core/plan.ts";
 import { TopicCopy } from "./core/topic-copy.ts";
@@ -45,6 +45,17 @@ export class Copier {
 
   get topics(): readonly TopicCopy[] {
     return this.#transfer.topics;
+  }
+
+  /** None counts as caught up beyond the last survey, because the source may have new topics since. */
+  get surveyedTopics(): readonly CopiedTopic[] {
+    return this.topics.map(({ caughtUpAtMs, endOffsets, name, sourceId, topicId }) => ({
+      name,
+      sourceId,
+      topicId,
+      endOffsets,
+      caughtUpAtMs: Math.min(caughtUpAtMs, this.#surveyedAtMs),
+    }));
   }
 
   get copiedBytes(): number {

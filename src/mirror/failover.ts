@@ -1,22 +1,35 @@
 /** The switches that need no source: `ottla mirror failover` and `ottla mirror demote`. */
-import type { DescribedMirror } from "../core/metadata/mirrors.ts";
+import { type DescribedMirror, isMirror } from "../core/metadata/mirrors.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../core/model/internal-topics.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
-import { isSelected, requireNamed, type Selection, selectedForSwitch } from "./core/options.ts";
+import { isSelected, type Selection, SHARED_TOPICS, selectedForSwitch } from "./core/options.ts";
 import { mirrorLogs, type TargetContext } from "./requests.ts";
+import type { TargetTopic } from "./target.ts";
 
 /** A partition without a leader must not delay the failover of the others. */
 const INSPECT_MS = 1_000;
 const ENDS_AT_ONCE_COUNT = 100;
 
-export interface Failover {
+export interface Switch {
+  /** The selected topics that are promoted, by this command or an earlier one. */
   readonly mirrors: readonly DescribedMirror[];
+  /** How many topics this command made writable. */
+  readonly switchedCount: number;
+  /** Topics that stay read-only. */
+  readonly remaining: readonly string[];
+}
+
+export interface Demotion {
+  readonly topics: readonly string[];
+  /** The schemas' and the schedules' topics, if they stay writable. */
+  readonly remaining: readonly string[];
+}
+
+export interface Failover extends Switch {
   /** Demoted topics that are writable again. */
   readonly reopened: readonly string[];
   /** The first offset of an open transaction in each partition that had one. */
   readonly aborted: readonly { topic: string; partition: number; offset: number }[];
-  /** Topics that were not selected, and stay read-only. */
-  readonly remaining: readonly string[];
 }
 
 export async function failover(
@@ -25,7 +38,7 @@ export async function failover(
   timeoutMs: number,
 ): Promise<Failover> {
   const { mirrors } = await context.target.ask("describe-mirrors", {});
-  const selected = selectedForSwitch(selection, mirrors);
+  const selected = selectedMirrors(selection, mirrors);
   const open = selected.filter(({ state }) => state !== "promoted");
   const logs = await mirrorLogs(
     context,
@@ -34,7 +47,6 @@ export async function failover(
   );
   const topicIds = open.map(({ topicId }) => topicId);
   if (open.length > 0) await context.target.ask("switch-mirrors", { action: "failover", topicIds });
-  const switched = new Set(topicIds);
   return {
     mirrors: await recordEnds(context, selected, timeoutMs),
     reopened: open.filter(({ state }) => state === "demoted").map(({ name }) => name),
@@ -43,24 +55,48 @@ export async function failover(
         offset < endOffset ? [{ topic, partition, offset }] : [],
       ),
     ),
-    remaining: mirrors
-      .filter(({ state, topicId }) => state !== "promoted" && !switched.has(topicId))
-      .map(({ name }) => name),
+    switchedCount: open.length,
+    remaining: remainingAfter(open, mirrors),
   };
 }
 
-/** Returns the names of the read-only topics. */
-export async function demote({ target }: TargetContext, selection: Selection): Promise<string[]> {
-  const topics = (await target.listTopics()).filter(
-    ({ name }) =>
-      name !== OFFSETS_TOPIC && name !== TRANSACTION_STATE_TOPIC && isSelected(selection, name),
-  );
-  requireNamed(selection.names, topics, "topic");
+export async function demote({ target }: TargetContext, selection: Selection): Promise<Demotion> {
+  const { mirrors } = await target.ask("describe-mirrors", {});
+  const marks = new Map(mirrors.map((mirror) => [mirror.name, mirror]));
+  // The controller refuses a selected mirror, which shows that this is the wrong cluster.
+  const own = (await target.listTopics())
+    .filter(({ name }) => name !== OFFSETS_TOPIC && name !== TRANSACTION_STATE_TOPIC)
+    .filter(({ name }) => isSelected(selection, name) || !isMirror(marks.get(name)));
+  const isWritable = ({ name }: TargetTopic): boolean => marks.get(name)?.state !== "demoted";
+  const topics = selectedForSwitch(selection, own, "topic", isWritable);
   await target.ask("switch-mirrors", {
     action: "demote",
     topicIds: topics.map(({ topicId }) => topicId),
   });
-  return topics.map(({ name }) => name);
+  const remaining = own.filter(
+    (one) => SHARED_TOPICS.has(one.name) && isWritable(one) && !topics.includes(one),
+  );
+  return { topics: topics.map(({ name }) => name), remaining: remaining.map(({ name }) => name) };
+}
+
+/** A topic that the source has deleted does not hold back schemas and schedules. */
+export function selectedMirrors(
+  selection: Selection,
+  mirrors: readonly DescribedMirror[],
+): DescribedMirror[] {
+  const isPending = ({ state, stop }: DescribedMirror): boolean =>
+    state !== "promoted" && stop?.cause !== "topic-deleted";
+  return selectedForSwitch(selection, mirrors, "mirror", isPending);
+}
+
+export function remainingAfter(
+  switched: readonly { readonly name: string }[],
+  mirrors: readonly DescribedMirror[],
+): string[] {
+  const names = new Set(switched.map(({ name }) => name));
+  return mirrors
+    .filter(({ name, state }) => state !== "promoted" && !names.has(name))
+    .map(({ name }) => name);
 }
 
 /** Stores where the copied records end. It waits until the leaders have taken over the promoted topics. */

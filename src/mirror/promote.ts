@@ -1,12 +1,12 @@
 /** `ottla mirror promote`: makes mirrors writable once they have everything that their source has. */
-import type { DescribedMirror } from "../core/metadata/mirrors.ts";
+import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import type { Offset } from "../core/model/ids.ts";
 import type { Companion, MirrorContext } from "./context.ts";
 import { Copier } from "./copier.ts";
-import { type CopyOptions, selectedForSwitch } from "./core/options.ts";
-import { explainStop } from "./core/plan.ts";
-import { recordEnds } from "./failover.ts";
+import { type CopyOptions, isSelected } from "./core/options.ts";
+import { explainStop, highestEpoch } from "./core/plan.ts";
+import { recordEnds, remainingAfter, type Switch, selectedMirrors } from "./failover.ts";
 import { sourceOffsets } from "./requests.ts";
 import type { MirrorSource, SourceTopic } from "./source/source.ts";
 import { faultsOf, type PlannedTopic, survey } from "./survey.ts";
@@ -26,8 +26,7 @@ export interface PromoteOptions extends CopyOptions {
   readonly onDraining: (lag: number) => void;
 }
 
-export interface Promotion {
-  readonly mirrors: readonly DescribedMirror[];
+export interface Promotion extends Switch {
   readonly counts: ReadonlyMap<string, number>;
   readonly warnings: readonly string[];
   /** One sentence for each partition that has grown on the source since it was promoted. */
@@ -39,30 +38,51 @@ type Ends = ReadonlyMap<string, readonly Offset[]>;
 export async function promote(context: MirrorContext, given: PromoteOptions): Promise<Promotion> {
   const { source, target } = context;
   const here = await target.ask("describe-mirrors", {});
-  const selected = selectedForSwitch(given, here.mirrors);
+  const selected = selectedMirrors(given, here.mirrors).filter(
+    ({ name, state }) => state !== "demoted" || isSelected(given, name),
+  );
   const options = { ...given, names: [...given.names, ...selected.map(({ name }) => name)] };
-  const { topics } = await survey(context, options, here);
+  const { sourceClusterId, topics, unselected } = await survey(context, options, here);
   refuseFor([...faultsOf(topics), ...topics.flatMap(notMirrored)]);
   const open = topics.filter(({ step }) => step.action === "continue" || step.action === "resume");
   const result = open.length > 0 ? await drainAndSwitch(context, options, open) : undefined;
   const warnings = [...(result?.warnings ?? [])];
-  const mirrors = await recordEnds(context, selected, options.timeoutMs);
+  for (const name of unselected)
+    if (!here.mirrors.some((mirror) => mirror.name === name && mirror.source !== null))
+      warnings.push(`the source's ${name} was not mirrored, so this cluster lacks its contents`);
+  const promoted = selected.filter(({ state }) => state !== "demoted");
+  const mirrors = await recordEnds(context, promoted, options.timeoutMs);
+  for (const { name, source: origin } of mirrors)
+    if (origin?.clusterId !== sourceClusterId)
+      warnings.push(`topic ${name} came from another cluster than --source, and was not checked`);
   const ends = new Map(
     mirrors.flatMap(({ endOffsets, name }) => (endOffsets ? [[name, endOffsets]] : [])),
   );
   for (const [name, drained] of result?.ends ?? []) if (!ends.has(name)) ends.set(name, drained);
-  const sources = topics.flatMap(({ mirror, name, source: topic }) =>
-    topic !== undefined && ends.has(name) && topic.topicId === mirror?.source?.topicId
-      ? [topic]
-      : [],
-  );
+  const sources = topics
+    .filter((one) => ends.has(one.name) && isOldOriginal(one))
+    .map((one) => one.source!);
   const leftBehind = await growth(source, sources, ends).catch((thrown) => {
     warnings.push(
       `the source was not checked again after the promotion: ${toOttlaError(thrown).message}`,
     );
     return [];
   });
-  return { mirrors, counts: result?.counts ?? new Map(), warnings, leftBehind };
+  return {
+    mirrors,
+    switchedCount: open.length,
+    remaining: remainingAfter(open, here.mirrors),
+    counts: result?.counts ?? new Map(),
+    warnings,
+    leftBehind,
+  };
+}
+
+/** False once the source's topic mirrors this one, which puts its epochs one step above those here. */
+function isOldOriginal({ mirror, source }: PlannedTopic): boolean {
+  if (source === undefined || mirror === undefined || source.topicId !== mirror.source?.topicId)
+    return false;
+  return Math.round((highestEpoch(source) - mirror.leaderEpoch) / LEADER_EPOCH_STEP) !== 1;
 }
 
 function notMirrored({ name, step, mirror }: PlannedTopic): string[] {
@@ -101,19 +121,41 @@ async function drainAndSwitch(
   try {
     refuseFor(faultsOf((await copier.update()).topics));
     await drain(context, options, copier, { ends, stillGrowing });
-    const { topics: latest } = await copier.update();
-    refuseFor(faultsOf(latest));
+    refuseFor(faultsOf((await copier.update()).topics));
     const counts = new Map<string, number>();
     const warnings: string[] = [];
+    const found: string[] = [];
     for (const companion of options.companions) {
       const result = await companion.finish(copier.topics);
       counts.set(companion.noun, result.count);
       warnings.push(...result.warnings);
+      found.push(...(result.obstacles ?? []));
     }
-    if (options.force) warnings.push(...(await obstacles()));
-    else refuseFor(await obstacles());
+    found.push(...(await obstacles()));
+    if (options.force) warnings.push(...found);
+    else refuseFor(found);
     await copier.report();
-    refuseFor(await stillGrowing(latest.flatMap((topic) => topic.source ?? [])));
+    // The source may have got topics or partitions during the drain.
+    const { topics: latest } = await survey(
+      context,
+      options,
+      await target.ask("describe-mirrors", {}),
+    );
+    const added = latest.filter(
+      ({ name, step }) => !wanted.has(name) && ["create", "continue"].includes(step.action),
+    );
+    refuseFor([
+      ...faultsOf(latest),
+      ...added.map(
+        ({ name }) =>
+          `topic ${name}: it is new on the source; repeat the command once it has a mirror`,
+      ),
+    ]);
+    refuseFor(
+      await stillGrowing(
+        latest.filter(({ name }) => wanted.has(name)).flatMap((topic) => topic.source ?? []),
+      ),
+    );
     const topicIds = topics.map(({ mirror }) => mirror!.topicId);
     await target.ask("switch-mirrors", { action: "promote", topicIds });
     return { counts, warnings, ends };

@@ -6,7 +6,7 @@ import { toOttlaError } from "../core/model/errors.ts";
 import type { Companion, MirrorContext } from "./context.ts";
 import { Copier } from "./copier.ts";
 import { type CopyOptions, SHARED_TOPICS } from "./core/options.ts";
-import { copiedSettings } from "./core/settings.ts";
+import { settingsNotes } from "./core/settings.ts";
 import type { TopicCopy } from "./core/topic-copy.ts";
 import { checkTopics, faultsOf, type PlannedTopic, type Survey, survey } from "./survey.ts";
 
@@ -125,7 +125,7 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
     ...companions.map((companion) =>
       repeat(`${companion.noun}s`, COMPANION_MS, async () => {
         if (copier.topics.length === 0) return options.shown ?? [];
-        const result = await companion.follow(() => copier.topics);
+        const result = await companion.follow(() => copier.surveyedTopics);
         counts.set(companion.noun, result.count);
         return result.warnings;
       }),
@@ -173,7 +173,7 @@ function notesOf(
       !mirror.overridden.includes(key),
   );
   return [
-    ...(settings === undefined ? [] : copiedSettings(settings).notes),
+    ...(settings === undefined ? [] : settingsNotes(name, settings)),
     ...own.map((key) => `${key} was set on the mirror, and does not follow the source`),
     ...ignored.map(
       (key) => `--config ${key} applies only to new mirrors; change it with \`ottla config set\``,

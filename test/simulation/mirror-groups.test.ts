@@ -44,7 +44,14 @@ test("positions follow rewinds, spare commits on the target, and return on the w
     await until(() => copier.warnings.join().includes("group early has committed offsets of x"));
     await mirror(b, a).demote();
     await commit(a, "g", 4);
-    const { warnings } = await mirror(a, b).promote();
+    await expect(mirror(a, b).promote()).rejects.toThrow("would repeat offsets 1 to 7 of x-0");
+    await commit(b, "g", 6);
+    const moved = mirror(a, b, /^x$/, { hasMoved: (id) => id === "early" });
+    await expect(moved.promote()).rejects.toThrow(
+      /skip offsets 4 to 5.*delete-offsets g --topic x/,
+    );
+    await b.admin.deleteGroups(["g"]);
+    const { warnings } = await moved.promote();
     expect(warnings.join()).toMatch(/group early has committed.*group beyond has an offset beyond/);
     expect(await b.admin.listGroupOffsets("g")).toMatchObject([{ offset: 4, metadata: "at 4" }]);
     expect([await offsetOf(b, "early"), await offsetOf(b, "beyond")]).toEqual([1, 10]);
@@ -265,7 +272,8 @@ test("a promotion names the groups that it cannot copy, or not exactly", () =>
     };
     link.context.source.ask = async (broker, api, body) =>
       answers[api as never] ?? (await ask(broker, api, body));
-    const text = (await link.promote()).warnings.join("\n");
+    await expect(link.promote()).rejects.toThrow(/Describe on secret.*\n.*taken is not copied/);
+    const text = (await link.promote({ force: true })).warnings.join("\n");
     expect(text).toContain("lacks Describe on secret");
     expect(text).toContain("groups may be missing");
     expect(text).toContain("group taken is not copied");
@@ -274,4 +282,35 @@ test("a promotion names the groups that it cannot copy, or not exactly", () =>
     expect(await b.admin.describeGroupConfigs("q")).toContainEqual(
       expect.objectContaining({ key: "share.delivery.count.limit", value: "7" }),
     );
+  }));
+
+test("a promotion names a mistyped group, state that is left behind, and deleted offsets", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    await fill(a, "x", "app-v2-sums-changelog");
+    await Promise.all(["app", "app-v2"].map((id) => commit(a, id, 7)));
+    const link = mirror(a, b, /^x$/, { names: ["app", "typo"] });
+    expect((await link.plan()).warnings).toEqual([
+      expect.stringContaining("--groups names typo"),
+      expect.stringContaining("app-v2 would continue without its state"),
+    ]);
+    mirror(a, b, /^x$/).run();
+    await until(() => offsetOf(b, "app-v2"));
+    await expect(link.promote()).rejects.toThrow(/typo.*\n.*without its state/);
+    await a.admin.deleteGroups(["app-v2"]);
+    await a.admin.deleteTopics(["app-v2-sums-changelog"]);
+    expect((await mirror(a, b, /^x$/).promote()).warnings).toEqual([
+      expect.stringContaining("app-v2 continues from offsets of x-0 that the source does not have"),
+    ]);
+  }));
+
+test("a dry run names a group of Kafka's streams protocol", () =>
+  onTwoSites(async ({ a, b }) => {
+    await fill(a, "x");
+    await commit(a, "app", 7);
+    const { context, plan } = mirror(a, b);
+    const { ask } = context.source;
+    const groups = [{ groupId: "app", groupState: "Empty", groupType: "Streams" }];
+    context.source.ask = async (broker, api, body) =>
+      api === "ListGroups" ? ({ errorCode: 0, groups } as never) : await ask(broker, api, body);
+    expect((await plan()).warnings.join()).toContain("group.protocol=classic");
   }));

@@ -3,8 +3,9 @@ import { groupCompanion } from "../../src/cli/mirror/groups.ts";
 import { Admin, type ClientOptions, Producer } from "../../src/client/index.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../src/mirror/core/options.ts";
 import { demote, failover } from "../../src/mirror/failover.ts";
-import { promote } from "../../src/mirror/promote.ts";
-import { runMirror } from "../../src/mirror/run.ts";
+import type { GroupChoices } from "../../src/mirror/groups/group-checks.ts";
+import { type PromoteOptions, promote } from "../../src/mirror/promote.ts";
+import { planMirror, runMirror } from "../../src/mirror/run.ts";
 import { World } from "../../src/simulation/world/world.ts";
 import { processOn } from "../../tools/sim/backups/restored-cluster.ts";
 import type { Cluster } from "../../tools/sim/cluster/cluster.ts";
@@ -61,13 +62,13 @@ export async function onTwoSites(
 }
 
 /** Each call is a new process. */
-export function mirror(from: Site, to: Site, pattern = /^[^_]/) {
+export function mirror(from: Site, to: Site, pattern = /^[^_]/, choices: GroupChoices = {}) {
   const { client, context, node } = mirrorProcess(
     from.cluster,
     to.cluster,
     `mirror-${++processesCount}`,
   );
-  const groups = groupCompanion(context, client, () => true);
+  const groups = groupCompanion(context, client, () => true, choices);
   const options = {
     ...DEFAULT_COPY_OPTIONS,
     matches: (topic: string) => pattern.test(topic),
@@ -87,13 +88,15 @@ export function mirror(from: Site, to: Site, pattern = /^[^_]/) {
       });
       return { warnings, kill: () => node.crash() };
     },
-    promote: () =>
+    plan: () => planMirror(context, options, options.companions),
+    promote: (given: Partial<PromoteOptions> = {}) =>
       promote(context, {
         ...options,
         quietMs: 0,
         timeoutMs: TIMEOUT_MS,
         force: false,
         onDraining: ignore,
+        ...given,
       }),
     failover: () => failover(context, options, TIMEOUT_MS),
     demote: () => demote(context, options),

@@ -53,7 +53,10 @@ export function companionsOf(
   options: MirrorOptions,
 ): Companion[] {
   const companions: Companion[] = [
-    groupCompanion(context, cluster, options.groups?.matches ?? (() => true)),
+    groupCompanion(context, cluster, options.groups?.matches ?? (() => true), {
+      names: options.groups?.names,
+      hasMoved: options.movedGroups?.matches,
+    }),
   ];
   if (options.acls) {
     const selection = selectionOf(options);

@@ -1,9 +1,17 @@
 /** Connects the copier of groups to the target's gRPC API. */
+
+import { listGroupOffsets } from "../../client/admin/group-admin.ts";
+import { listGroups } from "../../client/admin/group-listing.ts";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { errorFrom } from "../../client/errors.ts";
 import { encodeRanges } from "../../core/group/share/records.ts";
 import { NONE } from "../../core/model/ids.ts";
 import type { Companion, MirrorContext } from "../../mirror/context.ts";
+import {
+  GroupChecks,
+  type GroupChoices,
+  type StoredGroups,
+} from "../../mirror/groups/group-checks.ts";
 import { GroupCopier } from "../../mirror/groups/group-copier.ts";
 import type { SendGroups } from "../../mirror/groups/target-groups.ts";
 
@@ -13,6 +21,7 @@ export function groupCompanion(
   context: MirrorContext,
   cluster: ClusterClient,
   matches: (groupId: string) => boolean,
+  choices: GroupChoices = {},
 ): Companion {
   const send: SendGroups = async (broker, all) => {
     const groups = all.map(({ positions, settings, ...group }) => ({
@@ -36,5 +45,14 @@ export function groupCompanion(
       };
     });
   };
-  return new GroupCopier(context, send, matches);
+  const stored: StoredGroups = {
+    list: async () => (await listGroups(cluster, [], CALL)).map(({ groupId }) => groupId),
+    offsets: (groupId) => listGroupOffsets(cluster, groupId, [], CALL),
+  };
+  return new GroupCopier(
+    context,
+    send,
+    matches,
+    new GroupChecks(context, stored, matches, choices),
+  );
 }

@@ -90,7 +90,12 @@ Example:
   );
   withCopying(promote)
     .option("--quiet-ms <n>", "how long the source must not grow", integer(0, 86_400_000), 3_000)
-    .option("--force", "promote although groups still consume on the source", false);
+    .option(
+      "--moved-groups <pattern>",
+      "groups that already consume from this cluster, and keep their offsets here",
+      namePattern,
+    )
+    .option("--force", "promote although groups would skip or repeat records", false);
   action(promote, async () => (await import("./switch.ts")).runPromote);
 
   const failover = command(
@@ -109,7 +114,7 @@ Example:
     `After the switch, \`ottla mirror run\` turns them into mirrors without a new copy.
 
 Example:
-  $ ottla mirror demote --topics '.*' --schemas --schedules`,
+  $ ottla mirror demote --topics '.*'`,
   );
   action(demote, async () => (await import("./switch.ts")).runDemote);
 }

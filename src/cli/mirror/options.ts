@@ -7,6 +7,7 @@ import {
   type CopyOptions,
   DEFAULT_COPY_OPTIONS,
   type Selection,
+  SHARED_TOPICS,
 } from "../../mirror/core/options.ts";
 import { configs } from "../arguments.ts";
 import type { ClusterOptions, OutputOptions } from "../common.ts";
@@ -23,6 +24,7 @@ export interface MirrorOptions extends ClusterOptions, OutputOptions {
   readonly sourceConfig?: string;
   readonly rateLimit?: number;
   readonly groups?: Selection;
+  readonly movedGroups?: Selection;
   readonly acls: boolean;
   readonly skipDeleted?: Selection;
   readonly config?: readonly string[];
@@ -75,10 +77,14 @@ export function startOffsets(
 /** Without `--topics`, it selects everything. */
 export function selectionOf({ exclude, schedules, schemas, topics }: MirrorOptions): Selection {
   const names = [...(topics?.names ?? [])];
+  const excluded = exclude?.names ?? [];
   if (schemas || topics === undefined) names.push(SCHEMAS_TOPIC);
   if (schedules || topics === undefined) names.push(SCHEDULED_TOPIC);
   return {
-    names: names.filter((name) => !exclude?.matches(name)),
+    excluded,
+    names: names.filter((name) =>
+      SHARED_TOPICS.has(name) ? !excluded.includes(name) : !exclude?.matches(name),
+    ),
     matches: (name) => (topics?.matches(name) ?? true) && !exclude?.matches(name),
   };
 }

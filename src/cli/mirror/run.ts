@@ -86,10 +86,13 @@ async function writePlan(
     styledIf(["refused", "stop", "stopped"].includes(action), "bad", action),
   ]);
   if (rows.length > 0) await writeLine(formatTable(["TOPIC", "PARTITIONS", "SIZE", "PLAN"], rows));
-  const totalBytes = topics.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0);
+  const copied = topics.filter(
+    ({ action, partitionsCount }) => partitionsCount > 0 && action !== "promoted",
+  );
+  const totalBytes = copied.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0);
   const size = sizes === undefined ? "" : `; ${formatSize(totalBytes)} for each replica`;
   await writeLine(
-    `source cluster ${sourceClusterId}: ${formatCounts(topics.length, counts)}${size}`,
+    `source cluster ${sourceClusterId}: ${formatCounts(copied.length, counts)}${size}`,
   );
 }
 

@@ -1,6 +1,7 @@
 /** Runs `ottla mirror promote`, `failover` and `demote`. */
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { EXIT } from "../../main/exit-codes.ts";
+import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { demote, failover } from "../../mirror/failover.ts";
 import { promote } from "../../mirror/promote.ts";
 import { count, formatTable, note, writeJson, writeLine } from "../output.ts";
@@ -9,11 +10,9 @@ import { copyOptionsOf, type MirrorOptions, selectionOf } from "./options.ts";
 import { formatCounts } from "./run.ts";
 import { mirrorJson } from "./status.ts";
 
-const RESTART = "start the applications with this cluster's address";
-
 export async function runPromote(options: MirrorOptions): Promise<void> {
   const { force, output, quietMs, timeoutMs } = options;
-  const { counts, leftBehind, mirrors, warnings } = await withClusters(
+  const { counts, leftBehind, mirrors, remaining, switchedCount, warnings } = await withClusters(
     options,
     (context, cluster) =>
       promote(context, {
@@ -25,15 +24,17 @@ export async function runPromote(options: MirrorOptions): Promise<void> {
         ...copyOptionsOf(options),
       }),
   );
-  warn([...warnings, ...unrecorded(mirrors)]);
+  warn([...warnings, ...unrecorded(mirrors), ...stillReadOnly(remaining)]);
   if (output === "json") {
     await writeJson({
       topics: mirrors.map(mirrorJson),
       counts: Object.fromEntries(counts),
       warnings,
       leftBehind,
+      switchedCount,
+      remaining,
     });
-  } else await writeLine(`promoted ${formatCounts(mirrors.length, counts)}; ${RESTART}`);
+  } else await writeLine(summary(`promoted ${formatCounts(switchedCount, counts)}`, switchedCount));
   if (leftBehind.length === 0) return;
   note(
     [
@@ -48,7 +49,7 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
   const { mirrors, ...result } = await withTarget(options, (context) =>
     failover(context, selectionOf(options), options.timeoutMs),
   );
-  const { aborted, remaining, reopened } = result;
+  const { aborted, remaining, switchedCount } = result;
   if (options.output === "json") await writeJson({ topics: mirrors.map(mirrorJson), ...result });
   else {
     const rows = mirrors.map((one) => [
@@ -58,9 +59,7 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
     ]);
     if (rows.length > 0)
       await writeLine(formatTable(["TOPIC", "MAY BE MISSING", "COPIED UP TO"], rows));
-    await writeLine(
-      `made ${count(mirrors.length + reopened.length, "topic")} writable; ${RESTART}`,
-    );
+    await writeLine(summary(`made ${count(switchedCount, "topic")} writable`, switchedCount));
   }
   warn([
     ...mirrors.flatMap(({ name, stop }) =>
@@ -71,14 +70,32 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
         `aborted the open transactions of ${topic}-${partition} from offset ${offset}; they may be committed in other partitions`,
     ),
     ...unrecorded(mirrors),
-    ...(remaining.length > 0 ? [`these topics stay read-only: ${remaining.join(", ")}`] : []),
+    ...stillReadOnly(remaining),
   ]);
 }
 
 export async function runDemote(options: MirrorOptions): Promise<void> {
-  const topics = await withTarget(options, (context) => demote(context, selectionOf(options)));
-  if (options.output === "json") await writeJson({ topics });
+  const { remaining, topics } = await withTarget(options, (context) =>
+    demote(context, selectionOf(options)),
+  );
+  if (options.output === "json") await writeJson({ topics, remaining });
   else await writeLine(`made ${count(topics.length, "topic")} read-only: ${topics.join(", ")}`);
+  warn(
+    remaining.map(
+      (name) =>
+        `${name} stays writable; demote it with ${SHARED_TOPICS.get(name)} before its mirror is promoted`,
+    ),
+  );
+}
+
+function summary(done: string, switchedCount: number): string {
+  return switchedCount === 0
+    ? "nothing was changed: no selected topic is still a mirror"
+    : `${done}; start the applications with this cluster's address`;
+}
+
+function stillReadOnly(names: readonly string[]): string[] {
+  return names.length > 0 ? [`these topics stay read-only: ${names.join(", ")}`] : [];
 }
 
 function mayBeMissing({ caughtUpMs, lag }: DescribedMirror): string {

@@ -1,11 +1,10 @@
 /** Which topics a mirror command works on, and how the copier treats them. */
-import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 
-/** No pattern selects these. Each has its own option. */
+/** No pattern selects or excludes these. Each has its own option. */
 export const SHARED_TOPICS: ReadonlyMap<string, string> = new Map([
   [SCHEMAS_TOPIC, "--schemas"],
   [SCHEDULED_TOPIC, "--schedules"],
@@ -19,6 +18,8 @@ export interface Selection {
   readonly matches: (topic: string) => boolean;
   /** Topics that were given by name. The source hides a topic from a list without saying why. */
   readonly names: readonly string[];
+  /** Topics that were left out by name. */
+  readonly excluded?: readonly string[];
 }
 
 export interface CopyOptions extends Selection {
@@ -48,7 +49,7 @@ export function isSelected({ matches, names }: Selection, topic: string): boolea
 }
 
 /** Refuses an empty selection, and a name with a typing error. */
-export function requireNamed(
+function requireNamed(
   names: readonly string[],
   selected: readonly { readonly name: string }[],
   noun: "mirror" | "topic",
@@ -60,16 +61,22 @@ export function requireNamed(
   throw new OttlaError("MIRROR_REFUSED", `this cluster has no ${noun} ${which}`);
 }
 
-/** Schemas and schedules serve all topics, so they are switched together with the last of them. */
-export function selectedForSwitch(
+/**
+ * Schemas and schedules serve all topics, so they are switched together with the last of them.
+ * `isPending` says whether a topic has yet to be switched.
+ */
+export function selectedForSwitch<Topic extends { readonly name: string }>(
   selection: Selection,
-  mirrors: readonly DescribedMirror[],
-): DescribedMirror[] {
-  const selected = mirrors.filter(({ name }) => isSelected(selection, name));
-  requireNamed(selection.names, selected, "mirror");
-  const left = mirrors.filter(
-    ({ name, state }) => state !== "promoted" && !isSelected(selection, name),
+  topics: readonly Topic[],
+  noun: "mirror" | "topic",
+  isPending: (topic: Topic) => boolean,
+): Topic[] {
+  const selected = topics.filter(({ name }) => isSelected(selection, name));
+  requireNamed(selection.names, selected, noun);
+  const left = topics.filter(({ name }) => !isSelected(selection, name));
+  if (left.some((topic) => !SHARED_TOPICS.has(topic.name) && isPending(topic))) return selected;
+  const shared = left.filter(
+    ({ name }) => SHARED_TOPICS.has(name) && !selection.excluded?.includes(name),
   );
-  const isLast = left.every(({ name }) => SHARED_TOPICS.has(name));
-  return isLast ? [...selected, ...left] : selected;
+  return [...selected, ...shared];
 }

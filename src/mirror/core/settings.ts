@@ -50,12 +50,25 @@ export function copiedSettings(source: SourceSettings): CopiedSettings {
   const difference = source.get("message.timestamp.difference.max.ms")?.value;
   for (const side of difference === undefined ? [] : ["before", "after"])
     settings[`message.timestamp.${side}.max.ms`] ??= difference!;
-  if (deleteRetentionOf(settings) < SHORT_DELETE_RETENTION_MS) {
-    notes.push(
-      `${DELETE_RETENTION} is only ${settings[DELETE_RETENTION]}, and the mirror can stop if its first copy or a pause takes longer; raise it on the source`,
-    );
-  }
   return { settings, notes };
+}
+
+/**
+ * How far a mirror may fall behind a source that compacts. The ledger of an Ottla streams application
+ * has no limit: it has no tombstones, and the retry of an aborted commit replaces that commit's rows.
+ */
+export function lagLimitMs(topic: string, settings: Settings): number {
+  return topic.endsWith("-streams.ledger") ? Infinity : deleteRetentionOf(settings);
+}
+
+/** What Ottla leaves out or treats differently, and what endangers the copy. */
+export function settingsNotes(topic: string, source: SourceSettings): readonly string[] {
+  const { notes, settings } = copiedSettings(source);
+  if (lagLimitMs(topic, settings) >= SHORT_DELETE_RETENTION_MS) return notes;
+  return [
+    ...notes,
+    `${DELETE_RETENTION} is only ${settings[DELETE_RETENTION]}, and the mirror can stop if its first copy or a pause takes longer; raise it on the source`,
+  ];
 }
 
 /** Infinity for a topic without compaction. */

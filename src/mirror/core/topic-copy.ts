@@ -7,7 +7,7 @@ import type { CopiedTopic } from "../context.ts";
 import type { SourceSettings, SourceTopic } from "../source/source.ts";
 import type { CopyOptions } from "./options.ts";
 import { type CopyRules, PartitionCopy } from "./partition-copy.ts";
-import { copiedSettings, deleteRetentionOf, isOfOttla } from "./settings.ts";
+import { copiedSettings, isOfOttla, lagLimitMs } from "./settings.ts";
 
 export class TopicCopy implements CopiedTopic, CopyRules {
   readonly name: string;
@@ -28,7 +28,7 @@ export class TopicCopy implements CopiedTopic, CopyRules {
     this.sourceId = mirror.source!.topicId;
     this.topicId = mirror.topicId;
     this.skipsDeleted = options.skipsDeleted(mirror.name);
-    this.deleteRetentionMs = deleteRetentionOf(mirror.settings);
+    this.deleteRetentionMs = lagLimitMs(this.name, mirror.settings);
     this.#options = options;
     this.#crc32c = crc32c;
   }
@@ -70,7 +70,7 @@ export class TopicCopy implements CopiedTopic, CopyRules {
 
   /** A longer retention of tombstones says nothing about those that were written before the change. */
   setSettings(settings: SourceSettings, isCaughtUp: boolean): void {
-    const retentionMs = deleteRetentionOf(copiedSettings(settings).settings);
+    const retentionMs = lagLimitMs(this.name, copiedSettings(settings).settings);
     this.deleteRetentionMs = isCaughtUp
       ? retentionMs
       : Math.min(retentionMs, this.deleteRetentionMs);

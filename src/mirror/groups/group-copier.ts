@@ -11,11 +11,13 @@ import type { Companion, CompanionResult, CopiedTopic, MirrorContext } from "../
 import type { SourceCluster } from "../source/source.ts";
 import {
   holdsStateOf,
+  named,
   onMirror,
   PATIENCE_MS,
   repeatsWarning,
   TopicGate,
 } from "./core/positions.ts";
+import type { GroupChecks } from "./group-checks.ts";
 import {
   configuredGroups,
   consumedTopics,
@@ -36,6 +38,8 @@ interface Reading {
   readonly isComplete: boolean;
   readonly groups: readonly SourceGroup[];
   readonly warnings: readonly string[];
+  /** Those of the warnings that are about missing positions. */
+  readonly losses: readonly string[];
 }
 
 const ROUND_MS = 5_000;
@@ -43,7 +47,6 @@ const ROUND_MS = 5_000;
 const REFRESH_MS = 60_000;
 const RETRY_MS = 250;
 const TIMEOUT_MS = 30_000;
-const NAMED_COUNT = 5;
 
 export class GroupCopier implements Companion {
   readonly noun = "group";
@@ -51,6 +54,7 @@ export class GroupCopier implements Companion {
   readonly #context: MirrorContext;
   readonly #matches: (groupId: string) => boolean;
   readonly #target: TargetGroups;
+  readonly #checks: GroupChecks;
   readonly #gate = new TopicGate();
   /** These two only save requests, and are cleared at each refresh. */
   readonly #stored = new Map<string, { readonly content: string; readonly warnings: string[] }>();
@@ -60,7 +64,13 @@ export class GroupCopier implements Companion {
   #nextRefreshMs = -Infinity;
   #result: CompanionResult = { count: 0, warnings: [] };
 
-  constructor(context: MirrorContext, send: SendGroups, matches: (groupId: string) => boolean) {
+  constructor(
+    context: MirrorContext,
+    send: SendGroups,
+    matches: (groupId: string) => boolean,
+    checks: GroupChecks,
+  ) {
+    this.#checks = checks;
     this.#context = context;
     this.#matches = matches;
     this.#target = new TargetGroups(context.ports, send);
@@ -70,7 +80,11 @@ export class GroupCopier implements Companion {
     const ids = await this.#idsOf(topics);
     const { groups, warnings } = await this.#retrying(() => this.#read(ids, "complete"));
     const repeats = groups.flatMap(({ groupId, positions }) => repeatsWarning(groupId, positions));
-    return { count: groups.filter(hasPositions).length, warnings: [...warnings, ...repeats] };
+    const problems = await this.#checks.checkSelection(groups, topics);
+    return {
+      count: groups.filter(hasPositions).length,
+      warnings: [...warnings, ...repeats, ...problems],
+    };
   }
 
   async follow(topics: () => readonly CopiedTopic[]): Promise<CompanionResult> {
@@ -115,7 +129,7 @@ export class GroupCopier implements Companion {
     const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
     return this.#retrying(async () => {
       const reading = await this.#read(sourceIds(topics), "stable");
-      const { failure, warnings } = await this.#store(reading, topics);
+      const { failure, losses, warnings } = await this.#store(reading, topics);
       if (failure !== undefined) throw failure;
       for (const { groupId, positions } of reading.groups) {
         warnings.push(...repeatsWarning(groupId, positions, mirrors));
@@ -126,7 +140,17 @@ export class GroupCopier implements Companion {
           `group ${groupId} has an offset beyond the end of ${partitions}, and continues at the end`,
         );
       }
-      return { count: reading.groups.filter(hasPositions).length, warnings };
+      const isDoubtful = (id: string): boolean => (this.#stored.get(id)?.warnings.length ?? 0) > 0;
+      const stored = await this.#checks.checkStored(reading.groups, mirrors, isDoubtful);
+      return {
+        count: reading.groups.filter(hasPositions).length,
+        warnings: [...warnings.filter((text) => !losses.has(text)), ...stored.warnings],
+        obstacles: [
+          ...[...losses].map((text) => `${text}; fix that, or leave it out with --groups`),
+          ...(await this.#checks.checkSelection(reading.groups, [...mirrors.keys()])),
+          ...stored.obstacles,
+        ],
+      };
     });
   }
 
@@ -173,10 +197,16 @@ export class GroupCopier implements Companion {
       );
     };
     noteErrors("positions", "Describe", ({ error }) => error);
+    const losses = [...warnings];
     noteErrors("settings", "DescribeConfigs", ({ groupId }) => this.#settings.get(groupId));
     const failure = errors.find(({ code }) => code !== "UNSUPPORTED_VERSION");
     if (kind !== "partial" && failure !== undefined) throw failure;
     if (errors[0] !== undefined) warnings.push(`some groups cannot be read: ${errors[0].message}`);
+    for (const { groupId, type } of groups.filter(hasPositions))
+      if (type === "streams")
+        warnings.push(
+          `group ${groupId} uses the streams group protocol, which Ottla lacks; start its application here with group.protocol=classic`,
+        );
     if (!(await seesAllGroups(source))) {
       warnings.push(
         "groups may be missing: without Describe on the cluster, the source lists only the groups that its login may describe",
@@ -186,6 +216,7 @@ export class GroupCopier implements Companion {
       readAtMs: Math.floor(nowMs),
       startMs,
       doneMs,
+      losses,
       isComplete: failure?.retriable !== true,
       groups: groups.filter(({ error }) => error === undefined),
       warnings,
@@ -250,7 +281,7 @@ export class GroupCopier implements Companion {
   async #store(
     reading: Reading,
     topics: readonly CopiedTopic[],
-  ): Promise<{ warnings: string[]; failure: OttlaError | undefined }> {
+  ): Promise<{ warnings: string[]; losses: Set<string>; failure: OttlaError | undefined }> {
     const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
     const changed: MirroredGroup[] = [];
     const sent = new Map<string, { content: string; warnings: string[] }>();
@@ -272,10 +303,13 @@ export class GroupCopier implements Companion {
       });
     }
     let failure: OttlaError | undefined;
-    for (const [{ groupId }, result] of await this.#target.store(changed)) {
+    const losses = new Set(reading.losses);
+    for (const [{ groupId, positions }, result] of await this.#target.store(changed)) {
       const { error, isOutdated } = result;
-      const warnings = error ? [`is not copied: ${error.message}`] : result.warnings;
-      sent.get(groupId)?.warnings.push(...warnings.map((text) => `group ${groupId} ${text}`));
+      const texts = error ? [`is not copied: ${error.message}`] : result.warnings;
+      const warnings = texts.map((text) => `group ${groupId} ${text}`);
+      sent.get(groupId)?.warnings.push(...warnings);
+      if (error && positions.length > 0) losses.add(warnings[0]!);
       if (!isOutdated && !isRetriable(result)) continue;
       sent.delete(groupId);
       failure = error
@@ -286,7 +320,7 @@ export class GroupCopier implements Companion {
     const warnings = reading.groups.flatMap(
       ({ groupId }) => this.#stored.get(groupId)?.warnings ?? [],
     );
-    return { warnings: [...new Set([...reading.warnings, ...warnings])], failure };
+    return { warnings: [...new Set([...reading.warnings, ...warnings])], losses, failure };
   }
 
   async #idsOf(names: readonly string[]): Promise<Map<TopicId, string>> {
@@ -334,9 +368,4 @@ function sourceIds(topics: readonly CopiedTopic[]): Map<TopicId, string> {
 
 function hasPositions({ positions }: SourceGroup): boolean {
   return positions.length > 0;
-}
-
-function named(names: readonly string[]): string {
-  const more = names.length > NAMED_COUNT ? ` and ${names.length - NAMED_COUNT} more` : "";
-  return names.toSorted().slice(0, NAMED_COUNT).join(", ") + more;
 }

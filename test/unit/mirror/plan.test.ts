@@ -1,12 +1,9 @@
 import { expect, it } from "vitest";
 import { namePattern, selectionOf } from "../../../src/cli/mirror/options.ts";
-import {
-  DEFAULT_COPY_OPTIONS,
-  isSelected,
-  selectedForSwitch,
-} from "../../../src/mirror/core/options.ts";
+import { DEFAULT_COPY_OPTIONS, isSelected } from "../../../src/mirror/core/options.ts";
 import { followRequest, nextStep } from "../../../src/mirror/core/plan.ts";
 import { copiedSettings } from "../../../src/mirror/core/settings.ts";
+import { selectedMirrors } from "../../../src/mirror/failover.ts";
 
 const described = (own, inherited = {}) =>
   new Map(
@@ -84,8 +81,22 @@ it("matches whole names, and takes a plain name literally", () => {
 it("switches schemas and schedules with the last topic, and refuses a mistyped name", () => {
   const mirrors = ["a", "b", "__scheduled"].map((name) => ({ name, state: "mirroring" }));
   const select = (pattern) => selectionOf({ topics: namePattern(pattern) });
-  const switched = (pattern) => selectedForSwitch(select(pattern), mirrors).map(({ name }) => name);
+  const switched = (pattern) => selectedMirrors(select(pattern), mirrors).map(({ name }) => name);
   expect(isSelected(select(".*"), "__scheduled")).toBe(false);
   expect([switched("a"), switched(".*")]).toEqual([["a"], ["a", "b", "__scheduled"]]);
   expect(() => switched("a,c")).toThrow("no mirror named c");
+});
+
+it("excludes schemas by name only, and does not hold them back for a deleted topic", () => {
+  const mirrors = [
+    { name: "a" },
+    { name: "_schemas" },
+    { name: "_gone", ...stopped("topic-deleted").mirror },
+  ];
+  const without = (pattern, schemas = false) =>
+    selectionOf({ topics: namePattern(".*"), exclude: namePattern(pattern), schemas });
+  const switched = (pattern) => selectedMirrors(without(pattern), mirrors).map(({ name }) => name);
+  expect(switched("_schemas")).toEqual(["a", "_gone"]);
+  expect(switched("_.*")).toEqual(["a", "_schemas"]);
+  expect(isSelected(without("_.*", true), "_schemas")).toBe(true);
 });

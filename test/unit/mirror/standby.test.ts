@@ -363,3 +363,19 @@ for (const ownCount of [0, 1]) {
     },
   );
 }
+
+onTwoSites(
+  "schemas and schedules are demoted with the last topic, and a failover can be repeated",
+  async (a, b) => {
+    await a.register("int");
+    await a.producer.send(ONCE);
+    await b.copy();
+    const only = (topic: string) => ({ names: [], matches: (name: string) => name === topic });
+    expect((await demote(a.context, only("jobs"))).remaining).toHaveLength(2);
+    expect((await demote(a.context, only("local"))).topics).toHaveLength(3);
+    await expect(a.register("long")).rejects.toThrow("read-only");
+    const first = await failover(b.context, only("jobs"), 10_000);
+    expect(first.switchedCount).toBe(3);
+    expect(await failover(b.context, only("jobs"), 10_000)).toEqual({ ...first, switchedCount: 0 });
+  },
+);

@@ -9,6 +9,8 @@ export interface SourcePosition extends Omit<MirroredPosition, "topicId" | "isCa
   readonly lag?: number | undefined;
 }
 
+export type GroupOffset = Pick<SourcePosition, "topic" | "partition" | "offset">;
+
 interface Mirror {
   readonly name: string;
   readonly topicId: TopicId;
@@ -20,6 +22,7 @@ interface Mirror {
 export const PATIENCE_MS = 60_000;
 /** A transaction's offsets can be visible before its markers have reached its other partitions. */
 const MARKERS_MS = 1_000;
+const NAMED_COUNT = 5;
 
 /** Any topic may hold a group's outputs, so a reading waits for all topics that make progress. */
 export class TopicGate {
@@ -94,4 +97,32 @@ export function repeatsWarning(
   return [
     `share group ${groupId} keeps only its start offsets, so ${jobs} above them will run again`,
   ];
+}
+
+/** `conflicts` has one example for each topic. `extra` has the partitions without a position on the source. */
+export function compareOffsets(
+  source: readonly SourcePosition[],
+  stored: readonly GroupOffset[],
+  mirrors: ReadonlyMap<string, Mirror>,
+): { conflicts: Map<string, string>; extra: string[] } {
+  const positions = new Map(source.map((one) => [`${one.topic}-${one.partition}`, one]));
+  const conflicts = new Map<string, string>();
+  const extra: string[] = [];
+  for (const { offset, partition, topic } of stored) {
+    if (offset < 0 || !mirrors.has(topic)) continue;
+    const name = `${topic}-${partition}`;
+    const position = positions.get(name);
+    const wanted = position && onMirror(position, mirrors.get(topic))?.offset;
+    if (wanted === undefined) extra.push(name);
+    else if (offset > wanted)
+      conflicts.set(topic, `would skip offsets ${wanted} to ${offset - 1} of ${name}`);
+    else if (offset < wanted)
+      conflicts.set(topic, `would repeat offsets ${offset} to ${wanted - 1} of ${name}`);
+  }
+  return { conflicts, extra };
+}
+
+export function named(names: readonly string[]): string {
+  const more = names.length > NAMED_COUNT ? ` and ${names.length - NAMED_COUNT} more` : "";
+  return names.toSorted().slice(0, NAMED_COUNT).join(", ") + more;
 }

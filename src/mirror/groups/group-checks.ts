@@ -1,0 +1,119 @@
+/** Finds the groups that would not continue on the target as they do on the source. */
+import { toOttlaError } from "../../core/model/errors.ts";
+import { slices } from "../../server/backup/restore/core/plan.ts";
+import type { CopiedTopic, MirrorContext } from "../context.ts";
+import { compareOffsets, type GroupOffset, holdsStateOf, named } from "./core/positions.ts";
+import type { SourceGroup } from "./source-groups.ts";
+
+const READ_AT_ONCE_COUNT = 50;
+
+/** The target's groups. */
+export interface StoredGroups {
+  list(): Promise<readonly string[]>;
+  offsets(groupId: string): Promise<readonly GroupOffset[]>;
+}
+
+export interface GroupChoices {
+  /** Groups that were given by name. */
+  readonly names?: readonly string[] | undefined;
+  /** Such a group already consumes from the target on purpose. */
+  readonly hasMoved?: ((groupId: string) => boolean) | undefined;
+}
+
+export class GroupChecks {
+  readonly #context: MirrorContext;
+  readonly #stored: StoredGroups;
+  readonly #matches: (groupId: string) => boolean;
+  readonly #choices: GroupChoices;
+
+  constructor(
+    context: MirrorContext,
+    stored: StoredGroups,
+    matches: (groupId: string) => boolean,
+    choices: GroupChoices,
+  ) {
+    this.#context = context;
+    this.#stored = stored;
+    this.#matches = matches;
+    this.#choices = choices;
+  }
+
+  /** Names a mistyped group, and a streams application that would get its offsets without its state. */
+  async checkSelection(
+    groups: readonly SourceGroup[],
+    topics: readonly string[],
+  ): Promise<string[]> {
+    const { source, target } = this.#context;
+    const ids = groups.map(({ groupId }) => groupId);
+    const unknown = (this.#choices.names ?? []).filter((name) => !ids.includes(name));
+    const problems = unknown.map(
+      (name) => `--groups names ${name}, but the source shows no such group`,
+    );
+    const here = new Set([...topics, ...(await target.listTopics()).map(({ name }) => name)]);
+    const absent = (await source.describe()).topics
+      .map(({ name }) => name)
+      .filter((name) => !here.has(name));
+    for (const { groupId, positions } of groups) {
+      if (positions.length === 0) continue;
+      // The topics of "app-v2" also begin with "app-".
+      const own = absent.filter(
+        (topic) =>
+          holdsStateOf(groupId, topic) &&
+          !ids.some((id) => id.length > groupId.length && holdsStateOf(id, topic)),
+      );
+      if (own.length === 0) continue;
+      problems.push(
+        `group ${groupId} would continue without its state in ${named(own)}; mirror those topics too, or leave the group out with --groups`,
+      );
+    }
+    return problems;
+  }
+
+  /**
+   * Reads the offsets back after the last copy. `isDoubtful` says that the target has warned about a
+   * group, which then counts as an obstacle if its offsets cannot be read.
+   */
+  async checkStored(
+    groups: readonly SourceGroup[],
+    mirrors: ReadonlyMap<string, CopiedTopic>,
+    isDoubtful: (groupId: string) => boolean,
+  ): Promise<{ obstacles: string[]; warnings: string[] }> {
+    const obstacles: string[] = [];
+    const warnings: string[] = [];
+    const unread = new Map<string, string>();
+    const byId = new Map(groups.map((group) => [group.groupId, group]));
+    const listed = await this.#stored.list().catch((thrown): string[] => {
+      warnings.push(`this cluster's own groups were not checked: ${toOttlaError(thrown).message}`);
+      return [];
+    });
+    const ids = [...new Set([...listed, ...[...byId.keys()].filter(isDoubtful)])].filter(
+      (id) => this.#matches(id) && !this.#choices.hasMoved?.(id) && byId.get(id)?.type !== "share",
+    );
+    const check = async (id: string): Promise<void> => {
+      const { conflicts, extra } = compareOffsets(
+        byId.get(id)?.positions ?? [],
+        await this.#stored.offsets(id),
+        mirrors,
+      );
+      for (const [topic, effect] of conflicts)
+        obstacles.push(
+          `group ${id} has committed on this cluster, and ${effect}. To continue from the source's offsets, run \`ottla group delete-offsets ${id} --topic ${topic}\` here. If its consumers moved here on purpose, add --moved-groups ${id}`,
+        );
+      if (extra.length > 0)
+        warnings.push(
+          `group ${id} continues from offsets of ${named(extra)} that the source does not have; if the source deleted them, delete them here too`,
+        );
+    };
+    for (const some of slices(ids, READ_AT_ONCE_COUNT))
+      await Promise.all(
+        some.map((id) => check(id).catch((thrown) => unread.set(id, toOttlaError(thrown).message))),
+      );
+    for (const [id, message] of unread)
+      if (isDoubtful(id))
+        obstacles.push(`group ${id} may have its own offsets on this cluster: ${message}`);
+    const [reason] = unread.values();
+    if (reason !== undefined)
+      warnings.push(`the offsets of ${named([...unread.keys()])} were not read back: ${reason}`);
+    return { obstacles: obstacles.sort(), warnings: warnings.sort() };
+  }
+}

@@ -30,14 +30,15 @@ export function targetSide(cluster: ClusterClient, { name: topic, topicId }: Tar
           (each) => each.offset,
         );
       };
-      const [starts, stables, ends] = [
+      // In the other order, growth between the calls would look like an open transaction.
+      const [starts, ends, stables] = [
         await list("beginning"),
-        await list("end", true),
         await list("end"),
+        await list("end", true),
       ];
       return starts.map((start, at) => ({
         start,
-        stable: stables[at] as Offset,
+        stable: Math.min(stables[at] as Offset, ends[at] as Offset),
         end: ends[at] as Offset,
       }));
     },

@@ -65,14 +65,15 @@ export function sourceSide(
           if ("error" in each) throw new OttlaError(each.error.code, each.error.message);
           return each.offset;
         });
-      const [starts, stables, ends] = [
+      // In the other order, growth between the calls would look like an open transaction.
+      const [starts, ends, stables] = [
         await list("start"),
-        await list("stable"),
         await list("end"),
+        await list("stable"),
       ];
       return starts.map((start, at) => ({
         start,
-        stable: stables[at] as Offset,
+        stable: Math.min(stables[at] as Offset, ends[at] as Offset),
         end: ends[at] as Offset,
       }));
     },

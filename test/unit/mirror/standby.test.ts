@@ -10,6 +10,7 @@ import { demote, failover } from "../../../src/mirror/failover.ts";
 import { promote } from "../../../src/mirror/promote.ts";
 import { planMirror, runMirror } from "../../../src/mirror/run.ts";
 import { SideCursor } from "../../../src/mirror/verify/side.ts";
+import { sourceSide } from "../../../src/mirror/verify/source-side.ts";
 import { verifyTopic } from "../../../src/mirror/verify/verify.ts";
 import { runJob } from "../../../src/schema/run-job.ts";
 import { SchemaWorker } from "../../../src/schema/worker.ts";
@@ -379,3 +380,15 @@ onTwoSites(
     expect(await failover(b.context, only("jobs"), 10_000)).toEqual({ ...first, switchedCount: 0 });
   },
 );
+
+onTwoSites("verify does not take growth for an open transaction", async (a, b) => {
+  const { listOffsets } = b.context.source;
+  b.context.source.listOffsets = async (partitions, which) => {
+    await a.producer.send({ topic: "jobs", value: "v" });
+    return await listOffsets(partitions, which);
+  };
+  const { topics } = await b.context.source.describe(["jobs"]);
+  expect(await sourceSide(b.context, topics[0], false).bounds([0])).toEqual([
+    { start: 0, stable: 2, end: 2 },
+  ]);
+});

@@ -49,7 +49,7 @@ export function isSelected({ matches, names }: Selection, topic: string): boolea
 }
 
 /** Refuses an empty selection, and a name with a typing error. */
-function requireNamed(
+export function requireNamed(
   names: readonly string[],
   selected: readonly { readonly name: string }[],
   noun: "mirror" | "topic",

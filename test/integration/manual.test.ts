@@ -247,6 +247,7 @@ it("docs/streams.md: the tutorial is one program, and prints what the page shows
   );
   fleet.child.kill("SIGINT");
   expect(tutorial).toContain(`// ${await outputOf(fleet)}\n`);
+  await follow(stepsOf(/## A topic as a local table.*?\n## /s.exec(textOf("docs/streams.md"))![0]));
 });
 
 it("docs/standby.md: the failover prints what the page shows", async () => {

@@ -2,12 +2,14 @@
  * One store's uncommitted changes and a cache, in front of its committed rows. A stored value is the
  * row's timestamp as an int64, followed by its data.
  */
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
+import { assert } from "../../core/base/assert.ts";
 import { readInt64, writeInt64 } from "../../core/base/bytes.ts";
 import type { Entry } from "../../ports/key-value-store.ts";
 import type { LoadedRange, Rows, Steps } from "../core/operator.ts";
 import type { Binary, Row } from "../core/rows.ts";
 import type { StateChange, StateReader } from "../plan.ts";
-import { binaryOf, bufferOf, bytesOf } from "./formats.ts";
+import { binaryOf, bytesOf } from "./formats.ts";
 
 const TIMESTAMP_BYTES = 8;
 /** The heap that a slot takes besides the bytes of its key and data. */
@@ -102,7 +104,9 @@ export class BufferedRows implements Rows {
   }
 
   get(key: Binary): Row | undefined {
-    const { timestamp, data } = this.#slots.get(key)!;
+    const slot = this.#slots.get(key);
+    assert(slot !== undefined, "a row is loaded before it is read");
+    const { timestamp, data } = slot;
     return data === undefined ? undefined : { timestamp, data };
   }
 
@@ -122,9 +126,10 @@ export class BufferedRows implements Rows {
   }
 
   takeChanges(): StateChange[] {
+    assert(this.#unstored.length === 0, "a commit's rows are stored before the next commit");
     const changed = this.#changed;
-    this.#unstored = this.#unstored.concat(changed);
-    this.#unstoredBytes += this.#changedBytes;
+    this.#unstored = changed;
+    this.#unstoredBytes = this.#changedBytes;
     this.#changed = [];
     this.#changedBytes = 0;
     return changed.map((slot) => {

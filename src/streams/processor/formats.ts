@@ -1,5 +1,6 @@
 /** Applies codecs to the binary strings that operators work with. */
 
+import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
 import { type DeserializerContext, deserializers } from "../../client/serializers.ts";
 import type { Codec } from "../codecs.ts";
@@ -16,10 +17,6 @@ const ASCII_PARSERS = new Map<unknown, (text: string) => unknown>([
   [deserializers.json, JSON.parse],
   [INTERNAL_CODECS.json.deserializer, parseJson],
 ]);
-
-export function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
 
 /** A string counts as its UTF-8. */
 export function binaryOf(data: Uint8Array | string): Binary {

@@ -1,6 +1,7 @@
 /** Takes batches from a task's inputs and passes them through its operators. */
 
 import { abortedError } from "../../client/errors.ts";
+import { assert } from "../../core/base/assert.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { Batch, type Culprit, compareEvents, type Event } from "../core/batch.ts";
 import { BatchSize } from "../core/batch-size.ts";
@@ -126,6 +127,7 @@ export class TaskProcessor implements Processor {
   }
 
   takeChanges(): readonly StateChange[] {
+    assert(this.#input === undefined, "only whole batches are committed");
     const changes = [...this.#stores.values()].map((rows) => rows.takeChanges());
     return ([] as StateChange[]).concat(...changes);
   }

@@ -8,6 +8,7 @@ import type { CommitOffsetMessage } from "../../client/cluster/messages.ts";
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import { type GroupFeed, hasUntaken } from "../../client/consumer/partition-feed.ts";
 import type { Output } from "../../client/consumer/transaction-loop.ts";
+import { assert } from "../../core/base/assert.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
 import { BatchSize } from "../core/batch-size.ts";
@@ -222,6 +223,7 @@ export class Task {
     const processor = this.#running();
     const hasPassed = this.#rest === undefined && processor.passTime();
     if (!hasPassed && this.#passedTime !== "unshared") return false;
+    assert(processor.changedBytes === 0, "watermarks are shared only with all rows committed");
     const notes = this.#state.notes();
     this.committed = this.committed.map((each) => ({
       ...each,

@@ -1,4 +1,5 @@
 /** One input partition of a task, as the merge sees it. */
+import { assert } from "../../../core/base/assert.ts";
 
 /** The time of an input that has had no record, and of a record that has no usable time. */
 export const NO_TIME = -1;
@@ -61,6 +62,7 @@ export class Lane {
   }
 
   unshift(): void {
+    assert(this.#head > 0, "only records of the running batch are put back");
     this.#head--;
   }
 

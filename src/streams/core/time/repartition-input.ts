@@ -3,6 +3,7 @@
  * writer has a lane, and the lanes are merged by position. The records of a writer that is far ahead
  * wait in the topic and are read again, so memory is bounded and no writer can block another.
  */
+import { assert } from "../../../core/base/assert.ts";
 import {
   type Input,
   type InputRecord,
@@ -264,6 +265,7 @@ export class RepartitionInput implements Input {
   }
 
   #queue(lane: WriterLane, record: InputRecord, timeMs: number): void {
+    assert(record.offset >= lane.doneEnd, "a processed record is never queued again");
     lane.push({ record, timeMs });
     lane.queuedMs = timeMs;
     if (timeMs > this.seenMs) this.seenMs = timeMs;

@@ -1,5 +1,7 @@
 /** One task's stores: their restoration, their changelogs, and their committed rows. */
+
 import type { Output } from "../../../client/consumer/transaction-loop.ts";
+import { assert } from "../../../core/base/assert.ts";
 import type { Entry } from "../../../ports/key-value-store.ts";
 import type { PlannedStore, ScanRange, StateChange, StateReader } from "../../plan.ts";
 import type { Clients } from "../clients.ts";
@@ -103,6 +105,10 @@ export class TaskState implements StateReader {
       const rows = changes
         .filter((change) => change.store === store.name)
         .map(({ key, value }) => ({ key, value, partition }));
+      assert(
+        store.sent.length === 0,
+        "a store is restored after a transaction that did not commit",
+      );
       store.sent = rows;
       if (rows.length === 0) return;
       const acknowledged = await output.sendBatch(store.changelogTopic, rows);

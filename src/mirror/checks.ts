@@ -2,6 +2,7 @@
 import { groupBy } from "../core/base/group-by.ts";
 import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
 import { NONE } from "../core/model/ids.ts";
+import { SCHEDULED_TOPIC } from "../core/model/internal-topics.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
 import type { MirrorContext } from "./context.ts";
 import { unsupportedBatch } from "./core/batches.ts";
@@ -124,5 +125,9 @@ async function continuationRefusal(
       lost.push(`${Math.max(0, end.endOffset)} to ${endOffset - 1} of partition ${partition}`);
   }
   if (lost.length === 0) return undefined;
-  return `the source never got offsets ${lost.join(", ")}; save them with \`ottla consume\`, and delete the topic here for a new copy`;
+  const save =
+    topic.name === SCHEDULED_TOPIC
+      ? "compare `ottla schedule list` in both clusters"
+      : "save them with `ottla consume`";
+  return `the source never got offsets ${lost.join(", ")}; ${save}, and delete the topic here for a new copy`;
 }

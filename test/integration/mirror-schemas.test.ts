@@ -32,6 +32,8 @@ test("schemas are imported up to the promotion, and verify reads the schedules",
     to.httpUrl,
   ];
 
+  const plan = await ottla(["mirror", "run", "--dry-run", "--topics", "absent", ...copied]);
+  expect(plan.stdout).toContain(": 2 topics,");
   const copier = spawnCommand(["mirror", "run", ...copied]);
   const closed = once(copier, "close");
   onTestFinished(() => void copier.kill("SIGKILL"));

@@ -332,9 +332,10 @@ onTwoSites(
     await a.producer.send({ topic: "jobs", value: "lost", delayMs: 30_000 });
     await failover(b.context, ALL, 10_000);
     await demote(a.context, ALL);
-    expect((await planMirror(a.context, ALL, [])).faults).toEqual(
-      Array(2).fill(expect.stringContaining("never got offsets")),
-    );
+    expect((await planMirror(a.context, ALL, [])).faults).toEqual([
+      expect.stringMatching(/never got offsets.*ottla schedule list/),
+      expect.stringMatching(/never got offsets.*ottla consume/),
+    ]);
     await a.admin.deleteTopics(ALL.names);
     await a.copy();
     await demote(b.context, ALL);

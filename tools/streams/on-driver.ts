@@ -2,7 +2,15 @@
 import { Prng } from "../../src/core/base/prng.ts";
 import * as library from "../../src/streams/index.ts";
 import { batchResults } from "./batch.ts";
-import { type Case, GLOBAL_ROWS, groupBy, scheduleOf } from "./case.ts";
+import {
+  type Case,
+  feedsTable,
+  GLOBAL_ROWS,
+  groupBy,
+  type Placed,
+  scheduleOf,
+  upstreamOf,
+} from "./case.ts";
 import { differenceOf } from "./compare.ts";
 import { applicationOf, GLOBAL_TOPIC, RESULTS_TOPIC, recordOf } from "./topology.ts";
 
@@ -20,9 +28,12 @@ export async function checkOnDriver(given: Case): Promise<void> {
   );
   const maxCount = prng.pick([1, 10, 50, Number.POSITIVE_INFINITY]);
   for (const left = scheduleOf(given); left.length > 0; ) {
+    let count = maxCount;
+    while (left[count] !== undefined && isLateAfterPause(given, left[count - 1]!, left[count]!))
+      count++;
     // The driver finds these records as a backlog, in which the partitions come in any order.
     const backlog = groupBy(
-      left.splice(0, maxCount),
+      left.splice(0, count),
       (record) => `${record.topic} ${record.partition}`,
     );
     await driver.pause();
@@ -41,4 +52,15 @@ export async function checkOnDriver(given: Case): Promise<void> {
     throw new Error(`${driver.dropped.late} records were dropped as late`);
   const difference = differenceOf(given, batchResults(given), results);
   if (difference !== undefined) throw new Error(difference);
+}
+
+/** An idle input's watermark includes its position, so a join after a `keyBy` waits for no more rows of that time. */
+function isLateAfterPause({ steps }: Case, last: Placed, next: Placed): boolean {
+  return (
+    next.position === last.position &&
+    steps.some(
+      ({ kind, name }) =>
+        kind === "keyBy" && feedsTable(steps, name) && upstreamOf(steps, name).has(next.topic),
+    )
+  );
 }

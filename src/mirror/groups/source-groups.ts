@@ -9,7 +9,7 @@ import { decodeRanges } from "../../core/group/share/records.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE, type TopicId } from "../../core/model/ids.ts";
 import { slices } from "../../server/backup/restore/core/plan.ts";
-import { sourceError } from "../source/core/responses.ts";
+import { nameOf, sourceError } from "../source/core/responses.ts";
 import type { MirrorSource } from "../source/source.ts";
 import type { SourcePosition } from "./core/positions.ts";
 
@@ -73,12 +73,9 @@ export async function readGroups(
         some.filter(({ type }) => type !== "share"),
         query,
       );
-      await fetchStarts(
-        source,
-        some.filter(({ type }) => type === "share"),
-      );
-      for (const group of some)
-        group.positions = group.positions.filter(({ topic }) => names.has(topic));
+      const queues = some.filter(({ type }) => type === "share");
+      await fetchStarts(source, queues, names);
+      await skipFinishedJobs(source, queues, names);
     }
     return groups;
   };
@@ -133,7 +130,11 @@ async function fetchOffsets(
   }
 }
 
-async function fetchStarts(source: MirrorSource, groups: readonly SourceGroup[]): Promise<void> {
+async function fetchStarts(
+  source: MirrorSource,
+  groups: readonly SourceGroup[],
+  wanted: ReadonlySet<string>,
+): Promise<void> {
   if (groups[0] === undefined) return;
   try {
     const response = await source.ask(groups[0].coordinator, "DescribeShareGroupOffsets", () => ({
@@ -143,7 +144,7 @@ async function fetchStarts(source: MirrorSource, groups: readonly SourceGroup[])
     for (const group of groups) {
       const answer = answerFor(group, response.groups);
       const partitions = answer.topics.flatMap(({ partitions, topicName: topic }) =>
-        partitions.map((partition) => ({ topic, ...partition })),
+        wanted.has(topic) ? partitions.map((partition) => ({ topic, ...partition })) : [],
       );
       group.error = errorOf(`the offsets of group ${group.groupId}`, [answer, ...partitions]);
       group.positions = partitions.map(
@@ -161,6 +162,36 @@ async function fetchStarts(source: MirrorSource, groups: readonly SourceGroup[])
   } catch (thrown) {
     // Kafka 4.0 has share groups, but not this request.
     for (const group of groups) group.error = toOttlaError(thrown);
+  }
+}
+
+/**
+ * Kafka stores a start offset with the next acknowledgement, so a drained queue would repeat its last
+ * jobs. A lag of 0 shows that all jobs are finished, up to an end that was listed before that lag.
+ * ReadShareGroupState has the state of every job, but it can write to the source.
+ */
+async function skipFinishedJobs(
+  source: MirrorSource,
+  groups: readonly SourceGroup[],
+  wanted: ReadonlySet<string>,
+): Promise<void> {
+  const drainedOf = ({ hasMembers, positions }: SourceGroup): SourcePosition[] =>
+    hasMembers ? [] : positions.filter(({ lag, offset }) => lag === 0 && offset !== NONE);
+  const drained = groups.filter((group) => drainedOf(group).length > 0);
+  if (drained.length === 0) return;
+  const partitions = new Map(drained.flatMap(drainedOf).map((one) => [nameOf(one), one]));
+  const listed = await source.listOffsets([...partitions.values()], "stable");
+  const ends = new Map([...partitions.keys()].map((name, at) => [name, listed[at]]));
+  await fetchStarts(source, drained, wanted);
+  for (const group of drained) {
+    const stillDrained = new Set(drainedOf(group));
+    group.positions = group.positions.map((position) => {
+      const end = ends.get(nameOf(position));
+      if (end === undefined || !stillDrained.has(position)) return position;
+      if ("offset" in end) return { ...position, offset: Math.max(position.offset, end.offset) };
+      group.error ??= new OttlaError(end.error.code, end.error.message);
+      return position;
+    });
   }
 }
 

@@ -88,7 +88,7 @@ export class Drill {
     await assert.rejects(run(guide.promote), /group classic still has members|stop its producers/);
     this.#passed("promote refuses while the applications run");
     this.#passed("verify passes under load", await this.#type("verify", /^orders .* equal/m));
-    // The producers stop last, so every group has records left to read on Ottla.
+    // The producers stop last, so the groups have records left to read on Ottla.
     await this.#streams?.stop();
     await driver.ask("stop-consumers");
     await driver.ask("stop-producers");
@@ -101,6 +101,7 @@ export class Drill {
     await assert.rejects(run(guide.promote), /topic payments: .* has an open transaction/);
     this.#passed("promote refuses an open transaction");
     await driver.ask("end-transactions");
+    await driver.ask("drain-queue");
     const promoted = await repeated(/group word-count still has members/, () =>
       this.#type("promote", /^promoted 9 topics/),
     );
@@ -115,7 +116,10 @@ export class Drill {
     await this.#copier?.stop();
     await driver.ask("progress ottla");
     await driver.ask("stop-producers");
-    this.#passed("no group skips or repeats a record", await driver.ask("check-groups"));
+    this.#passed(
+      "each group gets exactly the records that were left",
+      await driver.ask("check-groups"),
+    );
     await driver.ask("counted");
     await this.#streams?.stop();
     this.#passed("Kafka Streams counts exactly", await driver.ask("check-counts"));

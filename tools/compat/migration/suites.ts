@@ -29,7 +29,7 @@ async function migrate(context: SuiteContext, java: Java, brokersCount: number):
     ottla.kafkaBootstrapServers.join(),
     "classic",
     ...(isKafkaAtLeast("4.0") ? ["consumer"] : []),
-    ...(isKafkaAtLeast("4.2") ? ["share"] : []),
+    ...(isKafkaAtLeast("4.2") ? ["share", "share-drained"] : []),
   ]);
   const guide = guideCommands(kafka.addresses[0]!, ottla.bootstrapServers[0]!);
   await new Drill(context, { driver, guide, java, kafka, ottla }).run();

@@ -6,7 +6,7 @@ import org.apache.kafka.common.errors.RetriableException;
 
 /**
  * The Java clients of migration/drill.ts. The arguments are Kafka's addresses, Ottla's addresses and the group
- * protocols. Each line of input is a command, and its reply is one line: "ok" with a summary, or the error.
+ * ids. Each line of input is a command, and its reply is one line: "ok" with a summary, or the error.
  */
 public class Driver {
   final Ledger ledger = new Ledger();
@@ -46,8 +46,8 @@ public class Driver {
     switch (command) {
       case "create-topics" -> {
         topics.create();
-        if (groups.ids.contains("share")) {
-          topics.set(ConfigResource.Type.GROUP, "share",
+        for (var id : groups.ids.stream().filter(Groups::isShare).toList()) {
+          topics.set(ConfigResource.Type.GROUP, id,
               Map.of("share.auto.offset.reset", "earliest", "share.isolation.level", "read_committed"));
         }
       }
@@ -72,10 +72,11 @@ public class Driver {
         ottla.awaitAllBrokers();
       }
       case "stop-consumers" -> {
-        Worker.stop(groups.workers);
+        groups.stopLagging();
         Worker.awaitProgress(producers.workers);
       }
       case "stop-producers" -> Worker.stop(producers.workers);
+      case "drain-queue" -> groups.drain(kafka);
       case "copied" -> logs.awaitCopy();
       case "counted" -> logs.awaitCounts(ottla);
       case "compare" -> summary = logs.compare();

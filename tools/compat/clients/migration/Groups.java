@@ -4,13 +4,15 @@ import static org.apache.kafka.common.IsolationLevel.READ_COMMITTED;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
-import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
+import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.TopicPartition;
 
-/** One group for each protocol, which is also its id, and what it received from each cluster. */
+/** The groups, whose ids start with their protocol, and what each received from each cluster. */
 class Groups {
   static final List<String> TOPICS = List.of("orders", "payments");
+  /** Finishes its jobs on Kafka. The other groups stop with a lag. */
+  static final String DRAINED = "share-drained";
   static final Duration POLL = Duration.ofMillis(100);
 
   record Delivery(String group, Side side, TopicPartition partition, long offset) {}
@@ -25,10 +27,10 @@ class Groups {
 
   void start(Side side) {
     for (var id : ids) {
-      if (id.equals("share")) {
+      if (isShare(id)) {
         var consumer = new KafkaShareConsumer<String, String>(side.consumerSettings(Map.of("group.id", id)));
         consumer.subscribe(TOPICS);
-        workers.add(new Worker("group " + id, consumer, () -> {
+        workers.add(new Worker(id, consumer, () -> {
           boolean received = note(id, side, consumer.poll(POLL));
           consumer.commitSync();
           return received;
@@ -38,13 +40,29 @@ class Groups {
             "group.id", id, "group.protocol", id, "isolation.level", "read_committed",
             "auto.offset.reset", "earliest", "auto.commit.interval.ms", 500)));
         consumer.subscribe(TOPICS);
-        workers.add(new Worker("group " + id, consumer, () -> note(id, side, consumer.poll(POLL))));
+        workers.add(new Worker(id, consumer, () -> note(id, side, consumer.poll(POLL))));
       }
     }
   }
 
+  static boolean isShare(String id) {
+    return id.startsWith("share");
+  }
+
+  void stopLagging() throws Exception {
+    Worker.stop(workers, id -> !id.equals(DRAINED));
+  }
+
+  void drain(Side kafka) throws Exception {
+    if (!ids.contains(DRAINED)) return;
+    Check.eventually(DRAINED + " has no lag", () ->
+        shareOffsets(kafka, DRAINED).values().stream().allMatch(info -> info.lag().equals(Optional.of(0L))));
+    Worker.stop(workers);
+  }
+
   String comparePositions(Side kafka, Side ottla) throws Exception {
     var all = new ArrayList<>(ids);
+    all.remove(DRAINED);
     all.add("word-count");
     for (var id : all) {
       var expected = positions(kafka, id);
@@ -62,7 +80,7 @@ class Groups {
       var positions = positions(kafka, id);
       for (var partition : starts.keySet()) {
         for (long offset : ledger.log(partition, READ_COMMITTED).tailMap(starts.get(partition)).keySet()) {
-          // Kafka tells only a share group's start offset, so finished jobs above it run again.
+          // A share group with a lag keeps only its start offset, so finished jobs above it run again.
           boolean repeats = id.equals("share") && offset >= positions.get(partition).offset();
           if (repeats || !deliveries.contains(new Delivery(id, kafka, partition, offset))) {
             expected.add(new Delivery(id, ottla, partition, offset));
@@ -76,7 +94,7 @@ class Groups {
     Check.that(extra.isEmpty(), "repeated or aborted: " + extra);
     var again = expected.stream()
         .filter(one -> deliveries.contains(new Delivery(one.group, kafka, one.partition, one.offset)))
-        .collect(groupingBy(Delivery::partition, counting()));
+        .collect(groupingBy(Delivery::group, counting()));
     return "%d deliveries from Kafka, %d from Ottla; jobs that ran again: %s"
         .formatted(deliveries.size() - expected.size(), expected.size(), again);
   }
@@ -89,10 +107,13 @@ class Groups {
   }
 
   private static Map<TopicPartition, OffsetAndMetadata> positions(Side side, String id) throws Exception {
-    if (!id.equals("share")) return side.admin.listConsumerGroupOffsets(id).partitionsToOffsetAndMetadata().get();
+    if (!isShare(id)) return side.admin.listConsumerGroupOffsets(id).partitionsToOffsetAndMetadata().get();
     var positions = new HashMap<TopicPartition, OffsetAndMetadata>();
-    side.admin.listShareGroupOffsets(Map.of(id, new ListShareGroupOffsetsSpec())).all().get().get(id)
-        .forEach((partition, info) -> positions.put(partition, new OffsetAndMetadata(info.startOffset())));
+    shareOffsets(side, id).forEach((partition, info) -> positions.put(partition, new OffsetAndMetadata(info.startOffset())));
     return positions;
+  }
+
+  private static Map<TopicPartition, SharePartitionOffsetInfo> shareOffsets(Side side, String id) throws Exception {
+    return side.admin.listShareGroupOffsets(Map.of(id, new ListShareGroupOffsetsSpec())).all().get().get(id);
   }
 }

@@ -1,5 +1,6 @@
 import java.util.*;
 import java.util.concurrent.Callable;
+import java.util.function.Predicate;
 
 /** A thread that repeats a client's step, and closes the client when it is stopped. */
 class Worker {
@@ -36,8 +37,13 @@ class Worker {
   }
 
   static void stop(List<Worker> workers) throws Exception {
-    for (var worker : workers) worker.running = false;
-    for (var worker : workers) worker.thread.join();
-    workers.clear();
+    stop(workers, name -> true);
+  }
+
+  static void stop(List<Worker> workers, Predicate<String> byName) throws Exception {
+    var chosen = workers.stream().filter(worker -> byName.test(worker.thread.getName())).toList();
+    for (var worker : chosen) worker.running = false;
+    for (var worker : chosen) worker.thread.join();
+    workers.removeAll(chosen);
   }
 }

@@ -1,15 +1,11 @@
 /** Two simulated clusters, and the mirror commands between them with the groups' positions. */
-import { groupCompanion } from "../../src/cli/mirror/groups.ts";
 import { Admin, type ClientOptions, Producer } from "../../src/client/index.ts";
-import { DEFAULT_COPY_OPTIONS } from "../../src/mirror/core/options.ts";
-import { demote, failover } from "../../src/mirror/failover.ts";
 import type { GroupChoices } from "../../src/mirror/groups/group-checks.ts";
-import { type PromoteOptions, promote } from "../../src/mirror/promote.ts";
-import { planMirror, runMirror } from "../../src/mirror/run.ts";
 import { World } from "../../src/simulation/world/world.ts";
 import { processOn } from "../../tools/sim/backups/restored-cluster.ts";
 import type { Cluster } from "../../tools/sim/cluster/cluster.ts";
-import { mirrorProcess, startSite, TIMEOUT_MS } from "../../tools/sim/mirrors/sites.ts";
+import { type MirrorCommands, mirrorCommands } from "../../tools/sim/mirrors/commands.ts";
+import { mirrorProcess, startSite } from "../../tools/sim/mirrors/sites.ts";
 
 export interface Site {
   readonly cluster: Cluster;
@@ -62,43 +58,15 @@ export async function onTwoSites(
 }
 
 /** Each call is a new process. */
-export function mirror(from: Site, to: Site, pattern = /^[^_]/, choices: GroupChoices = {}) {
-  const { client, context, node } = mirrorProcess(
-    from.cluster,
-    to.cluster,
-    `mirror-${++processesCount}`,
+export function mirror(
+  from: Site,
+  to: Site,
+  pattern?: RegExp,
+  choices?: GroupChoices,
+): MirrorCommands {
+  return mirrorCommands(
+    mirrorProcess(from.cluster, to.cluster, `mirror-${++processesCount}`),
+    pattern,
+    choices,
   );
-  const groups = groupCompanion(context, client, () => true, choices);
-  const options = {
-    ...DEFAULT_COPY_OPTIONS,
-    matches: (topic: string) => pattern.test(topic),
-    companions: [groups],
-  };
-  const ignore = (): void => undefined;
-  return {
-    context,
-    groups,
-    run() {
-      const warnings: string[] = [];
-      void runMirror(context, {
-        ...options,
-        signal: new AbortController().signal,
-        onWarning: (text) => warnings.push(text),
-        onProgress: ignore,
-      });
-      return { warnings, kill: () => node.crash() };
-    },
-    plan: () => planMirror(context, options, options.companions),
-    promote: (given: Partial<PromoteOptions> = {}) =>
-      promote(context, {
-        ...options,
-        quietMs: 0,
-        timeoutMs: TIMEOUT_MS,
-        force: false,
-        onDraining: ignore,
-        ...given,
-      }),
-    failover: () => failover(context, options, TIMEOUT_MS),
-    demote: () => demote(context, options),
-  };
 }

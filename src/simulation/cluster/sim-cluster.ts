@@ -67,12 +67,12 @@ export class SimCluster {
     this.attach(broker);
     node.onEnd.push(() => Object.assign(broker, down));
     node.onKilled = (reason) => {
-      this.world.note(`broker ${id} was killed: ${reason}`);
+      this.note(`broker ${id} was killed: ${reason}`);
       this.#restartLater(broker);
     };
     node.onFatal = (reason, cause) => {
       const why = cause === undefined ? "" : ` (${describe(cause)})`;
-      this.world.note(`broker ${id} ended itself: ${reason}${why}`);
+      this.note(`broker ${id} ended itself: ${reason}${why}`);
       if (!this.mayEndItself(broker, cause))
         this.fail("a broker does not end itself", reason + why);
       this.#restartLater(broker);
@@ -87,12 +87,12 @@ export class SimCluster {
     const bucket = config.remote && SimBucket.at(this.world, config.remote.location.url);
     const process = createIncarnation(broker.node, this.network, bucket);
     const { incarnation } = process;
-    this.world.note(`broker ${broker.id} starts, life ${incarnation.boot}`);
+    this.note(`broker ${broker.id} starts, life ${incarnation.boot}`);
     this.launch(process, config).then(
       (started) => {
         if (!incarnation.alive) return;
         broker.running = this.wrap(started, incarnation);
-        this.world.note(`broker ${broker.id} has started`);
+        this.note(`broker ${broker.id} has started`);
         this.listen(broker.running, process, config).then(
           (listeners) => {
             if (incarnation.alive) broker.listeners = listeners;
@@ -102,7 +102,7 @@ export class SimCluster {
       },
       (thrown: unknown) => {
         if (!incarnation.alive) return;
-        this.world.note(`broker ${broker.id} could not start: ${describe(thrown)}`);
+        this.note(`broker ${broker.id} could not start: ${describe(thrown)}`);
         broker.node.crash();
         this.#restartLater(broker);
       },
@@ -113,14 +113,14 @@ export class SimCluster {
   kill(broker: SimBroker, how: "crash" | "power loss"): void {
     broker.wanted = false;
     if (broker.node.incarnation === undefined) return;
-    this.world.note(`broker ${broker.id}: ${how}`);
+    this.note(`broker ${broker.id}: ${how}`);
     if (how === "crash") broker.node.crash();
     else broker.node.losePower();
   }
 
   /** Replaces the disk of a machine that is down with an empty one. */
   wipe(broker: SimBroker): void {
-    this.world.note(`broker ${broker.id}: disk wiped`);
+    this.note(`broker ${broker.id}: disk wiped`);
     broker.node.disk.wipe();
   }
 
@@ -134,10 +134,10 @@ export class SimCluster {
       this.kill(broker, "crash");
       return;
     }
-    this.world.note(`broker ${broker.id} is asked to stop`);
+    this.note(`broker ${broker.id} is asked to stop`);
     const end = (how: string): void => {
       if (!incarnation.alive) return;
-      this.world.note(`broker ${broker.id} ${how}`);
+      this.note(`broker ${broker.id} ${how}`);
       broker.node.exit();
       if (broker.wanted) this.start(broker);
     };
@@ -156,20 +156,24 @@ export class SimCluster {
   }
 
   pause(broker: SimBroker): void {
-    this.world.note(`broker ${broker.id} is paused`);
+    this.note(`broker ${broker.id} is paused`);
     broker.node.pause();
     this.network.nodePaused(broker.node);
   }
 
   resume(broker: SimBroker): void {
     if (!broker.node.paused) return;
-    this.world.note(`broker ${broker.id} goes on`);
+    this.note(`broker ${broker.id} goes on`);
     broker.node.resume();
   }
 
   /** Whether the broker is unfenced and accepts clients. */
   isReady({ listeners, running }: SimBroker): boolean {
     return listeners !== undefined && running?.isReady?.() !== false;
+  }
+
+  note(text: string): void {
+    this.world.note(text);
   }
 
   fail(invariant: string, detail: string): void {

@@ -36,7 +36,7 @@ interface Contents {
   readonly positions: readonly Position[];
 }
 
-interface ClientProcess {
+export interface ClientProcess {
   readonly node: SimNode;
   readonly ports: Ports;
   readonly options: ClientOptions;
@@ -121,14 +121,24 @@ export async function restoreAndRead(
 
 async function readPartition(
   cluster: Cluster,
-  { options, ports }: ClientProcess,
+  reader: ClientProcess,
   { topicId, ...place }: UserPartition,
 ): Promise<ReadPartition> {
-  const consumer = new Consumer({ ...options, isolationLevel: "read_committed", checkCrcs: true });
-  const startOffset = (await consumer.beginningOffsets([place]))[0]!.offset;
   const log = cluster.logs.log(cluster.nodeOf(1), partitionKey(topicId, place.partition));
   const batches = (log?.batches ?? []).filter(({ leaderEpoch }) => leaderEpoch < OWN_EPOCH);
-  const endOffset = Math.max(startOffset, batches.at(-1)?.endOffset ?? 0);
+  const contents = await readCommitted(reader, place, batches.at(-1)?.endOffset ?? 0);
+  return { ...place, ...contents, batches };
+}
+
+/** What a read_committed consumer gets from the log's start up to `upTo`. */
+export async function readCommitted(
+  { options, ports }: ClientProcess,
+  place: TopicPartition,
+  upTo: Offset,
+): Promise<Pick<ReadPartition, "startOffset" | "endOffset" | "read">> {
+  const consumer = new Consumer({ ...options, isolationLevel: "read_committed", checkCrcs: true });
+  const startOffset = (await consumer.beginningOffsets([place]))[0]!.offset;
+  const endOffset = Math.max(startOffset, upTo);
   const read = new Map<Offset, string>();
   await consumer.assign([{ ...place, offset: startOffset }]);
   const consume = async (): Promise<void> => {
@@ -143,10 +153,10 @@ async function readPartition(
     await consumer.close();
   };
   await Promise.all([consume(), closeAtEnd()]);
-  return { ...place, startOffset, endOffset, batches, read };
+  return { startOffset, endOffset, read };
 }
 
-async function readPositions(options: ClientOptions): Promise<Position[]> {
+export async function readPositions(options: ClientOptions): Promise<Position[]> {
   const admin = new Admin(options);
   const groups = (await admin.listGroups()).filter(({ protocolType }) => protocolType !== "share");
   const reads = groups.map(async ({ groupId: group }) =>

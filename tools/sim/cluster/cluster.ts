@@ -28,6 +28,7 @@ import { observedApi } from "../observers/requests/observed-api.ts";
 import {
   type Invariant,
   isCompacted,
+  isMirrored,
   partitionsOf,
   type RunContext,
 } from "../observers/run-context.ts";
@@ -37,6 +38,8 @@ export interface ClusterOptions {
   readonly world: World;
   readonly shape: ClusterShape;
   readonly startBroker: StartBroker;
+  /** Tells the clusters of one world apart in the timeline. */
+  readonly name?: string;
 }
 
 const KEEPS_UNKNOWN = "keeping a replica that the metadata does not know";
@@ -47,6 +50,7 @@ export class Cluster extends SimCluster implements RunContext {
   readonly states = new ObservedStates();
   readonly transactions = new ObservedTransactions();
   readonly shape: ClusterShape;
+  readonly name: string | undefined;
   readonly invariants: Invariant[] = [];
   readonly #shown = new ExposedWatermarks();
   /** Whether the statement need not hold any more: more was destroyed than is promised to survive. */
@@ -65,9 +69,11 @@ export class Cluster extends SimCluster implements RunContext {
     const { world, shape } = options;
     super(world, (id) => brokerConfig(id, shape));
     this.shape = shape;
+    this.name = options.name;
     this.#startBroker = options.startBroker;
-    this.#observation = new Observation(this, (text) => world.note(text));
+    this.#observation = new Observation(this, (text) => this.note(text));
     this.logs.isCompacted = (topicId) => isCompacted(this.newestImage(), topicId);
+    this.logs.isMirrored = (key, batch) => isMirrored(this, key, batch);
     while (this.brokers.length < shape.brokersCount) this.addBroker();
     world.observers.push(() => this.#observe());
     this.watch([this.#shown]);
@@ -162,7 +168,15 @@ export class Cluster extends SimCluster implements RunContext {
   }
 
   override fail(invariant: string, detail: string): void {
-    if (!this.excuse(invariant, detail)) this.world.fail(invariant, detail);
+    if (!this.excuse(invariant, detail)) this.world.fail(invariant, this.named(detail));
+  }
+
+  override note(text: string): void {
+    super.note(this.named(text));
+  }
+
+  named(text: string): string {
+    return this.name === undefined ? text : `${this.name}: ${text}`;
   }
 
   /** Calls every invariant's `atEnd`. */

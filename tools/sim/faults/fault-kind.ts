@@ -22,6 +22,10 @@ export const FAULT_CLASSES = [
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];
 
+/** The clusters of a mirror run. The first is the primary at the start. */
+export const SITES = ["a", "b"] as const;
+export type SiteName = (typeof SITES)[number];
+
 /** One injected fault; each kind has its own parameters beside these. */
 export interface Fault {
   /** Since the faulty phase began, in virtual ms. */
@@ -29,6 +33,8 @@ export interface Fault {
   readonly kind: string;
   /** 0: it has no end of its own, it happens once. */
   readonly durationMs: number;
+  /** Only in a mirror run. */
+  readonly site?: SiteName;
 }
 
 /** What a kind may look at when its parameters are drawn. */
@@ -96,6 +102,7 @@ export function defineFault<Shape extends z.ZodRawShape>(definition: Definition<
     kind: z.literal(kind),
     ...params,
     durationMs: ms,
+    site: z.enum(SITES).optional(),
   });
   return {
     kind,

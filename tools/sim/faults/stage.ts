@@ -48,7 +48,7 @@ export class Stage {
   }
 
   note(text: string): void {
-    this.cluster.world.note(text);
+    this.cluster.note(text);
   }
 
   /** Runs `run` later, unless everything has healed by then. */

@@ -24,16 +24,13 @@ export interface MirrorProcess {
   readonly options: ClientOptions;
 }
 
-/** Starts a cluster on a network of its own, with both listeners. The default is one broker. */
-export async function startSite(
-  world: World,
-  name: string,
-  shape: Partial<ClusterShape> = {},
-): Promise<Cluster> {
+/** A cluster on a network of its own, with both listeners. The default is one broker. */
+export function newSite(world: World, name: string, shape: Partial<ClusterShape> = {}): Cluster {
   const { brokersCount = 1 } = shape;
   const clusterId = Buffer.alloc(16, name).toString("base64url");
-  const cluster = new Cluster({
+  return new Cluster({
     world,
+    name,
     shape: {
       brokersCount,
       votersCount: brokersCount,
@@ -44,6 +41,14 @@ export async function startSite(
     },
     startBroker: (ports, config) => startProductionBroker(ports, { ...config, clusterId }),
   });
+}
+
+export function startSite(...site: Parameters<typeof newSite>): Promise<Cluster> {
+  return formSite(newSite(...site));
+}
+
+export async function formSite(cluster: Cluster): Promise<Cluster> {
+  const { name, world } = cluster;
   for (const broker of cluster.brokers) cluster.start(broker);
   const isReady = () => cluster.atRest && cluster.brokers.every((one) => cluster.isReady(one));
   if (!(await world.runUntil(isReady, TIMEOUT_MS)))

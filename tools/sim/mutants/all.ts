@@ -11,6 +11,7 @@ import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
+import { MIRROR_COPIER_MUTANTS } from "./mirror-copier-mutants.ts";
 import { MIRRORED_LOG_MUTANTS } from "./mirrored-log-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
@@ -42,6 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...TIERED_READ_MUTANTS,
   ...OLDER_METADATA_MUTANTS,
   ...RESTORE_MUTANTS,
+  ...MIRROR_COPIER_MUTANTS,
   ...MIRRORED_LOG_MUTANTS,
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,

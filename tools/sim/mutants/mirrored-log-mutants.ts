@@ -8,7 +8,7 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
     find: "leader.mayHaveOtherCopy(this.#brokerId)",
     replace: "false",
     scenario: "mirror-versions",
-    seeds: "cluster",
+    seeds: "mirror",
   },
   {
     name: "mirror-appends-before-followers-match",
@@ -16,7 +16,7 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
     find: "this.#core.maximalIsr.every((id) => this.#matched.has(id))",
     replace: "true",
     scenario: "mirror-versions",
-    seeds: "cluster",
+    seeds: "mirror",
   },
   {
     name: "promotion-leaves-transactions-open",
@@ -24,7 +24,15 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
     find: "if (mark !== undefined) this.#abortCopiedTransactions(leader);",
     replace: "",
     scenario: "mirror-promotion",
-    seeds: "cluster",
+    seeds: "mirror",
+  },
+  {
+    name: "mirror-takes-other-writers",
+    file: "src/server/operations/partitions.ts",
+    find: "readOnlyError(this.#options.image(), name.topicId)",
+    replace: "undefined",
+    scenario: "mirror-promotion",
+    seeds: "mirror",
   },
   {
     name: "mirror-follower-discards-log",
@@ -32,7 +40,7 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
     find: " && header.baseOffset < cleanableEnd",
     replace: "",
     scenario: "mirror-promotion",
-    seeds: "cluster",
+    seeds: "mirror",
   },
   {
     name: "demotion-fails-written-batch",
@@ -40,7 +48,7 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
     find: "if (written === undefined) throw readOnly;",
     replace: "throw readOnly;",
     scenario: "demoted-topic",
-    seeds: "cluster",
+    seeds: "mirror",
   },
   {
     name: "busy-mirror-has-no-backup",
@@ -48,6 +56,6 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
     find: "Math.max(epochStart,",
     replace: "Math.max(log.logEndOffset,",
     scenario: "mirror-in-store",
-    seeds: "cluster",
+    seeds: "mirror",
   },
 ];

@@ -6,6 +6,7 @@ import { startProductionBroker as startBroker } from "../../../src/simulation/cl
 import { SCENARIOS } from "../scenarios/all.ts";
 import { runSimulation, type SimulationResult } from "../simulations/cluster-simulation.ts";
 import { runLogSimulation } from "../simulations/log-simulation.ts";
+import { runMirrorSimulation } from "../simulations/mirror-simulation.ts";
 import { runQuorumSimulation } from "../simulations/quorum-simulation.ts";
 import { runRaftSimulation } from "../simulations/raft-simulation.ts";
 
@@ -31,6 +32,8 @@ async function runSeed(seed: number): Promise<SimulationResult> {
       return runRaftSimulation({ seed });
     case "log":
       return runLogSimulation({ seed });
+    case "mirror":
+      return runMirrorSimulation({ seed });
     default:
       return runSimulation({ seed, startBroker });
   }

@@ -1,5 +1,6 @@
 /** What the invariants of one run look at, and how they are told of what happened. */
 
+import type { MirroredGroup } from "../../../src/core/group/mirrored.ts";
 import type { ControllerRequestName, ItemError } from "../../../src/core/metadata/commands.ts";
 import type { MetadataImage, PartitionImage } from "../../../src/core/metadata/image.ts";
 import type { MetadataRecord } from "../../../src/core/metadata/records.ts";
@@ -232,6 +233,8 @@ export interface Invariant extends LogObserver, QuorumObserver, StateObserver {
     where: Where,
     given: { readonly producerId: number; readonly producerEpoch: number },
   ): void;
+  /** A copier sends these positions. */
+  onMirrorGroups?(groups: readonly MirroredGroup[]): void;
   onGroupCall?(call: GroupCalled): void;
   onGroupAnswer?(answered: GroupAnswered): void;
   onShareCall?(call: ShareCall): void;

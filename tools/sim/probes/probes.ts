@@ -164,7 +164,21 @@ const SEEN = [
   "group-offsets-restored",
 ] as const;
 
+/** What a run of two clusters counts. */
+export const MIRROR_PROBES = [
+  "promote-during-faults",
+  "failover-during-faults",
+  "demote-and-promote-during-faults",
+  "compacted-batch-copied",
+  "offset-copied-in-two-versions",
+  "copied-transaction-aborted",
+  "mirror-got-partition",
+  "mirror-stopped",
+  "mirror-deleted-for-new-copy",
+] as const;
+
 export type ProbeName =
+  | (typeof MIRROR_PROBES)[number]
   | keyof typeof LOGGED
   | (typeof SEEN_IN_QUORUM)[number]
   | (typeof SEEN)[number];

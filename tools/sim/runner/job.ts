@@ -5,11 +5,12 @@ import type { FaultPlan } from "../faults/plan.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
 import { runSimulation } from "../simulations/cluster-simulation.ts";
 import { runLogSimulation } from "../simulations/log-simulation.ts";
+import { runMirrorSimulation } from "../simulations/mirror-simulation.ts";
 import { runQuorumSimulation } from "../simulations/quorum-simulation.ts";
 import { runRaftSimulation } from "../simulations/raft-simulation.ts";
 import type { SimulationResult } from "../simulations/run-world.ts";
 
-export const KINDS = ["cluster", "quorum", "raft", "log"] as const;
+export const KINDS = ["cluster", "quorum", "raft", "log", "mirror"] as const;
 export type Kind = (typeof KINDS)[number];
 
 export interface SeedJob {
@@ -51,6 +52,7 @@ export async function playJob(job: Job, options: PlayOptions): Promise<Simulatio
     ...(onNote === undefined ? {} : { onNote }),
   };
   if (kind === "quorum") return runQuorumSimulation(common);
+  if (kind === "mirror") return runMirrorSimulation({ ...common, verbose });
   if (kind === "raft") {
     return runRaftSimulation({
       seed,

@@ -16,6 +16,8 @@ import { Tally } from "./tally.ts";
 
 export const EXIT = { HELD: 0, FAILED: 1, USAGE: 2, UNKNOWN: 3 } as const;
 
+/** Each has an option of its name. Without one, a run simulates one cluster. */
+const OTHER_KINDS = ["quorum", "raft", "log", "mirror"] as const;
 const SEED_MAX = 0xffff_ffff;
 const DURATION_MS = 30_000;
 const TWICE_EVERY = 100;
@@ -47,6 +49,7 @@ interface Options {
   readonly quorum?: boolean;
   readonly raft?: boolean;
   readonly log?: boolean;
+  readonly mirror?: boolean;
   readonly durationMs?: number;
   readonly workers: number;
   readonly verbose: boolean;
@@ -116,16 +119,14 @@ function makeProgram(): Command {
         new Option("--scenario <name>", "run a scripted scenario, or `all` of them").argParser(
           scenarioName,
         ),
-      ).conflicts(["from", "faults", "durationMs", "quorum", "raft", "log"]),
+      ).conflicts(["from", "faults", "durationMs", ...OTHER_KINDS]),
     )
     .addOption(
       way(new Option("--plan <file>", "replay the fault plan saved by a failed run")).conflicts([
         "from",
         "faults",
         "durationMs",
-        "quorum",
-        "raft",
-        "log",
+        ...OTHER_KINDS,
       ]),
     )
     .addOption(
@@ -142,12 +143,12 @@ function makeProgram(): Command {
     .addOption(
       new Option("--with <list>", "run only seeds with all of these features")
         .argParser(featureNames)
-        .conflicts(["seed", "scenario", "plan", "quorum", "raft", "log"]),
+        .conflicts(["seed", "scenario", "plan", ...OTHER_KINDS]),
     )
     .addOption(
       new Option("--without <list>", "run only seeds with none of these features")
         .argParser(featureNames)
-        .conflicts(["seed", "scenario", "plan", "quorum", "raft", "log"]),
+        .conflicts(["seed", "scenario", "plan", ...OTHER_KINDS]),
     )
     .addOption(
       new Option(
@@ -166,6 +167,12 @@ function makeProgram(): Command {
     )
     .addOption(
       new Option("--log", "simulate only one partition's log").conflicts(["faults", "durationMs"]),
+    )
+    .addOption(
+      new Option(
+        "--mirror",
+        "simulate two clusters, the copier and switches between them",
+      ).conflicts(["quorum", "raft", "log"]),
     )
     .option("--workers <n>", "number of worker processes", integer(1, 64), 1)
     .option("--verbose", "print every event and message", false)
@@ -238,8 +245,7 @@ function jobsOf(options: Options): Jobs {
     const job = readPlanFile(options.plan);
     return listed([job], job.durationMs);
   }
-  const kind: Kind =
-    (["quorum", "raft", "log"] as const).find((part) => options[part] === true) ?? "cluster";
+  const kind: Kind = OTHER_KINDS.find((part) => options[part] === true) ?? "cluster";
   const durationMs = options.durationMs ?? DURATION_MS;
   const { faults, minutes } = options;
   const from = options.seed ?? options.from ?? (minutes === undefined ? 1 : Date.now() % SEED_MAX);

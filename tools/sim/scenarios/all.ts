@@ -59,6 +59,7 @@ import { joinBeforeEpochStart } from "./replication/join-before-epoch-start.ts";
 import { joinWhileBehind } from "./replication/join-while-behind.ts";
 import { lastReplicaStanding } from "./replication/last-replica-standing.ts";
 import { leaderWithoutFollowers } from "./replication/leader-without-followers.ts";
+import { MIRROR_COPIER_SCENARIOS } from "./replication/mirror-copier.ts";
 import { MIRRORED_LOG_SCENARIOS } from "./replication/mirrored-log.ts";
 import { readBound } from "./replication/read-bound.ts";
 import { staleIsrProposal } from "./replication/stale-isr-proposal.ts";
@@ -174,6 +175,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...OLDER_METADATA_SCENARIOS,
   ...TIERED_READ_SCENARIOS,
   ...RESTORE_SCENARIOS,
+  ...MIRROR_COPIER_SCENARIOS,
   ...MIRRORED_LOG_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,

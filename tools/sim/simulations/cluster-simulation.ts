@@ -18,6 +18,7 @@ import { Workload } from "../clients/workload.ts";
 import { drawWorkload, EXPIRY_CHECK_MS, type WorkloadPlan } from "../clients/workload-plan.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import { type ClusterShape, drawProperties, JOURNAL_SIZES } from "../cluster/cluster-config.ts";
+import { watchLogLines } from "../cluster/log-lines.ts";
 import { FAULTS } from "../faults/catalogue.ts";
 import { ExcessLoss } from "../faults/excess-loss.ts";
 import { Nemesis } from "../faults/nemesis.ts";
@@ -84,7 +85,6 @@ const REFUSED_MS = 1_000;
 const SETTLE_MS = 20_000;
 const AGE_LOOKS = 20;
 const AGE_LOOK_MS = 200;
-const EXPLAINED_BY_DISK = /storage|disk|database|log|replica|segment|directory|write|flush|open/i;
 
 interface Drawn {
   readonly features: Features;
@@ -170,7 +170,7 @@ class Run implements Play {
     cluster.watch([...allInvariants(cluster), requestsEnd(cluster), noFencingAfterStall(cluster)]);
     cluster.watch([highWatermarkTap(cluster.invariants)]);
     this.#commitStale = watchForStaleCommit(cluster);
-    this.#watchLogs();
+    watchLogLines(cluster, options.verbose === true);
     if (options.verbose === true) this.#noteMessages();
     const prng = world.prng.fork("workload");
     this.#workload = new Workload({ cluster, prng, plan: drawn.workload });
@@ -319,25 +319,6 @@ class Run implements Play {
     });
   }
 
-  #watchLogs(): void {
-    const cluster = this.#cluster;
-    cluster.onLog = ({ node, level, message, fields }) => {
-      const text = `${node} ${level}: ${message} ${JSON.stringify(fields, jsonError)}`;
-      if (level === "error") {
-        const broker = cluster.brokers.find((each) => each.node.name === node);
-        const explained =
-          // Drawn values may be too small for what is written.
-          fields["code"] === "INVALID_CONFIG" ||
-          ((broker?.node.disk.faultsCount ?? 0) > 0 && EXPLAINED_BY_DISK.test(message));
-        this.#world.note(text);
-        if (!explained) cluster.fail("nothing is logged as an error without a cause", text);
-      } else if (level === "warn") this.#world.note(text);
-      else if (level === "info" && this.#options.verbose === true) {
-        this.#world.onNote({ atMs: this.#world.nowMs, text });
-      }
-    };
-  }
-
   async #form(): Promise<void> {
     const cluster = this.#cluster;
     for (const broker of cluster.brokers) cluster.start(broker);
@@ -449,8 +430,4 @@ class Run implements Play {
 function jsonMap(_key: string, value: unknown): unknown {
   if (value instanceof Set) return [...value];
   return value instanceof Map ? Object.fromEntries(value) : value;
-}
-
-function jsonError(_key: string, value: unknown): unknown {
-  return value instanceof Error ? value.message : value;
 }

@@ -15,10 +15,12 @@ import type { AlterPartition, AlterPartitionItem } from "../../../../src/core/me
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
 import type { Offset } from "../../../../src/core/model/ids.ts";
 import { partitionKey } from "../../../../src/core/model/ids.ts";
+import { entryOf } from "../../observers/position-map.ts";
 import {
   type ControllerReply,
   type ControllerRequest,
   type Invariant,
+  isMirrored,
   logEnd,
   type MetadataStep,
   partitionByKey,
@@ -50,6 +52,8 @@ export function alterPartition(context: RunContext): Invariant {
    */
   const reports = new Map<string, Offset>();
   const shown = new Map<string, Offset>();
+  /** By partition and leader epoch: the first offset that a mirror's leader wrote, in a source's epoch. */
+  const copiedFrom = new Map<string, Offset>();
   /** By broker and partition: the partition epoch in which its replica last moved away. */
   const left = new Map<string, number>();
 
@@ -114,7 +118,8 @@ export function alterPartition(context: RunContext): Invariant {
   /** What the leader's log held when its epoch began, as far as its disk tells. */
   function epochStart(leader: string, key: string, leaderEpoch: number): Offset {
     const log = context.logs.log(leader, key);
-    return log?.batches.findLast((batch) => batch.leaderEpoch < leaderEpoch)?.endOffset ?? 0;
+    const older = log?.batches.findLast((batch) => batch.leaderEpoch < leaderEpoch);
+    return copiedFrom.get(`${key} ${leaderEpoch}`) ?? older?.endOffset ?? 0;
   }
 
   function onStep(step: MetadataStep): void {
@@ -176,6 +181,12 @@ export function alterPartition(context: RunContext): Invariant {
     },
     onControllerReply(reply) {
       if (reply.request.name === "alter-partition" && reply.error === null) onAnswered(reply);
+    },
+    onWritten({ key, node }, batch) {
+      const image = isMirrored(context, key, batch) ? context.imageOf(node) : undefined;
+      const state = image && partitionByKey(image, key);
+      if (state?.leader !== context.brokerIdOf(node)) return;
+      entryOf(copiedFrom, `${key} ${state.leaderEpoch}`, () => batch.baseOffset);
     },
     onFetchStart({ followerId, key, start, brokerEpoch }) {
       fetched.add(`${reportId(followerId, key, start.leaderEpoch)} ${brokerEpoch}`);

@@ -128,6 +128,16 @@ export function offsets(context: RunContext): Invariant {
     onProcessStart({ node }) {
       for (const call of reading) if (call.node === node.name) reading.delete(call);
     },
+    onMirrorGroups(groups) {
+      step++;
+      for (const { groupId, positions } of groups) {
+        for (const { metadata, offset, partition, topicId } of positions) {
+          const topic = context.newestImage().topics.get(topicId)?.name;
+          if (topic !== undefined)
+            registerOf(groupId, topic, partition).begin(`${offset} ${metadata}`, step);
+        }
+      }
+    },
     onGroupCall(call) {
       step++;
       began.set(call, step);

@@ -51,6 +51,7 @@ import { kindOf, ObservedOutcomes } from "../../observers/logs/observed-outcomes
 import { isRunValue } from "../../observers/logs/stored-runs.ts";
 import {
   type Invariant,
+  isMirrored,
   logEnd,
   logStart,
   partitionByKey,
@@ -247,6 +248,9 @@ export function compaction(context: RunContext): Invariant {
     const horizonMs =
       before === undefined ? undefined : deleteHorizonOf(readBatchHeader(before.bytes));
     const wallMs = WALL_EPOCH_MS + context.world.nowMs + (aheadMs.get(log.node) ?? 0);
+    // A mirror's batch may arrive with the horizon that the source gave it.
+    const copiedMs = deleteHorizonOf(readBatchHeader(batch.bytes));
+    if (copiedMs !== undefined && isMirrored(context, log.key, batch)) return copiedMs <= wallMs;
     return horizonMs !== undefined && horizonMs <= wallMs && isOldEnough(log.key, batch);
   }
 
@@ -375,7 +379,7 @@ export function compaction(context: RunContext): Invariant {
     const wanted = lastOfKeys(
       log.batches
         .filter(isValue)
-        .flatMap((batch) => history.records(log.originals?.find(batch) ?? batch)),
+        .flatMap((batch) => history.records(log.originals?.same(batch) ?? batch)),
       start,
     );
     const found = lastOfKeys(
@@ -405,7 +409,8 @@ export function compaction(context: RunContext): Invariant {
       if (batch.endOffset <= start) break;
       const known = seen.get(producerId) ?? { epoch: producerEpoch, count: 0 };
       const { count } = known;
-      if (producerId < 0) continue;
+      // A copied producer never writes here, so nothing depends on its state.
+      if (producerId < 0 || isMirrored(context, log.key, batch)) continue;
       seen.set(producerId, known);
       if (kindOf(batch) === "marker") {
         const isLast = !withMarker.has(producerId);

@@ -55,7 +55,7 @@ export function compactedTransactions(context: RunContext): Invariant {
     if (!write.before.has(marker.baseOffset)) return;
     const before = write.before.get(marker.baseOffset);
     if (before !== undefined && !holds(before, marker)) return;
-    if (before === undefined || !hasDeleteHorizon(readBatchHeader(before.bytes))) {
+    if (!hasDeleteHorizon(readBatchHeader((before ?? marker).bytes))) {
       context.fail("P20 markers stay whole", `${log.node} removed ${where} without a horizon`);
     }
     for (const id of partitionByKey(context.newestImage(), log.key)?.replicas ?? []) {

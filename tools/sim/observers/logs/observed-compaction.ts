@@ -13,6 +13,7 @@ import { CLEANED_SUFFIX } from "../../../../src/server/storage/segments/swap.ts"
 import { LOG_DIR } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { SimNode } from "../../../../src/simulation/world/sim-node.ts";
+import { entryOf } from "../position-map.ts";
 import type { CompactedBatch, ObservedBatch } from "./observed-batch.ts";
 
 /** Of one partition, on whichever machine. */
@@ -22,6 +23,9 @@ export class Originals {
   readonly #byEpoch = new Map<LeaderEpoch, Map<Offset, ObservedBatch>>();
   /** What was ever left of batches, by epoch and base offset. */
   readonly #compacted = new Map<string, CompactedBatch[]>();
+  /** By `versionOf`. Two leaders of a mirror may get different versions of an offset. */
+  readonly #versions = new Map<string, ObservedBatch>();
+  #cleanedEnd: Offset = 0;
 
   find({
     leaderEpoch,
@@ -30,11 +34,36 @@ export class Originals {
     return this.#byEpoch.get(leaderEpoch)?.get(baseOffset);
   }
 
+  /** The object in `batches` that equals the batch. */
+  same(batch: ObservedBatch): ObservedBatch | undefined {
+    return this.#versions.get(versionOf(batch));
+  }
+
   add(batch: ObservedBatch): void {
     const ofEpoch = this.#byEpoch.get(batch.leaderEpoch) ?? new Map<Offset, ObservedBatch>();
     this.#byEpoch.set(batch.leaderEpoch, ofEpoch);
-    ofEpoch.set(batch.baseOffset, batch);
-    this.batches.push(batch);
+    ofEpoch.set(batch.baseOffset, this.#intern(batch));
+  }
+
+  /**
+   * A mirror's replica wrote `batch` where it had `own`. Returns whether the batch came from the source,
+   * and not from a cleaner here. A cleaner works on committed batches, so their version is final.
+   */
+  chooseVersion(batch: ObservedBatch, own: readonly ObservedBatch[]): boolean {
+    if (own.length > 0) {
+      for (const one of own) if (one.baseOffset >= this.#cleanedEnd) this.add(one);
+      return false;
+    }
+    if (batch.baseOffset < this.#cleanedEnd) return false;
+    this.add(batch);
+    return true;
+  }
+
+  #intern(batch: ObservedBatch): ObservedBatch {
+    return entryOf(this.#versions, versionOf(batch), () => {
+      this.batches.push(batch);
+      return batch;
+    });
   }
 
   /** What a batch of the cleaner stands for; undefined if batches of its epoch do not end where it ends. */
@@ -74,6 +103,7 @@ export class Originals {
 
   /** The same object for equal bytes. */
   remember(compacted: CompactedBatch): CompactedBatch {
+    this.#cleanedEnd = Math.max(this.#cleanedEnd, compacted.endOffset);
     const id = `${compacted.leaderEpoch} ${compacted.baseOffset}`;
     const known = this.#compacted.get(id) ?? [];
     this.#compacted.set(id, known);
@@ -90,6 +120,10 @@ export class Originals {
   }: Pick<ObservedBatch, "leaderEpoch" | "baseOffset">): readonly CompactedBatch[] {
     return this.#compacted.get(`${leaderEpoch} ${baseOffset}`) ?? [];
   }
+}
+
+function versionOf({ baseOffset, crc, leaderEpoch }: ObservedBatch): string {
+  return `${leaderEpoch} ${baseOffset} ${crc}`;
 }
 
 /** Whether what is left still says of which producer it was, and begins where it began. */

@@ -107,6 +107,7 @@ export class ObservedLogs {
   readonly observers: LogObserver[] = [];
   /** Whether a topic is compacted; asked once, as its first replica's log begins. */
   isCompacted: (topicId: TopicId) => boolean = () => false;
+  isMirrored: (key: string, batch: ObservedBatch) => boolean = () => false;
   readonly #logs: ObservedLog[] = [];
   readonly #originals = new Map<string, Originals | undefined>();
   readonly #replicas = new Map<string, ObservedLog[]>();
@@ -313,6 +314,10 @@ export class ObservedLogs {
     { path, bytes, restored }: { path: string; bytes: Uint8Array; restored: boolean },
   ): boolean {
     const batch = observed(path, bytes);
+    if (this.isMirrored(log.key, batch) && isSound(batch)) {
+      const own = log.batches.slice(log.indexOf(batch.baseOffset), log.indexOf(batch.endOffset));
+      if (originals.chooseVersion(batch, own)) return false;
+    }
     const covered = originals.coveredBy(batch);
     const original = originals.find(batch) ?? covered?.[0];
     if (original === undefined) {

@@ -83,7 +83,10 @@ export function observedApi(
     shareGroupDescribe: (groupIds) => api.shareGroupDescribe(groupIds),
     describeShareGroupOffsets: (request) => api.describeShareGroupOffsets(request),
     alterShareGroupOffsets: (request) => api.alterShareGroupOffsets(request),
-    mirrorGroups: (groups, timeoutMs) => api.mirrorGroups(groups, timeoutMs),
+    mirrorGroups: (groups, timeoutMs) => {
+      told.emit("onMirrorGroups", groups);
+      return api.mirrorGroups(groups, timeoutMs);
+    },
     deleteShareGroupOffsets: (request) => api.deleteShareGroupOffsets(request),
     listSchedules: (request) => api.listSchedules(request),
     cancelSchedule: (request) => api.cancelSchedule(request),

@@ -6,8 +6,8 @@ import { remoteLogOf } from "../../../../src/core/metadata/remote-logs.ts";
 import { toOttlaError } from "../../../../src/core/model/errors.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
 import { backUp } from "../script/scripted-backups.ts";
-import { ScriptedMirror, SOURCE_PRODUCER } from "../script/scripted-mirror.ts";
-import { readAll, SHAPE, startRestore } from "../script/scripted-restores.ts";
+import { expectRead, ScriptedMirror, SOURCE_PRODUCER } from "../script/scripted-mirror.ts";
+import { SHAPE, startRestore } from "../script/scripted-restores.ts";
 import {
   expectCommitted,
   moveLeader,
@@ -24,11 +24,6 @@ async function newMirror(script: Script, name: string, settings = {}): Promise<S
   await mirror.follow({ settings });
   await moveLeader(script, name, [2, 3, 4]);
   return mirror;
-}
-
-async function expectRead(script: Script, topic: string, wanted: string): Promise<void> {
-  const records = await readAll(script, script.cluster, topic);
-  script.expectEqual(`${topic} is read`, records.map((pair) => pair.join("")).join(" "), wanted);
 }
 
 async function expectReadOnly(
@@ -174,6 +169,8 @@ const demotion = scenario(
       lastStableOffset: 1,
       endOffset: 2,
     });
+    // The first acknowledgement would hide a refusal of the retry.
+    sent.outcome = "waiting";
     script.clients.dispatch(sent, { to: script.leader });
     await script.wait(100);
     script.expectEqual("a retry is acknowledged", await script.answer(sent), "acknowledged");

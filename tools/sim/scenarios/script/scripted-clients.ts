@@ -75,7 +75,7 @@ export interface ScriptedProducer {
 }
 
 const CALL_MS = 0.5;
-const IDS_COUNT = 80;
+export const IDS_COUNT = 80;
 const CREDIT_BYTES = 1024 * 1024;
 
 export class ScriptedClients {

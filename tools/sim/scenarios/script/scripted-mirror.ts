@@ -24,6 +24,7 @@ import type { MirrorAppended, MirrorLog, MirrorTarget } from "../../../../src/mi
 import { emptyBatches, NO_PRODUCER } from "../../../../src/server/backup/restore/core/batches.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
 import type { Script } from "./script.ts";
+import { readAll } from "./scripted-restores.ts";
 import { settle } from "./scripted-transactions.ts";
 
 export const SOURCE_PRODUCER = {
@@ -31,6 +32,11 @@ export const SOURCE_PRODUCER = {
   producerEpoch: 3,
   baseSequence: 7,
 };
+
+export async function expectRead(script: Script, topic: string, wanted: string): Promise<void> {
+  const records = await readAll(script, script.cluster, topic);
+  script.expectEqual(`${topic} is read`, records.map((pair) => pair.join("")).join(" "), wanted);
+}
 
 export class ScriptedMirror {
   readonly name: string;

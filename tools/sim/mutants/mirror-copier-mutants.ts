@@ -1,0 +1,37 @@
+/** Mutants of the copier's rules against silent loss. */
+import type { Mutant } from "./mutant.ts";
+
+export const MIRROR_COPIER_MUTANTS: readonly Mutant[] = [
+  {
+    name: "mirror-keeps-producer-ids",
+    file: "src/core/model/ids.ts",
+    find: "RETIRED_PRODUCER_IDS: number = 2 ** 52",
+    replace: "RETIRED_PRODUCER_IDS: number = 0",
+    scenario: "mirror-producer-ids",
+    seeds: "mirror",
+  },
+  {
+    name: "mirror-misses-tombstone",
+    file: "src/mirror/core/partition-copy.ts",
+    find: "nowMs - safeSinceMs > this.rules.deleteRetentionMs",
+    replace: "false",
+    scenario: "mirror-long-pause",
+    seeds: "mirror",
+  },
+  {
+    name: "mirror-ignores-truncation",
+    file: "src/mirror/core/partition-copy.ts",
+    find: "isChecked ? epoch : NONE",
+    replace: "NONE",
+    scenario: "mirror-source-truncated",
+    seeds: "mirror",
+  },
+  {
+    name: "mirror-skips-deleted-records",
+    file: "src/mirror/core/partition-copy.ts",
+    find: "isLoss && !this.rules.skipsDeleted",
+    replace: "false",
+    scenario: "mirror-source-deleted",
+    seeds: "mirror",
+  },
+];

@@ -1,0 +1,161 @@
+/** The production copier, from a second cluster into the script's cluster. */
+import { Admin, Producer } from "../../../../src/client/index.ts";
+import { topicByName } from "../../../../src/core/metadata/image.ts";
+import type { MirrorStopCause, StoredMark } from "../../../../src/core/metadata/mirrors.ts";
+import { processOn } from "../../backups/restored-cluster.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { type MirrorCommands, mirrorCommands } from "../../mirrors/commands.ts";
+import { mirrorProcess, startSite } from "../../mirrors/sites.ts";
+import { keyByName } from "../../observers/run-context.ts";
+import { type Script, scenario } from "../script/script.ts";
+import { IDS_COUNT } from "../script/scripted-clients.ts";
+import { expectRead } from "../script/scripted-mirror.ts";
+import { settle } from "../script/scripted-transactions.ts";
+
+const ONE_BROKER = { brokers: 1, voters: 1, replicas: [1], minIsr: 1 };
+const COPY = "copy";
+
+async function newSource(
+  script: Script,
+  configs: Record<string, string> = {},
+  replicas = [1],
+): Promise<Cluster> {
+  const properties = new Map([["log.cleaner.backoff.ms", "100"]]);
+  const source = await startSite(script.world, "source", {
+    properties,
+    brokersCount: Math.max(...replicas),
+    votersCount: 1,
+  });
+  const admin = new Admin(processOn(source, "creator").options);
+  await settle(
+    script,
+    "the topic is created",
+    admin.createTopics([{ name: COPY, assignment: [replicas], configs }]),
+  );
+  return source;
+}
+
+/** Each record has a new producer, and so the cluster's next producer id. */
+async function send(
+  script: Script,
+  cluster: Cluster,
+  key: string,
+  value: string | null = key,
+): Promise<void> {
+  const { node, options } = processOn(cluster, `producer-${script.world.eventsCount}`);
+  await settle(
+    script,
+    `${key} is acknowledged`,
+    new Producer(options).send({ topic: COPY, key, value }),
+  );
+  node.crash();
+}
+
+function commands({ cluster, world }: Script, source: Cluster): MirrorCommands {
+  return mirrorCommands(mirrorProcess(source, cluster, `command-${world.eventsCount}`));
+}
+
+function markOf({ image }: Script): StoredMark | undefined {
+  return topicByName(image, COPY)?.mirror;
+}
+
+async function copyOnce(script: Script, source: Cluster): Promise<void> {
+  const { kill } = commands(script, source).run();
+  await script.until("the mirror has caught up", () => Boolean(markOf(script)?.caughtUpMs));
+  kill();
+}
+
+async function expectStop(script: Script, source: Cluster, cause: MirrorStopCause): Promise<void> {
+  commands(script, source).run();
+  await script.until(`the mirror stops as ${cause}`, () => markOf(script)?.stop?.cause === cause);
+  const outcome = commands(script, source).promote().then(JSON.stringify, String);
+  const said = await settle(script, "promote ends", outcome);
+  script.expect("promote is refused", said.includes("nothing was promoted"), said);
+}
+
+const producerIds = scenario(
+  "mirror-producer-ids",
+  "both clusters hand out the same producer ids; a write after the promotion is not taken for a retry",
+  ONE_BROKER,
+  async (script) => {
+    const source = await newSource(script);
+    // The script's own clients have taken the target's first ids.
+    for (let left = IDS_COUNT; left > 0; left--)
+      await settle(script, "an id is skipped", source.broker(1).running!.api.initProducerId());
+    await send(script, source, "old");
+    await copyOnce(script, source);
+    await settle(script, "promote ends", commands(script, source).promote());
+    await send(script, script.cluster, "new");
+    await expectRead(script, COPY, "0old 1new");
+  },
+);
+
+const longPause = scenario(
+  "mirror-long-pause",
+  "the source removes a tombstone while no copier runs; the mirror stops instead of keeping the key",
+  ONE_BROKER,
+  async (script) => {
+    const source = await newSource(script, {
+      "cleanup.policy": "compact",
+      "segment.ms": "300",
+      "min.cleanable.dirty.ratio": "0",
+      "delete.retention.ms": "2000",
+    });
+    await send(script, source, "deleted");
+    await copyOnce(script, source);
+    await send(script, source, "deleted", null);
+    for (const key of "abcde") {
+      await script.wait(1_000);
+      await send(script, source, key);
+    }
+    const log = source.logs.log(source.nodeOf(1), keyByName(source.newestImage(), COPY, 0)!);
+    script.expectEqual("the tombstone is gone", log?.at(1)?.compacted?.recordsCount, 0);
+    await expectStop(script, source, "compacted");
+  },
+);
+
+const truncation = scenario(
+  "mirror-source-truncated",
+  "the source loses a copied record and grows past it; the mirror stops and keeps its records",
+  ONE_BROKER,
+  async (script) => {
+    const source = await newSource(
+      script,
+      { "min.insync.replicas": "1", "unclean.leader.election.enable": "true" },
+      [2, 3],
+    );
+    const state = () => topicByName(source.newestImage(), COPY)!.partitions[0]!;
+    await send(script, source, "kept");
+    source.kill(source.broker(3), "crash");
+    await send(script, source, "lost");
+    await copyOnce(script, source);
+    source.kill(source.broker(2), "crash");
+    source.start(source.broker(3));
+    await script.until("the shorter log leads", () => state().leader === 3, 60_000);
+    for (const key of ["other", "later"]) await send(script, source, key);
+    await expectStop(script, source, "truncated");
+    await expectRead(script, COPY, "0kept 1lost");
+  },
+);
+
+const deletion = scenario(
+  "mirror-source-deleted",
+  "the source deletes a record before it is copied; the mirror stops and keeps its records",
+  ONE_BROKER,
+  async (script) => {
+    const source = await newSource(script);
+    await send(script, source, "kept");
+    await copyOnce(script, source);
+    await send(script, source, "missed");
+    const admin = new Admin(processOn(source, "deleter").options);
+    await settle(
+      script,
+      "the records are deleted",
+      admin.deleteRecords([{ topic: COPY, partition: 0, beforeOffset: 2 }]),
+    );
+    await expectStop(script, source, "records-deleted");
+    await expectRead(script, COPY, "0kept");
+  },
+);
+
+export const MIRROR_COPIER_SCENARIOS = [producerIds, longPause, truncation, deletion];

@@ -8,6 +8,7 @@ import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import type { FieldValue, RecordHeader } from "../../core/record/records.ts";
 import { describeValue, invalidArgument, isObject, isPromiseLike } from "../arguments.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
+import { handled } from "../handled.ts";
 import type { AsyncSerializer, Bytes, SerializerContext } from "../serializers.ts";
 import { type AppendedRecord, recordBytes } from "./core/producer-core.ts";
 import { checkJobOptions } from "./job-options.ts";
@@ -212,12 +213,6 @@ function whenSerialized(
       return { key, value, headers, timestamp, bytes, partition };
     }),
   );
-}
-
-/** If another field or record fails first, the promise is dropped, and must not end the process. */
-function handled<Result>(promise: Promise<Result>): Promise<Result> {
-  promise.catch(() => undefined);
-  return promise;
 }
 
 function checkedSize(topic: string, bytes: number, maxRequestBytes: number): number {

@@ -3,6 +3,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { checkObject, describeValue } from "../arguments.ts";
 import { checkedDelayMs, LONGEST_DELAY_MS } from "../consumer/backoff.ts";
 import type { Message, MessageHeader } from "../consumer/core/messages.ts";
+import { handled } from "../handled.ts";
 import { type HeldRecord, type Outcome, recordName } from "./core/held-record.ts";
 
 /**
@@ -213,9 +214,4 @@ function releaseOf(given: unknown): { readonly reason: unknown; readonly delayMs
   if (!isOptions) return { reason: given, delayMs: 0 };
   const { delayMs = 0, reason } = given as ReleaseOptions;
   return { reason, delayMs: checkedDelayMs("delayMs", delayMs) };
-}
-
-function handled(promise: Promise<void>): Promise<void> {
-  promise.catch(() => undefined);
-  return promise;
 }

@@ -1,4 +1,5 @@
 /** Long, hung and blocking handlers of a queue consumer, and what it reports, on virtual time. */
+import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import {
   Admin,
@@ -356,21 +357,24 @@ test.each([
 });
 
 test.each([
-  [undefined, [1, 1]],
+  [undefined, [2, 2]],
   [MINUTE_MS, []],
-  [1_000, [1, 1]],
-])("close with timeout %s costs jobs beside a loop no attempt", async (timeoutMs, repeats) => {
-  await simulate(small, async (sim) => {
-    const { queue, stalls } = await workerOf(sim, 2);
-    void (async () => {
-      for await (const { ack } of queue) void sim.runFor(40_000).then(() => void ack());
-    })();
-    await sim.until(() => queue.status().runningJobs === 2);
-    await queue.close({ timeoutMs });
-    expect(/timeoutMs.* jobs beside a loop/.test(stalls.join())).toBe(timeoutMs !== 1_000);
-    expect(await repeatsOfTwo(sim)).toEqual(repeats);
-  });
-});
+  [1_000, [2, 2]],
+])(
+  "close with timeout %s repeats %j of the jobs beside an ended loop",
+  async (timeoutMs, repeats) => {
+    await simulate(small, async (sim) => {
+      const { queue, stalls } = await workerOf(sim, 2);
+      void (async () => {
+        for await (const { ack } of queue) void sim.runFor(40_000).then(() => void ack());
+      })();
+      await sim.until(() => queue.status().runningJobs === 2);
+      await queue.close({ timeoutMs });
+      expect(/timeoutMs.* jobs beside a loop/.test(stalls.join())).toBe(timeoutMs !== 1_000);
+      expect(await repeatsOfTwo(sim)).toEqual(repeats);
+    });
+  },
+);
 
 /** The delivery counts with which the next worker gets the first two jobs. */
 async function repeatsOfTwo(sim: Simulation): Promise<number[]> {
@@ -421,6 +425,12 @@ const pools = {
     void job((await iterator.next()).value);
     void job((await iterator.next()).value);
   },
+  "returns its iterator": async (queue, job) => {
+    const iterator = queue[Symbol.asyncIterator]();
+    void job((await iterator.next()).value);
+    void job((await iterator.next()).value);
+    await iterator.return?.();
+  },
   "calls next by hand": async (queue, job) => {
     const iterator = queue.messages();
     void job((await iterator.next()).value);
@@ -469,13 +479,15 @@ test.each([
   ["calls next concurrently", [40_000, 35_000], []],
   ["shares an iterator", [40_000, 35_000], []],
   ["shares an iterator that a signal ends", [40_000, 35_000], []],
-  ["drops its iterator", [5_000, 40_000], [1]],
-  ["calls next by hand", [5_000, 40_000], [1]],
-  ["is ended by its signal", [5_000, 40_000], [1]],
+  ["drops its iterator", [5_000, 40_000], [2]],
+  ["drops its iterator", [40_000, 40_000], [1, 1]],
+  ["returns its iterator", [5_000, 8_000], []],
+  ["calls next by hand", [5_000, 40_000], [2]],
+  ["is ended by its signal", [5_000, 40_000], [2]],
   ["breaks during close", [35_000, 40_000], []],
   ["awaits close in its body", [40_000], [1]],
   ["starts a job and awaits close", [45_000, 35_000], []],
-  ["was left before close", [], [1, 2]],
+  ["was left before close", [], [2, 2]],
 ] as const)(
   "close of a pool that %s, with jobs of %j ms, repeats %j",
   async (name, jobsMs, repeats) => {
@@ -491,9 +503,14 @@ test.each([
   },
 );
 
-test.each(["ends", "breaks", "breaks at its first message", "awaits close"])(
-  "a partial batch holds close for 30 s and spends no attempt, if its loop %s",
-  async (how) => {
+test.each([
+  ["ends", [2, 2]],
+  ["breaks", [2, 2]],
+  ["breaks at its first message", [2, 1]],
+  ["awaits close", [1, 1]],
+])(
+  "an unsettled batch whose loop %s holds close for 30 s, and repeats %j",
+  async (how, repeats) => {
     await simulate(small, async (sim) => {
       const { queue } = await workerOf(sim, 2);
       let isFull = false;
@@ -507,15 +524,15 @@ test.each(["ends", "breaks", "breaks at its first message", "awaits close"])(
       })();
       await sim.until(() => isFull);
       expect(await Promise.race([queue.close().then(() => true), sim.runFor(32_000)])).toBe(true);
-      expect(await repeatsOfTwo(sim)).toEqual([1, 1]);
+      expect(await repeatsOfTwo(sim)).toEqual(repeats);
     });
   },
 );
 
 test.each([
   ["alone", 1, [1, 2, 3, 4, 5]],
-  ["after it calls close", 1, [1, 2, 3, 4, 5]],
-  ["in a batch", 3, [1, 1, 2, 3, 4, 5, 5]],
+  ["after it calls close", 1, [1, 2, 3, 4, 5, 5]],
+  ["in a batch", 3, [1, 2, 3, 4, 5, 5]],
 ])("a message whose loop throws %s reaches its limit", async (how, size, expected) => {
   await simulate(small, async (sim) => {
     const counts: number[] = [];
@@ -537,38 +554,75 @@ test.each([
   });
 });
 
-test("a message that fails its whole batch is the only one that is given up", async () => {
-  await simulate(small, async (sim) => {
-    await workerOf(sim, 18);
-    const saved = new Set<number>();
-    const work = async () => {
-      await using queue = (await workerOf(sim, 1)).queue;
-      const batch: QueueMessage[] = [];
-      const save = () => {
-        if (batch.some(({ offset }) => offset === 0)) throw new Error("poison");
-        for (const { ack, offset } of batch.splice(0)) void ack().then(() => saved.add(offset));
-      };
-      void sim.runFor(30_000).then(() => queue.close());
-      for await (const message of queue) if (batch.push(message) === 3) save();
-      save();
-    };
-    let failuresCount = 0;
-    for (let boot = 0; boot < 9; boot++) await work().catch(() => failuresCount++);
-    expect([failuresCount, saved.size]).toEqual([7, 26]);
-  });
-});
+/** Sets the group's limit of attempts, which a loop cannot do. */
+async function limitAttempts(sim: Simulation, attempts: number): Promise<void> {
+  const { queue } = await workerOf(sim, 0);
+  void queue.run({ retry: { attempts }, eachMessage: () => undefined });
+  await sim.runFor(3_000);
+  await queue.close();
+}
 
-test("a batch that a timeout signal ends spends an attempt if it is not settled", async () => {
+test.each([undefined, 5_000])(
+  "a job that throws in a stream is given up, with timeout %s",
+  async (timeoutMs) => {
+    await simulate(small, async (sim) => {
+      await limitAttempts(sim, 1);
+      await workerOf(sim, 2);
+      const offsets: number[] = [];
+      const job = async ({ ack, offset }: QueueMessage) => {
+        offsets.push(offset);
+        await sim.runFor(1_000 * (offset + 1));
+        if (offset === 0) throw new Error("poison");
+        void ack();
+      };
+      for (let boot = 0; boot < 2; boot++) {
+        const { queue } = await workerOf(sim, 0);
+        await expect(Readable.from(queue).forEach(job, { concurrency: 4 })).rejects.toThrow(
+          "poison",
+        );
+        await queue.close({ timeoutMs });
+      }
+      expect([offsets, await repeatsOfTwo(sim)]).toEqual([[0, 1, 0], []]);
+    });
+  },
+);
+
+test.each([1, 5])(
+  "of a failing batch, only the cause is given up after %i attempts",
+  async (attempts) => {
+    await simulate(small, async (sim) => {
+      await limitAttempts(sim, attempts);
+      await workerOf(sim, 18);
+      const saved = new Set<number>();
+      const work = async () => {
+        await using queue = (await workerOf(sim, 1)).queue;
+        const batch: QueueMessage[] = [];
+        const save = () => {
+          if (batch.some(({ offset }) => offset === 0)) throw new Error("poison");
+          for (const { ack, offset } of batch.splice(0)) void ack().then(() => saved.add(offset));
+        };
+        void sim.runFor(30_000).then(() => queue.close());
+        for await (const message of queue) if (batch.push(message) === 3) save();
+        save();
+      };
+      let failuresCount = 0;
+      for (let boot = 0; boot < 9; boot++) await work().catch(() => failuresCount++);
+      expect([failuresCount, saved.size]).toEqual([attempts + 1, 26]);
+    });
+  },
+);
+
+test("a batch that a signal ends spends an attempt if it is not settled", async () => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 2);
     const window = new AbortController();
     const collect = async () => {
       for await (const { offset } of queue.messages({ signal: window.signal }))
-        if (offset === 1) window.abort(new DOMException("timed out", "TimeoutError"));
+        if (offset === 1) window.abort();
     };
     await expect(collect()).rejects.toThrow();
     await queue.close();
-    expect(await repeatsOfTwo(sim)).toEqual([1, 2]);
+    expect(await repeatsOfTwo(sim)).toEqual([2, 2]);
   });
 });
 

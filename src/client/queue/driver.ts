@@ -184,11 +184,11 @@ export class QueueDriver<Key, Value> {
     this.#touch();
   }
 
-  /** Releases the messages that the application has not settled. Only the `blamed` spend an attempt. */
-  releaseAll(blamed: readonly HeldRecord[]): void {
+  /** Releases the messages that the application has not settled. Only the `abandoned` spend an attempt. */
+  releaseAll(abandoned: readonly HeldRecord[]): void {
     const { locks } = this.core;
     const error = closedError("queue consumer");
-    for (const record of blamed) locks.giveUp(record, error);
+    for (const record of abandoned) locks.giveUp(record, error);
     for (const record of locks.open()) locks.handBack(record, error);
     this.#touch();
   }

@@ -12,7 +12,7 @@ import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
 import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
 import type { HeldRecord } from "./core/held-record.ts";
-import { type Loop, Loops, spared } from "./core/loops.ts";
+import { hasBody, type Loop, Loops } from "./core/loops.ts";
 import { QueueDriver } from "./driver.ts";
 import { frameName, HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
@@ -147,27 +147,25 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const finish = (loop: Loop): typeof done => {
       if (!isDone) end?.();
       isDone = true;
-      if (loop.isInterrupted === true) this.#loops.moveOn(loop);
+      loop.isEnded = true;
       this.#loops.active.delete(loop);
       this.#driver.stepped.notify();
       return done;
     };
     const next = async (loop: Loop): Promise<IteratorResult<QueueMessage<Key, Value>>> => {
+      this.#loops.moveOn(loop);
       if (isDone) return finish(loop);
       end ??= this.#begin(first, signal);
       if (loop.places.length > 0) this.#loops.active.add(loop);
-      this.#loops.moveOn(loop);
       const taken = signal?.aborted === true ? undefined : await this.#driver.take(first);
       // A pool calls `next` concurrently, so another call may have got a record meanwhile.
       this.#loops.moveOn(loop);
-      if (taken !== undefined && !this.#loops.admit(taken.delivery.record)) {
+      if (taken !== undefined && !this.#loops.take(loop, taken.delivery.record)) {
         this.#driver.postpone(taken.delivery.record, APART_MS);
         return next(loop);
       }
-      loop.record = taken?.delivery.record;
       if (taken !== undefined) return { done: false, value: taken.message };
       if (isDone) return finish(loop);
-      loop.isTimedOut = (signal?.reason as Error | undefined)?.name === "TimeoutError";
       finish(loop);
       this.#throwIfFailed(signal);
       return done;
@@ -187,8 +185,9 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       },
       return: async () => {
         if (isDone) return finish(loop);
+        // A pool's other jobs go on after one has thrown.
         // During a shutdown, a pool's loop may break right after it has started a job.
-        loop.isLeft = this.#closing === undefined && signal?.aborted !== true;
+        loop.isLeft = hasBody(loop) && this.#closing === undefined && signal?.aborted !== true;
         if (!loop.isLeft && loop.isConcurrent === true) this.#loops.moveOn(loop);
         return finish(loop);
       },
@@ -315,19 +314,18 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const driver = this.#driver;
     const { timers } = this.#cluster.environment;
     this.#hasTimeout = timeoutMs !== undefined;
-    const caller = this.#awaitingJob();
-    for (const loop of this.#loops.active) loop.isInterrupted = loop !== caller;
     driver.stop();
     const left = driver.membership.leave();
     // Without a run or a loop, the messages that have begun may never be settled.
     const isRead = driver.readersCount > 0;
+    const awaited = this.#begun();
     this.#health.start();
     await this.#drain(isRead);
     this.#health.stop();
-    const blamed = driver.readersCount > 0 ? [] : this.#loops.blamed(this.#begun());
-    for (const record of spared(blamed))
+    const abandoned = this.#loops.abandoned(awaited);
+    for (const record of this.#loops.spared(abandoned))
       driver.core.locks.end(record, closedError("queue consumer"));
-    driver.releaseAll(blamed);
+    driver.releaseAll(abandoned);
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

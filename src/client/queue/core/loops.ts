@@ -1,4 +1,4 @@
-/** Which records the application's loops work on, so that `close` knows what to wait for. */
+/** Which records the application's loops work on, so that `close` knows what to wait for and to charge. */
 import type { HeldRecord } from "./held-record.ts";
 
 export interface Loop {
@@ -10,12 +10,9 @@ export interface Loop {
   isConcurrent?: boolean;
   /** How often the iterator's `next` property was read. A native `for await` reads it once. */
   nextReadsCount?: number;
-  /** Whether a timeout signal ended it. That closes a batch, whereas other signals mean a shutdown. */
-  isTimedOut?: boolean;
-  /** Whether it was left before any shutdown. An iterator cannot tell a `break` from a throw. */
+  isEnded?: boolean;
+  /** Whether its body left it before any shutdown. An iterator cannot tell a `break` from a throw. */
   isLeft?: boolean;
-  /** Whether `close` was called from outside its body, and so not because its record failed. */
-  isInterrupted?: boolean;
   /** Whether its body awaits `close`, and so cannot finish before it. */
   awaitsClose?: boolean;
 }
@@ -24,48 +21,42 @@ export interface Loop {
  * A batching helper or a pool that calls `next` itself may drop the iterator without `return` at a throw.
  * A transpiled `for await` also reads `next` each time, so that alone does not identify one.
  */
-function hasBody({ isConcurrent, nextReadsCount }: Loop): boolean {
+export function hasBody({ isConcurrent, nextReadsCount }: Loop): boolean {
   return isConcurrent !== true || nextReadsCount === 1;
 }
 
 /** An older broker isolates last deliveries by itself, and cannot postpone them. */
-function isLastRetry({ deliveryCount, isLastDelivery, terms }: HeldRecord): boolean {
-  return isLastDelivery && deliveryCount > 1 && terms.servesWorkers && terms.keepsDelays;
+function isLastAttempt({ isLastDelivery, terms }: HeldRecord): boolean {
+  return isLastDelivery && terms.servesWorkers && terms.keepsDelays;
 }
 
-/**
- * The records of a failed batch that get no outcome, because another may have been the cause. As at a
- * worker's death, the broker gives their last attempt back and makes them suspects.
- */
-export function spared(blamed: readonly HeldRecord[]): HeldRecord[] {
-  return blamed.length > 1
-    ? blamed.filter((record) => isLastRetry(record) && !record.isSuspect)
-    : [];
+/** `isSuspect` is also true of a record that the dead worker had only fetched ahead. */
+function ranAtDeath({ companyLimit }: HeldRecord): boolean {
+  return companyLimit > 0;
 }
 
 export class Loops {
   /** The `for await` loops that have not ended. */
   readonly active = new Set<Loop>();
-  /** Records that were unsettled when their loop asked for the next. Each has a job beside the loop, or is forgotten. */
-  readonly #passed = new WeakMap<HeldRecord, Loop>();
+  readonly #takers = new WeakMap<HeldRecord, Loop>();
   #lastRetries: HeldRecord[] = [];
 
   /** Returns false if the record must go back: a suspect's last retry shares its batch with no other. */
-  admit(record: HeldRecord): boolean {
-    if (!isLastRetry(record)) return true;
-    this.#lastRetries = this.#lastRetries.filter(({ state }) => state === "begun");
-    const clashes = (other: HeldRecord): boolean =>
-      this.#passed.has(other) && (other.isSuspect || record.isSuspect);
-    if (this.#lastRetries.some(clashes)) return false;
-    this.#lastRetries.push(record);
+  take(loop: Loop, record: HeldRecord): boolean {
+    if (isLastAttempt(record) && (record.deliveryCount > 1 || ranAtDeath(record))) {
+      this.#lastRetries = this.#lastRetries.filter(({ state }) => state === "begun");
+      const clashes = (other: HeldRecord): boolean =>
+        this.#isPassed(other) && (ranAtDeath(other) || ranAtDeath(record));
+      if (this.#lastRetries.some(clashes)) return false;
+      this.#lastRetries.push(record);
+    }
+    this.#takers.set(record, loop);
+    loop.record = record;
     return true;
   }
 
   moveOn(loop: Loop): void {
-    if (loop.record?.state === "begun") {
-      this.#passed.set(loop.record, loop);
-      loop.isConcurrent = true;
-    }
+    if (loop.record?.state === "begun") loop.isConcurrent = true;
     loop.record = undefined;
   }
 
@@ -76,7 +67,7 @@ export class Loops {
 
   /** Counts the jobs that can finish: those in the loops' bodies, and any of `records` beside a loop. */
   jobsCount(records: readonly HeldRecord[] = []): number {
-    const beside = records.filter((record) => this.#passed.has(record));
+    const beside = records.filter((record) => this.#isPassed(record));
     const latest = this.busy().filter(
       (loop) =>
         loop.awaitsClose !== true &&
@@ -87,23 +78,40 @@ export class Loops {
 
   /** Whether the record's job may go on after `close` or a signal has ended its loop. */
   isOutlivedBy(record: HeldRecord): boolean {
-    const loop = this.#passed.get(record);
-    return loop !== undefined && loop.isLeft !== true;
+    return this.#isPassed(record) && this.#takers.get(record)?.isLeft !== true;
   }
 
   /**
-   * The records that spend an attempt, because they may have made a loop throw. At first that is only
-   * the loop's latest. A batch that fails again includes a retry, and then all its records count.
+   * Of the records that `close` has waited for, those that a stopped loop left unsettled. Each spends
+   * an attempt, because its job may have thrown. A pool has also stopped if one of its jobs has
+   * finished and it has not asked for another.
    */
-  blamed(begun: readonly HeldRecord[]): HeldRecord[] {
-    const running = new Set(this.busy().map(({ record }) => record));
-    const left = begun.filter(
-      (record) =>
-        !running.has(record) &&
-        (!this.isOutlivedBy(record) || this.#passed.get(record)?.isTimedOut === true),
-    );
-    if (left.some((record) => record.deliveryCount > 1 || record.isLastDelivery)) return left;
-    const latest = left.filter((record) => !this.#passed.has(record));
-    return latest.length > 0 ? latest : left.slice(-1);
+  abandoned(awaited: readonly HeldRecord[]): HeldRecord[] {
+    const settled = awaited.filter(({ state }) => state !== "begun");
+    const freed = new Set(settled.map((record) => this.#takers.get(record)));
+    return awaited.filter((record) => {
+      const loop = this.#takers.get(record);
+      if (record.state !== "begun" || loop === undefined) return false;
+      return loop.isEnded === true || (!hasBody(loop) && freed.has(loop));
+    });
+  }
+
+  /**
+   * The abandoned records that get no outcome, because another record or the shutdown may have been
+   * the cause. As at a worker's death, the broker gives their last attempt back and makes them suspects.
+   * This happens only once: the broker clears a suspect that waits for its batch to fill, so it would
+   * never give that record up by itself.
+   */
+  spared(abandoned: readonly HeldRecord[]): HeldRecord[] {
+    return abandoned.filter((record) => {
+      const isOnlyCause = abandoned.length === 1 && this.#takers.get(record)?.isLeft === true;
+      return isLastAttempt(record) && !ranAtDeath(record) && !isOnlyCause;
+    });
+  }
+
+  /** Whether the record's loop has asked for the next. Its job then runs beside the loop, or is forgotten. */
+  #isPassed(record: HeldRecord): boolean {
+    const loop = this.#takers.get(record);
+    return loop !== undefined && loop.record !== record;
   }
 }

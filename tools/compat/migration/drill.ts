@@ -85,7 +85,7 @@ export class Drill {
 
   async #switchOver(): Promise<void> {
     const { driver, guide } = this.#parts;
-    await assert.rejects(run(guide.promote), /group classic still has members|stop its producers/);
+    await assert.rejects(run(guide.promote), /group classic still has members|stop its producer/);
     this.#passed("promote refuses while the applications run");
     this.#passed("verify passes under load", await this.#type("verify", /^orders .* equal/m));
     // The producers stop last, so the groups have records left to read on Ottla.

@@ -47,8 +47,7 @@ public class Driver {
       case "create-topics" -> {
         topics.create();
         for (var id : groups.ids.stream().filter(Groups::isShare).toList()) {
-          topics.set(ConfigResource.Type.GROUP, id,
-              Map.of("share.auto.offset.reset", "earliest", "share.isolation.level", "read_committed"));
+          topics.set(ConfigResource.Type.GROUP, id, Map.of("share.auto.offset.reset", "earliest"));
         }
       }
       case "start kafka", "start ottla" -> {

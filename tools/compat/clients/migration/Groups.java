@@ -29,7 +29,7 @@ class Groups {
     for (var id : ids) {
       if (isShare(id)) {
         var consumer = new KafkaShareConsumer<String, String>(side.consumerSettings(Map.of("group.id", id)));
-        consumer.subscribe(TOPICS);
+        consumer.subscribe(topicsOf(id));
         workers.add(new Worker(id, consumer, () -> {
           boolean received = note(id, side, consumer.poll(POLL));
           consumer.commitSync();
@@ -39,7 +39,7 @@ class Groups {
         var consumer = new KafkaConsumer<String, String>(side.consumerSettings(Map.of(
             "group.id", id, "group.protocol", id, "isolation.level", "read_committed",
             "auto.offset.reset", "earliest", "auto.commit.interval.ms", 500)));
-        consumer.subscribe(TOPICS);
+        consumer.subscribe(topicsOf(id));
         workers.add(new Worker(id, consumer, () -> note(id, side, consumer.poll(POLL))));
       }
     }
@@ -47,6 +47,11 @@ class Groups {
 
   static boolean isShare(String id) {
     return id.startsWith("share");
+  }
+
+  /** Kafka 4.4.0 can fail every fetch of a share group while it filters aborted records, so these read no transactions. */
+  static List<String> topicsOf(String id) {
+    return isShare(id) ? List.of("lines") : TOPICS;
   }
 
   void stopLagging() throws Exception {
@@ -74,9 +79,9 @@ class Groups {
 
   /** Waits until each group has every committed record. Ottla must have sent it only those that were left. */
   String check(Side kafka, Side ottla, Ledger ledger) throws Exception {
-    var starts = kafka.starts(TOPICS);
     var expected = new HashSet<Delivery>();
     for (var id : ids) {
+      var starts = kafka.starts(topicsOf(id));
       var positions = positions(kafka, id);
       for (var partition : starts.keySet()) {
         for (long offset : ledger.log(partition, READ_COMMITTED).tailMap(starts.get(partition)).keySet()) {

@@ -94,8 +94,9 @@ export function repeatsWarning(
   if (repeated === 0) return [];
   const jobs =
     repeated === Infinity ? "any finished jobs" : `up to ${count(repeated, "finished job")}`;
+  const unless = repeated === Infinity ? ", unless its lag is 0 at the promotion" : "";
   return [
-    `share group ${groupId} keeps only its start offsets, so ${jobs} above them will run again`,
+    `share group ${groupId} keeps only its start offsets, so ${jobs} above them will run again${unless}`,
   ];
 }
 

@@ -2,10 +2,10 @@
 import { expect, test, vi } from "vitest";
 import { simEnvironment } from "../../src/simulation/transport/sim-environment.ts";
 import { createIncarnation } from "../../src/simulation/world/sim-ports.ts";
-import { codecs, Streams, Topology } from "../../src/streams/index.ts";
+import { codecs, recoverOffsets, Streams, Topology } from "../../src/streams/index.ts";
 import { processOn } from "../../tools/sim/backups/restored-cluster.ts";
 import { numbers, SUM } from "../../tools/sim/scenarios/streams/stage.ts";
-import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
+import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 
 /** Each record has its own key after the `keyBy`, so a sum says how often it was counted. */
 async function application(a: Site, b: Site, ...others: string[]) {
@@ -18,6 +18,7 @@ async function application(a: Site, b: Site, ...others: string[]) {
   return {
     start({ cluster, options }: Site): Streams {
       if (node.incarnation) node.crash();
+      failure = undefined;
       const topology = new Topology();
       topology
         .stream(numbers("in"))
@@ -84,18 +85,7 @@ test.each(["app-sums-changelog", "app-ids-repartition", "app-streams.ledger"])(
       const link = mirror(a, b);
       const copier = link.run();
       for (let left = 8; left > 0; left--) await send(a, 0).then(() => sleep(1_000));
-      const { source } = link.context;
-      const { fetch } = source;
-      source.fetch = async (leader, positions, limits) => {
-        const fetched = await fetch(leader, positions, limits);
-        const error = { code: "KAFKA_STORAGE_ERROR", message: "a failed disk" } as const;
-        return {
-          ...fetched,
-          partitions: fetched.partitions.map((one, at) =>
-            positions[at]?.topic === torn ? { error } : one,
-          ),
-        };
-      };
+      failFetches(link, torn);
       // Partition 1 has its first commit in this time, and the application purges its repartition topic.
       for (let left = 10; left > 0; left--) await send(a).then(() => sleep(4_000));
       copier.kill();
@@ -108,32 +98,42 @@ test.each(["app-sums-changelog", "app-ids-repartition", "app-streams.ledger"])(
     }),
 );
 
-test("an input whose first commit a failover lost is read again, but not one whose offsets were deleted later", () =>
-  onTwoSites(async ({ a, b, sleep, until }) => {
-    const warn = vi.spyOn(process, "emitWarning").mockReturnValue().mockClear();
-    const { counts, send, start } = await application(a, b, "rare");
-    const isCounted = async () => !(await counts()).includes(0);
-    const hasOffset = async (topic: string, site = b) =>
-      (await site.admin.listGroupOffsets("app")).some((one) => one.topic === topic);
-    start(a);
-    await send(a, 0);
-    await until(isCounted);
-    const link = mirror(a, b);
-    const copier = link.run();
-    await until(() => hasOffset("in"));
-    link.groups.follow = async () => ({ count: 0, warnings: [] });
-    await a.producer.send({ topic: "rare", key: "k", value: "1" });
-    await until(() => hasOffset("rare", a));
-    await sleep(1_000);
-    copier.kill();
-    await mirror(a, b).failover();
-    expect(await hasOffset("rare")).toBe(false);
-    const app = start(b);
-    await until(async () => (await isCounted()) && (await hasOffset("rare")));
-    expect(warn.mock.calls.join()).toContain("the last commits of rare did not reach");
-    await app.close();
-    await b.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 0 }]);
-    start(b);
-    await sleep(5_000);
-    await expect(counts()).rejects.toThrow("no committed offset for in-0");
-  }));
+test.each(["failover", "promote"] as const)(
+  "an input without offsets after %s does not count twice, and its recovery skips no other input",
+  (command) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      const warn = vi.spyOn(process, "emitWarning").mockReturnValue().mockClear();
+      const { counts, send, start } = await application(a, b, "rare");
+      const isCounted = async () => !(await counts()).includes(0);
+      const hasOffset = async ({ admin }: Site, topic: string) =>
+        (await admin.listGroupOffsets("app")).some((one) => one.topic === topic);
+      const first = start(a);
+      await send(a, 0);
+      await until(isCounted);
+      const link = mirror(a, b);
+      const copier = link.run();
+      await until(() => hasOffset(b, "in"));
+      link.groups.follow = async () => ({ count: 0, warnings: [] });
+      failFetches(link, "app-ids-repartition");
+      await sleep(1_000);
+      const rare = { topic: "rare", partition: 0 };
+      await a.producer.send({ ...rare, key: "k", value: "1" });
+      await send(a, 0);
+      await until(async () => (await isCounted()) && (await hasOffset(a, "rare")));
+      await first.close();
+      await sleep(1_000);
+      copier.kill();
+      if (command === "promote") await a.admin.deleteGroupOffsets("app", [rare]);
+      await mirror(a, b)[command]();
+      start(b);
+      await sleep(5_000);
+      await expect(counts()).rejects.toThrow("no committed offset for rare-0");
+      const recovered = await recoverOffsets({ ...b.options, applicationId: "app" });
+      expect(recovered).toEqual([{ ...rare, offset: 1 }]);
+      expect(warn.mock.calls.join()).toContain("offsets of rare were committed in another cluster");
+      const sums = start(b).query<string, number>("rare" as never);
+      await until(isCounted);
+      await sleep(2_000);
+      expect(await sums.get("k")).toBe(1);
+    }),
+);

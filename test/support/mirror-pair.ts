@@ -70,3 +70,18 @@ export function mirror(
     choices,
   );
 }
+
+/** From now on, the process gets no records of this topic. */
+export function failFetches({ context: { source } }: MirrorCommands, topic: string): void {
+  const { fetch } = source;
+  source.fetch = async (leader, positions, limits) => {
+    const fetched = await fetch(leader, positions, limits);
+    const error = { code: "KAFKA_STORAGE_ERROR", message: "a failed disk" } as const;
+    return {
+      ...fetched,
+      partitions: fetched.partitions.map((one, at) =>
+        positions[at]?.topic === topic ? { error } : one,
+      ),
+    };
+  };
+}

@@ -55,7 +55,7 @@ export function copiedSettings(source: SourceSettings): CopiedSettings {
 
 /**
  * How far a mirror may fall behind a source that compacts. The ledger of an Ottla streams application
- * has no limit: it has no tombstones, and the retry of an aborted commit replaces that commit's rows.
+ * has no limit: it has no tombstones, and a task continues from the group's offsets, not from its rows.
  */
 export function lagLimitMs(topic: string, settings: Settings): number {
   return topic.endsWith("-streams.ledger") ? Infinity : deleteRetentionOf(settings);

@@ -21,7 +21,6 @@ import {
   lostChangelog,
   startOver,
   storeNotesOf,
-  uncopiedInputs,
   withNotes,
 } from "./core/continuity.ts";
 import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entries.ts";
@@ -169,8 +168,7 @@ export class Topics {
     checkJoins(this.history, this.#plan);
     // These rows are written only if all checks pass, because they rule out a recovery.
     const discarded = await this.#discarded(offsets, signal);
-    const rows = [...discarded, ...uncopiedInputs(this.history, offsets)];
-    const history = { ...this.history, entries: ledger.entries.with(rows) };
+    const history = { ...this.history, entries: ledger.entries.with(discarded) };
     try {
       this.#checkOffsets(history, offsets, tasks);
     } catch {
@@ -191,9 +189,9 @@ export class Topics {
       clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, possibleRewind(applicationId, topic));
     }
     this.#reportAddedStores(offsets);
-    this.#reportFailover(history, offsets);
+    this.#reportFailover(offsets);
     if (ledgerTopic !== undefined)
-      await ledger.write([...rows, ...(await this.#dropped(signal))], signal);
+      await ledger.write([...discarded, ...(await this.#dropped(signal))], signal);
     if (hasLedger && ledgerTopic === undefined)
       missing.push(ledger.newTopic(this.#settings.replicationFactor));
     if (missing.length > 0)
@@ -417,7 +415,8 @@ export class Topics {
     return rows;
   }
 
-  #reportFailover(history: History, offsets: readonly Committed[]): void {
+  #reportFailover(offsets: readonly Committed[]): void {
+    const { history } = this;
     const behind = knownInputs(history, offsets).filter((input) => isBehindMirror(history, input));
     for (const topic of new Set(behind.map((input) => input.topic))) {
       const message = `the last commits of ${topic} did not reach this cluster before its failover, so those records are processed again and may count twice; for exact results, ${startOver(history.applicationId)}`;

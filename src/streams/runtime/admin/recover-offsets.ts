@@ -1,7 +1,7 @@
 /** Sets an application's offsets back to those that its ledger has. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import { lastCommitOf } from "../core/continuity.ts";
+import { isBehindMirror, isRestored, lastCommitOf, startOver } from "../core/continuity.ts";
 import { Ledger } from "../state/ledger.ts";
 import {
   type ApplicationOptions,
@@ -36,6 +36,12 @@ export function recoverOffsets(options: ApplicationOptions): Promise<readonly Re
       const last = history.ids.has(topic) ? lastCommitOf(history, { topic, partition }) : undefined;
       const current = offsets.find((each) => each.topic === topic && each.partition === partition);
       if (last === undefined || (current?.offset ?? NONE) >= last.offset) return [];
+      // The mirror may lack the outputs of the later commits, so that input must be read again.
+      if (current !== undefined && isBehindMirror(history, current)) return [];
+      if (isRestored(history, last)) {
+        const message = `the recovered offsets of ${topic} were committed in another cluster; after a failover or a long pause of a mirror, they may skip or repeat the records of the last commits; for exact results in those cases, ${startOver(applicationId)}`;
+        clients.alertOnce("OTTLA_STREAMS_OFFSETS", { topic }, message);
+      }
       return [{ topic, partition, offset: last.offset, metadata: last.metadata }];
     });
     if (!dryRun && changes.length > 0)

@@ -13,7 +13,6 @@ import {
   type LastCommit,
   LEDGER_SUFFIX,
   type LedgerEntries,
-  type LedgerRow,
   ledgerRows,
 } from "./ledger-entries.ts";
 
@@ -62,7 +61,7 @@ export function checkNoReset({ applicationId, entries }: History): void {
 }
 
 /** Topic ids from before a restore, or from the source of a mirror, cannot be compared. */
-function isRestored(
+export function isRestored(
   { applicationId, ids }: History,
   entry: { readonly ledgerId: string },
 ): boolean {
@@ -97,28 +96,7 @@ export function isBehindMirror(history: History, input: Committed): boolean {
   const last = history.entries.lastCommit(input);
   if (last === undefined || !isRestored(history, last) || Math.max(0, offset) >= last.offset)
     return false;
-  if (offset >= 0) return hasNotes(metadata);
-  return (
-    history.committedTopics?.has(topic) || history.entries.includes(uncopiedRow(history, topic))
-  );
-}
-
-/**
- * Marks the inputs whose every commit a failover lost. Only the first start in a cluster finds them:
- * an offset that vanishes later was deleted. A group without any offsets may never have been copied.
- */
-export function uncopiedInputs(history: History, offsets: readonly Committed[]): LedgerRow[] {
-  const { entries } = history;
-  const isFirstStart = entries.topics.every((name) => isRestored(history, entries.topic(name)!));
-  if (!isFirstStart || !offsets.some(({ metadata }) => hasNotes(metadata))) return [];
-  const copied = entries.inputs.filter((input) => isRestored(history, entries.lastCommit(input)!));
-  return [...new Set(copied.map(({ topic }) => topic))]
-    .filter((topic) => !offsets.some((each) => each.topic === topic))
-    .map((topic) => uncopiedRow(history, topic));
-}
-
-function uncopiedRow({ applicationId, ids }: History, topic: string): LedgerRow {
-  return ledgerRows.uncopied(topic, ids.get(`${applicationId}${LEDGER_SUFFIX}`) ?? "");
+  return offset < 0 ? history.committedTopics?.has(topic) === true : hasNotes(metadata);
 }
 
 /** An offset that an operator has moved forward gets back the notes of the last commit. */

@@ -8,7 +8,6 @@
  * | `input TOPIC PARTITION` | The input's `LastCommit` |
  * | `intermediate` | The names of other topics that the application both writes and reads |
  * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
- * | `uncopied TOPIC` | The id of a ledger whose cluster got none of the input's offsets before a failover |
  * | `reset` | Whether a reset has begun |
  */
 
@@ -48,7 +47,6 @@ export const ledgerRows = {
   commit: (input: Input, entry: LastCommit): LedgerRow => [inputKey(input), entry],
   intermediate: (names: readonly string[]): LedgerRow => ["intermediate", names],
   discarded: (topicId: string): LedgerRow => [`discarded ${topicId}`, true],
-  uncopied: (topic: string, ledgerId: string): LedgerRow => [`uncopied ${topic}`, ledgerId],
   reset: (hasBegun: boolean): LedgerRow => ["reset", hasBegun],
 } as const;
 

@@ -10,6 +10,7 @@ import type { CopiedTopic, MirrorContext } from "./context.ts";
 import type { CopyOptions } from "./core/options.ts";
 import { followRequest } from "./core/plan.ts";
 import { TopicCopy } from "./core/topic-copy.ts";
+import { KnownTopics } from "./known-topics.ts";
 import { demoteUnused } from "./shared-topics.ts";
 import type { SourceSettings } from "./source/source.ts";
 import { checkTopics, follow, type PlannedTopic, refuse, type Survey, survey } from "./survey.ts";
@@ -24,6 +25,7 @@ const REPORTS_AT_ONCE_COUNT = 500;
 export class Copier {
   readonly #context: MirrorContext;
   readonly #options: CopyOptions;
+  readonly #known: KnownTopics;
   readonly #transfer: Transfer;
   readonly #settings = new Map<TopicId, SourceSettings>();
   #settingsAtMs = -Infinity;
@@ -31,7 +33,6 @@ export class Copier {
   #marks = new Map<TopicId, DescribedMirror>();
   #refusals = new Map<string, string>();
   #failure: string | undefined;
-  /** The source had no other partitions at this time. */
   #surveyedAtMs = -Infinity;
   /** The controller's clock minus this one. The reply's delay makes it too small, never too large. */
   #clockOffsetMs = 0;
@@ -40,7 +41,8 @@ export class Copier {
   constructor(context: MirrorContext, options: CopyOptions) {
     this.#context = context;
     this.#options = options;
-    this.#transfer = new Transfer(context, options.rateLimit);
+    this.#known = new KnownTopics(context, options);
+    this.#transfer = new Transfer(context, options.rateLimit, this.#known);
   }
 
   get topics(): readonly TopicCopy[] {
@@ -54,7 +56,7 @@ export class Copier {
       sourceId,
       topicId,
       endOffsets,
-      caughtUpAtMs: Math.min(caughtUpAtMs, this.#surveyedAtMs),
+      caughtUpAtMs: Math.min(caughtUpAtMs, this.#known.completeAtMs),
     }));
   }
 
@@ -132,6 +134,10 @@ export class Copier {
     );
     await this.#copy(followed, caughtUp);
     this.#surveyedAtMs = startMs;
+    this.#known.onSurveyed(
+      topics.flatMap(({ source }) => source ?? []),
+      startMs,
+    );
     return found;
   }
 
@@ -141,11 +147,10 @@ export class Copier {
     this.#clockOffsetMs = here.nowMs - this.#nowMs;
     const mirroring = here.mirrors.filter(({ state }) => state === "mirroring");
     this.#marks = new Map(mirroring.map((mirror) => [mirror.topicId, mirror]));
-    this.#transfer.setTopics(
-      this.topics.filter(
-        ({ sourceId, topicId }) => this.#marks.get(topicId)?.source?.topicId === sourceId,
-      ),
-    );
+    const isKept = ({ sourceId, topicId }: TopicCopy): boolean =>
+      this.#marks.get(topicId)?.source?.topicId === sourceId;
+    for (const topic of this.topics) if (!isKept(topic)) this.#known.onDropped(topic.caughtUpAtMs);
+    this.#transfer.setTopics(this.topics.filter(isKept));
     return here;
   }
 

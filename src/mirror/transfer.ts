@@ -7,6 +7,7 @@ import type { Timer } from "../ports/clock.ts";
 import type { MirrorContext } from "./context.ts";
 import type { FetchResponse, PartitionCopy, Side } from "./core/partition-copy.ts";
 import type { TopicCopy } from "./core/topic-copy.ts";
+import type { KnownTopics } from "./known-topics.ts";
 import { APPEND_PARTITIONS_COUNT, failAll } from "./requests.ts";
 import type { FetchedRecords, FetchPosition } from "./source/source.ts";
 import type { MirrorAppend } from "./target.ts";
@@ -35,6 +36,7 @@ export class Transfer {
   copiedBytes = 0;
   readonly #context: MirrorContext;
   readonly #rateLimit: number;
+  readonly #known: KnownTopics;
   readonly #timer: Timer;
   #topics: readonly TopicCopy[] = [];
   #responses: FetchResponse[] = [];
@@ -45,7 +47,8 @@ export class Transfer {
   readonly #isRefreshing = { source: false, target: false };
   #limitedUntilMs = -Infinity;
 
-  constructor(context: MirrorContext, rateLimit: number) {
+  constructor(context: MirrorContext, rateLimit: number, known: KnownTopics) {
+    this.#known = known;
     this.#context = context;
     this.#rateLimit = rateLimit;
     this.#timer = context.ports.timers.every(TICK_MS, () => {
@@ -180,7 +183,9 @@ export class Transfer {
   #startAppends(copies: readonly PartitionCopy[]): void {
     const nowMs = this.#nowMs;
     // A schedule's tombstone must not arrive before the record that it delivered.
-    let othersAtMs = Infinity;
+    let othersAtMs = this.#known.completeAtMs;
+    if (copies.some((copy) => isHeldBack(copy) && copy.waitingSinceMs! > othersAtMs))
+      void this.#known.check();
     for (const { caughtUpAtMs, rules } of copies)
       if (rules.name !== SCHEDULED_TOPIC) othersAtMs = Math.min(othersAtMs, caughtUpAtMs);
     const ready = copies

@@ -1,7 +1,7 @@
 /** Switches between two simulated clusters whose topics change meanwhile. */
 import { expect, test } from "vitest";
 import { Producer } from "../../src/client/index.ts";
-import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
+import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 
 async function fill({ admin, producer }: Site, name: string): Promise<void> {
   await admin.createTopics([{ name, partitions: 1 }], { ifNotExists: true });
@@ -52,6 +52,45 @@ test("a position is not ahead of its outputs in a topic that the copier has yet 
     await a.admin.alterGroupOffsets("g", [{ topic: "x", partition: 0, offset: 10 }]);
     await until(async () => (await b.admin.listGroupOffsets("g")).length > 0);
     expect(await has(b, "out", 10)()).toBe(true);
+  }));
+
+test.each(["waits for minutes", "fails over the output first"])(
+  "a position does not pass its lost outputs if the source dies and the operator %s",
+  (order) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      for (const name of ["x", "out"]) await fill(a, name);
+      const link = mirror(a, b);
+      failFetches(link, "out");
+      await a.admin.alterGroupOffsets("g", [{ topic: "x", partition: 0, offset: 10 }]);
+      link.run();
+      await until(has(b, "x", 10));
+      await sleep(12_000);
+      for (const { node } of a.cluster.brokers) node.crash();
+      if (order !== "waits for minutes") await mirror(a, b, /^out$/).failover();
+      await sleep(120_000);
+      await mirror(a, b).failover();
+      expect(await b.admin.listGroupOffsets("g")).toEqual([]);
+    }),
+);
+
+test("positions wait for a changelog that was deleted and later created again", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    const changelog = "app-s-changelog";
+    const commit = (offset: number) =>
+      a.admin.alterGroupOffsets("app", [{ topic: "x", partition: 0, offset }]);
+    const copied = async () => (await b.admin.listGroupOffsets("app"))[0]?.offset;
+    for (const name of ["x", changelog]) await fill(a, name);
+    const { warnings } = mirror(a, b).run();
+    await until(has(b, changelog, 10));
+    await a.admin.deleteTopics([changelog]);
+    await commit(3);
+    await until(async () => (await copied()) === 3);
+    await a.admin.createTopics([{ name: changelog, partitions: 1 }]);
+    await commit(10);
+    await until(
+      async () => /group app are not copied/.test(warnings.join()) || (await copied()) !== 3,
+    );
+    expect(await copied()).toBe(3);
   }));
 
 test("an emptied topic does not continue a source that has other records below its end", () =>

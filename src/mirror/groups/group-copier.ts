@@ -55,7 +55,7 @@ export class GroupCopier implements Companion {
   readonly #matches: (groupId: string) => boolean;
   readonly #target: TargetGroups;
   readonly #checks: GroupChecks;
-  readonly #gate = new TopicGate();
+  #gate = new TopicGate();
   /** These two only save requests, and are cleared at each refresh. */
   readonly #stored = new Map<string, { readonly content: string; readonly warnings: string[] }>();
   readonly #settings = new Map<string, GroupSettings | OttlaError | undefined>();
@@ -92,14 +92,15 @@ export class GroupCopier implements Companion {
     if (topics().length === 0) return { count: 0, warnings: [] };
     if (this.#waiting === undefined && clock.monotonicMs() >= this.#nextReadMs) {
       this.#nextReadMs = clock.monotonicMs() + ROUND_MS;
-      this.#waiting = await this.#read(sourceIds(topics()), "partial");
+      this.#waiting = await this.#readFollowed(topics());
     }
     const reading = this.#waiting;
     if (reading === undefined) return this.#result;
     const stuck = this.#gate.pass(topics(), reading.doneMs, clock.monotonicMs());
     if (stuck !== undefined) {
       this.#waiting = undefined;
-      this.#result = await this.#storeWithout(stuck, reading, topics());
+      const confirmed = stuck.length === 0 ? reading : await this.#confirm(reading, topics());
+      this.#result = await this.#storeWithout(stuck, confirmed, topics());
     } else if (clock.monotonicMs() - reading.doneMs > PATIENCE_MS + ROUND_MS) {
       const late =
         "the groups' positions are over a minute old, because they wait for the topics to catch up";
@@ -152,6 +153,24 @@ export class GroupCopier implements Companion {
         ],
       };
     });
+  }
+
+  async #readFollowed(topics: readonly CopiedTopic[]): Promise<Reading> {
+    try {
+      return await this.#read(sourceIds(topics), "partial");
+    } catch (thrown) {
+      // No topic can catch up during an outage, so that time does not count against it.
+      this.#gate = new TopicGate();
+      throw thrown;
+    }
+  }
+
+  /** Keeps the groups that the source still serves. A dead source will never send the missing outputs. */
+  async #confirm(reading: Reading, topics: readonly CopiedTopic[]): Promise<Reading> {
+    const served = new Set((await this.#readFollowed(topics)).groups.map(({ groupId }) => groupId));
+    const groups = reading.groups.filter(({ groupId }) => served.has(groupId));
+    const isComplete = reading.isComplete && groups.length === reading.groups.length;
+    return { ...reading, groups, isComplete };
   }
 
   /** Only a `partial` reading leaves out the groups that a retry could still get. */
@@ -253,10 +272,15 @@ export class GroupCopier implements Companion {
     topics: readonly CopiedTopic[],
   ): Promise<CompanionResult> {
     const { mirrors } = await this.#context.target.ask("describe-mirrors", {});
+    const deleted = mirrors
+      .filter(({ state, stop }) => state === "stopped" && stop?.cause === "topic-deleted")
+      .map(({ name }) => name);
+    // The reset of a streams application deletes its topics, and the next start creates them again.
+    const recreated = deleted.length === 0 ? [] : (await this.#idsOf(deleted)).values();
     const stopped = mirrors.filter(
       ({ state, stop }) => state === "stopped" && stop?.cause !== "topic-deleted",
     );
-    const behind = [...stuck, ...stopped.map(({ name }) => name)];
+    const behind = [...stuck, ...recreated, ...stopped.map(({ name }) => name)];
     const warnings = [...reading.warnings];
     const groups = reading.groups.filter(({ groupId, positions }) => {
       const own = behind.find((topic) => holdsStateOf(groupId, topic));

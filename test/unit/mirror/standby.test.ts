@@ -393,3 +393,25 @@ onTwoSites("verify does not take growth for an open transaction", async (a, b) =
     { start: 0, stable: 2, end: 2 },
   ]);
 });
+
+onTwoSites(
+  "a failover loses no delivery into a topic that the copier has yet to find",
+  async (a, b) => {
+    await a.producer.send({ topic: "jobs", value: "late", delayMs: HOUR_MS });
+    const copying = b.copy(4_900);
+    await a.sleep(1_000);
+    await a.admin.createTopics([{ name: "new", partitions: 1 }]);
+    await a.producer.send({
+      topic: "new",
+      value: "v",
+      delayMs: 500,
+      deduplication: ONCE.deduplication,
+    });
+    await copying;
+    await failover(b.context, ALL, 10_000);
+    await b.admin.createTopics([{ name: "new", partitions: 1 }]);
+    await b.producer.send({ ...ONCE, topic: "new", value: "v" });
+    await b.sleep(3_000);
+    expect(await b.values("new")).toEqual(["v"]);
+  },
+);

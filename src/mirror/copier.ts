@@ -33,6 +33,7 @@ export class Copier {
   #marks = new Map<TopicId, DescribedMirror>();
   #refusals = new Map<string, string>();
   #failure: string | undefined;
+  /** The source had no other partitions or leaders at this time. */
   #surveyedAtMs = -Infinity;
   /** The controller's clock minus this one. The reply's delay makes it too small, never too large. */
   #clockOffsetMs = 0;
@@ -67,8 +68,20 @@ export class Copier {
   /** Follows new topics, partitions and settings. The records are copied in the background. */
   async update(): Promise<Survey> {
     try {
+      // The reachable brokers are still copied, but the mirrors do not count as caught up.
+      const startMs = this.#nowMs;
+      const doubt = await this.#context.source.confirmBrokers().then(
+        () => undefined,
+        (thrown) => toOttlaError(thrown).message,
+      );
       const found = await this.#update();
-      this.#failure = undefined;
+      if (doubt === undefined) {
+        this.#surveyedAtMs = startMs;
+        for (const topic of this.topics) topic.confirmedAtMs = startMs;
+        const sources = found.topics.flatMap(({ source }) => source ?? []);
+        this.#known.onSurveyed(sources, startMs);
+      }
+      this.#failure = doubt;
       return found;
     } catch (thrown) {
       this.#failure = toOttlaError(thrown).message;
@@ -117,7 +130,7 @@ export class Copier {
       topics.map(({ step }) => step),
     );
     const caughtUp = new Set(
-      this.topics.filter((one) => one.caughtUpAtMs >= this.#surveyedAtMs).map(({ name }) => name),
+      this.topics.filter((one) => one.caughtUpAtMs > this.#surveyedAtMs).map(({ name }) => name),
     );
     const followed = topics.filter(({ step }) =>
       ["create", "attach", "resume", "continue"].includes(step.action),
@@ -133,11 +146,6 @@ export class Copier {
       topics.flatMap(({ name, step }) => ("reason" in step ? [[name, step.reason]] : [])),
     );
     await this.#copy(followed, caughtUp);
-    this.#surveyedAtMs = startMs;
-    this.#known.onSurveyed(
-      topics.flatMap(({ source }) => source ?? []),
-      startMs,
-    );
     return found;
   }
 

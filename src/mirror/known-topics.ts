@@ -2,6 +2,7 @@
 import type { TopicId } from "../core/model/ids.ts";
 import type { MirrorContext } from "./context.ts";
 import { isSelected, type Selection } from "./core/options.ts";
+import type { TopicCopy } from "./core/topic-copy.ts";
 import type { SourceTopic } from "./source/source.ts";
 
 const CHECK_MS = 100;
@@ -9,7 +10,7 @@ const CHECK_MS = 100;
 const CHECK_PER_PARTITION_MS = 0.2;
 
 export class KnownTopics {
-  /** The source had no other partitions at this monotonic time. */
+  /** The source had no other partitions or leaders at this monotonic time. */
   completeAtMs = -Infinity;
   readonly #context: MirrorContext;
   readonly #selection: Selection;
@@ -31,21 +32,29 @@ export class KnownTopics {
     this.completeAtMs = Math.min(this.completeAtMs, caughtUpAtMs);
   }
 
-  /** Advances the time between surveys with one request, if the source has nothing new. */
-  async check(): Promise<void> {
+  /** Advances the time between surveys, if the source has nothing new. */
+  async check(copies: readonly TopicCopy[]): Promise<void> {
     const { ports, source } = this.#context;
     const startMs = ports.clock.monotonicMs();
     if (startMs < this.#nextCheckMs) return;
     this.#nextCheckMs = Infinity;
     // The next survey reports a failure.
-    const listed = await source.describe().catch(() => undefined);
+    const listed = await source
+      .confirmBrokers()
+      .then(() => source.describe())
+      .catch(() => undefined);
     const listedCount = listed?.topics.reduce((sum, one) => sum + one.partitions.length, 0) ?? 0;
     this.#nextCheckMs = ports.clock.monotonicMs() + CHECK_MS + listedCount * CHECK_PER_PARTITION_MS;
     const isNew = ({ isInternal, name, partitions, topicId }: SourceTopic): boolean =>
       !isInternal &&
       isSelected(this.#selection, name) &&
       partitions.length > (this.#partitionsCounts.get(topicId) ?? 0);
-    if (listed !== undefined && !listed.topics.some(isNew))
+    const copied = new Map(copies.map(({ partitions, sourceId }) => [sourceId, partitions]));
+    const hasNewLeader = ({ partitions, topicId }: SourceTopic): boolean =>
+      (copied.get(topicId) ?? []).some(
+        ({ leaderEpoch, partition }) => leaderEpoch !== partitions[partition]?.leaderEpoch,
+      );
+    if (listed?.topics.every((topic) => !isNew(topic) && !hasNewLeader(topic)))
       this.completeAtMs = Math.max(this.completeAtMs, startMs);
   }
 }

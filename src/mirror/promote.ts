@@ -135,6 +135,7 @@ async function drainAndSwitch(
     if (options.force) warnings.push(...found);
     else refuseFor(found);
     await copier.report();
+    await source.confirmBrokers().catch((thrown) => refuseFor([toOttlaError(thrown).message]));
     // The source may have got topics or partitions during the drain.
     const { topics: latest } = await survey(
       context,

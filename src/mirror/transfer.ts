@@ -185,7 +185,7 @@ export class Transfer {
     // A schedule's tombstone must not arrive before the record that it delivered.
     let othersAtMs = this.#known.completeAtMs;
     if (copies.some((copy) => isHeldBack(copy) && copy.waitingSinceMs! > othersAtMs))
-      void this.#known.check();
+      void this.#known.check(this.#topics);
     for (const { caughtUpAtMs, rules } of copies)
       if (rules.name !== SCHEDULED_TOPIC) othersAtMs = Math.min(othersAtMs, caughtUpAtMs);
     const ready = copies

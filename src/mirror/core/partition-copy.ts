@@ -135,6 +135,19 @@ export class PartitionCopy {
     return lasting && `partition ${this.partition}: ${lasting.message}`;
   }
 
+  /** The earlier leader may have been deposed at any time since `confirmedAtMs`, without knowing it. */
+  setLeader(leader: BrokerId, leaderEpoch: LeaderEpoch, confirmedAtMs: number): void {
+    if (leaderEpoch !== this.leaderEpoch) {
+      this.caughtUpAtMs = Math.min(this.caughtUpAtMs, confirmedAtMs);
+      this.#goals = this.#goals.map(({ atMs, offset }) => ({
+        offset,
+        atMs: Math.min(atMs, confirmedAtMs),
+      }));
+    }
+    this.leader = leader;
+    this.leaderEpoch = leaderEpoch;
+  }
+
   canFetch(nowMs: number): boolean {
     return !this.isLocating && this.#fetched !== undefined && nowMs >= this.#retryAtMs.source;
   }
@@ -273,12 +286,12 @@ export class PartitionCopy {
     return Math.max(this.#floor, this.rules.followsStart ? this.#sourceStart : 0);
   }
 
-  /** Undefined if the mirror's end has changed since the fetch was sent. */
+  /** Undefined if the mirror's end or the source's leader has changed since the fetch was sent. */
   #continuedBy(asked: FetchPosition): LogEnd | undefined {
     if (this.#fetched === undefined || this.#isClosed) return undefined;
     const { offset, lastFetchedEpoch } = this.position(0);
     const isSame = offset === asked.offset && lastFetchedEpoch === asked.lastFetchedEpoch;
-    return isSame ? this.#fetched : undefined;
+    return isSame && asked.leaderEpoch === this.leaderEpoch ? this.#fetched : undefined;
   }
 
   #accept({ bytes, end }: Converted, fetched: FetchedRecords, response: FetchResponse): void {

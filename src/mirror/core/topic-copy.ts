@@ -20,6 +20,8 @@ export class TopicCopy implements CopiedTopic, CopyRules {
   deleteRetentionMs = Infinity;
   safeSinceMs = -Infinity;
   mayEndInGap = false;
+  /** When the source last confirmed the leaders. */
+  confirmedAtMs = -Infinity;
   readonly #options: CopyOptions;
   readonly #crc32c: Checksum;
 
@@ -82,7 +84,7 @@ export class TopicCopy implements CopiedTopic, CopyRules {
     if (topicId !== this.sourceId) return;
     this.#grow(partitions.length);
     for (const [index, { leader, leaderEpoch }] of partitions.entries())
-      Object.assign(this.partitions[index]!, { leader, leaderEpoch });
+      this.partitions[index]!.setLeader(leader, leaderEpoch, this.confirmedAtMs);
   }
 
   close(): void {

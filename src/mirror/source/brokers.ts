@@ -47,6 +47,8 @@ export class SourceBrokers {
   readonly #connections = new Set<KafkaConnection>();
   readonly #closing = new AbortController();
   #live: readonly BrokerId[] = [];
+  /** Brokers that another broker did not list at the last check. Their metadata may be old. */
+  #fenced: readonly BrokerId[] = [];
   #clusterId: string | undefined;
   #turn = 0;
   /** Whether a broker has ever answered at its advertised address. */
@@ -61,6 +63,18 @@ export class SourceBrokers {
     const response = await this.ask("any", "Metadata", () => metadataRequest(topics));
     this.#learn(response);
     return response;
+  }
+
+  /** See `MirrorSource.confirmBrokers`. */
+  async confirm(): Promise<void> {
+    if (!this.hasConnected) await this.#connectFirst();
+    const asked = this.#live;
+    const responses = await ofMajority(
+      asked.map((id) => this.ask(id, "Metadata", () => metadataRequest([]))),
+    );
+    this.#fenced = [...this.#links.keys()].filter((id) =>
+      responses.some(({ brokers }) => brokers.every(({ nodeId }) => nodeId !== id)),
+    );
   }
 
   /** `waitMs` is how long the request lets the broker wait. */
@@ -126,7 +140,9 @@ export class SourceBrokers {
 
   async #anyLink(): Promise<Link> {
     const nowMs = this.#options.ports.clock.monotonicMs();
-    const healthy = this.#liveLinks().filter(({ failedAtMs }) => nowMs - failedAtMs > AVOID_MS);
+    const healthy = this.#liveLinks().filter(
+      ({ broker, failedAtMs }) => nowMs - failedAtMs > AVOID_MS && !this.#fenced.includes(broker!),
+    );
     const next = healthy[this.#turn++ % healthy.length];
     if (next !== undefined && (await this.#sessionOf(next).catch(() => undefined))) return next;
     return this.#firstOpen([...this.#bootstrap, ...this.#liveLinks()]);
@@ -236,6 +252,24 @@ export class SourceBrokers {
     const reason = message === "closed" ? "the connection was closed" : message;
     throw new OttlaError(code, `${where} ${formatAddress(link.address)}: ${reason}`);
   }
+}
+
+/** Settles as soon as the outcome is known, so that a silent broker delays nothing. */
+function ofMajority<Value>(calls: readonly Promise<Value>[]): Promise<readonly Value[]> {
+  const values: Value[] = [];
+  let failedCount = 0;
+  return new Promise((resolve, reject) => {
+    const onFailed = (thrown: unknown): void => {
+      if (++failedCount < calls.length / 2) return;
+      const { code, message } = toOttlaError(thrown);
+      const reason = `${failedCount} of the source's ${calls.length} brokers cannot be reached, and may have newer records`;
+      reject(new OttlaError(code, calls.length === 1 ? message : `${reason}: ${message}`));
+    };
+    for (const call of calls)
+      call.then((value) => {
+        if (values.push(value) > calls.length / 2) resolve(values);
+      }, onFailed);
+  });
 }
 
 function newLink(address: PeerAddress, broker: BrokerId | undefined): Link {

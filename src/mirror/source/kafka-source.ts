@@ -245,6 +245,7 @@ export function kafkaSource(options: SourceOptions): MirrorSource {
     describeSettings,
     sizes,
     ask: (broker, api, body) => brokers.ask(broker, api, body),
+    confirmBrokers: () => brokers.confirm(),
     close: () => brokers.close(),
   };
 }

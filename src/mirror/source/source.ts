@@ -70,6 +70,11 @@ export type SourceSettings = ReadonlyMap<string, SourceSetting>;
 export interface MirrorSource {
   /** Without names, all topics that the caller may describe. Successive calls ask different brokers. */
   describe(topics?: readonly string[]): Promise<SourceCluster>;
+  /**
+   * Rejects unless most brokers answer. Later calls take no metadata from a broker that one of them does
+   * not list: a broker that is cut off from its cluster still names itself as leader, and serves old ends.
+   */
+  confirmBrokers(): Promise<void>;
   /** The broker serves the positions in this order. A throttled response may be empty. */
   fetch(
     leader: BrokerId,

@@ -34,4 +34,20 @@ export const MIRROR_COPIER_MUTANTS: readonly Mutant[] = [
     scenario: "mirror-source-deleted",
     seeds: "mirror",
   },
+  {
+    name: "mirror-trusts-source-minority",
+    file: "src/mirror/copier.ts",
+    find: "if (doubt === undefined)",
+    replace: "if (true)",
+    scenario: "mirror-deposed-source-leader",
+    seeds: "mirror",
+  },
+  {
+    name: "mirror-trusts-deposed-leader",
+    file: "src/mirror/core/partition-copy.ts",
+    find: "if (leaderEpoch !== this.leaderEpoch)",
+    replace: "if (false)",
+    scenario: "mirror-deposed-source-leader",
+    seeds: "mirror",
+  },
 ];

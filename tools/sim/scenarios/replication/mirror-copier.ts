@@ -2,11 +2,13 @@
 import { Admin, Producer } from "../../../../src/client/index.ts";
 import { topicByName } from "../../../../src/core/metadata/image.ts";
 import type { MirrorStopCause, StoredMark } from "../../../../src/core/metadata/mirrors.ts";
+import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { linksBetween } from "../../faults/stage.ts";
 import { type MirrorCommands, mirrorCommands } from "../../mirrors/commands.ts";
 import { mirrorProcess, startSite } from "../../mirrors/sites.ts";
-import { keyByName } from "../../observers/run-context.ts";
+import { keyByName, logEnd } from "../../observers/run-context.ts";
 import { type Script, scenario } from "../script/script.ts";
 import { IDS_COUNT } from "../script/scripted-clients.ts";
 import { expectRead } from "../script/scripted-mirror.ts";
@@ -158,4 +160,48 @@ const deletion = scenario(
   },
 );
 
-export const MIRROR_COPIER_SCENARIOS = [producerIds, longPause, truncation, deletion];
+const deposedLeader = scenario(
+  "mirror-deposed-source-leader",
+  "the copier reaches only a deposed leader of the source; the mirror does not count as caught up",
+  ONE_BROKER,
+  async (script) => {
+    const source = await newSource(script, {}, [3, 2, 1]);
+    const producer = new Producer(processOn(source, "producer").options);
+    await settle(script, "a record is written", producer.send({ topic: COPY, value: "old" }));
+    mirrorCommands(mirrorProcess(source, script.cluster, "copier")).run();
+    await script.until("the mirror has caught up", () => Boolean(markOf(script)?.caughtUpMs));
+    const cut = (name: string, ...right: string[]): (() => void) =>
+      source.network.cut(linksBetween({ left: [name], right }), "reset");
+    cut(source.nodeOf(3), source.nodeOf(1), source.nodeOf(2), "producer");
+    const [joinFollower, joinLeader] = [
+      cut("copier", source.nodeOf(1)),
+      cut("copier", source.nodeOf(2)),
+    ];
+    await settle(script, "a new leader writes", producer.send({ topic: COPY, value: "new" }));
+    const writtenMs = WALL_EPOCH_MS + script.world.nowMs;
+    const isCalledComplete = (): boolean => markOf(script)!.caughtUpMs! > writtenMs;
+    await script.until("the problem is reported", () =>
+      /2 of the source's 3/.test(`${markOf(script)?.problem}`),
+    );
+    script.expect("the time stands still", !isCalledComplete());
+    joinFollower();
+    await script.until(
+      "the copier tries the new leader",
+      () => /^partition 0/.test(`${markOf(script)?.problem}`),
+      30_000,
+    );
+    script.expect("the old leader's answers do not count", !isCalledComplete());
+    joinLeader();
+    await script.until("the mirror catches up", isCalledComplete);
+    const end = logEnd(script.cluster, script.cluster.nodeOf(1), keyByName(script.image, COPY, 0)!);
+    script.expectEqual("it has the record by then", end, 2);
+  },
+);
+
+export const MIRROR_COPIER_SCENARIOS = [
+  producerIds,
+  longPause,
+  truncation,
+  deletion,
+  deposedLeader,
+];

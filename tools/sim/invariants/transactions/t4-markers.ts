@@ -18,6 +18,7 @@ import {
 import {
   describeBatch,
   type Invariant,
+  isMirrored,
   logStart,
   partitionByKey,
   type RunContext,
@@ -85,7 +86,8 @@ export function markers(context: RunContext): Invariant {
     },
     onWritten(log, batch, index, restored) {
       if (restored || !isTransactionalBatch(batch)) return;
-      checkCoordinatorEpoch(log, batch, index);
+      // After a switch and a new copy, one copied id can stand for a producer of each cluster.
+      if (!isMirrored(context, log.key, batch)) checkCoordinatorEpoch(log, batch, index);
       // A deposed leader lacks its successor's markers, and what it appends is never committed.
       const newest = partitionByKey(context.newestImage(), log.key);
       if (batch.leaderEpoch !== newest?.leaderEpoch) return;

@@ -1,9 +1,12 @@
 import { expect, it } from "vitest";
+import * as library from "../../src/streams/index.ts";
+import { compile } from "../../src/streams/processor/compile.ts";
 import { batchResults } from "../../tools/streams/batch.ts";
 import { INPUTS_OF } from "../../tools/streams/case.ts";
 import { differenceOf } from "../../tools/streams/compare.ts";
 import { randomCase } from "../../tools/streams/generate.ts";
 import { checkOnDriver } from "../../tools/streams/on-driver.ts";
+import { applicationOf } from "../../tools/streams/topology.ts";
 
 const cases = Array.from({ length: 300 }, (_, index) => randomCase(index + 1));
 
@@ -12,6 +15,48 @@ it("random topologies on the test driver give the batch results", async () => {
     const replay = `npm run streams -- --from ${given.seed} --seeds 1`;
     expect(await checkOnDriver(given).catch(String), replay).toBeUndefined();
   }
+});
+
+it.each([
+  ["a join of tables stays in order if a looped stream looks one of them up", 34_949],
+  ["a join of tables stays in order if one is also joined after a loop", 35_014],
+  ["an out-of-order record finds the same row on both sides of a loop", 37_861],
+  ["of two lookups that form a circle, the one outside the loop stays exact", 51_001],
+  ["a lookup after a loop does not see a window that closes later", 49_357],
+])("%s", async (_title, seed) => {
+  expect(await checkOnDriver(randomCase(seed)).catch(String)).toBeUndefined();
+});
+
+it("hopping windows on both sides of a loop join alike, live and from a backlog", async () => {
+  const { codecs, TestDriver, Topology, topic } = library;
+  const text = { key: codecs.string, value: codecs.string };
+  const [input, output] = [topic("input", text), topic("output", text)];
+  const run = async (isBacklog) => {
+    const topology = new Topology();
+    const records = topology.stream(input);
+    const finals = (stream, name) =>
+      stream.window({ sizeMs: 300, advanceMs: 100, graceMs: 0 }).count(name).final();
+    finals(
+      records.keyBy("same", (_value, { key }) => key, text),
+      "after",
+    )
+      .join(finals(records, "before").count("closed"), ({ endMs }, closed) => `${endMs}: ${closed}`)
+      .to(output);
+    const driver = new TestDriver(topology);
+    if (isBacklog) await driver.pause();
+    await driver.send(input, { key: "a", value: "", timestamp: 1_050 });
+    for (let timestamp = 1_100; timestamp < 2_000; timestamp += 50)
+      await driver.send(input, { key: "b", value: "", timestamp });
+    await driver.resume();
+    return (await driver.read(output)).filter(({ key }) => key === "a").map(({ value }) => value);
+  };
+  for (const isBacklog of [false, true])
+    expect(await run(isBacklog)).toEqual(["1100: 1", "1200: 2", "1300: 3"]);
+});
+
+it("both sides of a loop in a second keyBy are reported as a race", () => {
+  const { topology } = applicationOf(library, randomCase(38_392));
+  expect(compile(topology, "test").racingSteps.join()).toContain("keyBy5");
 });
 
 it("a seed that draws three nested self-joins gets only two", () => {

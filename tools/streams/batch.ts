@@ -39,6 +39,8 @@ export interface Expected {
   readonly delayMs: number;
   /** Whether records that have passed a loop of `keyBy` have met others that have not. */
   readonly isShuffled: boolean;
+  /** Whether such a mix has passed another `keyBy`, which gives its records their positions by arrival. */
+  readonly isDisplaced: boolean;
 }
 
 /** The last row of every key is still defined if `hasLast`. */
@@ -67,6 +69,8 @@ export function batchResults(given: Case): Map<string, Expected> {
       defined: isExact && isDefined ? "all" : (isExact && hasLast) || hasRows ? "last" : "nothing",
       delayMs: delayMs + delayOf(step),
       isShuffled,
+      isDisplaced:
+        (isShuffled && step.kind === "keyBy") || timed.some((input) => input.isDisplaced),
     });
   }
   return results;
@@ -166,8 +170,14 @@ function lookUp(
  * can become idle between two sends.
  */
 function moved({ partitions }: Case, step: Step, event: Event): Event {
-  const from = event.lane.includes("moved") ? partitionOfKey(event.key, partitions) : "";
-  return { ...event, key: keyOf(step, event.value), lane: `${event.lane} moved${from}` };
+  const writer = partitionOfKey(event.key, partitions);
+  const from = event.lane.includes("moved") ? writer : "";
+  return {
+    ...event,
+    key: keyOf(step, event.value),
+    lane: `${event.lane} moved${from}`,
+    writers: [writer, ...(event.writers ?? [])],
+  };
 }
 
 function tableJoin({ steps }: Case, step: Step, stream: Expected, table: Expected): Outcome {
@@ -175,7 +185,7 @@ function tableJoin({ steps }: Case, step: Step, stream: Expected, table: Expecte
   const upstream = upstreamOf(steps, step.inputs[1]!);
   const isTableLate =
     table.delayMs > 0 || steps.some(({ kind, name }) => kind === "process" && upstream.has(name));
-  let isDefined = tableLoops.every((name) => streamLoops.includes(name));
+  let isDefined = !stream.isDisplaced && tableLoops.every((name) => streamLoops.includes(name));
   const events = lookUp(step, stream.events, (event) => {
     const rowOf = (isSeen: (update: Event) => boolean): Value =>
       table.events.findLast((update) => update.key === event.key && isSeen(update))?.value ?? null;

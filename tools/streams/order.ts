@@ -8,11 +8,19 @@ export interface Event extends Entry {
   readonly topic: string | null;
   /** Events of one position have a defined order, that of their list, only within a lane. */
   readonly lane: string;
+  /** Its partition before each `keyBy`, the last first. They decide a tie before anything else. */
+  readonly writers?: readonly number[];
 }
 
 /** Due results precede the records of their position. */
 export function byPosition(one: Event, other: Event): number {
   return one.position - other.position || Number(one.topic !== null) - Number(other.topic !== null);
+}
+
+function precedes(one: Event, other: Event): boolean {
+  const order = one.writers?.map((writer, at) => writer - (other.writers?.[at] ?? 0)).find(Boolean);
+  if (one.position === other.position && (order ?? 0) > 0) return false;
+  return byPosition(one, other) < 0;
 }
 
 export function byKey<Item extends Entry>(events: readonly Item[]): Item[][] {
@@ -23,7 +31,11 @@ export function isOrdered(events: readonly Event[]): boolean {
   return byKey(events).every((own) =>
     own
       .slice(1)
-      .every((event, at) => byPosition(own[at]!, event) < 0 || own[at]!.lane === event.lane),
+      .every(
+        (event, at) =>
+          precedes(own[at]!, event) ||
+          (byPosition(own[at]!, event) === 0 && own[at]!.lane === event.lane),
+      ),
   );
 }
 

@@ -4,9 +4,12 @@
  *
  * | Key after the prefix | Timestamp | Data |
  * |---|---|---|
- * | `k` record key | When the key last changed | The range of its versions' numbers |
- * | `v` number, record key | When the version was replaced | `r` and the row, or nothing |
- * | `t` time, record key | The same | Nothing: it orders the versions for deletion |
+ * | `k` record key | When the key last changed | The range of its versions' numbers, and the change's lag |
+ * | `v` number, record key | When the version was replaced | The change's lag, then `r` and the row if there was one |
+ * | `t` time, record key | The same | The number after that time's last version, if it has several. It orders the deletions |
+ *
+ * A change's lag is how long after its time it was made, as by a closed window. Zero is left out. The
+ * table may be a stage ahead of the join, so an event must not see a change from beyond its position.
  */
 import type { Event } from "./batch.ts";
 import { DueRows } from "./due-rows.ts";
@@ -23,7 +26,8 @@ export class TableHistory {
   readonly #expiring: DueRows;
 
   constructor(rows: Rows, join: number, time: StepTime, tableDelayMs: number) {
-    this.#tableDelayMs = tableDelayMs;
+    // With this bound, the clock has passed a change's position when its version expires.
+    this.#tableDelayMs = Math.min(tableDelayMs, time.delayMs);
     this.#rows = prefixed(rows, `h${join}:`);
     this.#time = time;
     this.#expiring = new DueRows(this.#rows);
@@ -39,34 +43,38 @@ export class TableHistory {
 
   add(update: Event): void {
     const { id, positionMs, replaced } = update;
-    const timestamp = timeOf(update, positionMs - this.#tableDelayMs);
     const { clock, delayMs } = this.#time;
-    const { changedMs, end, first } = this.#versions(id!);
-    if (timestamp <= Math.max(changedMs, clock.startMs - delayMs)) return;
-    const data = replaced === undefined ? "" : HAS_ROW + replaced.data;
+    const { changedMs, end, first, madeMs } = this.#versions(id!);
+    const timestamp = Math.max(changedMs, timeOf(update, positionMs - this.#tableDelayMs));
+    const isSameTime = timestamp === changedMs;
+    if (timestamp <= clock.startMs - delayMs || (isSameTime && positionMs <= madeMs)) return;
+    const lag = positionMs > timestamp ? `${positionMs - timestamp}` : "";
+    const data = replaced === undefined ? lag : lag + HAS_ROW + replaced.data;
     this.#rows.set(versionRow(end, id!), { timestamp, data });
-    this.#rows.set(keyedRow(id!), { timestamp, data: `${first},${end + 1}` });
-    this.#rows.set(timedRow(timestamp, id!), { timestamp, data: "" });
-    this.#expiring.add(timedRow(timestamp, id!));
+    this.#rows.set(keyedRow(id!), { timestamp, data: `${first},${end + 1},${lag}` });
+    this.#rows.set(timedRow(timestamp, id!), { timestamp, data: isSameTime ? `${end + 1}` : "" });
+    if (!isSameTime) this.#expiring.add(timedRow(timestamp, id!));
   }
 
   /** The data of the key's row at the event's time. `latest` is that of its row now. */
-  *find(
-    { id, positionMs, timestamp }: Event,
-    latest: Binary | undefined,
-  ): Steps<Binary | undefined> {
+  *find(event: Event, latest: Binary | undefined): Steps<Binary | undefined> {
+    const { id, timestamp } = event;
     const { clock, delayMs } = this.#time;
-    const timeMs = Math.max(timestamp, clock.clamp(positionMs) - delayMs);
-    let { changedMs, end, first } = this.#versions(id!);
+    // An event of an earlier stage is ahead of the clock, by a distance that depends on timing.
+    const positionMs = Math.max(clock.startMs, event.positionMs, timestamp);
+    const timeMs = Math.max(timestamp, positionMs - delayMs);
+    let { changedMs, end, first, madeMs } = this.#versions(id!);
     let found = latest;
-    while (changedMs > timeMs && first < end) {
+    while ((changedMs > timeMs || madeMs > positionMs) && first < end) {
       const middle = Math.floor((first + end) / 2);
       yield* this.#rows.load([versionRow(middle, id!)]);
       const { data, timestamp: replacedMs } = this.#rows.get(versionRow(middle, id!))!;
-      if (replacedMs <= timeMs) first = middle + 1;
+      const lagMs = Number.parseInt(data, 10) || 0;
+      if (replacedMs <= timeMs && replacedMs + lagMs <= positionMs) first = middle + 1;
       else {
         end = middle;
-        found = data === "" ? undefined : data.slice(HAS_ROW.length);
+        const rowAt = data.indexOf(HAS_ROW);
+        found = rowAt < 0 ? undefined : data.slice(rowAt + HAS_ROW.length);
       }
     }
     return found;
@@ -78,20 +86,21 @@ export class TableHistory {
     yield* this.#rows.load(keys.map((key) => keyedRow(afterNumbers(key, 1))));
     for (let due = this.#expiring.take(boundMs); due; due = this.#expiring.take(boundMs)) {
       const id = afterNumbers(due, 1);
-      const { changedMs: timestamp, end, first } = this.#versions(id);
+      const { changedMs: timestamp, end, first, madeMs } = this.#versions(id);
+      const kept = Number(this.#rows.get(due)?.data) || first + 1;
       this.#rows.set(due, undefined);
-      this.#rows.set(versionRow(first, id), undefined);
-      this.#rows.set(
-        keyedRow(id),
-        first + 1 < end ? { timestamp, data: `${first + 1},${end}` } : undefined,
-      );
+      for (let version = first; version < kept; version++)
+        this.#rows.set(versionRow(version, id), undefined);
+      const data = `${kept},${end},${madeMs - timestamp || ""}`;
+      this.#rows.set(keyedRow(id), kept < end ? { timestamp, data } : undefined);
     }
   }
 
-  #versions(id: Binary): Record<"changedMs" | "first" | "end", number> {
+  #versions(id: Binary): Record<"changedMs" | "madeMs" | "first" | "end", number> {
     const row = this.#rows.get(keyedRow(id));
-    const [first = 0, end = 0] = row?.data.split(",").map(Number) ?? [];
-    return { changedMs: row?.timestamp ?? -1, first, end };
+    const [first = 0, end = 0, lagMs = 0] = row?.data.split(",").map(Number) ?? [];
+    const changedMs = row?.timestamp ?? -1;
+    return { changedMs, madeMs: changedMs + lagMs, first, end };
   }
 }
 

@@ -195,6 +195,8 @@ export class Timing {
   #stageRules(sensitive: readonly Step[]): StageRule[] {
     const rules = (from: Step, to: Step, gap: 0 | 1): StageRule[] =>
       sourcesOf(from).flatMap((earlier) => sourcesOf(to).map((later) => ({ earlier, later, gap })));
+    const together = (sources: readonly Step[]): StageRule[] =>
+      sources.flatMap((one) => sources.flatMap((other) => rules(one, other, 0)));
     const loops = [...this.#ordered].flatMap((step) => {
       const writer = this.writerOf(step);
       return writer && this.#upstream([writer]).includes(step) ? rules(writer, step, 1) : [];
@@ -205,15 +207,23 @@ export class Timing {
     const merges = this.#steps
       .filter((step) => this.#canRace(step))
       .map(streamSourcesOf)
-      .flatMap((sources) =>
-        sources.flatMap((one) => sources.flatMap((other) => rules(one, other, 0))),
-      );
+      .flatMap(together);
     // If one must give way, it is the lookup across the loop, and not a merge that no loop leads to.
-    const plainMerges = merges.filter((merge) =>
-      loops.every(({ later }) => later !== merge.earlier && later !== merge.later),
-    );
-    const meetings = sensitive.flatMap((step) => rules(step, step, 0));
-    return [...loops, ...plainMerges, ...lookups, ...merges, ...meetings];
+    const isPlain = (rule: StageRule): boolean =>
+      loops.every(({ later }) => later !== rule.earlier && later !== rule.later);
+    const meetings = sensitive.map(streamSourcesOf).flatMap(together);
+    // These only save a table's history, so they come last.
+    const savings = sensitive.map(sourcesOf).flatMap(together);
+    return [
+      ...loops,
+      ...merges.filter(isPlain),
+      ...lookups.filter(isPlain),
+      ...lookups,
+      ...merges,
+      ...meetings.filter(isPlain),
+      ...meetings,
+      ...savings,
+    ];
   }
 }
 

@@ -69,7 +69,7 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-time-joins-the-latest-row",
     file: "src/streams/core/table-history.ts",
-    find: "changedMs > timeMs",
+    find: "changedMs > timeMs || madeMs > positionMs",
     replace: "false",
     scenario: "streams-time-held-results",
     seeds: "cluster",

@@ -480,7 +480,7 @@ test.each([
   ["shares an iterator", [40_000, 35_000], []],
   ["shares an iterator that a signal ends", [40_000, 35_000], []],
   ["drops its iterator", [5_000, 40_000], [2]],
-  ["drops its iterator", [40_000, 40_000], [1, 1]],
+  ["drops its iterator", [40_000, 40_000], [2, 2]],
   ["returns its iterator", [5_000, 8_000], []],
   ["calls next by hand", [5_000, 40_000], [2]],
   ["is ended by its signal", [5_000, 40_000], [2]],
@@ -530,7 +530,7 @@ test.each([
 );
 
 test.each([
-  ["alone", 1, [1, 2, 3, 4, 5]],
+  ["alone", 1, [1, 2, 3, 4, 5, 5]],
   ["after it calls close", 1, [1, 2, 3, 4, 5, 5]],
   ["in a batch", 3, [1, 2, 3, 4, 5, 5]],
 ])("a message whose loop throws %s reaches its limit", async (how, size, expected) => {
@@ -561,6 +561,16 @@ async function limitAttempts(sim: Simulation, attempts: number): Promise<void> {
   await sim.runFor(3_000);
   await queue.close();
 }
+
+test("a break does not give up a message that has only one attempt", async () => {
+  await simulate(small, async (sim) => {
+    await limitAttempts(sim, 1);
+    const { queue } = await workerOf(sim, 2);
+    for await (const _message of queue) break;
+    await queue.close();
+    expect(await repeatsOfTwo(sim)).toEqual([1, 1]);
+  });
+});
 
 test.each([undefined, 5_000])(
   "a job that throws in a stream is given up, with timeout %s",

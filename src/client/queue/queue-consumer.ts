@@ -12,7 +12,7 @@ import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
 import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
 import type { HeldRecord } from "./core/held-record.ts";
-import { hasBody, type Loop, Loops } from "./core/loops.ts";
+import { hasBody, isSpared, type Loop, Loops } from "./core/loops.ts";
 import { QueueDriver } from "./driver.ts";
 import { frameName, HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
@@ -318,12 +318,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const left = driver.membership.leave();
     // Without a run or a loop, the messages that have begun may never be settled.
     const isRead = driver.readersCount > 0;
-    const awaited = this.#begun();
     this.#health.start();
     await this.#drain(isRead);
     this.#health.stop();
-    const abandoned = this.#loops.abandoned(awaited);
-    for (const record of this.#loops.spared(abandoned))
+    const abandoned = this.#loops.abandoned(this.#begun());
+    for (const record of abandoned.filter(isSpared))
       driver.core.locks.end(record, closedError("queue consumer"));
     driver.releaseAll(abandoned);
     const confirmed = async (): Promise<void> => {

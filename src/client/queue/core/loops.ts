@@ -35,6 +35,16 @@ function ranAtDeath({ companyLimit }: HeldRecord): boolean {
   return companyLimit > 0;
 }
 
+/**
+ * Whether an abandoned record gets no outcome, because another record or the shutdown may have been
+ * the cause. As at a worker's death, the broker gives its last attempt back and makes it a suspect.
+ * This happens only once: the broker clears a suspect that waits for its batch to fill, so it would
+ * never give that record up by itself.
+ */
+export function isSpared(record: HeldRecord): boolean {
+  return isLastAttempt(record) && !ranAtDeath(record);
+}
+
 export class Loops {
   /** The `for await` loops that have not ended. */
   readonly active = new Set<Loop>();
@@ -81,31 +91,11 @@ export class Loops {
     return this.#isPassed(record) && this.#takers.get(record)?.isLeft !== true;
   }
 
-  /**
-   * Of the records that `close` has waited for, those that a stopped loop left unsettled. Each spends
-   * an attempt, because its job may have thrown. A pool has also stopped if one of its jobs has
-   * finished and it has not asked for another.
-   */
-  abandoned(awaited: readonly HeldRecord[]): HeldRecord[] {
-    const settled = awaited.filter(({ state }) => state !== "begun");
-    const freed = new Set(settled.map((record) => this.#takers.get(record)));
-    return awaited.filter((record) => {
+  /** The unsettled records that spend an attempt, because no running body shows that their jobs have not thrown. */
+  abandoned(begun: readonly HeldRecord[]): HeldRecord[] {
+    return begun.filter((record) => {
       const loop = this.#takers.get(record);
-      if (record.state !== "begun" || loop === undefined) return false;
-      return loop.isEnded === true || (!hasBody(loop) && freed.has(loop));
-    });
-  }
-
-  /**
-   * The abandoned records that get no outcome, because another record or the shutdown may have been
-   * the cause. As at a worker's death, the broker gives their last attempt back and makes them suspects.
-   * This happens only once: the broker clears a suspect that waits for its batch to fill, so it would
-   * never give that record up by itself.
-   */
-  spared(abandoned: readonly HeldRecord[]): HeldRecord[] {
-    return abandoned.filter((record) => {
-      const isOnlyCause = abandoned.length === 1 && this.#takers.get(record)?.isLeft === true;
-      return isLastAttempt(record) && !ranAtDeath(record) && !isOnlyCause;
+      return loop !== undefined && (loop.isEnded === true || !hasBody(loop));
     });
   }
 

@@ -480,7 +480,7 @@ test.each([
   ["shares an iterator", [40_000, 35_000], []],
   ["shares an iterator that a signal ends", [40_000, 35_000], []],
   ["drops its iterator", [5_000, 40_000], [2]],
-  ["drops its iterator", [40_000, 40_000], [2, 2]],
+  ["drops its iterator", [40_000, 40_000], [1, 1]],
   ["returns its iterator", [5_000, 8_000], []],
   ["calls next by hand", [5_000, 40_000], [2]],
   ["is ended by its signal", [5_000, 40_000], [2]],

@@ -318,10 +318,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const left = driver.membership.leave();
     // Without a run or a loop, the messages that have begun may never be settled.
     const isRead = driver.readersCount > 0;
+    const awaited = this.#begun();
     this.#health.start();
     await this.#drain(isRead);
     this.#health.stop();
-    const abandoned = this.#loops.abandoned(this.#begun());
+    const abandoned = this.#loops.abandoned(awaited);
     for (const record of abandoned.filter(isSpared))
       driver.core.locks.end(record, closedError("queue consumer"));
     driver.releaseAll(abandoned);

@@ -91,11 +91,19 @@ export class Loops {
     return this.#isPassed(record) && this.#takers.get(record)?.isLeft !== true;
   }
 
-  /** The unsettled records that spend an attempt, because no running body shows that their jobs have not thrown. */
-  abandoned(begun: readonly HeldRecord[]): HeldRecord[] {
-    return begun.filter((record) => {
+  /**
+   * Of the records that `close` has waited for, those that a stopped loop left unsettled. Each spends
+   * an attempt, because its job may have thrown. A pool has also stopped if one of its jobs has
+   * finished and it has not asked for another. A full pool is never charged, or deploys would use up
+   * the attempts of its slow jobs.
+   */
+  abandoned(awaited: readonly HeldRecord[]): HeldRecord[] {
+    const settled = awaited.filter(({ state }) => state !== "begun");
+    const freed = new Set(settled.map((record) => this.#takers.get(record)));
+    return awaited.filter((record) => {
       const loop = this.#takers.get(record);
-      return loop !== undefined && (loop.isEnded === true || !hasBody(loop));
+      if (record.state !== "begun" || loop === undefined) return false;
+      return loop.isEnded === true || (!hasBody(loop) && freed.has(loop));
     });
   }
 

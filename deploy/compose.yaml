@@ -23,7 +23,7 @@ x-broker: &broker
   tmpfs: ["/tmp:size=16m"]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  mem_limit: ${OTTLA_MEMORY:-1g}
+  mem_limit: ${OTTLA_MEMORY:-2g}
   ulimits:
     # Each partition has its own LevelDB, which keeps its table files open.
     nofile: { soft: 16384, hard: 16384 }

@@ -26,9 +26,10 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+# A broker with full buffers uses more than 1Gi. In production, request as much memory as the limit.
 resources:
-  requests: { cpu: 250m, memory: 512Mi }
-  limits: { memory: 1Gi }
+  requests: { cpu: 250m, memory: 1Gi }
+  limits: { memory: 2Gi }
 # Kubernetes does not let these change after the installation.
 storage:
   size: 50Gi

@@ -193,3 +193,13 @@ describe("deploy/kubernetes", () => {
     }
   });
 });
+
+it("Compose and the chart allow a broker the memory that the checklist asks for", () => {
+  const gibibytes = /at least (\d+) GiB of memory/.exec(textOf("docs", "production.md"))?.[1];
+  for (const name of ["compose.yaml", "compose.secure.yaml"]) {
+    const file: unknown = parse(withDefaults(textOf("deploy", name)), { merge: true });
+    expect(file).toHaveProperty("services.broker-1.mem_limit", `${gibibytes}g`);
+  }
+  const values: unknown = parse(textOf("deploy", "helm", "ottla", "values.yaml"));
+  expect(values).toHaveProperty("resources.limits.memory", `${gibibytes}Gi`);
+});

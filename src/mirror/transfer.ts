@@ -109,6 +109,7 @@ export class Transfer {
   async #fetch(leader: BrokerId, copies: PartitionCopy[], maxBytes: number): Promise<void> {
     const { ports, source } = this.#context;
     this.#fetching.add(leader);
+    void this.#listEnds(copies.filter((copy) => copy.listedEnd?.leaderEpoch !== copy.leaderEpoch));
     copies.sort((left, right) => left.servedAtMs - right.servedAtMs);
     const behindCount = copies.filter(({ lag }) => lag > 0).length;
     const eachBytes = Math.ceil(maxBytes / Math.min(4, Math.max(1, behindCount)));
@@ -160,6 +161,24 @@ export class Transfer {
         );
     } catch (thrown) {
       this.#fail(copy, "source", toOttlaError(thrown).message);
+    }
+  }
+
+  /**
+   * A new leader's high watermark may be below records that the last leader acknowledged. Fetches show
+   * it all the same, but ListOffsets fails until it has caught up (KIP-207).
+   */
+  async #listEnds(copies: readonly PartitionCopy[]): Promise<void> {
+    if (copies.length === 0) return;
+    const asked = copies.map((copy) => copy.position(0));
+    for (const copy of copies) copy.listedEnd = { leaderEpoch: copy.leaderEpoch, offset: Infinity };
+    const ends = await this.#context.source
+      .listOffsets(asked, "end")
+      .catch((thrown) => failAll(asked, thrown));
+    for (const [index, end] of ends.entries()) {
+      const [copy, { leaderEpoch }] = [copies[index]!, asked[index]!];
+      copy.listedEnd = "error" in end ? undefined : { leaderEpoch, offset: end.offset };
+      if ("error" in end) this.#fail(copy, "source", end.error.message);
     }
   }
 

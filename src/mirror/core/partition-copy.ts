@@ -78,6 +78,11 @@ export class PartitionCopy {
   skippedCount = 0;
   /** The source is being asked for its log start. */
   isLocating = false;
+  /** An end that the leader of this epoch has listed. Infinity while it is being asked. */
+  listedEnd: { readonly leaderEpoch: LeaderEpoch; readonly offset: Offset } | undefined = {
+    leaderEpoch: 0,
+    offset: 0,
+  };
 
   readonly #crc32c: Checksum;
   readonly #pieces: Piece[] = [];
@@ -309,7 +314,10 @@ export class PartitionCopy {
       this.servedAtMs = response.receivedMs;
     }
     if (bytes.length > 0 || end.offset >= fetched.highWatermark) this.#suspicion = undefined;
-    const goal = { offset: fetched.highWatermark, atMs: response.sentMs };
+    const { highWatermark: offset } = fetched;
+    const isCurrent =
+      this.listedEnd?.leaderEpoch === this.leaderEpoch && offset >= this.listedEnd.offset;
+    const goal = { offset, atMs: isCurrent ? response.sentMs : -Infinity };
     this.#goals = [this.#goals[0] ?? goal, goal];
     this.#reachGoals();
   }

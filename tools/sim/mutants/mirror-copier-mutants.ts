@@ -50,4 +50,12 @@ export const MIRROR_COPIER_MUTANTS: readonly Mutant[] = [
     scenario: "mirror-deposed-source-leader",
     seeds: "mirror",
   },
+  {
+    name: "mirror-trusts-new-leader",
+    file: "src/mirror/core/partition-copy.ts",
+    find: "isCurrent ? response.sentMs : -Infinity",
+    replace: "response.sentMs",
+    scenario: "mirror-new-source-leader",
+    seeds: "mirror",
+  },
 ];

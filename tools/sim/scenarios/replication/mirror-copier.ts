@@ -198,10 +198,42 @@ const deposedLeader = scenario(
   },
 );
 
+const lowHighWatermark = scenario(
+  "mirror-new-source-leader",
+  "the source's new leader cannot show an acknowledged record yet; the mirror does not count as caught up",
+  ONE_BROKER,
+  async (script) => {
+    const source = await newSource(script, { "min.insync.replicas": "2" }, [2, 3]);
+    await send(script, source, "old");
+    await copyOnce(script, source);
+    // The follower gets the next record, but not the high watermark that covers it.
+    source.watch([
+      {
+        onWritten: ({ node }) =>
+          node === source.nodeOf(3) && source.network.setLink(source.nodeOf(2), node, "hold"),
+      },
+    ]);
+    await send(script, source, "new");
+    const writtenMs = WALL_EPOCH_MS + script.world.nowMs;
+    source.kill(source.broker(2), "power loss");
+    await script.until("the follower leads", () => !source.leads(source.broker(2)));
+    commands(script, source).run();
+    await script.wait(6_000);
+    await expectRead(script, COPY, "0old");
+    const isCalledComplete = (): boolean => markOf(script)!.caughtUpMs! > writtenMs;
+    script.expect("the time stands still", !isCalledComplete());
+    source.network.healAll();
+    source.start(source.broker(2));
+    await script.until("the mirror catches up", isCalledComplete);
+    await expectRead(script, COPY, "0old 1new");
+  },
+);
+
 export const MIRROR_COPIER_SCENARIOS = [
   producerIds,
   longPause,
   truncation,
   deletion,
   deposedLeader,
+  lowHighWatermark,
 ];

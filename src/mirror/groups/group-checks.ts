@@ -1,4 +1,5 @@
 /** Finds the groups that would not continue on the target as they do on the source. */
+import { compareText } from "../../core/base/text.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import { slices } from "../../server/backup/restore/core/plan.ts";
 import type { CopiedTopic, MirrorContext } from "../context.ts";
@@ -114,6 +115,6 @@ export class GroupChecks {
     const [reason] = unread.values();
     if (reason !== undefined)
       warnings.push(`the offsets of ${named([...unread.keys()])} were not read back: ${reason}`);
-    return { obstacles: obstacles.sort(), warnings: warnings.sort() };
+    return { obstacles: obstacles.sort(compareText), warnings: warnings.sort(compareText) };
   }
 }

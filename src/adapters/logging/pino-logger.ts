@@ -99,11 +99,14 @@ export class PinoLogger implements Logger {
   }
 }
 
-/** JSON would show an `Error` as empty, because its properties are not enumerable. */
+/**
+ * JSON would show an `Error` as empty, because its properties are not enumerable. A field named
+ * `message` would repeat the line's own key, and a JSON parser keeps only one of the two.
+ */
 function plain(fields: LogFields = {}): Record<string, unknown> {
   const out: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(fields)) {
-    out[name] = value instanceof Error ? describe(value) : value;
+    out[name === "message" ? "detail" : name] = value instanceof Error ? describe(value) : value;
   }
   return out;
 }

@@ -156,6 +156,8 @@ it("says how to turn security on", async () => {
   await using plain = await startCluster({ brokers: 1 });
   await page.goto(`${plain.httpUrl}/console/access`);
   await shows("ACLs are off");
+  // A secure cluster refuses the data of the one that serves this page.
+  await shows("ottla dev --secure --data .ottla/secure");
   await shows("This listener has no login.");
   await picture("off");
 });

@@ -77,7 +77,7 @@ function isSecurityOff(error: Error | undefined): boolean {
 function SecurityOff(): VNode {
   const commands = (
     <>
-      <Command line="ottla dev --secure" />
+      <Command line="ottla dev --secure --data .ottla/secure" />
       <Command line="ottla security init --hosts broker-1,broker-2,broker-3" />
     </>
   );

@@ -74,6 +74,7 @@ export class Cluster extends SimCluster implements RunContext {
     this.#observation = new Observation(this, (text) => this.note(text));
     this.logs.isCompacted = (topicId) => isCompacted(this.newestImage(), topicId);
     this.logs.isMirrored = (key, batch) => isMirrored(this, key, batch);
+    this.transactions.isMirrored = this.logs.isMirrored;
     while (this.brokers.length < shape.brokersCount) this.addBroker();
     world.observers.push(() => this.#observe());
     this.watch([this.#shown]);

@@ -86,6 +86,10 @@ export class ObservedTransactions implements LogObserver {
   /** By partition: the aborted transactions of all its branches. */
   readonly #aborted = new Map<string, EndedTransaction[]>();
 
+  /** A mirror's replicas may hold different versions of an offset, so each copied batch has its fold. */
+  readonly #copied = new WeakMap<ObservedBatch, TransactionFold>();
+  isMirrored: (key: string, batch: ObservedBatch) => boolean = () => false;
+
   get isEmpty(): boolean {
     return this.#folds.size === 0;
   }
@@ -97,10 +101,12 @@ export class ObservedTransactions implements LogObserver {
   onWritten(log: ObservedLog, batch: ObservedBatch): void {
     if (!this.#folds.has(log.key) && !isTransactionalBatch(batch)) return;
     const byEpoch = entryOf(entryOf(this.#folds, log.key, newMap), batch.endOffset, newMap);
-    if (byEpoch.has(batch.leaderEpoch)) return;
+    const isCopied = this.isMirrored(log.key, batch);
+    if (byEpoch.has(batch.leaderEpoch) && !isCopied) return;
     const before = this.below(log, batch.baseOffset, batch.leaderEpoch);
     const after = foldBatch(before, batch);
     byEpoch.set(batch.leaderEpoch, after);
+    if (isCopied) this.#copied.set(batch, after);
     const ended = after.lastEnded === before.lastEnded ? undefined : after.lastEnded;
     if (ended?.marker.committed === false) entryOf(this.#aborted, log.key, () => []).push(ended);
   }
@@ -115,7 +121,9 @@ export class ObservedTransactions implements LogObserver {
 
   /** The fold of a log that ends with `last`. */
   after(key: string, last: ObservedBatch | undefined): TransactionFold {
-    return (last && this.#folds.get(key)?.get(last.endOffset)?.get(last.leaderEpoch)) ?? EMPTY;
+    if (last === undefined) return EMPTY;
+    const byEpoch = this.#folds.get(key)?.get(last.endOffset);
+    return this.#copied.get(last) ?? byEpoch?.get(last.leaderEpoch) ?? EMPTY;
   }
 
   /**
@@ -130,7 +138,7 @@ export class ObservedTransactions implements LogObserver {
     const last = log.batches[log.indexOf(end - 1)];
     const byEpoch = folds.get(end);
     if (byEpoch === undefined) return EMPTY;
-    if (last?.endOffset === end) return byEpoch.get(last.leaderEpoch) ?? EMPTY;
+    if (last?.endOffset === end) return this.after(log.key, last);
     const limit = Math.min(maxEpoch, next?.leaderEpoch ?? maxEpoch);
     return byEpoch.get(Math.max(...[...byEpoch.keys()].filter((epoch) => epoch <= limit))) ?? EMPTY;
   }

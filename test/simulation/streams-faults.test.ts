@@ -14,3 +14,8 @@ test("an instance waits for a broker that is still starting when it first answer
   const result = await checkOnBrokers(randomCase(31_000));
   expect(result.faults.length).toBeGreaterThan(0);
 });
+
+test("an instance accepts the state that another built during its first start", async () => {
+  const result = await checkOnBrokers(randomCase(64_014));
+  expect(result.faults.length).toBeGreaterThan(0);
+});

@@ -368,6 +368,8 @@ export class Topics {
       signal,
     });
     const missing = await find(stable);
+    // An instance that has created the ledger since then passed this check before it wrote any state.
+    if ((await this.#clients.find(this.#ledger.name, signal)) !== undefined) return [];
     for (const each of missing) checkMissingOffsets(this.history, this.#plan, stable, each);
     return missing.map(({ input }) => input);
   }

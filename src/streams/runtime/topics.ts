@@ -369,7 +369,7 @@ export class Topics {
     });
     const missing = await find(stable);
     // An instance that has created the ledger since then passed this check before it wrote any state.
-    if ((await this.#clients.find(this.#ledger.name, signal)) !== undefined) return [];
+    if ((await this.#findLedger(signal)) !== undefined) return [];
     for (const each of missing) checkMissingOffsets(this.history, this.#plan, stable, each);
     return missing.map(({ input }) => input);
   }

@@ -116,7 +116,7 @@ export async function kill(pod: string): Promise<void> {
 
 /** Removes everything that a scenario has made. */
 export async function reset(): Promise<void> {
-  await run("helm uninstall ottla --ignore-not-found");
+  await run("helm uninstall ottla old --ignore-not-found");
   await run("kubectl delete --ignore-not-found -f deploy/kubernetes/ottla.yaml");
   await run("kubectl delete jobs,pods,secrets --all --grace-period=1");
   await run("kubectl delete persistentvolumeclaims --all");

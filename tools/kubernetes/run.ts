@@ -3,11 +3,12 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { diagnosis, reset, run, type Scene } from "./cluster.ts";
 import { install } from "./scenarios/install.ts";
+import { mirror } from "./scenarios/mirror.ts";
 import { operators } from "./scenarios/operators.ts";
 import { secure, secureUpgrade } from "./scenarios/secure.ts";
 import { upgrade } from "./scenarios/upgrade.ts";
 
-const SCENARIOS = { install, operators, upgrade, secure, "secure-upgrade": secureUpgrade };
+const SCENARIOS = { install, operators, mirror, upgrade, secure, "secure-upgrade": secureUpgrade };
 const [work = "", ...names] = process.argv.slice(2);
 let failures = 0;
 

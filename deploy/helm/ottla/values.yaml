@@ -61,7 +61,7 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 serviceAccount:
-  # For example the cloud role that may write backups.
+  # For example the cloud role that may write backups. The image then needs a package; see docs/object-store.md.
   annotations: {}
 
 # Controller-only nodes, with ids from 1001. With 0, the first brokers are the controllers.

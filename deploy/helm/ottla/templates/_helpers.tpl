@@ -87,6 +87,7 @@ name label. Each kind of pod therefore has a name of its own. */}}
 {{- if (.Values.mirror).enabled }}
 {{- $acls := list (dict "operation" "alter" "resourceType" "cluster") }}
 {{- $acls = append $acls (dict "operation" "read" "resourceType" "topic" "resourceName" "*") }}
+{{- $acls = append $acls (dict "operation" "describe" "resourceType" "group" "resourceName" "*") }}
 {{- if contains "--schema-registry" (toJson .Values.mirror.extraArgs) }}
 {{- $acls = append $acls (dict "operation" "alter-configs" "resourceType" "cluster") }}
 {{- $acls = append $acls (dict "operation" "all" "resourceType" "subject" "resourceName" "*") }}

@@ -1,7 +1,9 @@
 /** The positions of groups and queues between two simulated clusters. */
 import { expect, test } from "vitest";
 import { Consumer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
+import { failoverStart } from "../../src/core/queue/failover-start.ts";
 import type { CopiedTopic } from "../../src/mirror/context.ts";
+import { missingPositions } from "../../src/mirror/groups/group-checks.ts";
 import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 
 async function fill({ admin, producer }: Site, ...names: string[]): Promise<void> {
@@ -313,4 +315,65 @@ test("a dry run names a group of Kafka's streams protocol", () =>
     context.source.ask = async (broker, api, body) =>
       api === "ListGroups" ? ({ errorCode: 0, groups } as never) : await ask(broker, api, body);
     expect((await plan()).warnings.join()).toContain("group.protocol=classic");
+  }));
+
+test.each([
+  ["failover", ["new 0", "x 10"]],
+  ["promote", []],
+] as const)("after %s, a queue without a position runs %j", (command, expected) =>
+  onTwoSites(async ({ a, b, sleep }) => {
+    await fill(a, "x");
+    mirror(a, b).run();
+    await sleep(130_000);
+    await a.admin.createTopics([{ name: "new", partitions: 1, configs: { "retention.ms": "-1" } }]);
+    await a.producer.send({ topic: "new", value: "v", timestamp: 1 });
+    await a.producer.send({ topic: "x", value: "v" });
+    await sleep(7_000);
+    const { mirrors } = await mirror(a, b)[command]();
+    const runs: string[] = [];
+    void new QueueConsumer({ ...b.options, groupId: "q", topics: ["x", "new"] }).run({
+      eachMessage: ({ offset, topic }) => void runs.push(`${topic} ${offset}`),
+    });
+    await sleep(10_000);
+    expect(new Set(runs)).toEqual(new Set<string>(expected));
+    expect(
+      failoverStart({ ...mirrors[0]!, ownEpoch: 0, failoverMs: 0 }, 3_600_001),
+    ).toBeUndefined();
+  }),
+);
+
+test("a failover names the copied records in which consumers have no position", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    await a.admin.createTopics([{ name: "x", partitions: 3 }]);
+    await fill(a, "y");
+    for (const partition of [0, 1]) await a.producer.send({ topic: "x", partition, value: "v" });
+    await commit(a, "g", 1);
+    await a.admin.alterShareGroupOffsets("q", [{ topic: "x", partition: 0, startOffset: 0 }]);
+    mirror(a, b).run();
+    await until(() => offsetOf(b, "g"));
+    const { mirrors } = await mirror(a, b).failover();
+    const offsets = (id: string) => b.admin.listGroupOffsets(id);
+    expect(await missingPositions({ list: async () => ["g", "q"], offsets }, mirrors)).toEqual([
+      expect.stringContaining("group g has no position in x-1;"),
+      expect.stringContaining("newly mirrored y;"),
+    ]);
+    const list = () => Promise.reject(new Error("down"));
+    expect((await missingPositions({ list, offsets }, mirrors)).join()).toContain(
+      "not all checked",
+    );
+  }));
+
+test("a worker that starts just after a promotion is not told that its topic is mirrored", () =>
+  onTwoSites(async ({ a, b, sleep }) => {
+    await fill(a, "x");
+    await a.admin.alterShareGroupOffsets("q", [{ topic: "x", partition: 0, startOffset: 0 }]);
+    mirror(a, b).run();
+    await sleep(8_000);
+    expect((await b.admin.diagnoseShareGroup("q")).problems).toMatchObject([
+      { reason: "topic-read-only" },
+    ]);
+    await mirror(a, b).promote();
+    const queue = new QueueConsumer({ ...b.options, groupId: "q", topics: ["x"] });
+    await new Promise<void>((resolve) => void queue.run({ eachMessage: () => resolve() }));
+    expect(queue.status().warnings).toEqual([]);
   }));

@@ -137,3 +137,40 @@ test.each(["failover", "promote"] as const)(
       expect(await sums.get("k")).toBe(1);
     }),
 );
+
+test.each([false, true])(
+  "a failover after a purge in a pause of the copier loses no input (new positions: %s)",
+  (hasPositions) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      vi.spyOn(process, "emitWarning").mockReturnValue();
+      const { counts, send, start } = await application(a, b);
+      const startOf = async ({ admin }: Site) =>
+        (
+          await admin.listOffsets([
+            { topic: "app-ids-repartition", partition: 0, offset: "beginning" },
+          ])
+        )[0]!.offset;
+      start(a);
+      for (let left = 4; left > 0; left--) await send(a);
+      await until(async () => !(await counts()).includes(0));
+      const paused = mirror(a, b).run();
+      await sleep(10_000);
+      paused.kill();
+      for (let left = 10; left > 0; left--) await send(a).then(() => sleep(4_000));
+      const purged = await startOf(a);
+      const link = mirror(a, b);
+      if (!hasPositions) {
+        link.groups.follow = async () => ({ count: 0, warnings: [] });
+        failFetches(link, "app-sums-changelog");
+      }
+      const copier = link.run();
+      await sleep(15_000);
+      copier.kill();
+      await mirror(a, b).failover();
+      start(b);
+      const kept = await startOf(b);
+      await send(b);
+      await until(async () => !(await counts()).includes(0));
+      expect(kept >= purged).toBe(hasPositions);
+    }),
+);

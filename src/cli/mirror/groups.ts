@@ -45,14 +45,17 @@ export function groupCompanion(
       };
     });
   };
-  const stored: StoredGroups = {
-    list: async () => (await listGroups(cluster, [], CALL)).map(({ groupId }) => groupId),
-    offsets: (groupId) => listGroupOffsets(cluster, groupId, [], CALL),
-  };
   return new GroupCopier(
     context,
     send,
     matches,
-    new GroupChecks(context, stored, matches, choices),
+    new GroupChecks(context, storedGroups(cluster), matches, choices),
   );
+}
+
+export function storedGroups(cluster: ClusterClient): StoredGroups {
+  return {
+    list: async () => (await listGroups(cluster, [], CALL)).map(({ groupId }) => groupId),
+    offsets: (groupId) => listGroupOffsets(cluster, groupId, [], CALL),
+  };
 }

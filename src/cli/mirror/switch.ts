@@ -3,9 +3,11 @@ import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { demote, failover } from "../../mirror/failover.ts";
+import { missingPositions } from "../../mirror/groups/group-checks.ts";
 import { promote } from "../../mirror/promote.ts";
 import { count, formatTable, note, writeJson, writeLine } from "../output.ts";
 import { companionsOf, warn, withClusters, withTarget } from "./connect.ts";
+import { storedGroups } from "./groups.ts";
 import { copyOptionsOf, type MirrorOptions, selectionOf } from "./options.ts";
 import { formatCounts } from "./run.ts";
 import { mirrorJson } from "./status.ts";
@@ -72,6 +74,11 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
     ...unrecorded(mirrors),
     ...stillReadOnly(remaining),
   ]);
+  // This comes last, so that a slow coordinator does not delay the result.
+  if (mirrors.length > 0)
+    warn(
+      await withTarget(options, (_, cluster) => missingPositions(storedGroups(cluster), mirrors)),
+    );
 }
 
 export async function runDemote(options: MirrorOptions): Promise<void> {

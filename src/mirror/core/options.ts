@@ -11,7 +11,7 @@ export const SHARED_TOPICS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Stream processors delete these topics' records as soon as they have processed them. */
-const REPARTITION_TOPICS =
+export const REPARTITION_TOPICS =
   /-(?:repartition|subscription-(?:registration|response)(?:-\d+)?-topic)$/i;
 
 export interface Selection {

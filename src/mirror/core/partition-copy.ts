@@ -20,6 +20,7 @@ import {
   type LogEnd,
   unsupportedBatch,
 } from "./batches.ts";
+import { REPARTITION_TOPICS } from "./options.ts";
 
 const RETRY_MS = 200;
 /** A stop is final, so the copier first asks both clusters again. */
@@ -92,6 +93,8 @@ export class PartitionCopy {
   #isClosed = false;
   /** Nothing below it is fetched. */
   #floor: Offset = 0;
+  /** A streams application's copied position may be below the floor, so the start waits for the next one. */
+  #keepsStart = false;
   readonly #startAt: Offset;
   /** A log that ends at this offset ends in a filler, whose epoch the source need not have. */
   #uncheckedAt: Offset = NONE;
@@ -207,6 +210,7 @@ export class PartitionCopy {
       }
       if (isLoss) this.skippedCount += sourceStart - asked.offset;
       this.#floor = sourceStart;
+      this.#keepsStart = isLoss && REPARTITION_TOPICS.test(this.rules.name);
     } else if (
       asked.lastFetchedEpoch !== NONE &&
       [sourceStart, this.#startAt].includes(from.offset)
@@ -288,6 +292,7 @@ export class PartitionCopy {
   }
 
   get #wantedStart(): Offset {
+    if (this.#keepsStart) return this.#sourceStart;
     return Math.max(this.#floor, this.rules.followsStart ? this.#sourceStart : 0);
   }
 

@@ -1,8 +1,11 @@
 /** Finds the groups that would not continue on the target as they do on the source. */
 import { compareText } from "../../core/base/text.ts";
+import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
+import { isYoungMirror } from "../../core/queue/failover-start.ts";
 import { slices } from "../../server/backup/restore/core/plan.ts";
 import type { CopiedTopic, MirrorContext } from "../context.ts";
+import { SHARED_TOPICS } from "../core/options.ts";
 import { compareOffsets, type GroupOffset, holdsStateOf, named } from "./core/positions.ts";
 import type { SourceGroup } from "./source-groups.ts";
 
@@ -117,4 +120,43 @@ export class GroupChecks {
       warnings.push(`the offsets of ${named([...unread.keys()])} were not read back: ${reason}`);
     return { obstacles: obstacles.sort(compareText), warnings: warnings.sort(compareText) };
   }
+}
+
+/** Warns of copied records that consumers may skip after a failover. It never fails. */
+export async function missingPositions(
+  stored: StoredGroups,
+  mirrors: readonly DescribedMirror[],
+): Promise<string[]> {
+  const advice =
+    "a consumer that starts at the latest offset skips the copied records there, unless you first run `ottla group reset-offsets`";
+  const ends = new Map(mirrors.map(({ endOffsets, name }) => [name, endOffsets ?? []]));
+  const warnings: string[] = [];
+  const read = new Set<string>();
+  const check = async (id: string): Promise<void> => {
+    const offsets = (await stored.offsets(id)).filter(({ offset }) => offset >= 0);
+    const known = new Set(offsets.map(({ partition, topic }) => `${topic}-${partition}`));
+    const missing: string[] = [];
+    for (const topic of new Set(offsets.map((one) => one.topic))) {
+      read.add(topic);
+      for (const [partition, end] of (ends.get(topic) ?? []).entries())
+        if (end > 0 && !known.has(`${topic}-${partition}`)) missing.push(`${topic}-${partition}`);
+    }
+    if (missing.length > 0)
+      warnings.push(`group ${id} has no position in ${named(missing)}; ${advice}`);
+  };
+  try {
+    for (const some of slices(await stored.list(), READ_AT_ONCE_COUNT))
+      await Promise.all(some.map(check));
+    const unread = mirrors
+      .filter((one) => isYoungMirror(one) && one.endOffsets?.some((end) => end > 0))
+      .map(({ name }) => name)
+      .filter((name) => !read.has(name) && !SHARED_TOPICS.has(name));
+    if (read.size > 0 && unread.length > 0)
+      warnings.push(
+        `no consumer group has a position in the newly mirrored ${named(unread)}; ${advice}`,
+      );
+  } catch (thrown) {
+    warnings.push(`the groups' positions were not all checked: ${toOttlaError(thrown).message}`);
+  }
+  return warnings.toSorted(compareText);
 }

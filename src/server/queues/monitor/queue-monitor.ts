@@ -7,6 +7,7 @@ import type { DescribedShareOffsets } from "../../../core/group/share/calls.ts";
 import type { ShareGroup } from "../../../core/group/share/group.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
+import { isReadOnly } from "../../../core/metadata/mirrors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueProblem } from "../../../core/model/queue-problems.ts";
@@ -78,11 +79,16 @@ export class QueueMonitor {
     if (group) this.#rateLimitedUntilMs.set(group, this.#ports.clock.monotonicMs() + forMs);
   }
 
-  /** As of the last inspection, which may have come before the first worker joined. */
+  /** As of the last inspection, which may have come before the first worker joined, or before a promotion. */
   problemsForWorkers(groupId: string): readonly QueueProblem[] {
     const group = this.#find(groupId)?.group;
     const problems = (group && this.#health.get(group)?.problems) ?? [];
-    return problems.filter(({ reason }) => reason !== "no-workers");
+    const { image } = this.#options.lifecycle.loader;
+    return problems.filter(({ reason, topic }) =>
+      reason === "topic-read-only"
+        ? isReadOnly(image, image.topicIds.get(topic) ?? "")
+        : reason !== "no-workers",
+    );
   }
 
   /** Null unless this broker coordinates the group. */
@@ -111,7 +117,7 @@ export class QueueMonitor {
     const known = partitionsOf(group, image, configOf);
     const reports = await links.ask(
       "inspect",
-      known.filter(({ isReadOnly, isStarted }) => isStarted && !isReadOnly).map(({ id }) => id),
+      known.filter((one) => one.isStarted && !one.isReadOnly).map(({ id }) => id),
       ({ partition, topicId }) => image.topics.get(topicId)?.partitions[partition]?.leader ?? NONE,
     );
     const partitions = known.map((one) => {

@@ -11,6 +11,7 @@ import { type ErrorCode, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { SCHEDULES_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { SharePartitionState, ShareStateRequest } from "../../../core/model/share-state.ts";
+import { failoverStart } from "../../../core/queue/failover-start.ts";
 import type { PartitionReport } from "../../../core/queue/messages.ts";
 import type { Claim } from "../../../core/share-partition/claim.ts";
 import { Offers } from "../../../core/share-partition/offers.ts";
@@ -460,7 +461,9 @@ export class SharePartition implements LeaderListener {
       }
       const isNew = state.startOffset === NONE;
       const startOffset = isNew
-        ? await this.#firstOffset().catch(() => undefined)
+        ? await this.#firstOffset()
+            .then((offset) => this.#withCopiedJobs(offset))
+            .catch(() => undefined)
         : state.startOffset;
       if (startOffset === undefined) continue;
       const { logEndOffset } = this.leader.log;
@@ -502,6 +505,30 @@ export class SharePartition implements LeaderListener {
     if (autoOffsetReset === "latest") return endOffset;
     const sinceMs = Math.max(0, Math.floor(this.#context.ports.clock.wallMs() - autoOffsetReset));
     return (await whole.offsetForTimestamp(sinceMs, endOffset))?.offset ?? endOffset;
+  }
+
+  /** A queue whose position a failover has lost looks like a new one, and must not skip its jobs. */
+  async #withCopiedJobs(offset: Offset | undefined): Promise<Offset | undefined> {
+    const { clock, logger } = this.#context.ports;
+    const { name, whole } = this.leader;
+    const start = failoverStart(mirrorOf(this.#context.image(), name.topicId), clock.wallMs());
+    if (offset === undefined || start === undefined || offset <= whole.logStartOffset)
+      return offset;
+    const startOffset =
+      start === "earliest"
+        ? whole.logStartOffset
+        : ((await whole.offsetForTimestamp(start, offset))?.offset ?? offset);
+    const fields = {
+      groupId: this.#groupId,
+      topic: name.topic,
+      partition: name.partition,
+      startOffset,
+    };
+    logger.warn(
+      "a queue has no position after a failover, and starts with the last copied jobs",
+      fields,
+    );
+    return startOffset;
   }
 
   /** Changes that arrive during a write share the next one. */

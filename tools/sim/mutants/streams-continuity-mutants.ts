@@ -157,8 +157,8 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-stateless-ignores-the-ledger",
     file: "src/streams/runtime/topics.ts",
-    find: "await this.#findLedger(signal)",
-    replace: "hasLedger ? await this.#findLedger(signal) : undefined",
+    find: "ledgerTopic = await this.#findLedger(signal)",
+    replace: "ledgerTopic = hasLedger ? await this.#findLedger(signal) : undefined",
     scenario: "streams-stateless-version",
     seeds: "cluster",
   },

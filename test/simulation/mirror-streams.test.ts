@@ -174,3 +174,22 @@ test.each([false, true])(
       expect(kept >= purged).toBe(hasPositions);
     }),
 );
+
+test("one offset that is deleted after a promotion is not taken for a failover's loss", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    const { counts, send, start } = await application(a, b);
+    const first = start(a);
+    for (const partition of [0, 1]) await send(a, partition);
+    await until(async () => !(await counts()).includes(0));
+    await first.close();
+    const copier = mirror(a, b).run();
+    await sleep(10_000);
+    copier.kill();
+    await mirror(a, b).promote();
+    const { mirrors } = await mirror(a, b).failover();
+    expect(new Set(mirrors.map(({ hasFailedOver }) => hasFailedOver))).toEqual(new Set([false]));
+    await b.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 1 }]);
+    start(b);
+    await sleep(5_000);
+    await expect(counts()).rejects.toThrow("no committed offset for in-1");
+  }));

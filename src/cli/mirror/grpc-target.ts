@@ -38,6 +38,7 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
         source: one.source && { clusterId: one.source.clusterId, topicId: one.source.topicId },
         sinceMs: one.sinceMs,
         wasDemoted: one.wasDemoted,
+        hasFailedOver: one.hasFailedOver,
         reportedMs: one.reportedMs,
         caughtUpMs: one.caughtUpMs,
         lag: one.lag,

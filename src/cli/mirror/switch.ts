@@ -105,7 +105,8 @@ function stillReadOnly(names: readonly string[]): string[] {
   return names.length > 0 ? [`these topics stay read-only: ${names.join(", ")}`] : [];
 }
 
-function mayBeMissing({ caughtUpMs, lag }: DescribedMirror): string {
+function mayBeMissing({ caughtUpMs, hasFailedOver, lag }: DescribedMirror): string {
+  if (!hasFailedOver) return "nothing: it was promoted earlier";
   const known = lag > 0 ? ` (last lag ${lag})` : "";
   return caughtUpMs === null
     ? `the rest of the first copy${known}`

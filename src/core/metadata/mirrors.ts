@@ -174,6 +174,7 @@ export interface DescribedMirror extends MirrorMark {
   readonly leaderEpoch: LeaderEpoch;
   /** Keys of `settings` to which an operator gave another value here. The copier leaves them alone. */
   readonly overridden: readonly string[];
+  readonly hasFailedOver: boolean;
 }
 
 /** Creates the mirror, or brings its partitions, leader epochs and settings up to the source's. */

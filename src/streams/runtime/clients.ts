@@ -15,6 +15,7 @@ export const RETRY_MS = 250;
 export const CHECK_INTERVAL_MS = 10_000;
 /** A topic that was created a moment ago may be unknown to the broker that answers. */
 const LOOKUP_ATTEMPTS = 8;
+const MIRRORS_TIMEOUT_MS = 30_000;
 
 export class Clients {
   readonly options: ClientOptions;
@@ -72,6 +73,24 @@ export class Clients {
         this.warn({ err }, "retrying after an error");
         await this.environment.timers.sleep(RETRY_MS, signal);
       }
+    }
+  }
+
+  /** The former mirrors that got everything from their source. Empty without Describe on the cluster. */
+  async promotedTopics(signal: AbortSignal): Promise<string[]> {
+    try {
+      const { mirrors } = await this.feed.cluster.find(
+        "DescribeMirrors",
+        {},
+        { signal, timeoutMs: MIRRORS_TIMEOUT_MS },
+      );
+      return mirrors
+        .filter((one) => one.state === "promoted" && !one.hasFailedOver)
+        .map(({ name }) => name);
+    } catch (thrown) {
+      const { code } = toOttlaError(thrown);
+      if (code === "CLUSTER_AUTHORIZATION_FAILED" || code === "UNSUPPORTED_VERSION") return [];
+      throw thrown;
     }
   }
 

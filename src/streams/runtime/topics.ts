@@ -162,8 +162,7 @@ export class Topics {
     );
     for (const each of [ledgerTopic, ...found])
       if (each !== undefined) this.#ids.set(each.name, each.id);
-    for (const { metadata, topic } of offsets)
-      if (hasNotes(metadata)) this.#committedTopics.add(topic);
+    await this.#findCommittedTopics(offsets, signal);
     checkNoReset(this.history);
     checkJoins(this.history, this.#plan);
     // These rows are written only if all checks pass, because they rule out a recovery.
@@ -272,6 +271,17 @@ export class Topics {
       const message = `${applicationId} has run with the ${what}, which this topology lacks; restore that name, or delete the topic ${topic} to discard its data`;
       throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
     }
+  }
+
+  async #findCommittedTopics(offsets: readonly Committed[], signal: AbortSignal): Promise<void> {
+    for (const { metadata, topic } of offsets)
+      if (hasNotes(metadata)) this.#committedTopics.add(topic);
+    const isMissing = (input: Committed): boolean =>
+      input.offset < 0 && isBehindMirror(this.history, input);
+    if (!knownInputs(this.history, offsets).some(isMissing)) return;
+    // A promotion loses no offset, so an operator has deleted this one.
+    for (const topic of await this.#clients.promotedTopics(signal))
+      this.#committedTopics.delete(topic);
   }
 
   /** A version without internal topics records which ones were dropped, but needs no ACL for a ledger. */

@@ -46,13 +46,21 @@ export function describeMirrors(image: MetadataImage): DescribedMirror[] {
   const mirrors = [...image.topics.values()].flatMap(
     ({ id: topicId, mirror, name, partitions }) => {
       if (mirror === undefined) return [];
-      const { ownEpoch: leaderEpoch, failoverMs: _failoverMs, ...mark } = mirror;
+      const { ownEpoch: leaderEpoch, failoverMs, ...mark } = mirror;
       const own = image.configs.get(configResource("topic", name));
       const overridden = Object.keys(mark.settings).filter(
         (key) => own?.get(key) !== mark.settings[key],
       );
       return [
-        { name, topicId, partitionsCount: partitions.length, leaderEpoch, overridden, ...mark },
+        {
+          name,
+          topicId,
+          partitionsCount: partitions.length,
+          leaderEpoch,
+          overridden,
+          hasFailedOver: failoverMs !== undefined,
+          ...mark,
+        },
       ];
     },
   );

@@ -29,7 +29,7 @@ export interface History {
   readonly entries: LedgerEntries;
   /** The ids of the topics that exist. */
   readonly ids: ReadonlyMap<string, string>;
-  /** The inputs that had a commit of the application in some partition when the instance started. */
+  /** The inputs that had a commit of the application in some partition when the instance started, and may have failed over. */
   readonly committedTopics?: ReadonlySet<string>;
 }
 

@@ -435,6 +435,9 @@ it("a partition without a leader is named, and keeps nothing else from being sho
     const [topic] = await admin.describeTopics(["alone"]);
     return topic?.partitions[0]?.leader === -1;
   });
+  const words = ["consume", "alone", "--exit-at-end", "--timeout-ms", "120000"];
+  const child = spawnCommand(words, { environment });
+  const reader = new WatchedProcess(child);
   await eventually("the others have theirs", async () => {
     const lines = jsonLines((await done("describe", "torn", "--output", "json")).stdout);
     expect(lines[0]).toMatchObject({ topic: "alone", currentOffset: 0 });
@@ -443,7 +446,12 @@ it("a partition without a leader is named, and keeps nothing else from being sho
   const { stdout } = await done("explain", "torn");
   expect(stdout).toContain("Partition alone-0 has no leader");
   expect(stdout).toContain("lag is 17 records in 1 partition");
+  await reader.until("it says why", () =>
+    reader.stderr.includes("waiting for a leader of alone-0;"),
+  );
   await cluster.startBroker(1);
+  await eventually("the reader ends", () => child.exitCode !== null);
+  expect([child.exitCode, reader.stdout]).toEqual([0, ""]);
 });
 
 it("all groups without members are deleted, and no others", async () => {

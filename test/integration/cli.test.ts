@@ -355,6 +355,7 @@ describe("the cluster", () => {
     const late = await ottla(words, { environment });
     await lone.stop();
     expect(late.code).toBe(4);
+    expect(late.stderr).toContain("waiting up to 5000 ms for the partition leaders");
     expect(late.stderr).toContain("did not return start offsets");
 
     await start("--no-restart");

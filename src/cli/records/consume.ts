@@ -23,6 +23,7 @@ import { registryOf, withRegistry } from "../schema/connection.ts";
 import type { RecordDecoder } from "../schema/record-codec.ts";
 import { BatchPrinter } from "./batch-printer.ts";
 import { consumeQueue, type QueueReading } from "./consume-queue.ts";
+import { reportMissingLeaders } from "./missing-leaders.ts";
 import {
   describeStart,
   type FromPosition,
@@ -61,6 +62,8 @@ const INTERRUPTED_MS = 7_000;
 const COMMIT_MS = 1_000;
 /** On a stop, output counts as printed only if it is read within this time. A pager may never read it. */
 const PRINTED_MS = 1_000;
+/** Without a controller, the metadata may name a dead leader. Only the delay shows that. */
+const SLOW_LEADERS_MS = 4_000;
 const DEFAULT_FORMAT = "%v\\n";
 
 export function registerConsume(program: Command): void {
@@ -178,6 +181,7 @@ async function consume(
   const autoOffsetReset = resetOf(topics, options);
   const decoder = await decoderOf(options, command);
   const partitions = await partitionsOf(topics, options);
+  using _reporting = reportMissingLeaders(partitions, options);
   if (options.queue !== undefined) {
     const isGiven = (name: string): boolean => command.getOptionValueSource(name) === "cli";
     const start = options.from.type === "beginning" ? "earliest" : "latest";
@@ -304,6 +308,9 @@ async function assign(
 
 /** Only the partition leaders know the offsets, so the wait for them has a timeout. */
 async function fromLeaders<Result>(work: Promise<Result>, { timeoutMs }: Options): Promise<Result> {
+  const slow = setTimeout(() => {
+    note(`warning: waiting up to ${timeoutMs} ms for the partition leaders to return offsets`);
+  }, SLOW_LEADERS_MS);
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     timer = setTimeout(() => {
@@ -314,6 +321,7 @@ async function fromLeaders<Result>(work: Promise<Result>, { timeoutMs }: Options
   try {
     return await Promise.race([work, late]);
   } finally {
+    clearTimeout(slow);
     clearTimeout(timer);
   }
 }

@@ -237,11 +237,11 @@ export const COUNTERS = {
     labels: ["outcome"],
   },
   ottla_storage_scrub_bytes_total: {
-    help: "Bytes of sealed segments that the scrubber has verified.",
+    help: "Bytes of segments that the scrubber has verified.",
     labels: [],
   },
   ottla_storage_scrub_passes_total: {
-    help: "Completed passes of the scrubber over all sealed segments.",
+    help: "Completed passes of the scrubber over all segments.",
     labels: [],
   },
   ottla_storage_scrub_errors_total: {

@@ -9,7 +9,7 @@ compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whet
 controlled.shutdown.max.ms | int | 30000 | 0.. | read-only | yes | Maximum time that a graceful shutdown waits for leadership transfers.
 internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
 log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If unset, the limit grows to 24 KiB per replica, up to 256 MiB.
-log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Interval between background checks of all sealed segments. The first starts within 30 s.
+log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Interval between background checks of all segments. The first starts within 30 s.
 log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | Read limit of the background check; 0 turns it off.
 remote.log.object.bytes | int | 67108864 | 1..268435456 | read-only | yes | A leader uploads once this many bytes of a partition are waiting, and holds them in memory meanwhile.
 remote.log.storage.url | string | ~ | * | read-only | yes | The object store for backups and tiered storage: s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or file:///DIRECTORY for a directory that all nodes share. Set the same store on every node.

@@ -1,5 +1,5 @@
 /**
- * Reads this broker's sealed segments in the background, so that damage is found while other
+ * Reads this broker's segments in the background, so that damage is found while other
  * replicas still have the records. A damaged replica is repaired as after a failed read: it is
  * quarantined and copied from the leader.
  */
@@ -91,11 +91,17 @@ export class LogScrubber {
   /** Starts at a random segment, so that a broker that restarts often still reaches all of them. */
   async #pass(): Promise<void> {
     const { logs, replicas } = this.#options;
-    const ranges = [...replicas.hosts()].flatMap((host) =>
-      (logs.logOf(host.name)?.segments ?? [])
-        .filter(({ sealed }) => sealed)
-        .map(({ baseOffset, endOffset }) => ({ host, baseOffset, endOffset })),
-    );
+    const ranges = [...replicas.hosts()].flatMap((host) => {
+      const { segments = [], storedEndOffset = 0 } = logs.logOf(host.name) ?? {};
+      // Later batches wait for the next pass, so that a busy log cannot keep this one from ending.
+      return segments
+        .map(({ baseOffset, endOffset }) => ({
+          host,
+          baseOffset,
+          endOffset: Math.min(endOffset, storedEndOffset),
+        }))
+        .filter(({ baseOffset, endOffset }) => baseOffset < endOffset);
+    });
     const first = ranges.length === 0 ? 0 : this.#ports.random.below(ranges.length);
     for (const { host, baseOffset, endOffset } of [
       ...ranges.slice(first),
@@ -127,7 +133,7 @@ export class LogScrubber {
     // Opening a segment on a full disk would use the reserve.
     if (log === undefined || log !== host.log || log.diskFull) return { type: "unavailable" };
     try {
-      const read = await log.checkSealed(offset, CHUNK_BYTES);
+      const read = await log.checkStored(offset, CHUNK_BYTES);
       if (read === undefined) return { type: "removed" };
       this.#ports.meter.count("ottla_storage_scrub_bytes_total", {}, read.sizeBytes);
       return { type: "sound", ...read };
@@ -212,6 +218,6 @@ export class LogScrubber {
 type ReadResult =
   | { readonly type: "sound"; readonly endOffset: Offset; readonly sizeBytes: number }
   | { readonly type: "failed"; readonly error: OttlaError }
-  /** No sealed segment holds the offset any more. */
+  /** No segment holds the offset any more. */
   | { readonly type: "removed" }
   | { readonly type: "unavailable" };

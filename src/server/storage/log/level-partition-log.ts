@@ -104,6 +104,11 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#writer.durableEndOffset;
   }
 
+  /** The end of the batches in the segments. Later ones are in the journal, or not written yet. */
+  get storedEndOffset(): Offset {
+    return this.#writer.storedEnd;
+  }
+
   get savedHighWatermark(): Offset {
     return this.#state.savedHighWatermark;
   }
@@ -197,20 +202,23 @@ export class LevelPartitionLog implements PartitionLog {
   }
 
   /**
-   * Verifies about `maxBytes` of the sealed segments, from `from` or the log start on. Returns
-   * undefined if no sealed segment is there. An error leaves the log online.
+   * Verifies about `maxBytes` of the segments, from `from` or the log start on. Returns undefined
+   * if no segment stores that offset. An error leaves the log online.
    */
-  async checkSealed(
+  async checkStored(
     from: Offset,
     maxBytes: number,
   ): Promise<{ readonly endOffset: Offset; readonly sizeBytes: number } | undefined> {
     return await this.#reads.retrying(async () => {
       const offset = Math.max(from, this.logStartOffset);
       const segment = this.#state.layout.before(offset + 1);
-      if (segment?.sealed !== true) return undefined;
+      if (segment === undefined || offset >= this.storedEndOffset) return undefined;
       const batches = await this.#reads.inspect(segment, offset, maxBytes);
+      const endOffset = lastOffset((batches.at(-1) as Batch).header) + 1;
+      // The databases of idle logs would otherwise push those of busy logs out of the pool.
+      if (endOffset === this.#state.head.cleanEnd) void this.#context.pool.close(segment.path);
       return {
-        endOffset: lastOffset((batches.at(-1) as Batch).header) + 1,
+        endOffset,
         sizeBytes: batches.reduce((sum, { bytes }) => sum + bytes.length, 0),
       };
     });
@@ -314,7 +322,7 @@ export class LevelPartitionLog implements PartitionLog {
     this.#health.fail(thrown);
   }
 
-  /** Takes the log offline as a failed read does, after `checkSealed` has failed repeatedly. */
+  /** Takes the log offline as a failed read does, after `checkStored` has failed repeatedly. */
   failAsDamaged(error: OttlaError): void {
     // An I/O error may still pass, so only verifying the whole log can decide.
     if (error.code !== "KAFKA_STORAGE_ERROR") this.#knownDamage = error.message;

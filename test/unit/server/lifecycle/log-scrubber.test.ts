@@ -1,4 +1,4 @@
-// Damage in sealed segments that no client reads.
+// Damage in segments that no client reads.
 import { expect, test } from "vitest";
 import { repairObstacle } from "../../../../src/server/lifecycle/scrub/repair-policy.ts";
 import { readStoredBatches } from "../../../../src/server/storage/segments/entries.ts";
@@ -66,6 +66,23 @@ test.each(Object.keys(DAMAGE))("a follower with %s is copied again", async (kind
   expect(batchesOf(cluster, id)).toEqual(expect.arrayContaining(before));
   expect(saidCount(cluster, id, "scrubber found")).toBe(1);
 });
+
+test.each(Object.keys(DAMAGE))(
+  "%s in the active segment is found after a clean restart",
+  async (kind) => {
+    const cluster = await TwoDrives.withRecords(IDS, { "log.scrub.interval.ms": "1000" });
+    await cluster.world.settle(cluster.broker(2).shutdown());
+    cluster.crash(2);
+    const before = batchesOf(cluster, 2);
+    DAMAGE[kind]?.(cluster, 2);
+    await cluster.run([2]);
+    await cluster.until(() => saidCount(cluster, 2, "replica quarantined") === 1);
+    await cluster.inSync();
+    await cluster.world.settle(cluster.broker(2).shutdown());
+    expect(batchesOf(cluster, 2)).toEqual(before);
+    expect(saidCount(cluster, 2, "scrubber found")).toBe(1);
+  },
+);
 
 test("a damaged leader hands over before it is copied again", async () => {
   const cluster = await withSealed(IDS);

@@ -5,15 +5,18 @@ import { createNodePorts } from "../adapters/node-ports.ts";
 import { openObjectStore } from "../adapters/object-store/open-object-store.ts";
 import type { BrokerConfig } from "../core/config/broker-config.ts";
 import { STORE_URL } from "../core/config/remote/store-url.ts";
-import type { BrokerId } from "../core/model/ids.ts";
-import { executeRecovery, planRecovery, type RecoveryPlan } from "../server/recovery/recovery.ts";
+import {
+  executeRecovery,
+  type PlanOptions,
+  planRecovery,
+  type RecoveryPlan,
+} from "../server/recovery/recovery.ts";
 import { directoriesOf } from "../server/recovery/stored-metadata.ts";
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import { loadTls } from "./listener-tls.ts";
 
-export interface RecoverOptions {
+export interface RecoverOptions extends PlanOptions {
   readonly execute: boolean;
-  readonly survivingVoters: readonly BrokerId[];
 }
 
 export interface Recovery {
@@ -38,7 +41,7 @@ export async function recoverCluster(
     for (const path of config.logDirs) await stores.lock(path);
     const internal = config.listeners.filter(({ protocol }) => protocol === "INTERNAL");
     await loadTls({ ...config, listeners: internal }, ports);
-    const plan = await planRecovery(ports, config, options.survivingVoters);
+    const plan = await planRecovery(ports, config, options);
     if (!options.execute || plan.isDone || plan.objection !== undefined) {
       return { plan, backup: undefined };
     }

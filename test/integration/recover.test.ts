@@ -1,4 +1,5 @@
 /** Follows docs/disaster-recovery.md. */
+import { randomBytes } from "node:crypto";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -20,7 +21,7 @@ test("one of three brokers serves again after a recovery, and the others rejoin"
     "offsets.topic.num.partitions": 2,
     "transaction.state.log.num.partitions": 1,
   };
-  await using cluster = await startCluster({ brokers: 3, topics: ["orders"], properties });
+  await using cluster = await startCluster({ brokers: 3, topics: ["orders", "large"], properties });
   const options = cluster.clientOptions;
   const file = join(cluster.directory, "broker-1", "broker.properties");
   const recover = (...words: string[]) => ottla(["cluster", "recover", "--config", file, ...words]);
@@ -52,6 +53,11 @@ test("one of three brokers serves again after a recovery, and the others rejoin"
     return ((await response.json()) as { id?: number }).id;
   };
   await send("before");
+  {
+    // A large batch goes to a segment's file of values, which the plan must read but not change.
+    await using producer = new Producer(options);
+    await producer.send({ topic: "large", value: randomBytes(100_000) });
+  }
   expect(await next()).toBe("before");
   await expect.poll(() => register("first", "string")).toBe(1);
   expect(await recover("--execute")).toMatchObject({
@@ -67,13 +73,14 @@ test("one of three brokers serves again after a recovery, and the others rejoin"
   const plan = await recover();
   expect(plan.stdout).toContain("Lost nodes: 2, 3.");
   expect(plan.stdout).toContain("Nothing was changed");
+  expect(plan.stdout).not.toContain("Damaged");
   const foreign = await ottla(["cluster", "recover", "--config", file, "--execute"], {
     environment: { OTTLA_LOG_DIRS: cluster.logDirsOf(3).join() },
   });
   expect(foreign.stderr).toContain("belongs to broker 3, this is broker 1");
   expect(await filesOf(data)).toEqual(before);
-  const done = await recover("--execute", "--output", "json");
-  expect(jsonLines(done.stdout)).toMatchObject([{ executed: true, lost: [2, 3] }]);
+  const done = await recover("--execute", "--no-verify", "--output", "json");
+  expect(jsonLines(done.stdout)).toMatchObject([{ executed: true, verified: false, lost: [2, 3] }]);
 
   await cluster.startBroker(1);
   await send("after");

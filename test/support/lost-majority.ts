@@ -110,7 +110,9 @@ export class LostMajority extends MemoryBrokers {
       listeners: `INTERNAL://node-${id}:9392,PLAINTEXT://node-${id}:9092`,
     };
     const config = parseBrokerConfig(new Map(Object.entries({ ...own, ...this.#settings })));
-    return this.world.settle(planRecovery(this.machine(id).ports, config, surviving));
+    return this.world.settle(
+      planRecovery(this.machine(id).ports, config, { survivingVoters: surviving }),
+    );
   }
 
   async recover(id: number, surviving: readonly number[] = []): Promise<RecoveryPlan> {

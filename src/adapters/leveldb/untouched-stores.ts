@@ -6,20 +6,20 @@
 import { existsSync } from "node:fs";
 import { copyFile, link, mkdir, mkdtemp, readdir, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { KeyValueStore, KeyValueStores, StoreOptions } from "../../ports/key-value-store.ts";
 import { LOCK_NAME } from "../disk/directory-lock.ts";
 import { isMissing } from "../disk/durable-directory.ts";
 import { levelStores, openEmptyStore } from "./level-stores.ts";
 
-/** Tables are never modified, and the kernel's lock must be on the original file. */
-const LINKED = /^LOCK$|\.ldb$/;
+/** Tables and stored values are never modified, and the kernel's lock must be on the original file. */
+const LINKED = /^LOCK$|^values$|\.ldb$/;
 /** On Windows, a symbolic link needs a privilege. */
 const makeLink = process.platform === "win32" ? link : symlink;
 
 export class UntouchedStores implements KeyValueStores {
-  readonly #copies: string[] = [];
+  readonly #copies = new Set<string>();
   readonly #locks: KeyValueStore[] = [];
 
   async open(path: string, options?: StoreOptions): Promise<KeyValueStore> {
@@ -57,7 +57,8 @@ export class UntouchedStores implements KeyValueStores {
   ): Promise<KeyValueStore> {
     const copy = await this.#copy(path, isWanted).catch(() => path);
     try {
-      return await open(copy);
+      const store = await open(copy);
+      return copy === path ? store : this.#removingOnClose(store, dirname(copy));
     } catch (cause) {
       const { code, message } = toOttlaError(cause);
       if (code === "DISK_FULL" && copy !== path) return await open(path);
@@ -65,9 +66,20 @@ export class UntouchedStores implements KeyValueStores {
     }
   }
 
+  /** The copies of all segments together might not fit in the temporary directory. */
+  #removingOnClose(store: KeyValueStore, root: string): KeyValueStore {
+    const close = store.close.bind(store);
+    store.close = async () => {
+      await close();
+      await rm(root, { recursive: true, force: true });
+      this.#copies.delete(root);
+    };
+    return store;
+  }
+
   async #copy(path: string, isWanted: (name: string) => boolean): Promise<string> {
     const root = await mkdtemp(join(tmpdir(), "ottla-store-"));
-    this.#copies.push(root);
+    this.#copies.add(root);
     const copy = join(root, "store");
     await mkdir(copy);
     const names = await readdir(path).catch((thrown: unknown) => {

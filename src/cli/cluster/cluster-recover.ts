@@ -9,6 +9,7 @@ import { formatRecovery, recoveryReport } from "./print-recovery.ts";
 
 interface Options extends BrokerOptions, OutputOptions {
   readonly execute: boolean;
+  readonly verify: boolean;
   readonly surviving?: readonly number[];
 }
 
@@ -27,6 +28,7 @@ export function registerRecover(cluster: Command): void {
         ...text.split(",").map((id) => nodeId(id.trim())),
       ],
     )
+    .option("--no-verify", "do not read the logs; a damaged log then counts as intact")
     .option("--execute", "carry out the recovery; without it, nothing is changed", false)
     .addHelpText(
       "after",
@@ -49,8 +51,10 @@ Examples:
       const { withContainerHost } = await import("../../main/container-host.ts");
       const { recoverCluster } = await import("../../main/recover-cluster.ts");
       const { config } = await placeData(withContainerHost(given.config), given);
-      const { execute, surviving: survivingVoters = [] } = options;
-      const recovery = await recoverCluster(config, { execute, survivingVoters });
+      const { execute, surviving: survivingVoters = [], verify } = options;
+      if (verify && process.stderr.isTTY)
+        note("Checking every log for damage; --no-verify skips this.");
+      const recovery = await recoverCluster(config, { execute, survivingVoters, verify });
       const { objection } = recovery.plan;
       if (objection !== undefined && execute) {
         // The message has its own advice, and the general advice of its code would mislead.

@@ -23,6 +23,7 @@ export function recoveryReport({ plan, backup }: Recovery) {
     clusterId: image.clusterId,
     executed: backup !== undefined,
     alreadyRecovered: plan.isDone,
+    verified: plan.isVerified,
     backup: backup ?? null,
     metadata: {
       directory,
@@ -39,6 +40,7 @@ export function recoveryReport({ plan, backup }: Recovery) {
         ...partition,
         logStartOffset: stored?.logStartOffset ?? null,
         logEndOffset: stored?.logEndOffset ?? null,
+        damage: stored?.damage ?? null,
       }))
       .sort((left, right) => left.topic.localeCompare(right.topic, "en")),
     tiered: tieredReport(plan.tiered),
@@ -65,6 +67,7 @@ export function formatRecovery(report: Report): string {
     "",
     partitions.length === 0 ? "There are no topics." : topicsTable(partitions),
     ...(atRisk.length === 0 ? [] : ["", riskTable(atRisk)]),
+    ...damageLines(partitions),
     ...formatTieredData(report.tiered),
     "",
     "What may be lost:",
@@ -95,7 +98,15 @@ function topicsTable(partitions: readonly Partition[]): string {
       all.reduce((sum, each) => sum + (each.logEndOffset ?? 0) - (each.logStartOffset ?? 0), 0),
     ];
   });
-  const head = ["Topic", "Partitions", "InSync", "Elsewhere", "Behind", "Offline", "RecordsHere"];
+  const head = [
+    "Topic",
+    "Partitions",
+    "InSync",
+    "Elsewhere",
+    "MaybeBehind",
+    "Offline",
+    "RecordsHere",
+  ];
   return formatTable(head, rows);
 }
 
@@ -105,12 +116,20 @@ function riskTable(partitions: readonly Partition[]): string {
     partitions.map((each) => [
       each.topic,
       each.partition,
-      each.outcome,
+      each.outcome === "behind" ? "maybe behind" : each.outcome,
       each.replicas.join(),
       each.inSync.join() || "unknown",
       each.logEndOffset ?? "no copy",
     ]),
   );
+}
+
+function damageLines(partitions: readonly Partition[]): readonly string[] {
+  const lines = partitions
+    .filter(({ damage }) => damage !== null)
+    .map(({ damage, partition, topic }) => printable(`- ${topic}-${partition}: ${damage}`));
+  if (lines.length === 0) return [];
+  return ["", "Damaged logs on this node, which do not count as in sync:", ...lines];
 }
 
 function losses(report: Report, atRisk: readonly Partition[]): readonly string[] {
@@ -125,8 +144,9 @@ function losses(report: Report, atRisk: readonly Partition[]): readonly string[]
     `Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs${butTiered}.`,
     metadata.missingCount > 0 &&
       `The metadata log is damaged: it ends at index ${metadata.lastIndex}, not at ${metadata.lastIndex + metadata.missingCount}.`,
+    !report.verified && "The records in damaged logs, because the logs were not checked.",
     behind > 0 &&
-      `The newest records of ${count(behind, "partition")} (behind). This node was not in sync, and leads with what it has.`,
+      `The newest records of ${count(behind, "partition")} (maybe behind). This node leads with what it has. It cannot tell whether anything was written after it left the ISR, which a shutdown also causes.`,
     offline > 0 &&
       `All records of ${count(offline, "partition")} (offline)${butTiered}. These wait for a lost broker's disk, or for an unclean election.`,
     ...[...CONSEQUENCES].map(

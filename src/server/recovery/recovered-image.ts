@@ -26,8 +26,9 @@ const PRODUCER_IDS_STEP = 1_000_000_000;
 /**
  * - `in-sync`: the survivor has every acknowledged record, as far as its metadata knows.
  * - `elsewhere`: another surviving broker has them.
- * - `behind`: only lost brokers had them. The survivor leads with what it has.
- * - `offline`: only lost brokers had them, and the survivor has no copy.
+ * - `behind`: no survivor is known to have them, and this one leads with what it has. That may be
+ *   everything: only the lost brokers knew whether anything was written after it left the ISR.
+ * - `offline`: only lost brokers had them, and the survivor has no intact copy.
  */
 export type PartitionOutcome = "in-sync" | "elsewhere" | "behind" | "offline";
 
@@ -56,7 +57,7 @@ export function recoverImage(
   before: MetadataImage,
   options: RecoveryOptions,
 ): { readonly image: MetadataImage; readonly partitions: readonly RecoveredPartition[] } {
-  const { lost, wallMs } = options;
+  const { lost, self, wallMs } = options;
   const onDisk = new Map(
     options.stored.map((replica) => [partitionKey(replica.topicId, replica.partition), replica]),
   );
@@ -68,10 +69,16 @@ export function recoverImage(
       const storedEpoch = options.storedEpochs.get(partitionKey(topic.id, partition)) ?? 0;
       const inSync = inSyncOf(state);
       const outcome = outcomeOf(inSync, stored, options);
+      // A damaged leader would cost the intact replicas their place in the ELR.
+      const givesWay = outcome === "elsewhere" && stored?.damage !== undefined;
+      const members =
+        outcome === "offline"
+          ? offline(state, self)
+          : amongSurvivors(state, stored, { self, lost: givesWay ? [...lost, self] : lost });
       const { replicas } = state;
       partitions.push({ topic: topic.name, partition, outcome, replicas, inSync, stored });
       return {
-        ...(outcome === "offline" ? offline(state) : amongSurvivors(state, stored, options)),
+        ...members,
         isr: [],
         leader: NONE,
         leaderEpoch:
@@ -120,17 +127,28 @@ function outcomeOf(
   stored: StoredReplica | undefined,
   { lost, self }: RecoveryOptions,
 ): PartitionOutcome {
-  if (inSync.includes(self)) return "in-sync";
-  if (inSync.some((id) => !lost.includes(id))) return "elsewhere";
-  return stored === undefined ? "offline" : "behind";
+  const isDamaged = stored?.damage !== undefined;
+  if (inSync.includes(self) && !isDamaged) return "in-sync";
+  const others = inSync.filter((id) => id !== self);
+  if (others.some((id) => !lost.includes(id))) return "elsewhere";
+  return stored === undefined || (isDamaged && others.length > 0) ? "offline" : "behind";
 }
 
 type Members = Omit<PartitionState, "isr" | "leader" | "leaderEpoch" | "partitionEpoch">;
 
 /** The partition waits for a lost broker to return with its disk, or for an unclean election. */
-function offline(state: PartitionState): Members {
-  const { elr, isr, replicas } = state;
-  return { ...state, elr: replicas.filter((id) => isr.includes(id) || elr.includes(id)) };
+function offline(state: PartitionState, self: BrokerId): Members {
+  const { failed: _, lastKnownLeaderLost, ...rest } = state;
+  const { elr, isr, lastKnownLeader, replicas } = state;
+  const failed = (state.failed ?? []).filter((id) => id !== self);
+  return {
+    ...rest,
+    elr: replicas.filter((id) => id !== self && (isr.includes(id) || elr.includes(id))),
+    ...(failed.length > 0 && { failed }),
+    ...(lastKnownLeader === self
+      ? { lastKnownLeader: NONE }
+      : lastKnownLeaderLost && { lastKnownLeaderLost }),
+  };
 }
 
 /**
@@ -141,7 +159,7 @@ function offline(state: PartitionState): Members {
 function amongSurvivors(
   state: PartitionState,
   stored: StoredReplica | undefined,
-  { lost, self }: RecoveryOptions,
+  { lost, self }: Pick<RecoveryOptions, "lost" | "self">,
 ): Members {
   const isLost = (id: BrokerId): boolean => lost.includes(id);
   const complete = inSyncOf(state).filter((id) => !isLost(id));

@@ -10,6 +10,7 @@ import type { RaftHello } from "../quorum/cluster-formation.ts";
 import { lineageOf } from "../quorum/lineage.ts";
 import { listStoredReplicas, type StoredReplica } from "../storage/directory/inventory.ts";
 import { directoryIdOf, readOrMakeMeta } from "../storage/directory/meta.ts";
+import { findDamage } from "../storage/verify/verify.ts";
 import { type RecoveredPartition, recoverImage } from "./recovered-image.ts";
 import { runningVoters } from "./running-voters.ts";
 import {
@@ -24,6 +25,8 @@ export interface RecoveryPlan {
   readonly image: MetadataImage;
   /** The node was recovered and has not run since, so there is nothing to do. */
   readonly isDone: boolean;
+  /** The logs were read, so `partitions` shows their damage. */
+  readonly isVerified: boolean;
   readonly lost: readonly BrokerId[];
   /** The other nodes, which are expected back with their data. */
   readonly surviving: readonly BrokerId[];
@@ -37,17 +40,21 @@ export interface RecoveryPlan {
   readonly objection: OttlaError | undefined;
 }
 
-/**
- * The caller holds the locks of the node's directories. `survivingVoters` names other voters that
- * still have their data.
- */
+export interface PlanOptions {
+  /** Other voters that still have their data. */
+  readonly survivingVoters?: readonly BrokerId[];
+  /** Whether to read every log and look for damage. Default true. */
+  readonly verify?: boolean;
+}
+
+/** The caller holds the locks of the node's directories. */
 export async function planRecovery(
   ports: Ports,
   config: BrokerConfig,
-  survivingVoters: readonly BrokerId[] = [],
+  { survivingVoters = [], verify = true }: PlanOptions = {},
 ): Promise<RecoveryPlan> {
   const { nodeId: self } = config;
-  const stored = await storedReplicas(ports, config);
+  const stored = await storedReplicas(ports, config, verify);
   const before = await readStoredMetadata(ports, config);
   await checkCluster(ports, config, before);
   const voters = new Set([...before.voters, ...config.voters].map(({ id }) => id));
@@ -75,6 +82,7 @@ export async function planRecovery(
     before,
     image,
     isDone: isFresh && recoveriesOf(before.image).length > 0 && isOnlyVoter(before),
+    isVerified: verify,
     lost,
     surviving: others.filter((id) => !lost.includes(id)),
     partitions,
@@ -103,13 +111,19 @@ function isOnlyVoter({ self, voters }: StoredMetadata): boolean {
   return voters.every(({ id }) => id === self.id);
 }
 
-async function storedReplicas(ports: Ports, config: BrokerConfig): Promise<StoredReplica[]> {
+async function storedReplicas(
+  ports: Ports,
+  config: BrokerConfig,
+  verify: boolean,
+): Promise<StoredReplica[]> {
   const replicas = new Map<string, StoredReplica>();
   for (const { path, directoryId } of await dataDirectories(ports, config)) {
-    for (const replica of await listStoredReplicas(ports, { path, directoryId })) {
+    const listed = await listStoredReplicas(ports, { path, directoryId });
+    const damage = verify && listed.length > 0 ? await findDamage(ports, path) : undefined;
+    for (const replica of listed) {
       const key = partitionKey(replica.topicId, replica.partition);
       const isLonger = replica.logEndOffset >= (replicas.get(key)?.logEndOffset ?? 0);
-      if (isLonger) replicas.set(key, replica);
+      if (isLonger) replicas.set(key, { ...replica, damage: damage?.get(key) });
     }
   }
   return [...replicas.values()];

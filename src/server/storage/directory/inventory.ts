@@ -20,6 +20,8 @@ export interface StoredReplica extends LocalReplica {
   readonly logEndOffset: Offset;
   /** The leader epoch at the durable mark, or -1. */
   readonly leaderEpoch: LeaderEpoch;
+  /** Set by a caller that has read the segments and found a defect. */
+  readonly damage?: string | undefined;
 }
 
 export async function listStoredReplicas(

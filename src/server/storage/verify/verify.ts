@@ -4,7 +4,12 @@
  * opening. No broker may be running on the directory; `files.lock` enforces that.
  */
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
+import {
+  type Offset,
+  type PartitionIndex,
+  partitionKey,
+  type TopicId,
+} from "../../../core/model/ids.ts";
 import { type Batch, hasValidCrc, lastOffset } from "../../../core/record/batch.ts";
 import { type EpochStart, LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import type { Entry } from "../../../ports/key-value-store.ts";
@@ -74,6 +79,25 @@ export async function* verifyDirectory(
   } finally {
     await release();
   }
+}
+
+/**
+ * Describes the first defect of each replica that has lost durable records, by partition key. A defect
+ * above the durable mark may be a torn write. The caller holds the data directory's lock.
+ */
+export async function findDamage(
+  ports: VerifyPorts,
+  root: string,
+): Promise<ReadonlyMap<string, string>> {
+  const parent = `${root}/logs`;
+  const names = await ports.files.list(parent);
+  const damage = new Map<string, string>();
+  for (const replica of await describeReplicas(ports, { root, parent, names })) {
+    const { defects, durableMark, partition, topicId } = await verifyReplica(ports, replica);
+    const defect = defects.find(({ offset }) => offset < durableMark);
+    if (defect !== undefined) damage.set(partitionKey(topicId, partition), defect.message);
+  }
+  return damage;
 }
 
 /**

@@ -1,5 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { formatRecovery, recoveryReport } from "../../../../src/cli/cluster/print-recovery.ts";
 import { checkImage } from "../../../../src/core/metadata/invariants.ts";
+import { loseBatchesFrom } from "../../../../tools/sim/observers/logs/stored-runs.ts";
 import { LostMajority, METADATA_LOG, VOTERS } from "../../../support/lost-majority.ts";
 
 const SERVERS = { "controller.quorum.bootstrap.servers": "node-1:9392,node-2:9392,node-3:9392" };
@@ -107,6 +109,54 @@ describe("a recovered survivor", () => {
     expect(cluster.state(1, "gone")?.leader).toBe(-1);
     await cluster.run([3]);
     expect(await cluster.readable(1, "gone")).toBe(3);
+  });
+
+  test("that left the ISR in its shutdown is not said to lack records", async () => {
+    const cluster = await LostMajority.withOrders();
+    const id = cluster.broker(1).controllerId();
+    const stopped = cluster.broker(id).shutdown();
+    cluster.crash(...[1, 2, 3].filter((other) => other !== id));
+    await cluster.world.settle(stopped);
+    cluster.crash(id);
+    const report = recoveryReport({ plan: await cluster.plan(id), backup: undefined });
+    expect(report.partitions).toMatchObject([{ outcome: "behind", logEndOffset: 10 }]);
+    expect(formatRecovery(report)).toMatch(/MaybeBehind.*cannot tell whether/s);
+  });
+
+  test("leaves a damaged log's partition to a broker with an intact one", async () => {
+    const cluster = await LostMajority.withOrders([1, 2, 3, 4]);
+    await cluster.create(1, "shared", [1, 4, 3]);
+    await cluster.create(1, "single", [1]);
+    await cluster.configure(1, "shared", "unclean.leader.election.enable", "true");
+    for (const topic of ["shared", "single"]) await cluster.produce(1, topic, 10);
+    await cluster.world.settle(cluster.broker(1).shutdown());
+    cluster.crash(1);
+    await cluster.run([1]);
+    for (const topic of ["orders", "shared"]) await cluster.whole(topic);
+    cluster.crash(1, 2, 3, 4);
+    const { disk } = cluster.machine(1).node;
+    for (const name of disk.list("/data/logs")) {
+      loseBatchesFrom(disk.store(`/data/logs/${name}/${"0".repeat(20)}`, false), 5);
+    }
+
+    const plan = await cluster.recover(1);
+    expect(checkImage(plan.image)).toEqual([]);
+    const report = recoveryReport({ plan, backup: undefined });
+    expect(report.partitions.map(({ outcome }) => outcome)).toEqual([
+      "offline",
+      "elsewhere",
+      "behind",
+    ]);
+    expect(formatRecovery(report)).toContain("- orders-0: the log ends at 5");
+    await cluster.run([1]);
+    await cluster.world.runFor(5_000);
+    const leaders = report.partitions.map(({ topic }) => cluster.state(1, topic)?.leader);
+    expect(leaders).toEqual([-1, -1, 1]);
+    await cluster.run([2, 3, 4]);
+    for (const topic of ["orders", "shared"]) {
+      await cluster.whole(topic);
+      expect(await cluster.readable(1, topic)).toBe(10);
+    }
   });
 
   test("starts although its metadata log had lost its tail", async () => {

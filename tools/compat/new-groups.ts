@@ -61,7 +61,7 @@ class GroupsRun {
         this.#becomes(group, "consumer", group.members),
       );
       const java = programs.get("Java");
-      if (java !== undefined) await this.#migrate(java);
+      if (java !== undefined) await Promise.all([this.#migrate(java), this.#leave(java)]);
       if (tools !== undefined) {
         await checkTools(context, tools, callsOnRunningGroups("Java-consumer", "Java-share"));
       }
@@ -76,7 +76,24 @@ class GroupsRun {
     } finally {
       await Promise.all([stopFeeding(), ...this.#groups.map((group) => group.stop())]);
     }
-    if (tools !== undefined) await checkTools(context, tools, callsOnEmptyShareGroup("Java-share"));
+    if (tools === undefined) return;
+    // The Java client leaves only if it has found the coordinator since the last kill. If not, its session expires.
+    await eventually("Java-share is empty", () => this.#isEmpty("Java-share"), WITHIN_MS);
+    await checkTools(context, tools, callsOnEmptyShareGroup("Java-share"));
+  }
+
+  async #isEmpty(groupId: string): Promise<boolean> {
+    const [found] = await this.#context.admin.describeGroups([groupId]);
+    return found?.state === "Empty";
+  }
+
+  async #leave(java: readonly string[]): Promise<void> {
+    const group = new Group(this.#context, "Java-leaving");
+    await this.#checkEach([group], "is empty when its share consumer has closed", async () => {
+      const { values } = group.addProgram(java, "share");
+      await eventually("it reads", () => values.length > 0, WITHIN_MS).finally(() => group.stop());
+      if (!(await this.#isEmpty(group.id))) throw new Error("the member has not left");
+    });
   }
 
   /** Returns a function that stops the input, and rejects if a record could not be written. */

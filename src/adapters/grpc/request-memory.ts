@@ -7,12 +7,18 @@
  */
 import type { Readable } from "node:stream";
 import type { ServerInterceptingCall, ServerInterceptor } from "@grpc/grpc-js";
+import { LIMITS } from "../../core/model/limits.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { ENHANCE_YOUR_CALM, streamOf } from "./cut-off.ts";
 
 /** The memory of one received chunk or queued message, besides its bytes. */
 const PIECE_BYTES = 256;
 /** A call that holds less of the limit is never reset. A listener has too few calls to fill it so. */
 const SPARED_SHARE = 1 / 16_384;
+/** The oldest calls that are still sending may keep this much of the limit. */
+const SENDING_SHARE = 3 / 4;
+/** A call no longer counts as sending when it has sent only a trickle for this long. */
+const STALLED_MS = 2_000;
 
 /** The broker's `WorkMemory`. */
 interface Budget {
@@ -45,19 +51,32 @@ interface Below {
 }
 
 /**
- * When received requests exceed `limitBytes`, the calls that have waited longest are reset. A
- * well-behaved client completes its request quickly, and its handler takes it.
+ * When received requests exceed `limitBytes`, the calls that have waited longest are reset. Some that
+ * are still sending are left to finish. Otherwise many large requests that arrive side by side would
+ * each be reset before their end, on every retry.
  */
 export class RequestMemory {
+  readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #limitBytes: () => number;
   readonly #onCutOff: () => void;
   /** In the order of their last progress. */
   readonly #holders = new Map<Stream, number>();
+  /**
+   * In the order in which they began to send. A call keeps its place from one message to the next,
+   * because a reset would lose the response to the earlier one.
+   */
+  readonly #sendingUntilMs = new Map<Stream, number>();
   readonly #releases = new WeakMap<object, () => void>();
   readonly #counting = new WeakSet<object>();
   #heldBytes = 0;
 
-  constructor(limitBytes: number, onCutOff: () => void, budget?: Budget) {
+  constructor(
+    clock: Pick<Clock, "monotonicMs">,
+    limitBytes: number,
+    onCutOff: () => void,
+    budget?: Budget,
+  ) {
+    this.#clock = clock;
     this.#limitBytes = budget?.addPool(limitBytes, () => this.#heldBytes) ?? (() => limitBytes);
     this.#onCutOff = onCutOff;
   }
@@ -96,6 +115,8 @@ export class RequestMemory {
     });
     const write = decoder.write.bind(decoder);
     decoder.write = (piece) => {
+      if (!stream.closed && piece.length >= LIMITS.slowSenderBytes)
+        this.#sendingUntilMs.set(stream, this.#clock.monotonicMs() + STALLED_MS);
       const messages = write(piece);
       if (decoder.readMessageRemaining === 0 && decoder.readPartialMessage.length > 0) {
         decoder.readPartialMessage = [];
@@ -119,7 +140,10 @@ export class RequestMemory {
       this.#cutOffOldest();
       return hasSpace;
     };
-    stream.once("close", () => this.#note(stream, 0));
+    stream.once("close", () => {
+      this.#note(stream, 0);
+      this.#sendingUntilMs.delete(stream);
+    });
     return call as ServerInterceptingCall;
   };
 
@@ -131,13 +155,31 @@ export class RequestMemory {
 
   #cutOffOldest(): void {
     const limitBytes = this.#limitBytes();
+    if (this.#heldBytes <= limitBytes) return;
+    const kept = this.#firstSenders(limitBytes * SENDING_SHARE);
     for (const [oldest, bytes] of this.#holders) {
       if (this.#heldBytes <= limitBytes) return;
-      if (bytes < limitBytes * SPARED_SHARE) continue;
+      if (bytes < limitBytes * SPARED_SHARE || kept.has(oldest)) continue;
       this.#note(oldest, 0);
       oldest.close(ENHANCE_YOUR_CALM);
       this.#onCutOff();
     }
+  }
+
+  #firstSenders(maxBytes: number): ReadonlySet<Stream> {
+    const nowMs = this.#clock.monotonicMs();
+    const senders = new Set<Stream>();
+    let bytes = 0;
+    for (const [stream, untilMs] of this.#sendingUntilMs) {
+      if (untilMs <= nowMs) {
+        this.#sendingUntilMs.delete(stream);
+        continue;
+      }
+      bytes += this.#holders.get(stream) ?? 0;
+      if (bytes > maxBytes) break;
+      senders.add(stream);
+    }
+    return senders;
   }
 }
 

@@ -132,6 +132,7 @@ class GrpcServices {
     const login = loginOf(authenticator, listener);
     this.#callers = new Callers({ listenerName: listener.name, logger: ports.logger, login });
     this.#requestMemory = new RequestMemory(
+      ports.clock,
       LIMITS.grpcRequestsBytes,
       () =>
         ports.logger.warn(

@@ -14,11 +14,14 @@ let server: Server;
 let client: ClientHttp2Session;
 let taken: number;
 let cutOffs: number;
+let nowMs: number;
 
 beforeEach(async () => {
-  [taken, cutOffs] = [0, 0];
+  [taken, cutOffs, nowMs] = [0, 0, 0];
   server = new Server({
-    interceptors: [new RequestMemory(LIMIT_BYTES, () => cutOffs++).interceptor],
+    interceptors: [
+      new RequestMemory({ monotonicMs: () => nowMs }, LIMIT_BYTES, () => cutOffs++).interceptor,
+    ],
   });
   const identity = (bytes: Buffer): Buffer => bytes;
   const stream = (call: { on(event: "data", listener: () => void): void }): void => {
@@ -67,7 +70,30 @@ function message(size: number, bytes = size): Buffer {
   return out;
 }
 
-test("requests that are not complete are cut off, the oldest first, once they fill the memory", async () => {
+/** Resolves when the server has read all that was written before. */
+async function roundTrip() {
+  const call = open("/test/Unknown").end();
+  await until(() => call.closed);
+}
+
+test("of large requests that arrive side by side, the first finishes, and its call stays open", async () => {
+  const calls = Array.from({ length: 4 }, () => ({ call: open("/test/Stream"), sent: 0 }));
+  const first = calls[0].call;
+  for (let round = 0; round < 14; round++) {
+    for (const each of calls) {
+      if (each.call.closed) Object.assign(each, { call: open("/test/Stream"), sent: 0 });
+      const piece = each.sent++ % 7 === 0 ? message(70_000, 10_000) : Buffer.alloc(10_000);
+      await new Promise((written) => each.call.write(piece, written));
+      await roundTrip();
+    }
+    nowMs += 500;
+  }
+  expect(cutOffs).toBeGreaterThan(0);
+  expect(taken).toBeGreaterThanOrEqual(2);
+  expect(first.closed).toBe(false);
+});
+
+test("stalled requests are cut off, the oldest first, once they fill the memory", async () => {
   const busy = open("/test/Stream");
   const stalled = [open("/test/Stream"), open("/test/Single")];
   // Never between two messages, and yet what is unfinished of it is the youngest.
@@ -76,6 +102,8 @@ test("requests that are not complete are cut off, the oldest first, once they fi
   // Versions of Node interleave concurrent writes differently.
   await new Promise((written) => stalled[0]?.write(message(50_000, 40_000), written));
   await new Promise((written) => stalled[1]?.write(message(40_000), written));
+  await roundTrip();
+  nowMs += 2_000;
   busy.write(Buffer.concat([Buffer.alloc(1_000), message(60_000, 50_000)]));
   await until(() => stalled[0]?.closed === true);
   expect([taken, cutOffs, busy.closed, stalled[1]?.closed]).toEqual([2, 1, false, false]);

@@ -118,9 +118,11 @@ export class Timing {
   /** The steps whose input comes from both ends of a loop, in an order that can change their results. */
   racingSteps(): Step[] {
     return this.#steps.filter((step) => {
-      if (!this.#canRace(step)) return false;
-      const earliest = Math.min(...streamSourcesOf(step).map((each) => this.stageOf(each)));
-      return earliest < this.stageOf(step.joinsTable ? step.inputs[1]! : step);
+      if (this.#readsMixedUpdates(step)) return true;
+      return (
+        this.#canRace(step) &&
+        this.#earliestStage(step) < this.stageOf(step.joinsTable ? step.inputs[1]! : step)
+      );
     });
   }
 
@@ -168,6 +170,21 @@ export class Timing {
 
   #canRace(step: Step): boolean {
     return step.sink ? this.isStamped(step) : step.needsOrder === true && !step.isCommutative;
+  }
+
+  /**
+   * A commutative step on both ends of a loop has exact final results. Timing still decides its updates
+   * and when a pair of streams is joined, so a lookup or a store that reads those is not exact.
+   */
+  #readsMixedUpdates(step: Step): boolean {
+    const before = reachable(step.inputs, ({ inputs, label }) => (label === "final" ? [] : inputs));
+    const mixed = before.filter((each) => this.#earliestStage(each) < this.stageOf(each));
+    if (step.joinsTable) return mixed.some(({ store }) => store !== undefined);
+    return step.store !== undefined && mixed.some(({ label }) => label === "toStream");
+  }
+
+  #earliestStage(step: Step): number {
+    return Math.min(...streamSourcesOf(step).map((each) => this.stageOf(each)));
   }
 
   #feeders(step: Step): readonly Step[] {

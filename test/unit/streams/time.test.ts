@@ -215,6 +215,35 @@ it("names a step whose order a loop leaves open", () => {
   expect([racing(false), racing(true)]).toEqual([["join"], []]);
 });
 
+it.each([false, true])(
+  "names the readers of state that both sides of a loop change (rekeyed: %s)",
+  (isRekeyed) => {
+    const topology = new Topology();
+    const [stream, table] = [topology.stream(one), topology.table(two)];
+    const after = stream.keyBy("to", String, NUMBERS);
+    const before = isRekeyed ? stream.keyBy("from", String, NUMBERS) : stream;
+    const counts = before.merge(after).count("n");
+    after.join(counts, Math.max);
+    counts.toStream().window({ sizeMs: 1 }).count("updates");
+    const sides = { left: NUMBERS.value, right: NUMBERS.value };
+    const pairs = before.join(after, Math.max, {
+      name: "pairs",
+      withinMs: 1,
+      graceMs: 0,
+      ...sides,
+    });
+    pairs.leftJoin(table, (pair) => pair);
+    pairs
+      .window({ sizeMs: 1 })
+      .count("exact")
+      .final()
+      .join(table, (_, row) => row);
+    expect(compile(topology, "app").racingSteps).toEqual(
+      isRekeyed ? [] : ["join", 'aggregate "updates"', "leftJoin"],
+    );
+  },
+);
+
 it("keeps merged streams in one stage beside a loop", () => {
   const topology = new Topology();
   const [left, right] = [topology.stream(one), topology.stream(two)];

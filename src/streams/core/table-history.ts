@@ -1,6 +1,7 @@
 /**
- * The replaced rows of a table, for a join whose stream arrives after the table has moved on. They
- * are in the table's store, after a prefix for each join, until the join's time has passed them.
+ * The replaced rows of a table, for the joins whose streams arrive after the table has moved on. They
+ * are in the table's store until the time of every such join has passed them. The joins share them,
+ * because a join has no name by which it could find its own after a deployment.
  *
  * | Key after the prefix | Timestamp | Data |
  * |---|---|---|
@@ -19,17 +20,27 @@ import type { StepTime } from "./time/task-clock.ts";
 
 const HAS_ROW = "r";
 
+/** One join's use of the history. In each batch, the first join adds to it and the last one deletes. */
+export interface JoinHistory {
+  readonly shared: TableHistory;
+  readonly time: StepTime;
+  readonly isFirst: boolean;
+  readonly isLast: boolean;
+}
+
 export class TableHistory {
   readonly #rows: Rows;
-  readonly #time: StepTime;
+  readonly #times: readonly StepTime[];
   readonly #tableDelayMs: number;
   readonly #expiring: DueRows;
+  /** For each update of the batch, the end of its key's versions before it. */
+  readonly #endsBefore = new Map<Event, number>();
 
-  constructor(rows: Rows, join: number, time: StepTime, tableDelayMs: number) {
-    // With this bound, the clock has passed a change's position when its version expires.
-    this.#tableDelayMs = Math.min(tableDelayMs, time.delayMs);
-    this.#rows = prefixed(rows, `h${join}:`);
-    this.#time = time;
+  /** `times` are those of the joins. */
+  constructor(rows: Rows, times: readonly StepTime[], tableDelayMs: number) {
+    this.#tableDelayMs = tableDelayMs;
+    this.#rows = prefixed(rows, "h");
+    this.#times = times;
     this.#expiring = new DueRows(this.#rows);
   }
 
@@ -41,13 +52,19 @@ export class TableHistory {
     return this.#rows.load(events.flatMap(({ id }) => (id === null ? [] : keyedRow(id))));
   }
 
-  add(update: Event): void {
+  *add(updates: readonly Event[]): Steps {
+    yield* this.load(updates);
+    const passedMs = this.#passedMs("startMs");
+    for (const update of updates) this.#add(update, passedMs);
+  }
+
+  #add(update: Event, passedMs: number): void {
     const { id, positionMs, replaced } = update;
-    const { clock, delayMs } = this.#time;
     const { changedMs, end, first, madeMs } = this.#versions(id!);
+    this.#endsBefore.set(update, end);
     const timestamp = Math.max(changedMs, timeOf(update, positionMs - this.#tableDelayMs));
     const isSameTime = timestamp === changedMs;
-    if (timestamp <= clock.startMs - delayMs || (isSameTime && positionMs <= madeMs)) return;
+    if (timestamp <= passedMs || (isSameTime && positionMs <= madeMs)) return;
     const lag = positionMs > timestamp ? `${positionMs - timestamp}` : "";
     const data = replaced === undefined ? lag : lag + HAS_ROW + replaced.data;
     this.#rows.set(versionRow(end, id!), { timestamp, data });
@@ -56,14 +73,22 @@ export class TableHistory {
     if (!isSameTime) this.#expiring.add(timedRow(timestamp, id!));
   }
 
-  /** The data of the key's row at the event's time. `latest` is that of its row now. */
-  *find(event: Event, latest: Binary | undefined): Steps<Binary | undefined> {
+  /**
+   * The data of the key's row at the event's time. `latest` is that of its row when the event arrived,
+   * and `next` is the key's first update after that in the batch.
+   */
+  *find(
+    event: Event,
+    { clock, delayMs }: StepTime,
+    latest: Binary | undefined,
+    next: Event | undefined,
+  ): Steps<Binary | undefined> {
     const { id, timestamp } = event;
-    const { clock, delayMs } = this.#time;
     // An event of an earlier stage is ahead of the clock, by a distance that depends on timing.
     const positionMs = Math.max(clock.startMs, event.positionMs, timestamp);
     const timeMs = Math.max(timestamp, positionMs - delayMs);
     let { changedMs, end, first, madeMs } = this.#versions(id!);
+    if (next !== undefined) end = this.#endsBefore.get(next)!;
     let found = latest;
     while ((changedMs > timeMs || madeMs > positionMs) && first < end) {
       const middle = Math.floor((first + end) / 2);
@@ -81,7 +106,8 @@ export class TableHistory {
   }
 
   *expire(): Steps {
-    const boundMs = this.#time.clock.endMs - this.#time.delayMs + 1;
+    this.#endsBefore.clear();
+    const boundMs = this.#passedMs("endMs") + 1;
     const keys = yield* this.#expiring.load(timedRow(boundMs));
     yield* this.#rows.load(keys.map((key) => keyedRow(afterNumbers(key, 1))));
     for (let due = this.#expiring.take(boundMs); due; due = this.#expiring.take(boundMs)) {
@@ -94,6 +120,15 @@ export class TableHistory {
       const data = `${kept},${end},${madeMs - timestamp || ""}`;
       this.#rows.set(keyedRow(id), kept < end ? { timestamp, data } : undefined);
     }
+  }
+
+  /** Every join has passed both the time and the position of the changes up to this time. */
+  #passedMs(edge: "startMs" | "endMs"): number {
+    return Math.min(
+      ...this.#times.map(
+        ({ clock, delayMs }) => clock[edge] - Math.max(delayMs, this.#tableDelayMs),
+      ),
+    );
   }
 
   #versions(id: Binary): Record<"changedMs" | "madeMs" | "first" | "end", number> {

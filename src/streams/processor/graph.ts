@@ -13,7 +13,7 @@ import type {
 } from "../core/operator.ts";
 import type { GlobalRows } from "../core/operators/tables.ts";
 import type { Binary } from "../core/rows.ts";
-import type { TableHistory } from "../core/table-history.ts";
+import type { JoinHistory } from "../core/table-history.ts";
 import type { StepTime } from "../core/time/task-clock.ts";
 import type { AsyncHost } from "./map-async.ts";
 
@@ -42,7 +42,7 @@ export interface TaskParts extends AsyncHost {
   store(step: Step): Store;
   time(step: Step): StepTime;
   /** For a join with a table that can be ahead of its stream. */
-  history(join: Step): TableHistory | undefined;
+  history(join: Step): JoinHistory | undefined;
   /** A second value format for the step's store. */
   otherFormat(step: Step, codec: Codec<unknown>): StateFormat;
   global(topic: GraphTopic): GlobalRows;

@@ -289,6 +289,7 @@ export class TaskProcessor implements Processor {
 
   #parts(naming: Naming, timing: Timing): TaskParts {
     const options = this.#options;
+    const histories = new Map<Step, TableHistory>();
     const onDecode = (bytes: number): void => this.#meter.onDecode(bytes);
     const checked = ({ store }: Step, format: TopicFormat): CheckedState =>
       new CheckedState(
@@ -309,13 +310,14 @@ export class TaskProcessor implements Processor {
       history: (join) => {
         if (!timing.needsHistory(join)) return undefined;
         const table = join.inputs[1]!;
-        const number = table.outputs.filter(({ joinsTable }) => joinsTable).indexOf(join);
-        return new TableHistory(
-          this.#stores.get(table)!,
-          number,
-          this.inputs.timeOf(join),
-          timing.delayOf(table),
-        );
+        const joins = table.outputs.filter((each) => each.joinsTable && timing.needsHistory(each));
+        const times = joins.map((each) => this.inputs.timeOf(each));
+        const shared =
+          histories.get(table) ??
+          new TableHistory(this.#stores.get(table)!, times, timing.delayOf(table));
+        histories.set(table, shared);
+        const time = this.inputs.timeOf(join);
+        return { shared, time, isFirst: join === joins[0], isLast: join === joins.at(-1) };
       },
       // The other name gives the codec its own subject in a schema registry.
       otherFormat: (step, codec) =>

@@ -12,7 +12,7 @@ import {
   type Store,
 } from "../operator.ts";
 import { type Binary, keyedRow, type Row } from "../rows.ts";
-import type { TableHistory } from "../table-history.ts";
+import type { JoinHistory } from "../table-history.ts";
 
 export interface JoinRule {
   readonly joiner: Joiner;
@@ -72,37 +72,34 @@ export function aggregate(store: Store, { initial, add }: Aggregator): Operator 
 export function streamTableJoin(
   table: Store,
   { joiner, isLeftJoin }: JoinRule,
-  history: TableHistory | undefined,
+  history: JoinHistory | undefined,
 ): Operator {
   return {
     get hasBacklog() {
-      return history?.hasBacklog === true;
+      return history?.shared.hasBacklog === true;
     },
     *run(batch, [events = [], updates = []]): Steps {
-      const partners = yield* rowsSeenBy(batch, events, table, updates);
-      if (history) yield* history.load([...events, ...updates]);
-      for (const { event, isLeft } of interleave(
-        [events, history ? updates : []],
-        batch.step,
-        AT_EMISSION,
-      )) {
-        if (!isLeft) {
-          history!.add(event);
-          continue;
-        }
+      const nextUpdates = yield* updatesAfter(batch, events, table, updates);
+      if (history?.isFirst) yield* history.shared.add(updates);
+      if (history) yield* history.shared.load(events);
+      for (const event of events) {
         if (event.value === null || (event.id === null && !isLeftJoin)) {
           batch.drop(event, "null");
           continue;
         }
-        const latest = partners.get(event)?.data;
-        const data = history && event.id !== null ? yield* history.find(event, latest) : latest;
+        const next = nextUpdates.get(event);
+        const latest = rowSeenBy(event, table, next)?.data;
+        const data =
+          history && event.id !== null
+            ? yield* history.shared.find(event, history.time, latest, next)
+            : latest;
         if (data === undefined && !isLeftJoin) continue;
         const partner = yield data === undefined ? null : table.value.read(data, event);
         if (partner === FAILED) continue;
         const value = batch.call(event, () => joiner(event.value, partner));
         if (value !== FAILED) batch.emit(event, value);
       }
-      if (history) yield* history.expire();
+      if (history?.isLast) yield* history.shared.expire();
     },
   };
 }
@@ -113,11 +110,12 @@ export function tableTableJoin(
 ): Operator {
   return {
     *run(batch, [lefts = [], rights = []]): Steps {
-      const rightRows = yield* rowsSeenBy(batch, lefts, right, rights);
-      const leftRows = yield* rowsSeenBy(batch, rights, left, lefts);
+      const nextRights = yield* updatesAfter(batch, lefts, right, rights);
+      const nextLefts = yield* updatesAfter(batch, rights, left, lefts);
       yield* loadKeys(result, [...lefts, ...rights]);
       for (const { event, isLeft } of interleave([lefts, rights], batch.step)) {
-        const row = (isLeft ? rightRows : leftRows).get(event);
+        const next = (isLeft ? nextRights : nextLefts).get(event);
+        const row = rowSeenBy(event, isLeft ? right : left, next);
         const isEffective = event.value !== null || event.replaced !== undefined;
         // One record can delete the key on both sides before the join sees either.
         const isJoined = result.rows.get(keyedRow(event.id!)) !== undefined && event.value === null;
@@ -169,19 +167,16 @@ export function globalJoin(table: GlobalRows, keyOf: Mapper, rule: JoinRule): Op
   };
 }
 
-/**
- * Finds the table's row for each event, as it was when the event arrived. The store already has all
- * `updates` of the batch, so this undoes them from the last to the first.
- */
-function* rowsSeenBy(
+/** Loads the table's rows for the events, and finds the first update of each event's key after it. */
+function* updatesAfter(
   batch: Batch,
   events: readonly Event[],
   table: Store,
   updates: readonly Event[],
-): Steps<ReadonlyMap<Event, Row | undefined>> {
+): Steps<ReadonlyMap<Event, Event | undefined>> {
   yield* loadKeys(table, events);
-  const undone = new Map<Binary, Row | undefined>();
-  const seen = new Map<Event, Row | undefined>();
+  const byKey = new Map<Binary, Event>();
+  const found = new Map<Event, Event | undefined>();
   for (const { event, isLeft } of interleave(
     [events, updates],
     batch.step,
@@ -189,10 +184,16 @@ function* rowsSeenBy(
   ).reverse()) {
     const { id } = event;
     if (id === null) continue;
-    if (isLeft) seen.set(event, undone.has(id) ? undone.get(id) : table.rows.get(keyedRow(id)));
-    else undone.set(id, event.replaced);
+    if (isLeft) found.set(event, byKey.get(id));
+    else byKey.set(id, event);
   }
-  return seen;
+  return found;
+}
+
+/** The table's row as it was when the event arrived. The store already has all updates of the batch. */
+function rowSeenBy({ id }: Event, table: Store, next: Event | undefined): Row | undefined {
+  if (next !== undefined) return next.replaced;
+  return id === null ? undefined : table.rows.get(keyedRow(id));
 }
 
 export function loadKeys({ rows }: Store, events: readonly Event[]): Steps {

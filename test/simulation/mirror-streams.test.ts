@@ -175,7 +175,7 @@ test.each([false, true])(
     }),
 );
 
-test("one offset that is deleted after a promotion is not taken for a failover's loss", () =>
+test("one offset that is deleted or rewound after a promotion is not taken for a failover's loss", () =>
   onTwoSites(async ({ a, b, sleep, until }) => {
     const { counts, send, start } = await application(a, b);
     const first = start(a);
@@ -192,4 +192,14 @@ test("one offset that is deleted after a promotion is not taken for a failover's
     start(b);
     await sleep(5_000);
     await expect(counts()).rejects.toThrow("no committed offset for in-1");
+
+    const kept = (await b.admin.listGroupOffsets("app")).find(({ topic }) => topic === "in");
+    await b.admin.alterGroupOffsets("app", [
+      { topic: "in", partition: 0, offset: 0, metadata: kept!.metadata },
+    ]);
+    start(b);
+    await sleep(5_000);
+    await expect(counts()).rejects.toThrow("in-0 was rewound from 1 to 0");
+    vi.spyOn(process, "emitWarning").mockReturnValue();
+    expect(await recoverOffsets({ ...b.options, applicationId: "app" })).toHaveLength(2);
   }));

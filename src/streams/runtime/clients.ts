@@ -76,20 +76,20 @@ export class Clients {
     }
   }
 
-  /** The former mirrors that got everything from their source. Empty without Describe on the cluster. */
-  async promotedTopics(signal: AbortSignal): Promise<string[]> {
+  /** For each former mirror, whether it failed over. Undefined without Describe on the cluster. */
+  async failovers(signal: AbortSignal): Promise<Map<string, boolean> | undefined> {
     try {
       const { mirrors } = await this.feed.cluster.find(
         "DescribeMirrors",
         {},
         { signal, timeoutMs: MIRRORS_TIMEOUT_MS },
       );
-      return mirrors
-        .filter((one) => one.state === "promoted" && !one.hasFailedOver)
-        .map(({ name }) => name);
+      const writable = mirrors.filter(({ state }) => state === "promoted");
+      return new Map(writable.map(({ hasFailedOver, name }) => [name, hasFailedOver]));
     } catch (thrown) {
       const { code } = toOttlaError(thrown);
-      if (code === "CLUSTER_AUTHORIZATION_FAILED" || code === "UNSUPPORTED_VERSION") return [];
+      if (code === "CLUSTER_AUTHORIZATION_FAILED") return undefined;
+      if (code === "UNSUPPORTED_VERSION") return new Map();
       throw thrown;
     }
   }

@@ -5,7 +5,7 @@ import type { Output } from "../../client/consumer/transaction-loop.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
 import type { InputRecord, Plan, StoreOrigin, Subtopology } from "../plan.ts";
-import { countInstances } from "./admin/application.ts";
+import { countInstances, withFailovers } from "./admin/application.ts";
 import type { Clients } from "./clients.ts";
 import type { CopiedTopic } from "./core/checkpoint.ts";
 import { decodeStoreNotes, hasNotes } from "./core/commit-notes.ts";
@@ -52,7 +52,7 @@ const REPARTITION = {
 };
 
 export class Topics {
-  readonly history: History;
+  history: History;
   readonly #clients: Clients;
   readonly #plan: Plan;
   readonly #settings: Settings;
@@ -61,7 +61,6 @@ export class Topics {
   readonly #internal: readonly string[];
   readonly #placement: KeyPlacement;
   readonly #ledger: Ledger;
-  readonly #committedTopics = new Set<string>();
   readonly #ids = new Map<string, string>();
   /** The instance's signal. A task's own must not end a refresh that other tasks wait for. */
   #stop: AbortSignal | undefined;
@@ -76,12 +75,7 @@ export class Topics {
     this.#settings = settings;
     const { applicationId } = settings;
     this.#ledger = new Ledger(clients, applicationId);
-    this.history = {
-      applicationId,
-      entries: this.#ledger.entries,
-      ids: this.#ids,
-      committedTopics: this.#committedTopics,
-    };
+    this.history = { applicationId, entries: this.#ledger.entries, ids: this.#ids };
     this.#sources = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
     this.#internal = plan.subtopologies.flatMap(internalTopics);
   }
@@ -162,7 +156,7 @@ export class Topics {
     );
     for (const each of [ledgerTopic, ...found])
       if (each !== undefined) this.#ids.set(each.name, each.id);
-    await this.#findCommittedTopics(offsets, signal);
+    this.history = await withFailovers(clients, this.history, offsets, signal);
     checkNoReset(this.history);
     checkJoins(this.history, this.#plan);
     // These rows are written only if all checks pass, because they rule out a recovery.
@@ -179,12 +173,12 @@ export class Topics {
       offsets.map((each) => withNotes(this.history, each)),
       signal,
     );
-    const doubtful = new Set([
+    const doubtful = await this.#unlessLedger(signal, async () => [
       ...checkWithoutLedger(history, this.#plan, offsets, localStores),
       ...(await this.#checkHandSet(offsets, signal)),
       ...(await this.#checkMissing(existing, offsets, signal)),
     ]);
-    for (const topic of doubtful) {
+    for (const topic of new Set(doubtful)) {
       clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, possibleRewind(applicationId, topic));
     }
     this.#reportAddedStores(offsets);
@@ -273,17 +267,6 @@ export class Topics {
     }
   }
 
-  async #findCommittedTopics(offsets: readonly Committed[], signal: AbortSignal): Promise<void> {
-    for (const { metadata, topic } of offsets)
-      if (hasNotes(metadata)) this.#committedTopics.add(topic);
-    const isMissing = (input: Committed): boolean =>
-      input.offset < 0 && isBehindMirror(this.history, input);
-    if (!knownInputs(this.history, offsets).some(isMissing)) return;
-    // A promotion loses no offset, so an operator has deleted this one.
-    for (const topic of await this.#clients.promotedTopics(signal))
-      this.#committedTopics.delete(topic);
-  }
-
   /** A version without internal topics records which ones were dropped, but needs no ACL for a ledger. */
   #findLedger(signal: AbortSignal): Promise<TopicDescription | undefined> {
     return this.#clients.find(this.#ledger.name, signal).catch((thrown: unknown) => {
@@ -336,6 +319,20 @@ export class Topics {
     checkRewoundTime(history, this.#plan, offsets);
   }
 
+  /**
+   * Runs the checks of a start without a ledger. If another instance has created one meanwhile, it passed
+   * them before it wrote anything, and what they find now is its work.
+   */
+  async #unlessLedger(signal: AbortSignal, check: () => Promise<string[]>): Promise<string[]> {
+    if (this.#ids.has(this.#ledger.name)) return [];
+    const checking = check();
+    const hasPassed = await checking.then(
+      (doubtful) => doubtful.length === 0,
+      () => false,
+    );
+    return hasPassed || (await this.#findLedger(signal)) !== undefined ? [] : await checking;
+  }
+
   /** Returns the inputs that may have been rewound. */
   async #checkHandSet(offsets: readonly Committed[], signal: AbortSignal): Promise<string[]> {
     const doubtful: string[] = [];
@@ -362,7 +359,6 @@ export class Topics {
     offsets: readonly Committed[],
     signal: AbortSignal,
   ): Promise<string[]> {
-    if (this.#ids.has(this.#ledger.name)) return [];
     const find = (known: readonly Committed[]): Promise<MissingOffsets[]> =>
       findMissingOffsets({
         clients: this.#clients,
@@ -378,8 +374,6 @@ export class Topics {
       signal,
     });
     const missing = await find(stable);
-    // An instance that has created the ledger since then passed this check before it wrote any state.
-    if ((await this.#findLedger(signal)) !== undefined) return [];
     for (const each of missing) checkMissingOffsets(this.history, this.#plan, stable, each);
     return missing.map(({ input }) => input);
   }

@@ -42,3 +42,13 @@ test("an operator's rewind or deletion on a promoted mirror is not taken for a f
   for (const offset of [5, -1])
     expect(isBehindMirror(on("mirror"), { ...commit, offset, metadata: "" })).toBe(false);
 });
+
+test.each([
+  ["a failover", new Map([["in", true]]), [true, true]],
+  ["a promotion", new Map([["in", false]]), [false, false]],
+  ["a restore", new Map<string, boolean>(), [true, false]],
+  ["an unknown move", undefined, [true, true]],
+])("whether %s explains an older and a missing offset", (_title, failovers, expected) => {
+  const history = { ...on("copy"), committedTopics: new Set(["in"]), failovers };
+  expect([5, -1].map((offset) => isBehindMirror(history, { ...commit, offset }))).toEqual(expected);
+});

@@ -4,7 +4,14 @@ import { checkOptional } from "../../../client/arguments.ts";
 import { checkOptions, type KnownKeys } from "../../../client/check-options.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { Clients, unlessNoGroup } from "../clients.ts";
-import { checkNoReset, type History } from "../core/continuity.ts";
+import { hasNotes } from "../core/commit-notes.ts";
+import {
+  type Committed,
+  checkNoReset,
+  type History,
+  isBehindMirror,
+  knownInputs,
+} from "../core/continuity.ts";
 import { CONNECTION_KEYS, type ConnectionOptions, checkApplicationId } from "../options.ts";
 import type { Ledger } from "../state/ledger.ts";
 
@@ -58,6 +65,20 @@ export async function countInstances(
 export function stillRunning(applicationId: string): OttlaError {
   const message = `${applicationId} is running; stop all its instances first, and after a crash wait for their sessionTimeoutMs`;
   return new OttlaError("NON_EMPTY_GROUP", message, { field: "applicationId" });
+}
+
+/** Adds what tells a failover's loss from an operator's change. It asks the cluster only if that matters. */
+export async function withFailovers(
+  clients: Clients,
+  known: History,
+  offsets: readonly Committed[],
+  signal: AbortSignal,
+): Promise<History> {
+  const noted = offsets.filter(({ metadata }) => hasNotes(metadata));
+  const history = { ...known, committedTopics: new Set(noted.map(({ topic }) => topic)) };
+  if (!knownInputs(history, offsets).some((input) => isBehindMirror(history, input)))
+    return history;
+  return { ...history, failovers: await clients.failovers(signal) };
 }
 
 /** Rejects during a reset. */

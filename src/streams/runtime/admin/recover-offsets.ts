@@ -9,6 +9,7 @@ import {
   readHistory,
   stillRunning,
   withClients,
+  withFailovers,
 } from "./application.ts";
 
 export interface RecoveredOffset {
@@ -27,7 +28,8 @@ export function recoverOffsets(options: ApplicationOptions): Promise<readonly Re
     if (await countInstances(clients, applicationId, signal)) throw stillRunning(applicationId);
     const ledger = new Ledger(clients, applicationId);
     const offsets = await clients.groupOffsets(applicationId, { requireStable: true, signal });
-    const history = await readHistory(clients, applicationId, ledger, signal);
+    const known = await readHistory(clients, applicationId, ledger, signal);
+    const history = await withFailovers(clients, known, offsets, signal);
     if (!history.ids.has(ledger.name)) {
       const message = `${ledger.name} does not exist, so the offsets of ${applicationId} are unknown`;
       throw new OttlaError("GROUP_ID_NOT_FOUND", message, { field: "applicationId" });

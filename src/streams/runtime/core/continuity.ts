@@ -29,8 +29,10 @@ export interface History {
   readonly entries: LedgerEntries;
   /** The ids of the topics that exist. */
   readonly ids: ReadonlyMap<string, string>;
-  /** The inputs that had a commit of the application in some partition when the instance started, and may have failed over. */
+  /** The inputs that had a commit of the application in some partition when the instance started. */
   readonly committedTopics?: ReadonlySet<string>;
+  /** For each former mirror, whether it failed over or was promoted. Undefined if that is unknown. */
+  readonly failovers?: ReadonlyMap<string, boolean> | undefined;
 }
 
 export function startOver(applicationId: string): string {
@@ -96,7 +98,10 @@ export function isBehindMirror(history: History, input: Committed): boolean {
   const last = history.entries.lastCommit(input);
   if (last === undefined || !isRestored(history, last) || Math.max(0, offset) >= last.offset)
     return false;
-  return offset < 0 ? history.committedTopics?.has(topic) === true : hasNotes(metadata);
+  const hasFailedOver = history.failovers === undefined || history.failovers.get(topic);
+  if (offset < 0) return hasFailedOver === true && history.committedTopics?.has(topic) === true;
+  // A promotion loses no commit. A restore can, if the backup is that of a standby.
+  return hasFailedOver !== false && hasNotes(metadata);
 }
 
 /** An offset that an operator has moved forward gets back the notes of the last commit. */

@@ -18,6 +18,7 @@ import { Admin, type NewAcl } from "../../src/client/index.ts";
 import { text, utf8 } from "../../src/core/base/bytes.ts";
 import type { CopiedTopic } from "../../src/mirror/context.ts";
 import { startCluster } from "../../src/testing/index.ts";
+import { ottla } from "../support/cli.ts";
 import { AUDIENCE, ISSUER, oauthProvider } from "../support/oauth-provider.ts";
 
 const SECRET = "hunter2\\é-hunter2";
@@ -144,6 +145,35 @@ it.each([
   const message = await overTls(lines).catch(String);
   expect(message).toContain(expected);
   expect(message).not.toContain("hunter2");
+});
+
+it("keeps the command alive until it can say that the source needs TLS", async () => {
+  const clusters = [
+    "-b",
+    plain.bootstrapServers.join(),
+    "--source",
+    secure.kafkaBootstrapServers.join(),
+  ];
+  const { stderr } = await ottla(["mirror", "run", ...clusters, "--topics", ".*", "--dry-run"]);
+  expect(stderr).toContain("the listener uses TLS");
+});
+
+it("takes an application's own keys anywhere, and quotes none that may be a secret", async () => {
+  const { warnings } = await overTls(`sasl.mechanism=PLAIN\nenv=prod\n${USER}\nhunter2==\nacks=1`);
+  expect(warnings).toEqual([expect.stringMatching(/ignoring acks, 2 non-Kafka keys$/)]);
+});
+
+it("takes a key store without a key, and a directory of authorities", async () => {
+  const { caFile } = secure.security;
+  const login = `sasl.mechanism=PLAIN\n${USER}`;
+  await overTls(`${login}\nssl.keystore.location=${caFile}`);
+  await expect(
+    overTls(`${login}\nssl.certificate.location=${caFile}\nssl.key.location=${caFile}`),
+  ).rejects.toThrow("has no private key");
+  file("ca.pem", readFileSync(caFile, "utf8"));
+  await expect(overTls(`${login}\nssl.ca.location=${directory}`)).rejects.toThrow("openssl rehash");
+  file("0123abcd.0", readFileSync(caFile, "utf8"));
+  await overTls(`${login}\nssl.ca.location=${directory}`);
 });
 
 it("names a port of the wrong kind", async () => {

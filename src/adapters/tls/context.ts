@@ -112,7 +112,10 @@ export function buildClientContext(
   nowMs: number,
 ): SecureContext {
   const { keyStore, maxVersion, minVersion, trustStore } = settings;
-  const own = keyStore.sources.length > 0 ? buildContext(settings, files, nowMs) : undefined;
+  // As in Java, a store without a key means no client certificate. A separate key file must have one.
+  const hasKey =
+    keyStore.sources.length > 1 || storeOf(keyStore, settings, files, "keys").keys.length > 0;
+  const own = hasKey ? buildContext(settings, files, nowMs) : undefined;
   if (own !== undefined) checkNotExpired(settings, own, nowMs);
   const { trusted } = own ?? storeOf(trustStore, settings, files, "trust");
   const [source] = trustStore.sources;

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { savedText } from "../../../core/base/saved-text.ts";
+import { count } from "../../../core/base/text.ts";
 import { splitList } from "../../../core/config/definitions.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { decodeProperties, parseProperties } from "../../../main/properties.ts";
@@ -92,22 +93,28 @@ export function readClientProperties(path: string): ClientProperties {
   const text = decodeProperties(readBytes("--source-config", path), path);
   // librdkafka's files have no escapes.
   const isLiteral = LIBRDKAFKA_KEY.test(text) && !JAVA_KEY.test(text);
-  return new ClientProperties(
-    parse(isLiteral ? text.replaceAll("\\", "\\\\") : text, path, KEY_SHAPE),
-  );
+  return new ClientProperties(parse(isLiteral ? text.replaceAll("\\", "\\\\") : text, path));
+}
+
+/** An unusual key is only counted. It may be an application's own, or the rest of a wrapped secret. */
+export function formatKeys(keys: readonly string[]): string {
+  const usual = keys.filter((key) => KEY_SHAPE.test(key));
+  const othersCount = keys.length - usual.length;
+  return [...usual, ...(othersCount > 0 ? [count(othersCount, "non-Kafka key")] : [])].join(", ");
 }
 
 function readSecrets(key: string, path: string): ReadonlyMap<string, string> {
-  return parse(decodeProperties(readBytes(key, path), path), path, /./);
+  return parse(decodeProperties(readBytes(key, path), path), path);
 }
 
 /** The parser quotes a line without a value, which may be a password or a token. */
-function parse(text: string, path: string, keyShape: RegExp): ReadonlyMap<string, string> {
+function parse(text: string, path: string): ReadonlyMap<string, string> {
   try {
-    return parseProperties(text, path, undefined, keyShape);
+    return parseProperties(text, path, undefined, /./);
   } catch (thrown) {
     const { code, message } = thrown as OttlaError;
-    throw new OttlaError(code, message.replace(/".*" has no value.*/s, "expected key=value"));
+    const expected = 'expected key=value, or "\\" at the end of the line before';
+    throw new OttlaError(code, message.replace(/".*" has no value.*/s, expected));
   }
 }
 

@@ -52,7 +52,7 @@ function jaasOptions(value: string | undefined): ReadonlyMap<string, string> {
   const { name, options } = parseLoginModule(value, () => {
     throw invalid(
       JAAS,
-      'is not valid; expected MODULE required NAME="VALUE" ...; with the final semicolon',
+      'is not valid; expected MODULE required NAME="VALUE" ...; with the final semicolon, and "\\" before each line break',
     );
   });
   if (LOGIN_MODULE.test(name)) return options;

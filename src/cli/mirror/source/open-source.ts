@@ -7,7 +7,12 @@ import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { kafkaSource } from "../../../mirror/source/kafka-source.ts";
 import type { MirrorSource } from "../../../mirror/source/source.ts";
 import type { PeerAddress } from "../../../ports/peer-network.ts";
-import { ClientProperties, invalid, readClientProperties } from "./client-properties.ts";
+import {
+  ClientProperties,
+  formatKeys,
+  invalid,
+  readClientProperties,
+} from "./client-properties.ts";
 import { loginOf } from "./logins.ts";
 import { socketsOf } from "./sockets.ts";
 import { tlsOf } from "./tls.ts";
@@ -45,7 +50,7 @@ export async function openSource({
       if (applies && !HARMLESS_KEY.test(key))
         throw invalid(key, "is not a supported security setting");
     }
-    const warnings = unread.length > 0 ? [`${configFile}: ignoring ${unread.join(", ")}`] : [];
+    const warnings = unread.length > 0 ? [`${configFile}: ignoring ${formatKeys(unread)}`] : [];
     if ((await tls?.())?.rejectUnauthorized === false) {
       warnings.push(`${configFile}: the source's certificates are not verified`);
     }

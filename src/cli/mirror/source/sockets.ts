@@ -9,6 +9,7 @@ import type { CurrentTls } from "./tls.ts";
 
 const NOT_CONNECTED = /^(?:connect|getaddrinfo) /;
 const KEEP_ALIVE_MS = 30_000;
+const PROBE_MS = 5_000;
 
 export function socketsOf(
   tls: CurrentTls | undefined,
@@ -35,7 +36,7 @@ export function socketsOf(
       if (NOT_CONNECTED.test(reason)) return undefined;
       const problem = tls
         ? tlsProblem(reason)
-        : (await expectsTls(host, port)) && "the listener uses TLS, but the client does not";
+        : (await probeTls(host, port)) && "the listener uses TLS, but the client does not";
       if (problem) {
         const message = `${problem}; check security.protocol and the ssl keys in --source-config`;
         return new OttlaError("SSL_AUTHENTICATION_FAILED", message);
@@ -46,4 +47,14 @@ export function socketsOf(
       return new OttlaError("NETWORK_EXCEPTION", message);
     },
   };
+}
+
+/** The timer also keeps the process alive, which the probe's socket does not. */
+function probeTls(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => resolve(false), PROBE_MS);
+    void expectsTls(host, port)
+      .then(resolve, reject)
+      .finally(() => clearTimeout(timer));
+  });
 }

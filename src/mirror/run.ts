@@ -84,11 +84,11 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
   const repeat = async (
     subject: string,
     pauseMs: number,
-    round: () => Promise<readonly string[]>,
+    round: (shown: ReadonlySet<string>) => Promise<readonly string[]>,
   ) => {
     let shown = new Set(options.shown);
     while (!signal.aborted) {
-      const warnings = await round().catch((thrown) => [
+      const warnings = await round(shown).catch((thrown) => [
         ...shown,
         `${subject}: ${toOttlaError(thrown).message}; retrying`,
       ]);
@@ -123,8 +123,8 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
       return topics.flatMap((topic) => warningsOfCopy(topic, nowMs));
     }),
     ...companions.map((companion) =>
-      repeat(`${companion.noun}s`, COMPANION_MS, async () => {
-        if (copier.topics.length === 0) return options.shown ?? [];
+      repeat(`${companion.noun}s`, COMPANION_MS, async (shown) => {
+        if (copier.topics.length === 0) return [...shown];
         const result = await companion.follow(() => copier.surveyedTopics);
         counts.set(companion.noun, result.count);
         return result.warnings;

@@ -357,6 +357,8 @@ test("a failover names the copied records in which consumers have no position", 
       expect.stringContaining("group g has no position in x-1;"),
       expect.stringContaining("newly mirrored y;"),
     ]);
+    const promoted = mirrors.map((one) => ({ ...one, hasFailedOver: false }));
+    expect(await missingPositions({ list: async () => ["g"], offsets }, promoted)).toEqual([]);
     const list = () => Promise.reject(new Error("down"));
     expect((await missingPositions({ list, offsets }, mirrors)).join()).toContain(
       "not all checked",

@@ -143,3 +143,13 @@ test("a ledger goes on after a long pause, even one that began in a transaction"
     expect(warnings.join()).not.toContain("ledger");
     expect((await mirror(a, b, /ledger/).promote()).mirrors).toMatchObject([{ endOffsets: [14] }]);
   }));
+
+test("a copier does not repeat its plan's warnings after a promotion", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await fill(a, "x");
+    const { warnings } = mirror(a, b).run(["from the plan"]);
+    await until(has(b, "x", 10));
+    await mirror(a, b).promote({ quietMs: 3_000 });
+    await sleep(10_000);
+    expect(warnings).toEqual(["topic x: promoted, so nothing more is copied"]);
+  }));

@@ -106,7 +106,7 @@ function stillReadOnly(names: readonly string[]): string[] {
 }
 
 function mayBeMissing({ caughtUpMs, hasFailedOver, lag }: DescribedMirror): string {
-  if (!hasFailedOver) return "nothing: it was promoted earlier";
+  if (!hasFailedOver) return "writes after its earlier promotion";
   const known = lag > 0 ? ` (last lag ${lag})` : "";
   return caughtUpMs === null
     ? `the rest of the first copy${known}`

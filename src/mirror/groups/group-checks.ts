@@ -125,8 +125,10 @@ export class GroupChecks {
 /** Warns of copied records that consumers may skip after a failover. It never fails. */
 export async function missingPositions(
   stored: StoredGroups,
-  mirrors: readonly DescribedMirror[],
+  switched: readonly DescribedMirror[],
 ): Promise<string[]> {
+  // A promotion copies every position.
+  const mirrors = switched.filter(({ hasFailedOver }) => hasFailedOver);
   const advice =
     "a consumer that starts at the latest offset skips the copied records there, unless you first run `ottla group reset-offsets`";
   const ends = new Map(mirrors.map(({ endOffsets, name }) => [name, endOffsets ?? []]));

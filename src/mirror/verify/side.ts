@@ -90,9 +90,12 @@ export class SideCursor {
       this.#next = Math.max(from, lastOffset(header) + 1);
       this.hasGaps ||= header.recordsCount < this.#next - from;
       this.isAborted = batch.isAborted;
-      this.#records = (await this.#decode(batch)).filter(
-        ({ offset }) => offset >= from && offset < this.#to,
-      );
+      const records = await this.#decode(batch).catch((thrown: unknown) => {
+        if (!(thrown instanceof OttlaError)) throw thrown;
+        const where = `offset ${header.baseOffset} of the ${this.#side.name}'s partition ${this.#partition}`;
+        throw new OttlaError(thrown.code, `at ${where}: ${thrown.message}`);
+      });
+      this.#records = records.filter(({ offset }) => offset >= from && offset < this.#to);
       this.#recordAt = 0;
     }
     return this.record;
@@ -114,10 +117,8 @@ export class SideCursor {
   async #decode(batch: Batch): Promise<StoredRecord[]> {
     const { header } = batch;
     const codec = compressionOf(header);
-    if (codec === undefined || !hasValidCrc(batch, this.#codecs.crc32c)) {
-      const message = `the ${this.#side.name} has a corrupt batch at offset ${header.baseOffset} of partition ${this.#partition}`;
-      throw new OttlaError("CORRUPT_MESSAGE", message);
-    }
+    if (codec === undefined || !hasValidCrc(batch, this.#codecs.crc32c))
+      throw new OttlaError("CORRUPT_MESSAGE", "the batch is corrupt");
     if (isControl(header) || header.recordsCount === 0) return [];
     const stored = recordsSection(batch);
     const section =

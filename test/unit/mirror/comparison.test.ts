@@ -110,3 +110,8 @@ test("reports what retention or a cleaning after the promotion keeps it from dec
   expect([await forked.run(), forked.undecidedCount]).toEqual([undefined, 1]);
   expect(await comparisonOf("a1", ". b1", { hasForked: true }).run()).toMatchObject({ offset: 0 });
 });
+
+test("names the place of a batch that cannot be decoded", async () => {
+  const comparison = comparisonOf(". a1", ". a1", { codecs: { ...codecs, crc32c: () => 0 } });
+  await expect(comparison.run()).rejects.toThrow("at offset 1 of the source's partition 0: ");
+});

@@ -25,10 +25,11 @@ export function mirrorCommands(
     context,
     groups,
     plan: () => planMirror(context, options, options.companions),
-    run() {
+    run(shown: readonly string[] = []) {
       const warnings: string[] = [];
       void runMirror(context, {
         ...options,
+        shown,
         signal: new AbortController().signal,
         onWarning(text) {
           warnings.push(text);

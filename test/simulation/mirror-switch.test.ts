@@ -153,3 +153,30 @@ test("a copier does not repeat its plan's warnings after a promotion", () =>
     await sleep(10_000);
     expect(warnings).toEqual(["topic x: promoted, so nothing more is copied"]);
   }));
+
+test.each([0, 10])(
+  "a transaction ends if the source deletes its marker and %i more records",
+  (more) =>
+    onTwoSites(async ({ a, b, until }) => {
+      const topic = "app-repartition";
+      await fill(a, topic);
+      const copier = mirror(a, b).run();
+      await new Producer({ ...a.options, transactionalId: "t" }).transaction(async (tx) => {
+        await tx.send({ topic, value: "v" });
+        await until(has(b, topic, 11));
+        copier.kill();
+      });
+      await until(
+        async () =>
+          (await a.admin.listOffsets([{ topic, partition: 0, offset: "end" }]))[0]?.offset === 12,
+      );
+      await fill(a, topic);
+      await a.admin.deleteRecords([{ topic, partition: 0, beforeOffset: 12 + more }]);
+      mirror(a, b).run();
+      await until(has(b, topic, 22));
+      expect(await mirror(a, b).failover()).toMatchObject({
+        aborted: [],
+        mirrors: [{ endOffsets: [22] }],
+      });
+    }),
+);

@@ -10,6 +10,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from "../../core/model/ids.ts";
+import { markDeletedGap } from "../../core/replica/mirror-gaps.ts";
 import type { Checksum } from "../../core/tier/document.ts";
 import type { FetchedRecords, FetchPosition } from "../source/source.ts";
 import type { MirrorAppend, MirrorLog } from "../target.ts";
@@ -89,6 +90,8 @@ export class PartitionCopy {
   readonly #pieces: Piece[] = [];
   /** The end of the last piece. Undefined while the target must be asked for its end. */
   #fetched: LogEnd | undefined;
+  /** As of `endOffset`. */
+  #mayHaveOpenTransaction = false;
   #isAppending = false;
   #isClosed = false;
   /** Nothing below it is fetched. */
@@ -261,6 +264,9 @@ export class PartitionCopy {
     const isExpected = log.isAppended && log.endOffset === this.endOffset;
     this.endOffset = log.endOffset;
     this.#startOffset = log.startOffset;
+    // The stable offset is never below the start, so an emptied log hides its open transactions.
+    const isEmptied = log.startOffset > 0 && log.startOffset === log.endOffset;
+    this.#mayHaveOpenTransaction = log.lastStableOffset < log.endOffset || isEmptied;
     const doneCount = this.#pieces.findIndex(({ endOffset }) => endOffset === log.endOffset) + 1;
     if (isExpected || (log.isAppended && doneCount > 0)) this.#release(doneCount);
     else {
@@ -313,6 +319,9 @@ export class PartitionCopy {
       this.#nextStart = undefined;
     }
     if (bytes.length > 0) {
+      const mayBeInTransaction = this.#mayHaveOpenTransaction || this.#pieces.length > 0;
+      if (mayBeInTransaction && this.#fetched!.offset < this.#floor)
+        markDeletedGap(bytes, this.#crc32c);
       this.#pieces.push({ bytes, endOffset: end.offset, response });
       response.piecesCount++;
       this.#fetched = end;

@@ -5,6 +5,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset, RETIRED_PRODUCER_IDS } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { splitBatches } from "../../../core/record/batch.ts";
+import { fillDeletedGap, isDeletedGap } from "../../../core/replica/mirror-gaps.ts";
 import type {
   MirrorAppend,
   MirrorAppended,
@@ -129,7 +130,17 @@ function append(
     recordsCount += header.recordsCount;
   }
   checkCopiedBatches(ports, leader, batches);
-  leader.appendPlaced(batches);
+  let from = 0;
+  for (const [at, { header }] of batches.entries()) {
+    if (!isDeletedGap(header)) continue;
+    // The earlier batches decide which transactions are open.
+    if (at > from) leader.appendPlaced(batches.slice(from, at));
+    leader.appendPlaced(
+      fillDeletedGap(header, leader.log.producers, ports.clock.wallMs(), ports.codecs.crc32c),
+    );
+    from = at + 1;
+  }
+  if (from < batches.length) leader.appendPlaced(batches.slice(from));
   const counted = traffic.of(leader.name.topic);
   counted.messagesIn += recordsCount;
   counted.bytesIn += bytes.length;

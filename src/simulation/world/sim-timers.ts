@@ -1,4 +1,5 @@
 /** Clock and timers of one incarnation, on the world's virtual time. */
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { assert } from "../../core/base/assert.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Clock, Timer, Timers } from "../../ports/clock.ts";
@@ -69,15 +70,15 @@ export class SimTimers implements Timers {
         reject(aborted());
         return;
       }
-      const onAbort = (): void => {
+      const abort = (): void => {
         timer.cancel();
         if (this.#incarnation.alive) reject(aborted());
       };
       const timer = this.after(delayMs, () => {
-        signal?.removeEventListener("abort", onAbort);
+        forget?.();
         resolve();
       });
-      signal?.addEventListener("abort", onAbort, { once: true });
+      const forget = signal === undefined ? undefined : onAbort(signal, abort);
     });
   }
 

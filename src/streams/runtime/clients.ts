@@ -82,7 +82,7 @@ export class Clients {
       const { mirrors } = await this.feed.cluster.find(
         "DescribeMirrors",
         {},
-        { signal, timeoutMs: MIRRORS_TIMEOUT_MS },
+        { signal, timeoutMs: MIRRORS_TIMEOUT_MS, hedge: true },
       );
       const writable = mirrors.filter(({ state }) => state === "promoted");
       return new Map(writable.map(({ hasFailedOver, name }) => [name, hasFailedOver]));

@@ -15,7 +15,9 @@ process.stderr.on("error", () => undefined);
 
 // A command that waits for something that can no longer happen has not succeeded.
 process.on("beforeExit", () => {
-  process.exitCode ??= EXIT.BROKEN;
+  if (process.exitCode !== undefined) return;
+  process.exitCode = EXIT.BROKEN;
+  note("error: the command ended before it had finished; this is a bug in Ottla");
 });
 
 /** The command is bundled as CommonJS, which has no top-level `await`. */

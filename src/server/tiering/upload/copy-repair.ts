@@ -78,9 +78,9 @@ export class CopyRepair {
     }
     for (const range of lost) await this.#uploadAgain(range, inventory);
     if (this.#replacements.size > 0) return await this.#replaced(inventory);
-    const isStale =
-      mayBeCleaned && (await hasErasedRecords(this.#shared, local, inventory.objects, startOffset));
-    return isStale ? "new-copy" : undefined;
+    if (!mayBeCleaned) return undefined;
+    const comparing = hasErasedRecords(this.#shared, leader, local, inventory.objects, startOffset);
+    return (await unlessDamaged(comparing)) === false ? undefined : "new-copy";
   }
 
   /** Returns the first object if it turns out to be damaged. */

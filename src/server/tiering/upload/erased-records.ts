@@ -16,6 +16,7 @@ import {
 } from "../../../core/tier/log-object.ts";
 import { type ObjectEntry, uploadEpochOf } from "../../../core/tier/manifest.ts";
 import { TimeSlices } from "../../concurrency/time-slices.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
 import { type WalkPorts, walkRecords } from "../../storage/open-batch.ts";
 import type { CopyResources } from "./log-copy.ts";
@@ -92,10 +93,69 @@ function copyBlocks(
   });
 }
 
-/** Whether an object has more records than the log has at its offsets. None has a record below `start`. */
+type LocalLog = Pick<PartitionLog, "logEndOffset" | "read">;
+
+/** Whether an object has a record that the log lacks. None has a record below `start`. */
 export async function hasErasedRecords(
+  shared: CopyResources,
+  leader: Pick<LeaderReplica, "name" | "leaderEpoch">,
+  log: LocalLog,
+  objects: readonly ObjectEntry[],
+  start: Offset,
+): Promise<boolean> {
+  if (await hasMoreRecords(shared, log, objects, start)) return true;
+  for (const object of objects) {
+    // Replicas are cleaned separately. Markers or tombstones that only this one still has can make up the count.
+    const isWhole = (object.recordsCount ?? Infinity) >= object.endOffset - object.baseOffset;
+    if (isWhole || uploadEpochOf(object) === leader.leaderEpoch) continue;
+    if (
+      await shared.largeObjects.run(() => hasOtherRecords(shared, leader.name, log, object, start))
+    )
+      return true;
+  }
+  return false;
+}
+
+async function hasOtherRecords(
+  { bucket, ports }: CopyResources,
+  at: TopicPartition,
+  log: LocalLog,
+  object: ObjectEntry,
+  start: Offset,
+): Promise<boolean> {
+  const slices = new TimeSlices(ports);
+  let local: Batch[] = [];
+  for (const blocks of inReads((await bucket().readFooter(at, object)).blocks)) {
+    for (const stored of await bucket().readBlocks(at, object, blocks)) {
+      const { baseOffset, crc, recordsCount } = stored.header;
+      if (recordsCount === 0) continue;
+      const offset = Math.max(baseOffset, start);
+      while (local[0] !== undefined && lastOffset(local[0].header) < offset) local.shift();
+      if (local.length === 0)
+        local = [...(await log.read(offset, { maxBytes: SCAN_BYTES, upTo: log.logEndOffset }))];
+      const [own] = local;
+      if (own === undefined) return true;
+      if (own.header.crc === crc) continue;
+      const kept = new Set(await offsetsIn(ports, own));
+      if ((await offsetsIn(ports, stored)).some((each) => !kept.has(each))) return true;
+      if (slices.due) await slices.pause();
+    }
+  }
+  return false;
+}
+
+async function offsetsIn(ports: WalkPorts, batch: Batch): Promise<Offset[]> {
+  const offsets: Offset[] = [];
+  await walkRecords(ports, batch, ({ offset }) => {
+    offsets.push(offset);
+    return false;
+  });
+  return offsets;
+}
+
+async function hasMoreRecords(
   { ports }: Pick<CopyResources, "ports">,
-  log: Pick<PartitionLog, "logEndOffset" | "read">,
+  log: LocalLog,
   objects: readonly ObjectEntry[],
   start: Offset,
 ): Promise<boolean> {

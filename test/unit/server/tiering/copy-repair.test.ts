@@ -21,7 +21,10 @@ import {
   CopyRepair,
   type RepairOptions,
 } from "../../../../src/server/tiering/upload/copy-repair.ts";
-import { trimBatch } from "../../../../src/server/tiering/upload/erased-records.ts";
+import {
+  hasErasedRecords,
+  trimBatch,
+} from "../../../../src/server/tiering/upload/erased-records.ts";
 import { LogCopy } from "../../../../src/server/tiering/upload/log-copy.ts";
 import { UploadPace } from "../../../../src/server/tiering/upload/upload-pace.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
@@ -66,6 +69,31 @@ test("a trimmed batch keeps its codec and its offsets", async () => {
   const records = decodeRecords(trimmed.header, await openBatch(trimmed, ports.codecs));
   expect(records.map(({ offset, value }) => [offset, text(value!)])).toEqual([[5, "v5"]]);
 });
+
+test.each([
+  { starts: [0, 3], isErased: true },
+  { starts: [1, 2], isErased: false },
+  { starts: [0, 2], isErased: false },
+])(
+  "another leader's object with offsets 1 to 3 is compared with pairs that start at $starts",
+  async ({ isErased, starts }) => {
+    const ports = portsWithStore();
+    const pairs = (from) =>
+      Promise.all(from.map((start, at) => trimBatch(ports, pairAt(2 * at), start)));
+    const bucket = new Bucket(ports.objects, "cluster", crc32c);
+    const builder = new LogObjectBuilder(crc32c);
+    for (const batch of await pairs([1, 2])) builder.add(batch);
+    const { entry, parts } = builder.finish("0.log", { aborted: [], producers: [] });
+    await bucket.store.put(bucket.keyOf(AT, entry.name), parts);
+    const log = new MemoryLog(AT);
+    log.append(await pairs(starts));
+    const shared = { ports, bucket: () => bucket, largeObjects: new Semaphore(1) };
+    const objects = [{ ...entry, uploadEpoch: 0 }];
+    expect(await hasErasedRecords(shared, { name: AT, leaderEpoch: 1 }, log, objects, 0)).toBe(
+      isErased,
+    );
+  },
+);
 
 test("a repair replaces only the pages that change, and reports one that the log cannot replace", async () => {
   const ports = portsWithStore();

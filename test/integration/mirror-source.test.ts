@@ -135,7 +135,13 @@ it.each([
   [`${OAUTH}=${pathToFileURL(file("bad-token", "hunter2"))}`, "was refused"],
   [USER, "means GSSAPI"],
   ["sasl.mechanism=AWS_MSK_IAM", '"AWS_MSK_IAM"; supported: PLAIN'],
-  [`sasl.mechanism=PLAIN sasl.password=${SECRET}`, "supported: PLAIN"],
+  [`sasl.mechanism=PLAIN sasl.password=${SECRET}`, "inside the value of sasl.mechanism"],
+  [`sasl.mechanism=PLAIN ${SECRET}`, "supported: PLAIN"],
+  [
+    `ssl.keystore.location=a \\\nssl.key.password=${SECRET}\nssl.truststore.type=PEM`,
+    "inside the value of ssl.keystore.location",
+  ],
+  ["client.id=a security.protocol=SSL", "inside the value of client.id"],
   [
     `sasl.mechanism=PLAIN\n${JAAS}.plain.PlainLoginModule required password="${SECRET}"`,
     "semicolon",
@@ -161,6 +167,11 @@ it("keeps the command alive until it can say that the source needs TLS", async (
 it("takes an application's own keys anywhere, and quotes none that may be a secret", async () => {
   const { warnings } = await overTls(`sasl.mechanism=PLAIN\nenv=prod\n${USER}\nhunter2==\nacks=1`);
   expect(warnings).toEqual([expect.stringMatching(/ignoring acks, 2 non-Kafka keys$/)]);
+});
+
+it("warns of unknown keys without a value", async () => {
+  const { warnings } = await overTls(`sasl.mechanism=PLAIN\n${USER}\nhunter2=\nssl.misspelt=`);
+  expect(warnings).toEqual([expect.stringMatching(/ignoring ssl.misspelt, 1 non-Kafka key$/)]);
 });
 
 it("takes a key store without a key, and a directory of authorities", async () => {

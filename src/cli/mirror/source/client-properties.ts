@@ -11,6 +11,7 @@ const KEY_SHAPE = /^(?:acks|retries|debug|partitioner|log_level|topics?|[a-z]+\.
 const LIBRDKAFKA_KEY =
   /^\s*(?:sasl\.(?:username|mechanisms|oauthbearer\.method)|ssl\.(?:ca|key)\.location)\s*=/m;
 const JAVA_KEY = /^\s*(?:sasl\.jaas|ssl\.truststore)\./m;
+const SECURITY_SETTING = /(?:security\.protocol|(?:sasl|ssl)\.[a-z.]+)\s*=/;
 /** `${provider:key}` or `${provider:path:key}`. */
 const REFERENCE = /\$\{([^:}]+):(?:([^}]*):)?([^:}]+)\}/g;
 const PROVIDER_CLASS = /\.(Env|File|Directory)(?:Var)?ConfigProvider$/;
@@ -58,9 +59,11 @@ export class ClientProperties {
   }
 
   unreadKeys(): string[] {
-    return [...this.#values].flatMap(([key, value]) =>
-      this.#read.has(key) || !value.trim() ? [] : key,
-    );
+    return [...this.#values.keys()].filter((key) => !this.#read.has(key));
+  }
+
+  isEmpty(key: string): boolean {
+    return !this.#values.get(key)?.trim();
   }
 
   /** Undefined if no provider has this name. `env` and `file` need no declaration. */
@@ -93,7 +96,16 @@ export function readClientProperties(path: string): ClientProperties {
   const text = decodeProperties(readBytes("--source-config", path), path);
   // librdkafka's files have no escapes.
   const isLiteral = LIBRDKAFKA_KEY.test(text) && !JAVA_KEY.test(text);
-  return new ClientProperties(parse(isLiteral ? text.replaceAll("\\", "\\\\") : text, path));
+  const values = parse(isLiteral ? text.replaceAll("\\", "\\\\") : text, path);
+  for (const [key, value] of values) {
+    // Such a setting would be lost, and an error could quote it. JAAS has `ssl.*` options of its own.
+    if (key.endsWith("jaas.config") || !SECURITY_SETTING.test(value)) continue;
+    throw invalid(
+      "--source-config",
+      `${path} has a security setting inside the value of ${formatKeys([key])}; give it its own line, with no "\\" at the end of the line before`,
+    );
+  }
+  return new ClientProperties(values);
 }
 
 /** An unusual key is only counted. It may be an application's own, or the rest of a wrapped secret. */

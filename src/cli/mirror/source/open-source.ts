@@ -47,7 +47,7 @@ export async function openSource({
     const unread = client.unreadKeys();
     for (const key of unread) {
       const applies = (login && key.startsWith("sasl.")) || (tls && key.startsWith("ssl."));
-      if (applies && !HARMLESS_KEY.test(key))
+      if (applies && !client.isEmpty(key) && !HARMLESS_KEY.test(key))
         throw invalid(key, "is not a supported security setting");
     }
     const warnings = unread.length > 0 ? [`${configFile}: ignoring ${formatKeys(unread)}`] : [];

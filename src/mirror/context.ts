@@ -19,6 +19,8 @@ export interface CopiedTopic {
   readonly endOffsets: readonly Offset[];
   /** The mirror has all that the source had at this monotonic time; -Infinity until then. */
   readonly caughtUpAtMs: number;
+  /** When the copy last skipped purged repartition records. Only other topics have their results. */
+  readonly purgedAtMs?: number;
 }
 
 export interface CompanionResult {

@@ -52,11 +52,12 @@ export class Copier {
 
   /** None counts as caught up beyond the last survey, because the source may have new topics since. */
   get surveyedTopics(): readonly CopiedTopic[] {
-    return this.topics.map(({ caughtUpAtMs, endOffsets, name, sourceId, topicId }) => ({
+    return this.topics.map(({ caughtUpAtMs, endOffsets, name, purgedAtMs, sourceId, topicId }) => ({
       name,
       sourceId,
       topicId,
       endOffsets,
+      purgedAtMs,
       caughtUpAtMs: Math.min(caughtUpAtMs, this.#known.completeAtMs),
     }));
   }

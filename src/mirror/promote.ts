@@ -118,12 +118,13 @@ async function drainAndSwitch(
   ]);
   const wanted = new Set(names);
   const copier = new Copier(context, { ...options, names, matches: (name) => wanted.has(name) });
+  const skipped = (): string[] => copier.topics.flatMap(({ skipWarnings }) => skipWarnings);
   try {
     refuseFor(faultsOf((await copier.update()).topics));
     await drain(context, options, copier, { ends, stillGrowing });
     refuseFor(faultsOf((await copier.update()).topics));
     const counts = new Map<string, number>();
-    const warnings: string[] = [];
+    const warnings = skipped();
     const found: string[] = [];
     for (const companion of options.companions) {
       const result = await companion.finish(copier.topics);
@@ -160,6 +161,11 @@ async function drainAndSwitch(
     const topicIds = topics.map(({ mirror }) => mirror!.topicId);
     await target.ask("switch-mirrors", { action: "promote", topicIds });
     return { counts, warnings, ends };
+  } catch (thrown) {
+    if (skipped().length === 0) throw thrown;
+    // The next attempt starts after these offsets, and cannot report them.
+    const { code, message } = toOttlaError(thrown);
+    throw new OttlaError(code, [message, ...skipped()].join("\n  "));
   } finally {
     copier.close();
   }

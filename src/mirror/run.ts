@@ -1,7 +1,6 @@
 /** `ottla mirror run`: the checks before it starts, and its loops. */
 
 import { groupBy } from "../core/base/group-by.ts";
-import { count } from "../core/base/text.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import type { Companion, MirrorContext } from "./context.ts";
 import { Copier } from "./copier.ts";
@@ -136,11 +135,7 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
 
 function warningsOfCopy(topic: TopicCopy, nowMs: number): string[] {
   const problem = topic.problem(nowMs);
-  const skippedCount = topic.partitions.reduce((sum, one) => sum + one.skippedCount, 0);
-  const skipped = `skipped ${count(skippedCount, "offset")} that the source had deleted`;
-  return [problem && `${problem}; retrying`, skippedCount > 0 && skipped].flatMap((text) =>
-    text ? [`topic ${topic.name}: ${text}`] : [],
-  );
+  return [...(problem ? [`topic ${topic.name}: ${problem}; retrying`] : []), ...topic.skipWarnings];
 }
 
 function warningsOf({ topics, unselected }: Survey, { overrides }: CopyOptions): string[] {

@@ -78,6 +78,8 @@ export class PartitionCopy {
   stop: MirrorStop | undefined;
   /** Offsets that the source deleted before they were copied. */
   skippedCount = 0;
+  /** See `CopiedTopic`. */
+  purgedAtMs = -Infinity;
   /** The source is being asked for its log start. */
   isLocating = false;
   /** An end that the leader of this epoch has listed. Infinity while it is being asked. */
@@ -213,7 +215,9 @@ export class PartitionCopy {
       }
       if (isLoss) this.skippedCount += sourceStart - asked.offset;
       this.#floor = sourceStart;
-      this.#keepsStart = isLoss && REPARTITION_TOPICS.test(this.rules.name);
+      const isPurge = REPARTITION_TOPICS.test(this.rules.name);
+      if (isPurge) this.purgedAtMs = nowMs;
+      this.#keepsStart = isLoss && isPurge;
     } else if (
       asked.lastFetchedEpoch !== NONE &&
       [sourceStart, this.#startAt].includes(from.offset)
@@ -256,8 +260,9 @@ export class PartitionCopy {
   onAppended(log: MirrorLog): void {
     assert(this.#isAppending, "an answer follows an append");
     this.#isAppending = false;
+    const isIdle = this.lag === 0 && this.#floor <= log.endOffset;
     // A leader that refuses every batch still answers questions.
-    if (log.isAppended || log.endOffset > this.endOffset || this.lag === 0)
+    if (log.isAppended || log.endOffset > this.endOffset || isIdle)
       this.#failures.target = undefined;
     // An unclean election in the target lost records.
     if (log.endOffset < this.endOffset) this.caughtUpAtMs = -Infinity;

@@ -1,4 +1,5 @@
 /** The copy of one topic: its partitions, and the rules that follow from its settings and its mark. */
+import { count } from "../../core/base/text.ts";
 import type { DescribedMirror, MirrorStop } from "../../core/metadata/mirrors.ts";
 import type { Offset, TopicId } from "../../core/model/ids.ts";
 import type { Checksum } from "../../core/tier/document.ts";
@@ -41,6 +42,18 @@ export class TopicCopy implements CopiedTopic, CopyRules {
 
   get caughtUpAtMs(): number {
     return this.partitions.reduce((least, one) => Math.min(least, one.caughtUpAtMs), Infinity);
+  }
+
+  get purgedAtMs(): number {
+    return this.partitions.reduce((last, one) => Math.max(last, one.purgedAtMs), -Infinity);
+  }
+
+  get skipWarnings(): string[] {
+    const skippedCount = this.partitions.reduce((sum, one) => sum + one.skippedCount, 0);
+    if (skippedCount === 0) return [];
+    return [
+      `topic ${this.name}: skipped ${count(skippedCount, "offset")} that the source had deleted`,
+    ];
   }
 
   get lag(): number {

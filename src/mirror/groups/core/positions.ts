@@ -16,6 +16,7 @@ interface Mirror {
   readonly topicId: TopicId;
   readonly endOffsets: readonly Offset[];
   readonly caughtUpAtMs: number;
+  readonly purgedAtMs?: number;
 }
 
 /** Positions wait this long for a topic whose `caughtUpAtMs` does not move. */
@@ -39,7 +40,9 @@ export class TopicGate {
         ];
       }),
     );
-    const behind = topics.filter(({ caughtUpAtMs }) => caughtUpAtMs < readMs + MARKERS_MS);
+    // The reading may be past the input of purged records whose results were written after it.
+    const neededMs = topics.reduce((last, one) => Math.max(last, one.purgedAtMs ?? last), readMs);
+    const behind = topics.filter(({ caughtUpAtMs }) => caughtUpAtMs < neededMs + MARKERS_MS);
     const isStuck = ({ topicId }: Mirror): boolean =>
       nowMs - (this.#seen.get(topicId)?.sinceMs ?? nowMs) >= PATIENCE_MS;
     return behind.every(isStuck) ? behind.map(({ name }) => name) : undefined;

@@ -135,8 +135,15 @@ function append(
     if (!isDeletedGap(header)) continue;
     // The earlier batches decide which transactions are open.
     if (at > from) leader.appendPlaced(batches.slice(from, at));
+    const later = batches.slice(at + 1);
     leader.appendPlaced(
-      fillDeletedGap(header, leader.log.producers, ports.clock.wallMs(), ports.codecs.crc32c),
+      fillDeletedGap(
+        header,
+        later,
+        leader.log.producers,
+        ports.clock.wallMs(),
+        ports.codecs.crc32c,
+      ),
     );
     from = at + 1;
   }

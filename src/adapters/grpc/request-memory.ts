@@ -8,7 +8,6 @@
 import type { Readable } from "node:stream";
 import type { ServerInterceptingCall, ServerInterceptor } from "@grpc/grpc-js";
 import { LIMITS } from "../../core/model/limits.ts";
-import type { Clock } from "../../ports/clock.ts";
 import { ENHANCE_YOUR_CALM, streamOf } from "./cut-off.ts";
 
 /** The memory of one received chunk or queued message, besides its bytes. */
@@ -19,6 +18,10 @@ const SPARED_SHARE = 1 / 16_384;
 const SENDING_SHARE = 3 / 4;
 /** A call no longer counts as sending when it has sent only a trickle for this long. */
 const STALLED_MS = 2_000;
+
+interface Clock {
+  monotonicMs(): number;
+}
 
 /** The broker's `WorkMemory`. */
 interface Budget {
@@ -56,7 +59,7 @@ interface Below {
  * each be reset before their end, on every retry.
  */
 export class RequestMemory {
-  readonly #clock: Pick<Clock, "monotonicMs">;
+  readonly #clock: Clock;
   readonly #limitBytes: () => number;
   readonly #onCutOff: () => void;
   /** In the order of their last progress. */
@@ -70,12 +73,7 @@ export class RequestMemory {
   readonly #counting = new WeakSet<object>();
   #heldBytes = 0;
 
-  constructor(
-    clock: Pick<Clock, "monotonicMs">,
-    limitBytes: number,
-    onCutOff: () => void,
-    budget?: Budget,
-  ) {
+  constructor(clock: Clock, limitBytes: number, onCutOff: () => void, budget?: Budget) {
     this.#clock = clock;
     this.#limitBytes = budget?.addPool(limitBytes, () => this.#heldBytes) ?? (() => limitBytes);
     this.#onCutOff = onCutOff;

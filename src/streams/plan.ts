@@ -28,6 +28,16 @@ export interface Lineage {
   readonly timelines: ReadonlyMap<string, readonly string[]>;
   /** By the store's name. */
   readonly origins: ReadonlyMap<string, StoreOrigin>;
+  /** By the changelog's name. */
+  readonly pending: ReadonlyMap<string, PendingRules>;
+}
+
+/** What a store's pending results rely on, so that a deployment must keep it. */
+export interface PendingRules {
+  /** For a join of streams, the topics that feed only its left side or only its right side. */
+  readonly sides?: Readonly<Record<"left" | "right", readonly string[]>> | undefined;
+  /** How long it can hold a result, if the time of a later step allows for that. */
+  readonly holdsMs?: number | undefined;
 }
 
 /** A store copies a topic, joins tables, or accumulates the records of a stream. */

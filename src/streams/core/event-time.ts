@@ -2,7 +2,7 @@
 import type { Event } from "./batch.ts";
 import type { DueRows } from "./due-rows.ts";
 import type { Rows, Steps } from "./operator.ts";
-import { TIME_ROW } from "./rows.ts";
+import { GRACE_ROW, TIME_ROW } from "./rows.ts";
 import { NO_TIME } from "./time/input.ts";
 import type { Moment, StepTime } from "./time/task-clock.ts";
 
@@ -25,10 +25,15 @@ export class EventTime {
   readonly #rows: Rows;
   readonly #step: StepTime;
   readonly #idle: IdleRule | undefined;
+  readonly #graceMs: number;
+  /** What closed under an earlier grace stays closed, because its rows are gone. */
+  #closedMs = NO_TIME;
+  #savedGraceMs: number | undefined;
   #lastRecordMs = NO_TIME;
   #endMs = NO_TIME;
 
-  constructor(rows: Rows, step: StepTime, idle?: IdleRule) {
+  constructor(rows: Rows, step: StepTime, graceMs = 0, idle?: IdleRule) {
+    this.#graceMs = graceMs;
     this.#rows = rows;
     this.#step = step;
     this.#idle = idle;
@@ -37,7 +42,13 @@ export class EventTime {
   /** Starts a batch. Returns the time that the operator will have at its end. */
   *load(idleMs = 0): Steps<number> {
     const { clock, delayMs } = this.#step;
+    yield* this.#rows.load([TIME_ROW, GRACE_ROW]);
     const { lastRecordMs, nowMs } = yield* storedTime(this.#rows);
+    const grace = this.#rows.get(GRACE_ROW);
+    if (grace !== undefined) {
+      this.#savedGraceMs = Number(grace.data);
+      this.#closedMs = Math.max(grace.timestamp, nowMs - this.#savedGraceMs);
+    }
     this.#lastRecordMs = lastRecordMs;
     this.nowMs = Math.max(nowMs, clock.startMs - delayMs);
     let endMs = clock.endMs;
@@ -59,6 +70,11 @@ export class EventTime {
     const timeMs = this.#step.clock.clamp(positionMs) - this.#step.delayMs;
     if (timeMs > this.nowMs) this.nowMs = timeMs;
     if (timestamp > this.#lastRecordMs) this.#lastRecordMs = timestamp;
+  }
+
+  /** The earliest timestamp that is within its grace at this time. */
+  earliestMs(timeMs = this.nowMs): number {
+    return Math.max(this.#closedMs, timeMs - this.#graceMs);
   }
 
   positionOf(timeMs: number): number {
@@ -83,6 +99,7 @@ export class EventTime {
   finish(hasDue: boolean): void {
     this.nowMs = this.#endMs;
     const saved = this.#rows.get(TIME_ROW);
+    if ((this.#savedGraceMs ?? this.#graceMs) !== this.#graceMs) this.#save();
     const isOwnTime = this.nowMs > this.#step.clock.endMs - this.#step.delayMs;
     if (!hasDue && !isOwnTime && this.#lastRecordMs === Number(saved?.data ?? NO_TIME)) return;
     const data = String(this.#lastRecordMs);
@@ -91,6 +108,12 @@ export class EventTime {
       (saved?.timestamp === this.nowMs && saved.data === data)
     )
       return;
-    this.#rows.set(TIME_ROW, { timestamp: this.nowMs, data });
+    this.#save();
+  }
+
+  #save(): void {
+    this.#rows.set(TIME_ROW, { timestamp: this.nowMs, data: String(this.#lastRecordMs) });
+    if (this.#savedGraceMs !== this.#graceMs)
+      this.#rows.set(GRACE_ROW, { timestamp: this.#closedMs, data: String(this.#graceMs) });
   }
 }

@@ -23,6 +23,8 @@ export interface Row {
 
 /** The row's timestamp is the operator's time, and its data the largest timestamp of its input. */
 export const TIME_ROW: Binary = "mtime";
+/** The row's data is the grace at that time. Its timestamp is how far earlier graces have closed. */
+export const GRACE_ROW: Binary = "mgrace";
 /** The row describes the operator that writes the store. */
 export const LAYOUT_ROW: Binary = "mlayout";
 /** The row holds the first key whose final result has not been emitted. */

@@ -35,9 +35,12 @@ export class TableHistory {
   readonly #expiring: DueRows;
   /** For each update of the batch, the end of its key's versions before it. */
   readonly #endsBefore = new Map<Event, number>();
+  readonly #isGrowing: boolean;
+  #hasLeftovers: boolean | undefined;
 
-  /** `times` are those of the joins. */
-  constructor(rows: Rows, times: readonly StepTime[], tableDelayMs: number) {
+  /** `times` are those of the joins. Unless it `isGrowing`, it has only what an earlier deployment left. */
+  constructor(rows: Rows, times: readonly StepTime[], tableDelayMs: number, isGrowing: boolean) {
+    this.#isGrowing = isGrowing;
     this.#tableDelayMs = tableDelayMs;
     this.#rows = prefixed(rows, "h");
     this.#times = times;
@@ -48,11 +51,19 @@ export class TableHistory {
     return this.#expiring.hasBacklog;
   }
 
+  *isInUse(): Steps<boolean> {
+    if (this.#isGrowing) return true;
+    const end = timedRow(Number.MAX_SAFE_INTEGER);
+    this.#hasLeftovers ??= (yield* this.#rows.firstKey(timedRow(0), end)) < end;
+    return this.#hasLeftovers;
+  }
+
   load(events: readonly Event[]): Steps {
     return this.#rows.load(events.flatMap(({ id }) => (id === null ? [] : keyedRow(id))));
   }
 
   *add(updates: readonly Event[]): Steps {
+    if (!this.#isGrowing) return;
     yield* this.load(updates);
     const passedMs = this.#passedMs("startMs");
     for (const update of updates) this.#add(update, passedMs);
@@ -88,7 +99,7 @@ export class TableHistory {
     const positionMs = Math.max(clock.startMs, event.positionMs, timestamp);
     const timeMs = Math.max(timestamp, positionMs - delayMs);
     let { changedMs, end, first, madeMs } = this.#versions(id!);
-    if (next !== undefined) end = this.#endsBefore.get(next)!;
+    if (next !== undefined) end = this.#endsBefore.get(next) ?? end;
     let found = latest;
     while ((changedMs > timeMs || madeMs > positionMs) && first < end) {
       const middle = Math.floor((first + end) / 2);

@@ -1,5 +1,5 @@
 /** Finds which state depends on which input, for the checks of offsets and deployments. */
-import type { Lineage, StoreOrigin } from "../plan.ts";
+import type { Lineage, PendingRules, StoreOrigin } from "../plan.ts";
 import type { Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import type { Timing } from "./timing.ts";
@@ -42,7 +42,30 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
       .map(([topic]) => topic);
     for (const topic of topicsOf(step)) timelines.set(topic, sharing);
   }
-  return { fed, timelines, origins };
+  const isDelayed = (step: Step): boolean =>
+    (step.usesTime === true || step.joinsTable === true) && timing.delayOf(step) > 0;
+  const pending = new Map<string, PendingRules>();
+  for (const step of steps.filter(({ usesTime }) => usesTime)) {
+    const held = step.outputs
+      .filter((reader) => [reader, ...downstream(reader)].some(isDelayed))
+      .flatMap((reader) => step.holdsMs?.(reader) ?? []);
+    pending.set(naming.changelog(step.store!), {
+      sides: sidesOf(step, naming, timing),
+      holdsMs: held[0],
+    });
+  }
+  return { fed, timelines, origins, pending };
+}
+
+function sidesOf({ inputs }: Step, naming: Naming, timing: Timing): PendingRules["sides"] {
+  const [left, right] = inputs.map((input) =>
+    timing.recordSources(input).map(({ source }) => naming.topic(source!)),
+  );
+  if (left === undefined || right === undefined) return undefined;
+  return {
+    left: left.filter((topic) => !right.includes(topic)),
+    right: right.filter((topic) => !left.includes(topic)),
+  };
 }
 
 function originOf({ inputs, label }: Step, naming: Naming): StoreOrigin {

@@ -308,13 +308,14 @@ export class TaskProcessor implements Processor {
       },
       time: (step) => this.inputs.timeOf(step),
       history: (join) => {
-        if (!timing.needsHistory(join)) return undefined;
         const table = join.inputs[1]!;
-        const joins = table.outputs.filter((each) => each.joinsTable && timing.needsHistory(each));
+        const joins = timing.historyReaders(table);
+        if (!joins.includes(join)) return undefined;
+        const isGrowing = joins.some((each) => timing.needsHistory(each));
         const times = joins.map((each) => this.inputs.timeOf(each));
         const shared =
           histories.get(table) ??
-          new TableHistory(this.#stores.get(table)!, times, timing.delayOf(table));
+          new TableHistory(this.#stores.get(table)!, times, timing.delayOf(table), isGrowing);
         histories.set(table, shared);
         const time = this.inputs.timeOf(join);
         return { shared, time, isFirst: join === joins[0], isLast: join === joins.at(-1) };

@@ -115,6 +115,27 @@ export class Timing {
     return this.#delays.has(join) || table.some((step) => this.stageOf(step) < this.stageOf(join));
   }
 
+  /**
+   * The joins that read a table's history. One after a `keyBy` may have been behind the table in an
+   * earlier deployment. If no join needs a history, all of them use up what such a deployment left.
+   */
+  historyReaders(table: Step): Step[] {
+    const joins = table.outputs.filter(({ joinsTable }) => joinsTable);
+    if (!joins.some((join) => this.needsHistory(join))) return joins;
+    return joins.filter(
+      (join) =>
+        this.needsHistory(join) || streamSourcesOf(join).some((each) => this.writerOf(each)),
+    );
+  }
+
+  /** The sources whose records reach a step, also through a `keyBy`. */
+  recordSources(step: Step): Step[] {
+    return reachable(streamSourcesOf(step), (source) => {
+      const writer = this.writerOf(source);
+      return writer === undefined ? [] : streamSourcesOf(writer);
+    });
+  }
+
   /** The steps whose input comes from both ends of a loop, in an order that can change their results. */
   racingSteps(): Step[] {
     return this.#steps.filter((step) => {

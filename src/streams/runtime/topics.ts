@@ -25,7 +25,7 @@ import {
 } from "./core/continuity.ts";
 import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entries.ts";
 import {
-  checkJoins,
+  checkDefinitions,
   checkMissingOffsets,
   checkRewoundTime,
   checkWithoutLedger,
@@ -158,7 +158,7 @@ export class Topics {
       if (each !== undefined) this.#ids.set(each.name, each.id);
     this.history = await withFailovers(clients, this.history, offsets, signal);
     checkNoReset(this.history);
-    checkJoins(this.history, this.#plan);
+    checkDefinitions(this.history, this.#plan);
     // These rows are written only if all checks pass, because they rule out a recovery.
     const discarded = await this.#discarded(offsets, signal);
     const history = { ...this.history, entries: ledger.entries.with(discarded) };
@@ -456,6 +456,7 @@ export class Topics {
       ...this.#internal.map((name) =>
         ledgerRows.topic(name, {
           ...this.#idsOf(name),
+          ...this.#plan.lineage.pending.get(name),
           definition: definitionOf(this.#plan, name),
         }),
       ),

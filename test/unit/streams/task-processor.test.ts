@@ -112,6 +112,7 @@ describe("state", () => {
       "mlayout \0\0\0\0\0\0\0\0windows of 256 ms every 256 ms",
       "t\0\0\0\0\0\0\x01\0a \0\0\0\0\0\0\x01\x022",
       "mtime \0\0\0\0\0\0\x01\x02258",
+      `mgrace ${Buffer.alloc(8, 0xff)}0`,
     ]);
   });
 

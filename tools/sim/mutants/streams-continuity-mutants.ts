@@ -101,8 +101,8 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-accepts-another-join",
     file: "src/streams/runtime/core/start-checks.ts",
-    find: "before === now",
-    replace: "true",
+    find: "before.definition !== definition",
+    replace: "false",
     scenario: "streams-changed-table-join",
     seeds: "cluster",
   },

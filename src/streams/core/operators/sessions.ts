@@ -63,7 +63,10 @@ export class SessionAggregate implements Operator {
     this.#openForMs = windows.gapMs + windows.graceMs;
     this.#aggregator = aggregator;
     const limitMs = this.#openForMs + 1;
-    this.#time = new EventTime(store.rows, time, { afterMs: windows.closeAfterIdleMs, limitMs });
+    this.#time = new EventTime(store.rows, time, windows.graceMs, {
+      afterMs: windows.closeAfterIdleMs,
+      limitMs,
+    });
     this.#closing = new DueRows(store.rows);
     this.#spans = new KeyLists(store.rows);
   }
@@ -113,7 +116,7 @@ export class SessionAggregate implements Operator {
     const touched = this.#touchedBy(event);
     const startMs = Math.min(event.timestamp, ...touched.map(([start]) => start));
     const endMs = Math.max(event.timestamp, ...touched.map(([, end]) => end));
-    if (endMs + this.#openForMs < this.#time.nowMs) {
+    if (endMs + this.#gapMs < this.#time.earliestMs()) {
       batch.drop(event, "late", this.#time.nowMs);
       return;
     }

@@ -48,7 +48,7 @@ export class StreamJoin implements Operator {
   constructor(store: JoinStore, time: StepTime, rule: StreamJoinRule) {
     this.#store = store;
     this.#rule = rule;
-    this.#time = new EventTime(store.rows, time);
+    this.#time = new EventTime(store.rows, time, rule.graceMs);
     this.#expiring = new DueRows(store.rows);
     this.#timestamps = new KeyLists(store.rows);
   }
@@ -67,7 +67,7 @@ export class StreamJoin implements Operator {
   }
 
   *run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps {
-    const { graceMs, isLeftJoin, joiner } = this.#rule;
+    const { isLeftJoin, joiner } = this.#rule;
     const arrivals = interleave(inputs, batch.step);
     const hasDue = yield* this.#load(
       arrivals.filter(({ event }) => event.id !== null && event.value !== null),
@@ -82,7 +82,7 @@ export class StreamJoin implements Operator {
         const value = batch.call(event, () => joiner(event.value, null));
         if (value !== FAILED) batch.emit(event, value);
         yield;
-      } else if (event.timestamp + graceMs < this.#time.nowMs) {
+      } else if (event.timestamp < this.#time.earliestMs()) {
         batch.drop(event, "late", this.#time.nowMs);
       } else {
         yield* this.#join(batch, arrival);
@@ -156,7 +156,7 @@ export class StreamJoin implements Operator {
 
   *#expire(batch: Batch): Steps {
     const store = this.#store;
-    const { graceMs, joiner, withinMs } = this.#rule;
+    const { graceMs, isLeftJoin, joiner, withinMs } = this.#rule;
     for (;;) {
       const due = this.#expiring.take(this.#time.nowMs - withinMs - graceMs);
       if (due === undefined) return;
@@ -164,7 +164,8 @@ export class StreamJoin implements Operator {
       const side = afterNumbers(due, 2);
       store.rows.set(due, undefined);
       this.#timestamps.of(side).shift();
-      if (data[0] !== UNMATCHED) continue;
+      // The row may be from a deployment in which this was a left join.
+      if (data[0] !== UNMATCHED || !isLeftJoin) continue;
       const owner = dueOwner(side.slice(1), timestamp, data.slice(1));
       const left = yield* readDue(batch, store.key, store.left, owner);
       if (left === FAILED) continue;

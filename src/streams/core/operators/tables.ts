@@ -72,13 +72,14 @@ export function aggregate(store: Store, { initial, add }: Aggregator): Operator 
 export function streamTableJoin(
   table: Store,
   { joiner, isLeftJoin }: JoinRule,
-  history: JoinHistory | undefined,
+  offered: JoinHistory | undefined,
 ): Operator {
   return {
     get hasBacklog() {
-      return history?.shared.hasBacklog === true;
+      return offered?.shared.hasBacklog === true;
     },
     *run(batch, [events = [], updates = []]): Steps {
+      const history = offered && (yield* offered.shared.isInUse()) ? offered : undefined;
       const nextUpdates = yield* updatesAfter(batch, events, table, updates);
       if (history?.isFirst) yield* history.shared.add(updates);
       if (history) yield* history.shared.load(events);

@@ -58,7 +58,10 @@ export class TimeWindowAggregate implements Operator {
     this.#aggregator = aggregator;
     this.#emitsFinal = emitsFinal;
     const limitMs = windows.sizeMs + windows.graceMs;
-    this.#time = new EventTime(store.rows, time, { afterMs: windows.closeAfterIdleMs, limitMs });
+    this.#time = new EventTime(store.rows, time, windows.graceMs, {
+      afterMs: windows.closeAfterIdleMs,
+      limitMs,
+    });
     this.#expiring = new DueRows(store.rows);
   }
 
@@ -126,7 +129,7 @@ export class TimeWindowAggregate implements Operator {
   }
 
   #firstOpen(timeMs = this.#time.nowMs): number {
-    return firstStart(this.#windows, timeMs - this.#windows.graceMs);
+    return firstStart(this.#windows, this.#time.earliestMs(timeMs));
   }
 
   /** One key for each window of each event, in the order in which `run` visits them. */
@@ -177,7 +180,7 @@ export class TimeWindowAggregate implements Operator {
 
   /** A window is never deleted before its final result has been emitted. */
   *#expire(): Steps {
-    const keptMs = this.#firstOpen(this.#time.nowMs - this.#windows.keepClosedMs);
+    const keptMs = firstStart(this.#windows, this.#time.earliestMs() - this.#windows.keepClosedMs);
     const kept = timedRow(keptMs);
     const emitted = this.#closing?.end ?? kept;
     yield* this.#expiring.load(emitted < kept ? emitted : kept);

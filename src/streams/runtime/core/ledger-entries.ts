@@ -10,6 +10,7 @@
  * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
  * | `reset` | Whether a reset has begun |
  */
+import type { PendingRules } from "../../plan.ts";
 
 export const LEDGER_SUFFIX = "-streams.ledger";
 
@@ -20,7 +21,7 @@ interface Entry {
 }
 
 /** An internal topic of the application. */
-export interface OwnedTopic extends Entry {
+export interface OwnedTopic extends Entry, PendingRules {
   /** For the changelog of a join of tables, which join that is. */
   readonly definition?: string | undefined;
 }

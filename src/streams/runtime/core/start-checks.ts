@@ -14,7 +14,7 @@ import {
   undoRewind,
   withNotes,
 } from "./continuity.ts";
-import { LEDGER_SUFFIX } from "./ledger-entries.ts";
+import { LEDGER_SUFFIX, type OwnedTopic } from "./ledger-entries.ts";
 import { internalTopics } from "./task-counts.ts";
 
 export function storesOf({ subtopologies }: Plan): PlannedStore[] {
@@ -27,14 +27,30 @@ export function definitionOf(plan: Plan, topic: string): string | undefined {
   return origin?.type === "tables" ? origin.definition : undefined;
 }
 
-export function checkJoins({ applicationId, entries, ids }: History, plan: Plan): void {
+/** Refuses a deployment that would misread what a store holds. */
+export function checkDefinitions({ applicationId, entries, ids }: History, plan: Plan): void {
   for (const { changelogTopic, name } of storesOf(plan)) {
-    const before = entries.topic(changelogTopic)?.definition;
-    const now = definitionOf(plan, changelogTopic);
-    if (before === undefined || before === now || !ids.has(changelogTopic)) continue;
-    const message = `the store "${name}" holds ${before}, but the topology uses it for ${now ?? "another table"}; undo the change, or ${startOver(applicationId)}`;
+    const before = entries.topic(changelogTopic);
+    const conflict = before && conflictOf(before, plan, changelogTopic);
+    if (conflict === undefined || !ids.has(changelogTopic)) continue;
+    const message = `the store "${name}" ${conflict}; undo the change, or ${startOver(applicationId)}`;
     throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
   }
+}
+
+function conflictOf(before: OwnedTopic, plan: Plan, changelog: string): string | undefined {
+  const definition = definitionOf(plan, changelog);
+  if (before.definition !== undefined && before.definition !== definition)
+    return `holds ${before.definition}, but the topology uses it for ${definition ?? "another table"}`;
+  const { holdsMs = Infinity, sides } = plan.lineage.pending.get(changelog) ?? {};
+  for (const from of ["left", "right"] as const) {
+    const to = from === "left" ? "right" : "left";
+    const moved = before.sides?.[from].find((topic) => sides?.[to].includes(topic));
+    if (moved !== undefined)
+      return `holds the records of ${moved} on its ${from} side, but the topology joins them on the ${to}`;
+  }
+  if (holdsMs >= (before.holdsMs ?? 0)) return undefined;
+  return `has held its results for ${before.holdsMs} ms, but the topology's window and grace allow only ${holdsMs} ms, so pending results would be late for the steps after it`;
 }
 
 /** The inputs of a store, if all are set to be read again. Their log starts decide whether that rebuilds it. */

@@ -1,0 +1,154 @@
+/** Deployments that change a step while its results are pending. */
+import { expect, test } from "vitest";
+import { codecs, type Stream, Topology } from "../../src/streams/index.ts";
+import { numbers, type Stage, streamsScenario } from "../../tools/sim/scenarios/streams/stage.ts";
+
+type Numbers = Stream<string, number>;
+type Sent = readonly [topic: string, value: number, afterMs: number];
+
+const START_MS = Date.UTC(2025, 11, 31, 23);
+const NUMBERS = { key: codecs.string, value: codecs.json<number>() };
+const PAIRS = { name: "n", withinMs: 1_000, graceMs: 0, left: NUMBERS.value, right: NUMBERS.value };
+
+async function play(script: (stage: Stage) => Promise<void>): Promise<void> {
+  const { failure } = await streamsScenario("deployment", "a deployment", async (stage) => {
+    await stage.create(1, "in", "other", "more");
+    await script(stage);
+  }).run();
+  expect(failure?.message).toBeUndefined();
+}
+
+function writing(build: (input: Numbers, topology: Topology) => Numbers): Topology {
+  const topology = new Topology();
+  build(topology.stream(numbers("in")), topology).to(numbers("out"));
+  return topology;
+}
+
+/** Runs one version until it has processed the records. Returns how many were late. */
+async function deploy(stage: Stage, topology: Topology, ...records: Sent[]): Promise<number> {
+  for (const [topic, value, afterMs] of records)
+    await stage.send(topic, "a", value, START_MS + afterMs);
+  const running = stage.start("one", topology);
+  await stage.until(
+    () => running.error ?? running.app.status().records.processed >= records.length,
+    true,
+  );
+  await running.app.close();
+  return running.app.status().records.droppedLate;
+}
+
+function counts(input: Numbers, window: { sizeMs: number; graceMs: number }): Numbers {
+  return input
+    .window(window)
+    .count("n")
+    .final()
+    .map(({ value }) => value);
+}
+
+const pair = (one: number, other: number | null): number => one * 10 + (other ?? 0);
+
+const HOLDING = {
+  window: (input: Numbers, graceMs: number): Numbers => counts(input, { sizeMs: 1_000, graceMs }),
+  session: (input: Numbers, graceMs: number): Numbers =>
+    input
+      .window({ gapMs: 1_000, graceMs })
+      .count("n")
+      .final()
+      .map(({ value }) => value ?? 0),
+  leftJoin: (input: Numbers, graceMs: number): Numbers =>
+    input.leftJoin(
+      input.filter(() => false),
+      () => 1,
+      { ...PAIRS, graceMs },
+    ),
+};
+
+test.each(Object.entries(HOLDING))("a longer grace reopens no %s", (_, hold) =>
+  play(async (stage) => {
+    const version = (graceMs: number): Topology => writing((input) => hold(input, graceMs));
+    await deploy(stage, version(0), ["in", 1, 100], ["in", 1, 5_000]);
+    expect(await deploy(stage, version(9_000), ["in", 1, 200], ["in", 1, 9_000])).toBe(1);
+    expect(await deploy(stage, version(9_000), ["in", 1, 300], ["in", 1, 7_000])).toBe(1);
+    await deploy(stage, version(0), ["in", 1, 50_000]);
+    await stage.outputIs(1, 1, 1, 1);
+  }),
+);
+
+test.each(Object.entries(HOLDING))("a %s before a lookup refuses a shorter grace", (_, hold) =>
+  play(async (stage) => {
+    const version = (graceMs: number): Topology =>
+      writing((input, topology) =>
+        hold(input, graceMs).join(topology.table(numbers("other")), pair),
+      );
+    await deploy(
+      stage,
+      version(9_000),
+      ["other", 1, 0],
+      ["in", 1, 100],
+      ["other", 2, 200],
+      ["in", 1, 5_000],
+    );
+    const refused = stage.start("one", version(0));
+    await stage.stops(refused, /"n" has held its results for 1000\d ms.* 100\d ms/);
+    await deploy(stage, version(9_000), ["in", 1, 50_000]);
+    await stage.outputIs(11, 12);
+  }),
+);
+
+test("a join that was a leftJoin emits no record without a partner", () =>
+  play(async (stage) => {
+    const before = writing((input, all) =>
+      input.leftJoin(all.stream(numbers("other")), pair, PAIRS),
+    );
+    const after = writing((input, all) => input.join(all.stream(numbers("other")), pair, PAIRS));
+    await deploy(stage, before, ["in", 1, 0]);
+    await deploy(stage, after, ["in", 2, 5_000], ["other", 3, 5_000]);
+    await stage.outputIs(23);
+  }));
+
+test("a join of streams refuses swapped sides, and accepts an added input", () =>
+  play(async (stage) => {
+    const before = writing((input, all) => input.join(all.stream(numbers("other")), pair, PAIRS));
+    const swapped = writing((input, all) => all.stream(numbers("other")).join(input, pair, PAIRS));
+    const wider = writing((input, all) =>
+      all
+        .stream(numbers("more"))
+        .merge(input)
+        .join(all.stream(numbers("other")), pair, PAIRS),
+    );
+    await deploy(stage, before, ["in", 1, 0]);
+    await stage.send("in", "a", 2, START_MS);
+    const refused = stage.start("one", swapped);
+    await stage.stops(refused, /"n" holds the records of in on its left side/);
+    await deploy(stage, wider, ["other", 3, 1], ["more", 4, 2]);
+    stage.start("one", wider);
+    await stage.outputIs(13, 23, 43);
+  }));
+
+test.each([false, true])(
+  "a join finds its earlier rows after its loop is gone (beside a delayed join: %s)",
+  (hasDelayed) =>
+    play(async (stage) => {
+      const version = (isLoop: boolean): Topology =>
+        writing((input, topology) => {
+          const table = topology.table(numbers("other"));
+          const moved = (isLoop ? input.join(table, (value) => value) : input).keyBy(
+            "moved",
+            () => "a",
+            NUMBERS,
+          );
+          if (hasDelayed) HOLDING.window(moved, 0).join(table, pair);
+          return moved.join(table, (value, row) => {
+            if (isLoop) throw new Error("a bug");
+            return pair(value, row);
+          });
+        });
+      for (const value of [1, 2, 3]) {
+        await stage.send("other", "a", value, START_MS + value * 100);
+        await stage.send("in", "a", value, START_MS + value * 100 + 50);
+      }
+      await stage.stops(stage.start("one", version(true)), /a bug/);
+      stage.start("one", version(false));
+      await stage.outputIs(11, 22, 33);
+    }),
+);

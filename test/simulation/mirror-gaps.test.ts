@@ -1,5 +1,5 @@
 /** Mirrors that skip offsets which the source has deleted. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { Producer } from "../../src/client/index.ts";
 import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 
@@ -50,7 +50,7 @@ test("a gap of one offset ends the right one of two transactions", () =>
   }));
 
 test("positions wait for the results of the repartition records that were skipped", () =>
-  onTwoSites(async ({ a, b, sleep, until }) => {
+  onTwoSites(async ({ a, b, until }) => {
     await create(a, topic, "in", "out");
     const copier = mirror(a, b).run();
     await a.producer.send({ topic, value: "v" });
@@ -61,16 +61,28 @@ test("positions wait for the results of the repartition records that were skippe
     const link = mirror(a, b);
     const { fetch } = link.context.source;
     failFetches(link, topic);
+    const rounds = vi.spyOn(link.groups, "follow").mock;
+    const caughtUp = (name: string) =>
+      rounds.lastCall?.[0]().find((one) => one.name === name)?.caughtUpAtMs;
+    /** Waits until these topics are copied up to a later time, and a whole round of positions has seen that. */
+    const passed = async (...names: string[]) => {
+      const laterMs = link.context.ports.clock.monotonicMs() + 5_000;
+      await until(() => names.every((name) => caughtUp(name) > laterMs));
+      const { length } = rounds.calls;
+      await until(() => rounds.calls.length > length + 1);
+    };
     link.run();
-    await sleep(15_000);
+    await passed("in", "out");
     failFetches(link, "out");
-    await sleep(1_000);
+    // A fetch that began earlier could still bring the result.
+    const fetches = vi.spyOn(link.context.source, "fetch").mock;
+    await until(() => fetches.calls.some(([, asked]) => asked.some((one) => one.topic === "out")));
     await a.producer.send({ topic: "out", value: "result" });
     await purge(a, 2);
     link.context.source.fetch = fetch;
     failFetches(link, "out");
     await until(endsAt(b, 2));
-    await sleep(10_000);
+    await passed("in", topic);
     expect(await b.admin.listGroupOffsets("app")).toEqual([]);
     link.context.source.fetch = fetch;
     await until(async () => (await b.admin.listGroupOffsets("app")).length > 0);

@@ -42,6 +42,7 @@ async function application(a: Site, b: Site, ...others: string[]) {
     },
     send: ({ producer }: Site, partition = sentCount % 2) =>
       producer.send({ topic: "in", partition, key: `${sentCount++}`, value: "1" }),
+    hasFailed: () => failure !== undefined,
     async counts(): Promise<number[]> {
       if (failure) throw failure;
       const sums = app.query<string, number>("sums" as never);
@@ -176,21 +177,21 @@ test.each([false, true])(
 );
 
 test("one offset that is deleted or rewound after a promotion is not taken for a failover's loss", () =>
-  onTwoSites(async ({ a, b, sleep, until }) => {
-    const { counts, send, start } = await application(a, b);
+  onTwoSites(async ({ a, b, until }) => {
+    const { counts, hasFailed, send, start } = await application(a, b);
     const first = start(a);
     for (const partition of [0, 1]) await send(a, partition);
     await until(async () => !(await counts()).includes(0));
     await first.close();
     const copier = mirror(a, b).run();
-    await sleep(10_000);
+    await until(async () => (await b.admin.listGroupOffsets("app")).length > 0);
     copier.kill();
     await mirror(a, b).promote();
     const { mirrors } = await mirror(a, b).failover();
     expect(new Set(mirrors.map(({ hasFailedOver }) => hasFailedOver))).toEqual(new Set([false]));
     await b.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 1 }]);
     start(b);
-    await sleep(5_000);
+    await until(hasFailed);
     await expect(counts()).rejects.toThrow("no committed offset for in-1");
 
     const kept = (await b.admin.listGroupOffsets("app")).find(({ topic }) => topic === "in");
@@ -198,7 +199,7 @@ test("one offset that is deleted or rewound after a promotion is not taken for a
       { topic: "in", partition: 0, offset: 0, metadata: kept!.metadata },
     ]);
     start(b);
-    await sleep(5_000);
+    await until(hasFailed);
     await expect(counts()).rejects.toThrow("in-0 was rewound from 1 to 0");
     vi.spyOn(process, "emitWarning").mockReturnValue();
     expect(await recoverOffsets({ ...b.options, applicationId: "app" })).toHaveLength(2);

@@ -150,6 +150,8 @@ test("a copier does not repeat its plan's warnings after a promotion", () =>
     const { warnings } = mirror(a, b).run(["from the plan"]);
     await until(has(b, "x", 10));
     await mirror(a, b).promote({ quietMs: 3_000 });
+    await until(() => warnings.length > 0);
+    // Rounds without topics have no effect to wait for. This is virtual time for several of them.
     await sleep(10_000);
     expect(warnings).toEqual(["topic x: promoted, so nothing more is copied"]);
   }));

@@ -231,7 +231,7 @@ export const ERRORS = {
     44,
     false,
     "FAILED_PRECONDITION",
-    "The message names the limit or the rule. To delete a compacted topic's records by offset, add delete to its cleanup.policy.",
+    "The message names the limit or the rule.",
   ),
   OUT_OF_ORDER_SEQUENCE_NUMBER: row(
     45,

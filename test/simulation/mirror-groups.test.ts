@@ -69,6 +69,28 @@ test("positions follow rewinds, spare commits on the target, and return on the w
     await until(async () => (await offsetOf(a, "g")) === 9);
   }));
 
+test("clocks do not decide whether a commit was made on the mirror", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    const setBack = (site: Site): void => {
+      site.cluster.broker(1).node.clock.setOffsetAtNextStart(-600_000);
+      restart(site);
+    };
+    await fill(a, "x");
+    await commit(a, "g", 3);
+    const copier = mirror(a, b).run();
+    await until(async () => (await offsetOf(b, "g")) === 3);
+    setBack(b);
+    await commit(b, "g", 9);
+    await commit(a, "g", 4);
+    await until(() => copier.warnings.join().includes("group g has committed offsets of x"));
+    copier.kill();
+    setBack(a);
+    await mirror(b, a).demote();
+    await mirror(a, b, /^x$/, { hasMoved: () => true }).promote();
+    mirror(b, a).run();
+    await until(async () => (await offsetOf(a, "g")) === 9);
+  }));
+
 test("a group moves topic by topic, and its members on the source stop a promotion", () =>
   onTwoSites(
     async ({ a, b, until }) => {

@@ -43,6 +43,8 @@ export interface OffsetValue extends WideOffset {
   readonly topicId?: TopicId | undefined;
   /** From a mirror's source. The commit time is when it was read. From `metadata.version` 11. */
   readonly isCopied?: boolean;
+  /** If it was committed on a mirror, that mirror's `sinceMs`. From `metadata.version` 11. */
+  readonly mirrorSinceMs?: number;
 }
 
 export interface MemberValue {
@@ -83,6 +85,7 @@ const COMPLETING_TAG = 10_000;
 const TOPIC_ID_TAG = 10_001;
 /** Holds the topic id of a copied offset, in place of `TOPIC_ID_TAG`. */
 const COPIED_TAG = 10_002;
+const MIRROR_SINCE_TAG = 10_003;
 const COMPLETING = "\u0001";
 
 /** Keys and offset values are small and frequent, so they share one buffer and are copied out. */
@@ -139,8 +142,12 @@ export function encodeOffsetValue(value: OffsetValue): Uint8Array {
   else writer.string(metadata);
   writer.int64(commitTimestampMs);
   if (version === 1) writer.int64(expireTimestampMs);
-  else if (topicId !== undefined)
-    writeOnlyTag(writer, value.isCopied ? COPIED_TAG : TOPIC_ID_TAG, topicId);
+  else if (topicId !== undefined) {
+    const { isCopied, mirrorSinceMs } = value;
+    writer.uvarint(mirrorSinceMs === undefined ? 1 : 2);
+    writeTag(writer, isCopied ? COPIED_TAG : TOPIC_ID_TAG, topicId);
+    if (mirrorSinceMs !== undefined) writeTag(writer, MIRROR_SINCE_TAG, String(mirrorSinceMs));
+  }
   return writer.toBytes();
 }
 
@@ -164,13 +171,23 @@ export function decodeOffsetValue(bytes: Uint8Array, likelyTopicId?: TopicId): O
     const expireTimestampMs = version === 1 ? reader.int64() : NONE;
     let topicId: TopicId | undefined;
     let isCopied = false;
+    let mirrorSinceMs: number | undefined;
     readTags(reader, version, (tag, end) => {
       isCopied ||= tag === COPIED_TAG;
+      if (tag === MIRROR_SINCE_TAG) mirrorSinceMs = Number(reader.rawString(end));
       if (tag === TOPIC_ID_TAG || tag === COPIED_TAG)
         topicId = reader.rawString(end, likelyTopicId);
     });
-    const value = { offset, leaderEpoch, metadata, commitTimestampMs, expireTimestampMs, topicId };
+    let value: OffsetValue = {
+      offset,
+      leaderEpoch,
+      metadata,
+      commitTimestampMs,
+      expireTimestampMs,
+      topicId,
+    };
     if (isCopied) return { ...value, isCopied };
+    if (mirrorSinceMs !== undefined) value = { ...value, mirrorSinceMs };
     return exactOffset === undefined ? value : { ...value, exactOffset };
   });
 }
@@ -279,6 +296,10 @@ function readTags(
 /** Ends a flexible structure with one tagged field. */
 function writeOnlyTag(writer: WireWriter, tag: number, value: string): void {
   writer.uvarint(1);
+  writeTag(writer, tag, value);
+}
+
+function writeTag(writer: WireWriter, tag: number, value: string): void {
   const start = writer.beginTag(tag);
   writer.rawString(value);
   writer.endTag(start);

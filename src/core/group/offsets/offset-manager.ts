@@ -44,6 +44,8 @@ export interface OffsetsConfig {
   readonly offsetsRetentionMs: number;
   /** The offsets of a mirrored or demoted topic do not expire. */
   readonly isReadOnly?: (topicId: TopicId) => boolean;
+  /** When the topic became a mirror, if it is one. */
+  readonly mirrorSinceMs?: (topicId: TopicId) => number | undefined;
 }
 
 /** A classic group or a consumer group. */
@@ -93,7 +95,7 @@ export class OffsetManager {
       const { topic, partition, offset, leaderEpoch, metadata, retentionMs, topicId } = one;
       const error = this.#metadataRefusal(metadata);
       if (error === undefined) {
-        const value: OffsetValue = {
+        let value: OffsetValue = {
           offset,
           leaderEpoch,
           metadata,
@@ -101,6 +103,8 @@ export class OffsetManager {
           expireTimestampMs: expiryOf(retentionMs, wallMs),
           topicId,
         };
+        const mirrorSinceMs = this.#config.mirrorSinceMs?.(topicId ?? "");
+        if (mirrorSinceMs !== undefined) value = { ...value, mirrorSinceMs };
         changes.push({ topic, partition, value: withExact(value, one) });
       }
       return { topic, partition, error };

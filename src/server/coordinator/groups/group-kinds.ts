@@ -8,7 +8,7 @@ import { GroupShard } from "../../../core/group/shard.ts";
 import { ShareGroups, type ShareGroupsOptions } from "../../../core/group/share/share-groups.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
-import { isReadOnly } from "../../../core/metadata/mirrors.ts";
+import { isMirror, isReadOnly, mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { LEADER_EPOCH_STEP } from "../../../core/metadata/restores.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -30,6 +30,10 @@ export function createGroups(ports: Ports, options: GroupKindsOptions): GroupSha
       offsetMetadataMaxBytes: config.offsetMetadataMaxBytes,
       offsetsRetentionMs: config.offsetsRetentionMs,
       isReadOnly: (topicId) => isReadOnly(options.image(), topicId),
+      mirrorSinceMs: (topicId) => {
+        const mark = mirrorOf(options.image(), topicId);
+        return isMirror(mark) ? mark?.sinceMs : undefined;
+      },
       commitTimeoutMs: config.offsetsCommitTimeoutMs,
     },
     consumerEnvironment(ports, options),

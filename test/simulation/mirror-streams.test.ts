@@ -204,3 +204,32 @@ test("one offset that is deleted or rewound after a promotion is not taken for a
     vi.spyOn(process, "emitWarning").mockReturnValue();
     expect(await recoverOffsets({ ...b.options, applicationId: "app" })).toHaveLength(2);
   }));
+
+test("a rewind that keeps the metadata is refused after a failover, and can be undone", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    vi.spyOn(process, "emitWarning").mockReturnValue();
+    const { counts, hasFailed, send, start } = await application(a, b);
+    const isCounted = async () => !(await counts()).includes(0);
+    const copied = async () =>
+      (await b.admin.listGroupOffsets("app")).find(
+        ({ offset, topic }) => topic === "in" && offset > 0,
+      );
+    const first = start(a);
+    await send(a, 0);
+    await until(isCounted);
+    await first.close();
+    const copier = mirror(a, b).run();
+    await until(copied);
+    copier.kill();
+    await mirror(a, b).failover();
+    const { metadata } = (await copied())!;
+    await b.admin.alterGroupOffsets("app", [{ topic: "in", partition: 0, offset: 0, metadata }]);
+    start(b);
+    await until(hasFailed);
+    await expect(counts()).rejects.toThrow("in-0 was rewound from 1 to 0");
+    await recoverOffsets({ ...b.options, applicationId: "app" });
+    start(b);
+    await send(b, 0);
+    await until(isCounted);
+    expect(await counts()).toEqual([1, 1]);
+  }));

@@ -22,7 +22,7 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
-import { isStateless, timeNoteOf, withRollbackGuard, withTimeNote } from "./core/commit-notes.ts";
+import { isStateless, timeNoteOf, withInputNotes, withRollbackGuard } from "./core/commit-notes.ts";
 import type { Committed } from "./core/continuity.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
 import type { Settings } from "./options.ts";
@@ -227,7 +227,7 @@ export class Task {
     const notes = this.#state.notes();
     this.committed = this.committed.map((each) => ({
       ...each,
-      metadata: withTimeNote(notes, processor.inputs.note(each.topic, each.offset)),
+      metadata: withInputNotes(notes, processor.inputs.note(each.topic, each.offset), each.offset),
     }));
     this.#passedTime = "shared";
     return true;
@@ -287,7 +287,7 @@ export class Task {
       const guarded = hasProcessedFrom(decodeNote(note).saved, offset)
         ? withRollbackGuard(notes, this.subtopology.stores[0]?.name)
         : notes;
-      const metadata = withTimeNote(guarded, note);
+      const metadata = withInputNotes(guarded, note, offset);
       return [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
     });
   }

@@ -5,6 +5,7 @@ import { LedgerEntries, ledgerRows } from "../../../src/streams/runtime/core/led
 import { inspectChangelog } from "../../../src/streams/runtime/state/changelog-check.ts";
 
 const commit = { topic: "in", partition: 0, offset: 9, metadata: "streams/1 sums:old:4" };
+const older = { ...commit, offset: 5, metadata: "streams/1 sums:old:2 : :5" };
 const entries = new LedgerEntries().with([
   ledgerRows.commit(commit, { ...commit, ledgerId: "source", topicId: "", fedIds: [] }),
 ]);
@@ -37,8 +38,8 @@ test("a mirrored changelog may be compacted to nothing, but not short", async ()
 });
 
 test("an operator's rewind or deletion on a promoted mirror is not taken for a failover", () => {
-  expect(isBehindMirror(on("mirror"), { ...commit, offset: 5 })).toBe(true);
-  expect(isBehindMirror(on("source"), { ...commit, offset: 5 })).toBe(false);
+  expect(isBehindMirror(on("mirror"), older)).toBe(true);
+  expect(isBehindMirror(on("source"), older)).toBe(false);
   for (const offset of [5, -1])
     expect(isBehindMirror(on("mirror"), { ...commit, offset, metadata: "" })).toBe(false);
 });
@@ -50,5 +51,11 @@ test.each([
   ["an unknown move", undefined, [true, true]],
 ])("whether %s explains an older and a missing offset", (_title, failovers, expected) => {
   const history = { ...on("copy"), committedTopics: new Set(["in"]), failovers };
-  expect([5, -1].map((offset) => isBehindMirror(history, { ...commit, offset }))).toEqual(expected);
+  expect([5, -1].map((offset) => isBehindMirror(history, { ...older, offset }))).toEqual(expected);
+  expect(isBehindMirror(history, { ...older, offset: 4 })).toBe(false);
+});
+
+test("notes of 0.3.0 show a rewind if they are those of the last commit", () => {
+  expect(isBehindMirror(on("copy"), { ...commit, offset: 5 })).toBe(false);
+  expect(isBehindMirror(on("copy"), { ...older, metadata: "streams/1 sums:old:2" })).toBe(true);
 });

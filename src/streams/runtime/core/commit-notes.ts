@@ -75,13 +75,19 @@ export function isStateless(metadata: string): boolean {
   return metadata.startsWith(`${MARK} :`);
 }
 
-/** An input's note on time is the last word. 0.3.0 reads it as a store without a name, and ignores it. */
-export function withTimeNote(metadata: string, note: string): string {
-  return `${metadata} :${note}`;
+/** An input's note on time and its offset are the last words. 0.3.0 ignores them as stores without a name. */
+export function withInputNotes(metadata: string, note: string, offset: number): string {
+  return `${metadata} :${note} :${offset}`;
 }
 
 export function timeNoteOf(metadata: string): string {
   return (metadata.startsWith(MARK) && metadata.split(" :")[1]) || "";
+}
+
+/** The offset that the notes were committed with. 0.3.0 did not record it. */
+export function notedOffset(metadata: string): number | undefined {
+  const word = metadata.split(" :")[2];
+  return word === undefined ? undefined : Number(word);
 }
 
 /** The notes of a task that has no store, in an application with a ledger. */

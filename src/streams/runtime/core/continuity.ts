@@ -6,6 +6,7 @@ import {
   encodeStoreNotes,
   hasNotes,
   notedEnd,
+  notedOffset,
   type StoreNote,
 } from "./commit-notes.ts";
 import {
@@ -91,7 +92,8 @@ export function lastCommitOf(history: History, input: Input): LastCommit | undef
 
 /**
  * Whether a failover lost the input's last commits: a mirror gets offsets later than the ledger. An
- * operator's rewind differs in that it removes the notes, or all offsets of a topic.
+ * operator's rewind differs in that it removes the notes, keeps those of a later offset, or removes
+ * all offsets of a topic.
  */
 export function isBehindMirror(history: History, input: Committed): boolean {
   const { metadata, offset, topic } = input;
@@ -101,7 +103,9 @@ export function isBehindMirror(history: History, input: Committed): boolean {
   const hasFailedOver = history.failovers === undefined || history.failovers.get(topic);
   if (offset < 0) return hasFailedOver === true && history.committedTopics?.has(topic) === true;
   // A promotion loses no commit. A restore can, if the backup is that of a standby.
-  return hasFailedOver !== false && hasNotes(metadata);
+  if (hasFailedOver === false || !hasNotes(metadata)) return false;
+  const noted = notedOffset(metadata);
+  return noted === undefined ? metadata !== last.metadata : offset >= noted;
 }
 
 /** An offset that an operator has moved forward gets back the notes of the last commit. */

@@ -34,8 +34,10 @@ export interface Lineage {
 
 /** What a store's pending results rely on, so that a deployment must keep it. */
 export interface PendingRules {
-  /** For a join of streams, the topics that feed only its left side or only its right side. */
+  /** For a join of streams, the topics and stores that feed only its left side or only its right side. */
   readonly sides?: Readonly<Record<"left" | "right", readonly string[]>> | undefined;
+  /** For a join of streams, the steps before each side. */
+  readonly paths?: Readonly<Record<"left" | "right", string>> | undefined;
   /** How long it can hold a result, if the time of a later step allows for that. */
   readonly holdsMs?: number | undefined;
 }

@@ -125,6 +125,31 @@ test("a join of streams refuses swapped sides, and accepts an added input", () =
     await stage.outputIs(13, 23, 43);
   }));
 
+const odd = (input: Numbers): Numbers => input.filter((value) => value % 2 === 1);
+const even = (input: Numbers): Numbers => input.filter((value) => value % 2 === 0);
+const mapped = (input: Numbers): Numbers => input.map((value) => value);
+const stored = (input: Numbers): Numbers =>
+  input.process("kept", { state: NUMBERS.value, onRecord: (value) => ({ emit: [value] }) });
+
+test.each([
+  ["steps", mapped, even, /of \(source "in", filter, map\) on its left side/],
+  ["stores", stored, (input: Numbers) => mapped(even(input)), /of process "kept" on its left side/],
+])("a swap of two sides from one topic shows in their %s", (_, step, newLeft, error) =>
+  play(async (stage) => {
+    const before = writing((input) => step(odd(input)).join(even(input), pair, PAIRS));
+    const swapped = writing((input) => newLeft(input).join(step(odd(input)), pair, PAIRS));
+    const longer = writing((input) => {
+      const definedFirst = mapped(even(input));
+      return step(odd(input)).join(definedFirst, pair, PAIRS);
+    });
+    await deploy(stage, before, ["in", 1, 0]);
+    await stage.stops(stage.start("one", swapped), error);
+    await deploy(stage, longer, ["in", 2, 1]);
+    await deploy(stage, longer, ["in", 4, 2]);
+    await stage.outputIs(12, 14);
+  }),
+);
+
 test.each([false, true])(
   "a join finds its earlier rows after its loop is gone (beside a delayed join: %s)",
   (hasDelayed) =>

@@ -1,6 +1,6 @@
 /** Finds which state depends on which input, for the checks of offsets and deployments. */
 import type { Lineage, PendingRules, StoreOrigin } from "../plan.ts";
-import type { Step } from "./graph.ts";
+import { type Step, stepTitle } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import type { Timing } from "./timing.ts";
 
@@ -50,22 +50,44 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
       .filter((reader) => [reader, ...downstream(reader)].some(isDelayed))
       .flatMap((reader) => step.holdsMs?.(reader) ?? []);
     pending.set(naming.changelog(step.store!), {
-      sides: sidesOf(step, naming, timing),
+      ...sidesOf(step, naming, timing),
       holdsMs: held[0],
     });
   }
   return { fed, timelines, origins, pending };
 }
 
-function sidesOf({ inputs }: Step, naming: Naming, timing: Timing): PendingRules["sides"] {
-  const [left, right] = inputs.map((input) =>
-    timing.recordSources(input).map(({ source }) => naming.topic(source!)),
-  );
-  if (left === undefined || right === undefined) return undefined;
+function sidesOf({ inputs }: Step, naming: Naming, timing: Timing): PendingRules {
+  const [left, right] = inputs.map((input) => [
+    ...timing.recordSources(input).map(({ source }) => naming.topic(source!)),
+    ...streamSteps(input)
+      .filter(({ store }) => store)
+      .map(stepTitle),
+  ]);
+  if (left === undefined || right === undefined) return {};
   return {
-    left: left.filter((topic) => !right.includes(topic)),
-    right: right.filter((topic) => !left.includes(topic)),
+    sides: {
+      left: left.filter((name) => !right.includes(name)),
+      right: right.filter((name) => !left.includes(name)),
+    },
+    paths: { left: pathTo(inputs[0]!), right: pathTo(inputs[1]!) },
   };
+}
+
+/** A step and those before it in its subtopology, without the tables that are only looked up. */
+function streamSteps(last: Step): Step[] {
+  const found = new Set([last]);
+  for (const { inputs, joinsTable } of found)
+    for (const input of joinsTable ? inputs.slice(0, 1) : inputs) found.add(input);
+  return [...found];
+}
+
+function pathTo(last: Step): string {
+  const titles = streamSteps(last).map((step) => {
+    const table = step.joinsTable ? step.inputs[1]!.store : step.global;
+    return table ? `${step.label} with "${table.name}"` : stepTitle(step);
+  });
+  return titles.reverse().join(", ");
 }
 
 function originOf({ inputs, label }: Step, naming: Naming): StoreOrigin {

@@ -530,9 +530,8 @@ test.each([
 );
 
 test.each([
-  ["alone", 1, [1, 2, 3, 4, 5, 5]],
-  ["after it calls close", 1, [1, 2, 3, 4, 5, 5]],
-  ["in a batch", 3, [1, 2, 3, 4, 5, 5]],
+  ["alone", 1, [1, 2, 3, 4, 5]],
+  ["after it calls close", 1, [1, 2, 3, 4, 5]],
 ])("a message whose loop throws %s reaches its limit", async (how, size, expected) => {
   await simulate(small, async (sim) => {
     const counts: number[] = [];
@@ -597,30 +596,71 @@ test.each([undefined, 5_000])(
   },
 );
 
-test.each([1, 5])(
-  "of a failing batch, only the cause is given up after %i attempts",
-  async (attempts) => {
-    await simulate(small, async (sim) => {
-      await limitAttempts(sim, attempts);
-      await workerOf(sim, 18);
-      const saved = new Set<number>();
-      const work = async () => {
-        await using queue = (await workerOf(sim, 1)).queue;
-        const batch: QueueMessage[] = [];
-        const save = () => {
-          if (batch.some(({ offset }) => offset === 0)) throw new Error("poison");
-          for (const { ack, offset } of batch.splice(0)) void ack().then(() => saved.add(offset));
-        };
-        void sim.runFor(30_000).then(() => queue.close());
-        for await (const message of queue) if (batch.push(message) === 3) save();
-        save();
-      };
-      let failuresCount = 0;
-      for (let boot = 0; boot < 9; boot++) await work().catch(() => failuresCount++);
-      expect([failuresCount, saved.size]).toEqual([attempts + 1, 26]);
+/** It does not call the iterator's `return` after an error. */
+async function* batchesOf(queue: QueueConsumer) {
+  const iterator = queue[Symbol.asyncIterator]();
+  const batch: QueueMessage[] = [];
+  for (let next = await iterator.next(); !next.done; next = await iterator.next())
+    if (batch.push(next.value) === 3) yield batch.splice(0);
+  yield batch;
+}
+
+test.each([
+  ["throws", 1, [0]],
+  ["throws", 5, [0]],
+  ["throws", 5, [1, 3, 5, 8]],
+  ["drops its iterator", 5, [1, 4]],
+  ["dies", 5, [1]],
+])("a batch that %s, with %i attempts, gives up only %j", async (how, attempts, bad) => {
+  await simulate({ ...small, maxVirtualMs: 60 * MINUTE_MS }, async (sim) => {
+    await limitAttempts(sim, attempts);
+    await workerOf(sim, 12);
+    const saved = new Set<number>();
+    const save = (batch: QueueMessage[]) => {
+      if (batch.some(({ offset }) => bad.includes(offset))) throw new Error("poison");
+      for (const { ack, offset } of batch) if (saved.add(offset)) void ack().catch(String);
+    };
+    const work = async (queue: QueueConsumer) => {
+      const batch: QueueMessage[] = [];
+      if (how.includes("drops")) for await (const each of batchesOf(queue)) save(each);
+      else for await (const message of queue) if (batch.push(message) === 3) save(batch.splice(0));
+    };
+    const worker = sim.process("worker", async ({ clientOptions }) => {
+      for (;;) {
+        const queue = new QueueConsumer({ ...clientOptions, groupId: topic, topics: [topic] });
+        await work(queue).catch(String);
+        if (how === "dies") return worker.crash({ downMs: 100 });
+        await queue.close({ timeoutMs: 100 });
+      }
     });
-  },
-);
+    const admin = new Admin(sim.clientOptions);
+    const producer = new Producer(sim.clientOptions);
+    const startOffset = async () => (await admin.listShareGroupOffsets(topic))[0]?.startOffset ?? 0;
+    while ((await startOffset()) < 12) {
+      await producer.sendBatch(topic, [{ value: "" }, { value: "" }]);
+      await sim.runFor(5_000);
+    }
+    const finished = Array.from({ length: await startOffset() }, (_, offset) => offset);
+    expect(finished.filter((offset) => !saved.has(offset))).toEqual(bad);
+  });
+});
+
+test("the slow jobs of a full pool outlast more deploys than they have attempts", async () => {
+  await simulate(small, async (sim) => {
+    await limitAttempts(sim, 1);
+    await workerOf(sim, 2);
+    for (let deploy = 0; deploy < 3; deploy++) {
+      const { queue } = await workerOf(sim, 0);
+      await pools["drops its iterator"](queue, async () => undefined);
+      await queue.close({ timeoutMs: 100 });
+    }
+    const { queue } = await workerOf(sim, 0);
+    const counts: number[] = [];
+    void queue.run({ eachMessage: ({ deliveryCount }) => counts.push(deliveryCount) });
+    await sim.until(() => counts.length === 2);
+    expect(counts).toEqual([1, 1]);
+  });
+});
 
 test("a batch that a signal ends spends an attempt if it is not settled", async () => {
   await simulate(small, async (sim) => {

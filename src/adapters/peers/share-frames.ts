@@ -107,20 +107,19 @@ function toWire({
     lockingBrokerEpoch: lockingBrokerEpoch ?? null,
     losses: losses ?? null,
     receipts: [...receipts],
-    ranges: ranges.map(
-      ({ delay, deliveryCount, firstOffset, lastOffset, lock, reason, state, suspicion }) => ({
-        firstOffset,
-        lastOffset,
-        deliveryCount,
-        state: STATES.indexOf(state),
-        reason: reason ?? null,
-        dueAtMs: delay?.dueAtMs ?? null,
-        delayMs: delay?.lengthMs ?? null,
-        suspicion: suspicion ?? null,
-        owner: lock?.owner ?? null,
-        started: lock?.isStarted ?? null,
-      }),
-    ),
+    ranges: ranges.map((range) => ({
+      firstOffset: range.firstOffset,
+      lastOffset: range.lastOffset,
+      deliveryCount: range.deliveryCount,
+      state: STATES.indexOf(range.state),
+      reason: range.reason ?? null,
+      dueAtMs: range.delay?.dueAtMs ?? null,
+      delayMs: range.delay?.lengthMs ?? null,
+      suspicion: range.suspicion ?? null,
+      unsettledCount: range.unsettledCount ?? null,
+      owner: range.lock?.owner ?? null,
+      started: range.lock?.isStarted ?? null,
+    })),
   };
 }
 
@@ -148,6 +147,7 @@ function fromWire({
           ? { delay: { dueAtMs: range.dueAtMs, lengthMs: range.delayMs ?? 0 } }
           : {}),
         ...(range.suspicion ? { suspicion: range.suspicion } : {}),
+        ...(range.unsettledCount ? { unsettledCount: range.unsettledCount } : {}),
         ...(range.owner ? { lock: { owner: range.owner, isStarted: range.started === true } } : {}),
       };
     }),

@@ -11,6 +11,7 @@ import { closedError, errorFrom } from "../errors.ts";
 import { WakeTimer } from "../wake-timer.ts";
 import type { HeldRecord, Outcome, QueuePartition } from "./core/held-record.ts";
 import { QueueCore } from "./core/queue-core.ts";
+import type { Abandoned } from "./core/unsettled.ts";
 import { Inbox, type Outage, type Taken } from "./inbox.ts";
 import { Membership } from "./membership.ts";
 import { type Delivery, doubledDelayMs } from "./message.ts";
@@ -184,11 +185,11 @@ export class QueueDriver<Key, Value> {
     this.#touch();
   }
 
-  /** Releases the messages that the application has not settled. Only the `abandoned` spend an attempt. */
-  releaseAll(abandoned: readonly HeldRecord[]): void {
+  /** Releases the messages that the application has not settled. Only the `abandoned` can spend an attempt. */
+  releaseAll(abandoned: readonly Abandoned[]): void {
     const { locks } = this.core;
     const error = closedError("queue consumer");
-    for (const record of abandoned) locks.giveUp(record, error);
+    for (const each of abandoned) locks.abandon(each, error);
     for (const record of locks.open()) locks.handBack(record, error);
     this.#touch();
   }

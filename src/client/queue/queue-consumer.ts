@@ -1,6 +1,7 @@
 /** The public API of share groups: a job queue on topics. */
 
 import { onAbort } from "../../adapters/system/on-abort.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { abortable } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
@@ -11,8 +12,9 @@ import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
 import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
-import type { HeldRecord } from "./core/held-record.ts";
-import { hasBody, isSpared, type Loop, Loops } from "./core/loops.ts";
+import { type HeldRecord, recordName } from "./core/held-record.ts";
+import { hasBody, type Loop, Loops } from "./core/loops.ts";
+import { isIsolated, reasonToGiveUp } from "./core/unsettled.ts";
 import { QueueDriver } from "./driver.ts";
 import { frameName, HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
@@ -160,10 +162,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       const taken = signal?.aborted === true ? undefined : await this.#driver.take(first);
       // A pool calls `next` concurrently, so another call may have got a record meanwhile.
       this.#loops.moveOn(loop);
-      if (taken !== undefined && !this.#loops.take(loop, taken.delivery.record)) {
-        this.#driver.postpone(taken.delivery.record, APART_MS);
-        return next(loop);
-      }
+      if (taken !== undefined && !this.#admit(loop, taken.delivery.record)) return next(loop);
       if (taken !== undefined) return { done: false, value: taken.message };
       if (isDone) return finish(loop);
       finish(loop);
@@ -193,6 +192,22 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       },
     });
     return iteratorOf(first);
+  }
+
+  /** Returns false if it has settled the record instead of giving it to the loop. */
+  #admit(loop: Loop, record: HeldRecord): boolean {
+    const reason = reasonToGiveUp(record);
+    if (reason !== undefined) {
+      const message = `${recordName(record)} is given up: ${reason}`;
+      this.#driver.report("process", record, new OttlaError("INVALID_RECORD_STATE", message));
+      this.#driver.settle(record, "reject", reason);
+      return false;
+    }
+    // In a batch, an isolated record would take the blame for a death that another one causes.
+    record.unsettled = isIsolated(record) && loop.isConcurrent === true && this.#begun().length > 1;
+    if (!record.unsettled && this.#loops.take(loop, record)) return true;
+    this.#driver.postpone(record, APART_MS);
+    return false;
   }
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
@@ -322,10 +337,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     this.#health.start();
     await this.#drain(isRead);
     this.#health.stop();
-    const abandoned = this.#loops.abandoned(awaited);
-    for (const record of abandoned.filter(isSpared))
-      driver.core.locks.end(record, closedError("queue consumer"));
-    driver.releaseAll(abandoned);
+    driver.releaseAll(this.#loops.abandoned(awaited));
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

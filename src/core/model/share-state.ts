@@ -43,6 +43,8 @@ export interface StoredRange {
   readonly delay?: RetryDelay | undefined;
   /** Only with `available`: a value of `SUSPICION`. From `metadata.version` 11. */
   readonly suspicion?: number | undefined;
+  /** Only with `available`: see `AcquiredRange.unsettledCount`. From `metadata.version` 11. */
+  readonly unsettledCount?: number | undefined;
   /** Only with `available`: a worker's lock. From `metadata.version` 11. */
   readonly lock?: StoredLock | undefined;
 }

@@ -23,6 +23,8 @@ export interface AcknowledgementBatch {
   readonly delayMs?: number | undefined;
   /** The delivery of released records does not count, as when they are postponed. */
   readonly isUncounted?: boolean | undefined;
+  /** The application left the released records without an outcome. */
+  readonly isUnsettled?: boolean | undefined;
 }
 
 export interface AcquiredRange {
@@ -39,6 +41,11 @@ export interface AcquiredRange {
   readonly companyLimit?: number;
   /** That limit ends when the record has run this long. Default: never. */
   readonly isolationMs?: number;
+  /**
+   * For a worker: how often the records were released as unsettled, or got their last delivery back
+   * at a death. Unlike a suspicion, it does not end while a record waits for its batch to fill.
+   */
+  readonly unsettledCount?: number;
 }
 
 /** Why the batches of one partition are an invalid request, or undefined. `highest` is a type. */
@@ -67,7 +74,8 @@ export function acknowledgementsProblem(
 }
 
 /** Consecutive offsets with the same type. */
-export interface AcknowledgementRun extends Pick<AcknowledgementBatch, "delayMs" | "isUncounted"> {
+export interface AcknowledgementRun
+  extends Pick<AcknowledgementBatch, "delayMs" | "isUncounted" | "isUnsettled"> {
   readonly first: Offset;
   readonly last: Offset;
   readonly type: number;
@@ -76,13 +84,29 @@ export interface AcknowledgementRun extends Pick<AcknowledgementBatch, "delayMs"
 
 export function runsOf(batches: readonly AcknowledgementBatch[]): AcknowledgementRun[] {
   const runs: AcknowledgementRun[] = [];
-  for (const { firstOffset, lastOffset, types, reason, delayMs, isUncounted } of batches) {
+  for (const {
+    firstOffset,
+    lastOffset,
+    types,
+    reason,
+    delayMs,
+    isUncounted,
+    isUnsettled,
+  } of batches) {
     let from = 0;
     for (let at = 1; at <= types.length; at++) {
       if (at < types.length && types[at] === types[from]) continue;
       const last = at === types.length ? lastOffset : firstOffset + at - 1;
       const type = types[from] as number;
-      runs.push({ first: firstOffset + from, last, type, reason, delayMs, isUncounted });
+      runs.push({
+        first: firstOffset + from,
+        last,
+        type,
+        reason,
+        delayMs,
+        isUncounted,
+        isUnsettled,
+      });
       from = at;
     }
   }

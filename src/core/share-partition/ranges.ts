@@ -13,6 +13,8 @@ export interface Range {
   deliveryCount: number;
   /** A value of `SUSPICION`. */
   suspicion: number;
+  /** See `AcquiredRange.unsettledCount`. */
+  unsettledCount: number;
   /** Of an acquired range. Only a worker's lock can be unstarted. */
   owner: string;
   isWorker: boolean;
@@ -38,6 +40,7 @@ export function newRange(first: Offset, last: Offset, state: Range["state"]): Ra
     state,
     deliveryCount: 0,
     suspicion: 0,
+    unsettledCount: 0,
     owner: "",
     isWorker: false,
     isKafkaClient: false,
@@ -63,6 +66,7 @@ function areAlike(a: Range, b: Range): boolean {
   if (isFinished(a) && isFinished(b)) return true;
   if (a.state !== b.state || a.deliveryCount !== b.deliveryCount) return false;
   if (a.suspicion !== b.suspicion || a.probationMs !== b.probationMs) return false;
+  if (a.unsettledCount !== b.unsettledCount) return false;
   if (a.state === "acquired") {
     if (a.startedMs !== b.startedMs) return false;
     return a.owner === b.owner && a.deadlineMs === b.deadlineMs && a.isStarted === b.isStarted;

@@ -33,12 +33,14 @@ function storedRange(range: Range, withLocks: boolean): Draft {
   if (state === "delayed") one.delay = range.delay;
   if (!withLocks || one.state !== "available") return one;
   if (range.suspicion !== SUSPICION.none) one.suspicion = range.suspicion;
+  if (range.unsettledCount > 0) one.unsettledCount = range.unsettledCount;
   if (isLocked && range.isWorker) one.lock = { owner: range.owner, isStarted: range.isStarted };
   return one;
 }
 
-function isUndelivered({ delay, deliveryCount, lock, state, suspicion }: StoredRange): boolean {
-  return state === "available" && deliveryCount === 0 && (delay ?? lock ?? suspicion) === undefined;
+function isUndelivered(range: StoredRange): boolean {
+  if (range.state !== "available" || range.deliveryCount > 0) return false;
+  return (range.delay ?? range.lock ?? range.suspicion ?? range.unsettledCount) === undefined;
 }
 
 function joins(a: StoredRange, b: StoredRange): boolean {
@@ -49,6 +51,7 @@ function joins(a: StoredRange, b: StoredRange): boolean {
     (a.delay ?? b.delay) === undefined &&
     a.deliveryCount === b.deliveryCount &&
     a.suspicion === b.suspicion &&
+    a.unsettledCount === b.unsettledCount &&
     a.lock?.owner === b.lock?.owner &&
     a.lock?.isStarted === b.lock?.isStarted
   );

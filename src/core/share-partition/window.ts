@@ -126,6 +126,7 @@ export class ShareWindow {
       range.deliveryCount = deliveryCount;
       range.reason = reason ?? "";
       range.suspicion = one.suspicion ?? SUSPICION.none;
+      range.unsettledCount = one.unsettledCount ?? 0;
       if (lock !== undefined)
         this.#lock(range, { isWorker: true, isKafkaClient: false, ...lock }, now.monotonicMs);
       if (delay === undefined) continue;
@@ -478,12 +479,12 @@ export class ShareWindow {
         return;
       case ACKNOWLEDGE.release:
         this.#count("released", sizeOf(range));
+        // The member is alive after the record has run, or its unsettled count takes over.
+        if (isUncounted !== true || run.isUnsettled === true) range.suspicion = SUSPICION.none;
+        if (run.isUnsettled === true) range.unsettledCount++;
+        else if (isUncounted !== true) range.unsettledCount = 0;
         if (isUncounted === true) this.#giveBack(range, range.deliveryCount - 1);
-        else {
-          // The record has run, and its member is alive.
-          range.suspicion = SUSPICION.none;
-          this.#release(range, reason || "its consumer released it");
-        }
+        else this.#release(range, reason || "its consumer released it");
         if (wallMs === undefined || (isUncounted === true && run.delayMs === undefined)) return;
         this.#backOff(range, run.delayMs, { monotonicMs: nowMs, wallMs });
         return;
@@ -512,6 +513,8 @@ export class ShareWindow {
       hadCompany,
     );
     range.suspicion = suspicion;
+    if (range.isWorker && range.isStarted && deliveryCount < range.deliveryCount)
+      range.unsettledCount++;
     if (deliveryCount < range.deliveryCount) this.#giveBack(range, deliveryCount);
     else this.#release(range, cause);
     if (range.isWorker && range.state !== "available") excuseSuspects(this.#ranges.all);
@@ -592,8 +595,9 @@ function shortened(reason: string): string {
 }
 
 function acquiredOf(range: Range, deliveryCountLimit: number): AcquiredRange {
-  const { first: firstOffset, last: lastOffset, deliveryCount } = range;
-  const acquired = { firstOffset, lastOffset, deliveryCount };
+  const { first: firstOffset, last: lastOffset, deliveryCount, unsettledCount } = range;
+  const plain = { firstOffset, lastOffset, deliveryCount };
+  const acquired = range.isWorker && unsettledCount > 0 ? { unsettledCount, ...plain } : plain;
   if (!range.isWorker || range.suspicion === SUSPICION.none) return acquired;
   if (range.suspicion === SUSPICION.held) return { suspect: true, isolated: false, ...acquired };
   const companyLimit = Math.min(companyOf(range, deliveryCountLimit), ANY_COMPANY);
@@ -615,6 +619,7 @@ function addAcquired(
     previous.suspect === range.suspect &&
     previous.companyLimit === range.companyLimit &&
     previous.isolationMs === range.isolationMs &&
+    previous.unsettledCount === range.unsettledCount &&
     first - previous.firstOffset < maxSize;
   if (joins) previous.lastOffset = last;
   else acquired.push(range);

@@ -191,5 +191,6 @@ function acknowledgementOf(range: ottla.v1.ShareAcknowledgement.$Properties): Ac
     reason: range.reason || undefined,
     delayMs: range.delayMs || undefined,
     isUncounted: range.uncounted || undefined,
+    isUnsettled: range.unsettled || undefined,
   };
 }

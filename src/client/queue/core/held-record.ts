@@ -39,6 +39,8 @@ export interface HeldRecord {
   readonly companyLimit: number;
   /** That limit ends when the record has run this long. With 0, it does not end. */
   readonly isolationMs: number;
+  /** How many deliveries in a row the application has left without an outcome. */
+  readonly unsettledCount: number;
   readonly terms: LockTerms;
   /** The broker that gave the lock. Without `terms.keepsLocks`, only its stream can acknowledge. */
   readonly brokerId: BrokerId;
@@ -58,6 +60,8 @@ export interface HeldRecord {
   /** Of a release: the delay that the broker keeps, and whether the delivery does not count. */
   delayMs: number;
   uncounted: boolean;
+  /** Of a release: whether the application left the record without an outcome. */
+  unsettled: boolean;
   expiresAtMs: number;
   /** Infinity while a renewal is in flight, and after the broker has refused one. */
   renewAtMs: number;
@@ -77,7 +81,7 @@ type Range = { -readonly [Key in keyof Acknowledgement]: Acknowledgement[Key] };
 export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Range[] {
   const ranges: Range[] = [];
   for (const record of records.sort((left, right) => left.offset - right.offset)) {
-    const { delayMs, offset, uncounted } = record;
+    const { delayMs, offset, uncounted, unsettled } = record;
     const type = TYPES[kind === "outcome" ? (record.outcome ?? "release") : kind];
     const reason = kind === "outcome" ? record.reason : "";
     const last = ranges.at(-1);
@@ -85,9 +89,19 @@ export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Rang
       last?.type === type &&
       last.reason === reason &&
       last.delayMs === delayMs &&
-      last.uncounted === uncounted;
+      last.uncounted === uncounted &&
+      last.unsettled === unsettled;
     if (isAlike && last.lastOffset === offset - 1) last.lastOffset = offset;
-    else ranges.push({ firstOffset: offset, lastOffset: offset, type, reason, delayMs, uncounted });
+    else
+      ranges.push({
+        firstOffset: offset,
+        lastOffset: offset,
+        type,
+        reason,
+        delayMs,
+        uncounted,
+        unsettled,
+      });
   }
   return ranges;
 }

@@ -9,6 +9,7 @@ import {
   type QueuePartition,
   recordName,
 } from "./held-record.ts";
+import type { Abandoned } from "./unsettled.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** The broker cuts a reason too. This limit keeps requests small. */
@@ -33,6 +34,7 @@ export type Acquisition = Pick<
   | "isSuspect"
   | "companyLimit"
   | "isolationMs"
+  | "unsettledCount"
   | "terms"
   | "brokerId"
 >;
@@ -90,6 +92,7 @@ export class Locks {
       isSuspect: acquisition.isSuspect,
       companyLimit,
       isolationMs: acquisition.isolationMs,
+      unsettledCount: acquisition.unsettledCount,
       terms,
       brokerId: acquisition.brokerId,
       state: "waiting",
@@ -100,6 +103,7 @@ export class Locks {
       reason: "",
       delayMs: 0,
       uncounted: false,
+      unsettled: false,
       expiresAtMs: NEVER,
       renewAtMs: NEVER,
       limitAtMs: nowMs + Math.max(this.#options.maxProcessingMs, PREPARING_MS),
@@ -207,6 +211,14 @@ export class Locks {
   /** Like `giveUp`, but the delivery does not count, unless its handler has already failed. */
   handBack(record: HeldRecord, error: OttlaError): void {
     if (record.state === "waiting" || record.state === "begun") record.uncounted = true;
+    this.giveUp(record, error);
+  }
+
+  /** Like `giveUp`, for a record that a loop has left without an outcome. */
+  abandon({ delayMs, isCounted, record }: Abandoned, error: OttlaError): void {
+    record.unsettled = true;
+    record.uncounted = !isCounted;
+    record.delayMs = delayMs;
     this.giveUp(record, error);
   }
 

@@ -1,5 +1,6 @@
 /** Which records the application's loops work on, so that `close` knows what to wait for and to charge. */
 import type { HeldRecord } from "./held-record.ts";
+import { type Abandoned, abandon, mayShareBatch, wasUnsettled } from "./unsettled.ts";
 
 export interface Loop {
   /** Where the functions with the `for await` are defined. Empty if `next` is called by hand. */
@@ -25,40 +26,20 @@ export function hasBody({ isConcurrent, nextReadsCount }: Loop): boolean {
   return isConcurrent !== true || nextReadsCount === 1;
 }
 
-/** An older broker isolates last deliveries by itself, and cannot postpone them. */
-function isLastAttempt({ isLastDelivery, terms }: HeldRecord): boolean {
-  return isLastDelivery && terms.servesWorkers && terms.keepsDelays;
-}
-
-/** `isSuspect` is also true of a record that the dead worker had only fetched ahead. */
-function ranAtDeath({ companyLimit }: HeldRecord): boolean {
-  return companyLimit > 0;
-}
-
-/**
- * Whether an abandoned record gets no outcome, because another record or the shutdown may have been
- * the cause. As at a worker's death, the broker gives its last attempt back and makes it a suspect.
- * This happens only once: the broker clears a suspect that waits for its batch to fill, so it would
- * never give that record up by itself.
- */
-export function isSpared(record: HeldRecord): boolean {
-  return isLastAttempt(record) && !ranAtDeath(record);
-}
-
 export class Loops {
   /** The `for await` loops that have not ended. */
   readonly active = new Set<Loop>();
   readonly #takers = new WeakMap<HeldRecord, Loop>();
-  #lastRetries: HeldRecord[] = [];
+  /** The taken records that an earlier loop left unsettled. */
+  #repeated: HeldRecord[] = [];
 
-  /** Returns false if the record must go back: a suspect's last retry shares its batch with no other. */
+  /** Returns false if the record must go back, to be tried in another batch. */
   take(loop: Loop, record: HeldRecord): boolean {
-    if (isLastAttempt(record) && (record.deliveryCount > 1 || ranAtDeath(record))) {
-      this.#lastRetries = this.#lastRetries.filter(({ state }) => state === "begun");
-      const clashes = (other: HeldRecord): boolean =>
-        this.#isPassed(other) && (ranAtDeath(other) || ranAtDeath(record));
-      if (this.#lastRetries.some(clashes)) return false;
-      this.#lastRetries.push(record);
+    if (wasUnsettled(record)) {
+      this.#repeated = this.#repeated.filter(({ state }) => state === "begun");
+      const company = this.#repeated.filter((other) => this.#isPassed(other));
+      if (!mayShareBatch([record, ...company])) return false;
+      this.#repeated.push(record);
     }
     this.#takers.set(record, loop);
     loop.record = record;
@@ -92,18 +73,22 @@ export class Loops {
   }
 
   /**
-   * Of the records that `close` has waited for, those that a stopped loop left unsettled. Each spends
-   * an attempt, because its job may have thrown. A pool has also stopped if one of its jobs has
-   * finished and it has not asked for another. A full pool is never charged, or deploys would use up
-   * the attempts of its slow jobs.
+   * Of the records that `close` has waited for, those that a loop left unsettled, unless its body is
+   * still running. A pool has stopped if one of its jobs has finished and it has not asked for another.
+   * A full pool of slow jobs looks the same as a batching helper that has dropped its iterator.
    */
-  abandoned(awaited: readonly HeldRecord[]): HeldRecord[] {
+  abandoned(awaited: readonly HeldRecord[]): Abandoned[] {
     const settled = awaited.filter(({ state }) => state !== "begun");
     const freed = new Set(settled.map((record) => this.#takers.get(record)));
-    return awaited.filter((record) => {
+    const left = awaited.filter((record) => {
       const loop = this.#takers.get(record);
       if (record.state !== "begun" || loop === undefined) return false;
-      return loop.isEnded === true || (!hasBody(loop) && freed.has(loop));
+      return !(this.active.has(loop) && hasBody(loop) && loop.record === record);
+    });
+    return left.map((record) => {
+      const loop = this.#takers.get(record)!;
+      const hasStopped = loop.isEnded === true || (!hasBody(loop) && freed.has(loop));
+      return abandon(record, hasStopped, left.length === 1);
     });
   }
 

@@ -345,6 +345,7 @@ export class QueueCore {
           isSuspect: suspect,
           companyLimit,
           isolationMs,
+          unsettledCount: range.unsettledCount,
           terms,
           brokerId,
         };

@@ -305,8 +305,13 @@ function readLosses(reader: WireReader): Pick<SharePartitionState, "losses"> {
 function needsLocksVersion({ longestDelay, state }: ShareStateValue): boolean {
   const { lockingBrokerEpoch, losses, ranges, receipts } = state;
   if ((lockingBrokerEpoch ?? receipts ?? losses ?? longestDelay) !== undefined) return true;
-  return ranges.some(({ lock, suspicion }) => lock !== undefined || suspicion !== undefined);
+  return ranges.some(
+    (range) => (range.lock ?? range.suspicion ?? range.unsettledCount) !== undefined,
+  );
 }
+
+/** One number holds a range's suspicion and, above it, its unsettled count. */
+const SUSPICION_VALUES = 8;
 
 /** Owners are numbered from 1, and each name follows the first use of its number. 0 is no lock. */
 function writeLocks(writer: WireWriter, state: SharePartitionState): void {
@@ -315,8 +320,8 @@ function writeLocks(writer: WireWriter, state: SharePartitionState): void {
   writer.compactCount(receipts.length);
   for (const receipt of receipts) writer.int64(receipt);
   const owners = new Map<string, number>();
-  for (const { lock, suspicion = 0 } of ranges) {
-    writer.uvarint(suspicion);
+  for (const { lock, suspicion = 0, unsettledCount = 0 } of ranges) {
+    writer.uvarint(unsettledCount * SUSPICION_VALUES + suspicion);
     const number = lock === undefined ? 0 : (owners.get(lock.owner) ?? owners.size + 1);
     writer.uvarint(number);
     if (lock === undefined) continue;
@@ -331,8 +336,11 @@ function readLocks(reader: WireReader, state: SharePartitionState): SharePartiti
   const receipts = readList(reader, () => reader.int64());
   const owners: string[] = [];
   const ranges = state.ranges.map((plain): StoredRange => {
-    const suspicion = reader.uvarint();
-    const range = suspicion === 0 ? plain : { suspicion, ...plain };
+    const both = reader.uvarint();
+    const suspicion = both % SUSPICION_VALUES;
+    const unsettledCount = Math.floor(both / SUSPICION_VALUES);
+    let range = suspicion === 0 ? plain : { suspicion, ...plain };
+    if (unsettledCount > 0) range = { unsettledCount, ...range };
     const number = reader.uvarint();
     if (number === 0) return range;
     if (number > owners.length) owners.push(reader.compactString());

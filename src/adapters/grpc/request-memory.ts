@@ -112,9 +112,14 @@ export class RequestMemory {
       recount();
     });
     const write = decoder.write.bind(decoder);
+    let grownBytes = 0;
     decoder.write = (piece) => {
-      if (!stream.closed && piece.length >= LIMITS.slowSenderBytes)
+      // Over a network, a piece may be as small as one packet.
+      grownBytes += piece.length;
+      if (!stream.closed && grownBytes >= LIMITS.slowSenderBytes) {
+        grownBytes = 0;
         this.#sendingUntilMs.set(stream, this.#clock.monotonicMs() + STALLED_MS);
+      }
       const messages = write(piece);
       if (decoder.readMessageRemaining === 0 && decoder.readPartialMessage.length > 0) {
         decoder.readPartialMessage = [];

@@ -76,22 +76,28 @@ async function roundTrip() {
   await until(() => call.closed);
 }
 
-test("of large requests that arrive side by side, the first finishes, and its call stays open", async () => {
-  const calls = Array.from({ length: 4 }, () => ({ call: open("/test/Stream"), sent: 0 }));
-  const first = calls[0].call;
-  for (let round = 0; round < 14; round++) {
-    for (const each of calls) {
-      if (each.call.closed) Object.assign(each, { call: open("/test/Stream"), sent: 0 });
-      const piece = each.sent++ % 7 === 0 ? message(70_000, 10_000) : Buffer.alloc(10_000);
-      await new Promise((written) => each.call.write(piece, written));
-      await roundTrip();
+test.each([10_000, 2_500])(
+  "of large requests in packets of %i bytes, the first finishes, and its call stays open",
+  async (packetBytes) => {
+    const calls = Array.from({ length: 4 }, () => ({ call: open("/test/Stream"), sent: 0 }));
+    const first = calls[0].call;
+    for (let round = 0; round < 14; round++) {
+      for (const each of calls) {
+        if (each.call.closed) Object.assign(each, { call: open("/test/Stream"), sent: 0 });
+        const piece = each.sent++ % 7 === 0 ? message(70_000, 10_000) : Buffer.alloc(10_000);
+        for (let at = 0; at < piece.length && !each.call.closed; at += packetBytes) {
+          const packet = piece.subarray(at, at + packetBytes);
+          await new Promise((written) => each.call.write(packet, written));
+        }
+        await roundTrip();
+      }
+      nowMs += 500;
     }
-    nowMs += 500;
-  }
-  expect(cutOffs).toBeGreaterThan(0);
-  expect(taken).toBeGreaterThanOrEqual(2);
-  expect(first.closed).toBe(false);
-});
+    expect(cutOffs).toBeGreaterThan(0);
+    expect(taken).toBeGreaterThanOrEqual(2);
+    expect(first.closed).toBe(false);
+  },
+);
 
 test("stalled requests are cut off, the oldest first, once they fill the memory", async () => {
   const busy = open("/test/Stream");

@@ -7,6 +7,7 @@ import { consequenceOf } from "./keys/consequences.ts";
 import { isLoopback } from "./quorum-bootstrap.ts";
 import { hasStore } from "./remote/remote-config.ts";
 import { hasOnlyRole } from "./roles.ts";
+import { hasJoinedSecret, JOINED_ADVICE } from "./secrets.ts";
 import { isListenerSecurityKey, isOpen, securityWarnings } from "./security/check-security.ts";
 import { configBoolean, configNumber } from "./values.ts";
 
@@ -26,6 +27,7 @@ export function configWarnings({
   properties,
 }: BrokerConfig): readonly ConfigWarning[] {
   const warnings = [
+    ...joinedSecrets(properties),
     ...unsupportedSettings("broker", properties),
     ...securityWarnings({ listeners, properties }),
     ...settingsWithoutStore(properties),
@@ -62,6 +64,16 @@ export function configWarnings({
     });
   }
   return warnings;
+}
+
+function joinedSecrets(properties: ReadonlyMap<string, string>): readonly ConfigWarning[] {
+  const settings = [...properties].flatMap(([key, value]) =>
+    hasJoinedSecret(key, value) ? key : [],
+  );
+  if (settings.length === 0) return [];
+  const message = `a value contains a secret setting; ${JOINED_ADVICE}`;
+  const consequence = "That setting is ignored. Logs and clients may see the secret, so change it.";
+  return [{ message, fields: { settings, consequence } }];
 }
 
 function settingsWithoutStore(properties: ReadonlyMap<string, string>): readonly ConfigWarning[] {

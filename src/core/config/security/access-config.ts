@@ -1,5 +1,5 @@
 /** The broker-wide settings of ACLs, the first administrator, audit and quotas. */
-import { refuse } from "../refuse.ts";
+import { refuse, refuseJoinedSecret } from "../refuse.ts";
 import { configBoolean, configNumber, resolveConfig } from "../values.ts";
 import type { SecuritySources } from "./listener-values.ts";
 
@@ -41,7 +41,10 @@ export function authorizerSettingsOf(config: Sources): AuthorizerSettings | unde
 }
 
 export function adminPasswordFileOf(config: Sources): string | undefined {
-  return textOf(config, "admin.password.file");
+  const key = "admin.password.file";
+  const file = textOf(config, key);
+  refuseJoinedSecret(key, file ?? "");
+  return file;
 }
 
 export interface AuditSettings {

@@ -1,6 +1,10 @@
 /** Reads a security setting for one listener: `listener.name.<name>.<key>` replaces `<key>`. */
 import type { BrokerConfig, Listener } from "../broker-config.ts";
 import { knownConfig, splitList } from "../definitions.ts";
+import { refuseJoinedSecret } from "../refuse.ts";
+
+/** Errors repeat the values of these keys. */
+const QUOTED_KEY = /\.(?:location|file|suites|rules|url)$/;
 
 export type SecuritySources = Pick<BrokerConfig, "listeners" | "properties">;
 
@@ -34,9 +38,10 @@ export class ListenerValues {
     return this.ownKey(key) ?? key;
   }
 
-  /** Undefined if the value is empty or missing. */
+  /** Undefined if the value is empty or missing. Throws INVALID_CONFIG. */
   text(key: string): string | undefined {
     const value = this.#properties.get(this.key(key)) ?? knownConfig("broker", key).defaultValue;
+    if (QUOTED_KEY.test(key)) refuseJoinedSecret(this.key(key), value ?? "");
     return value?.trim() || undefined;
   }
 

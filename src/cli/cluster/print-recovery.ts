@@ -36,11 +36,11 @@ export function recoveryReport({ plan, backup }: Recovery) {
     lost: plan.lost,
     surviving: plan.surviving,
     partitions: plan.partitions
-      .map(({ stored, ...partition }) => ({
+      .map(({ damage, stored, ...partition }) => ({
         ...partition,
         logStartOffset: stored?.logStartOffset ?? null,
         logEndOffset: stored?.logEndOffset ?? null,
-        damage: stored?.damage ?? null,
+        damage: damage ?? null,
       }))
       .sort((left, right) => left.topic.localeCompare(right.topic, "en")),
     tiered: tieredReport(plan.tiered),

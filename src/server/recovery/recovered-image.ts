@@ -28,7 +28,7 @@ const PRODUCER_IDS_STEP = 1_000_000_000;
  * - `elsewhere`: another surviving broker has them.
  * - `behind`: no survivor is known to have them, and this one leads with what it has. That may be
  *   everything: only the lost brokers knew whether anything was written after it left the ISR.
- * - `offline`: only lost brokers had them, and the survivor has no intact copy.
+ * - `offline`: no other survivor has them, and this one has no intact copy.
  */
 export type PartitionOutcome = "in-sync" | "elsewhere" | "behind" | "offline";
 
@@ -40,6 +40,8 @@ export interface RecoveredPartition {
   /** The brokers that had every acknowledged record. */
   readonly inSync: readonly BrokerId[];
   readonly stored: StoredReplica | undefined;
+  /** Why the survivor's log is not intact. */
+  readonly damage: string | undefined;
 }
 
 export interface RecoveryOptions {
@@ -68,15 +70,16 @@ export function recoverImage(
       const stored = onDisk.get(partitionKey(topic.id, partition));
       const storedEpoch = options.storedEpochs.get(partitionKey(topic.id, partition)) ?? 0;
       const inSync = inSyncOf(state);
-      const outcome = outcomeOf(inSync, stored, options);
-      // A damaged leader would cost the intact replicas their place in the ELR.
-      const givesWay = outcome === "elsewhere" && stored?.damage !== undefined;
+      const damage = stored === undefined ? missingLog(state, self) : stored.damage;
+      const outcome = outcomeOf({ damage, inSync, stored }, options);
+      // A leader with a damaged or missing log would cost the intact replicas their place in the ELR.
+      const givesWay = outcome === "elsewhere" && damage !== undefined;
       const members =
         outcome === "offline"
           ? offline(state, self)
           : amongSurvivors(state, stored, { self, lost: givesWay ? [...lost, self] : lost });
       const { replicas } = state;
-      partitions.push({ topic: topic.name, partition, outcome, replicas, inSync, stored });
+      partitions.push({ topic: topic.name, partition, outcome, replicas, inSync, stored, damage });
       return {
         ...members,
         isr: [],
@@ -122,12 +125,19 @@ function inSyncOf(state: PartitionState): readonly BrokerId[] {
   return replicas.filter((id) => isr.includes(id) || elr.includes(id) || id === last);
 }
 
+function missingLog(state: PartitionState, self: BrokerId): string | undefined {
+  const { directories, lastKnownLeader, replicas } = state;
+  // The broker may not have created the log of a new partition yet.
+  const isNew = directories[replicas.indexOf(self)] === "" && lastKnownLeader !== self;
+  if (isNew || !inSyncOf(state).includes(self)) return undefined;
+  return "the log is missing; check that every drive of log.dirs is mounted";
+}
+
 function outcomeOf(
-  inSync: readonly BrokerId[],
-  stored: StoredReplica | undefined,
+  { damage, inSync, stored }: Pick<RecoveredPartition, "damage" | "inSync" | "stored">,
   { lost, self }: RecoveryOptions,
 ): PartitionOutcome {
-  const isDamaged = stored?.damage !== undefined;
+  const isDamaged = damage !== undefined;
   if (inSync.includes(self) && !isDamaged) return "in-sync";
   const others = inSync.filter((id) => id !== self);
   if (others.some((id) => !lost.includes(id))) return "elsewhere";
@@ -141,14 +151,12 @@ function offline(state: PartitionState, self: BrokerId): Members {
   const { failed: _, lastKnownLeaderLost, ...rest } = state;
   const { elr, isr, lastKnownLeader, replicas } = state;
   const failed = (state.failed ?? []).filter((id) => id !== self);
-  return {
-    ...rest,
-    elr: replicas.filter((id) => id !== self && (isr.includes(id) || elr.includes(id))),
-    ...(failed.length > 0 && { failed }),
-    ...(lastKnownLeader === self
-      ? { lastKnownLeader: NONE }
-      : lastKnownLeaderLost && { lastKnownLeaderLost }),
-  };
+  const others = replicas.filter((id) => id !== self && (isr.includes(id) || elr.includes(id)));
+  const members = { ...rest, elr: others, ...(failed.length > 0 && { failed }) };
+  if (lastKnownLeader !== self && lastKnownLeader !== NONE)
+    return { ...members, ...(lastKnownLeaderLost && { lastKnownLeaderLost }) };
+  if (others.length > 0) return { ...members, lastKnownLeader: NONE };
+  return { ...members, lastKnownLeader: self, lastKnownLeaderLost: true };
 }
 
 /**

@@ -122,11 +122,19 @@ async function storedReplicas(
     const damage = verify && listed.length > 0 ? await findDamage(ports, path) : undefined;
     for (const replica of listed) {
       const key = partitionKey(replica.topicId, replica.partition);
-      const isLonger = replica.logEndOffset >= (replicas.get(key)?.logEndOffset ?? 0);
-      if (isLonger) replicas.set(key, { ...replica, damage: damage?.get(key) });
+      replicas.set(key, mergeCopies(replicas.get(key), { ...replica, damage: damage?.get(key) }));
     }
   }
   return [...replicas.values()];
+}
+
+/** A broker with two different copies guesses which is right, and reports the replica as lost. */
+function mergeCopies(first: StoredReplica | undefined, second: StoredReplica): StoredReplica {
+  if (first === undefined) return second;
+  const lead = first.leaderEpoch - second.leaderEpoch || first.logEndOffset - second.logEndOffset;
+  const [chosen, spare] = lead >= 0 ? [first, second] : [second, first];
+  if (lead === 0 || spare.logEndOffset === 0) return chosen;
+  return { ...chosen, damage: chosen.damage ?? "two log directories have different copies" };
 }
 
 /** The entries of `log.dirs` that have been used. Rejects with DIRECTORY_FOREIGN. */

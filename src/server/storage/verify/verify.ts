@@ -13,22 +13,17 @@ import {
 import { type Batch, hasValidCrc, lastOffset } from "../../../core/record/batch.ts";
 import { type EpochStart, LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import type { Entry } from "../../../ports/key-value-store.ts";
-import { decodeMarks } from "../directory/durable-marks.ts";
 import { parseDirectoryName } from "../directory/replica-names.ts";
-import { ReplicaStates, type SegmentSwap } from "../directory/replica-states.ts";
-import { JournalReader } from "../journal/replay.ts";
 import type { ReplicaName } from "../log-api.ts";
-import { PendingOperations } from "../pending-operations.ts";
 import { isDamagedRun, readStoredBatches } from "../segments/entries.ts";
-import { isBatchKey, keyOffset, segmentBase, segmentName } from "../segments/keys.ts";
-import { CLEANED_SUFFIX } from "../segments/swap.ts";
+import { isBatchKey, keyOffset } from "../segments/keys.ts";
 import { compareTwo, type ReplicaComparison } from "./compare-replicas.ts";
 import {
   CHUNK_BYTES,
   CHUNK_ENTRIES_COUNT,
   type Defect,
+  describeReplicas,
   type ReplicaOnDisk,
-  type SegmentOnDisk,
   type VerifyPorts,
 } from "./replica-on-disk.ts";
 
@@ -73,7 +68,7 @@ export async function* verifyDirectory(
   ports: VerifyPorts,
   path: string,
 ): AsyncGenerator<ReplicaFindings, void, undefined> {
-  const { replicas, release } = await openDirectory(ports, path);
+  const { replicas, release } = await openDirectory(ports, path, { withMissing: true });
   try {
     for (const replica of replicas) yield await verifyReplica(ports, replica);
   } finally {
@@ -82,8 +77,8 @@ export async function* verifyDirectory(
 }
 
 /**
- * Describes the first defect of each replica that has lost durable records, by partition key. A defect
- * above the durable mark may be a torn write. The caller holds the data directory's lock.
+ * Describes the first defect of each replica that has lost durable records, by partition key.
+ * The caller holds the data directory's lock.
  */
 export async function findDamage(
   ports: VerifyPorts,
@@ -93,11 +88,19 @@ export async function findDamage(
   const names = await ports.files.list(parent);
   const damage = new Map<string, string>();
   for (const replica of await describeReplicas(ports, { root, parent, names })) {
-    const { defects, durableMark, partition, topicId } = await verifyReplica(ports, replica);
-    const defect = defects.find(({ offset }) => offset < durableMark);
+    const { defects, partition, topicId } = await verifyReplica(ports, replica);
+    const defect = defects.find((each) => !mayBeTorn(each, replica));
     if (defect !== undefined) damage.set(partitionKey(topicId, partition), defect.message);
   }
   return damage;
+}
+
+/** Whether an interrupted write explains the defect. The broker truncates such a log at its start. */
+function mayBeTorn({ kind, offset }: Defect, replica: ReplicaOnDisk): boolean {
+  // A crash may interrupt the creation of a database. If records went with it, another defect follows.
+  if (kind === "database" && offset === replica.segments.at(-1)?.base) return true;
+  if (kind === "state" || kind === "lost-tail" || offset < replica.durableEnd) return false;
+  return !(replica.syncsEveryWrite && (kind === "crc" || kind === "malformed"));
 }
 
 /**
@@ -146,6 +149,7 @@ function keyOf({ topicId, partition }: ReplicaName): string {
 async function openDirectory(
   ports: VerifyPorts,
   path: string,
+  { withMissing = false }: { readonly withMissing?: boolean } = {},
 ): Promise<{ readonly replicas: readonly ReplicaOnDisk[]; release(): Promise<void> }> {
   const { files } = ports;
   const trimmed = path.replace(/\/+$/, "");
@@ -170,98 +174,13 @@ async function openDirectory(
       root: known ? root : undefined,
       parent,
       names,
+      withMissing: withMissing && isData,
     });
     return { replicas, release: async () => lock?.release() };
   } catch (error) {
     await lock?.release();
     throw error;
   }
-}
-
-interface Place {
-  /** The data directory. Undefined if the replica is not inside one. */
-  readonly root: string | undefined;
-  readonly parent: string;
-  readonly names: readonly string[];
-}
-
-async function describeReplicas(
-  ports: VerifyPorts,
-  { root, parent, names }: Place,
-): Promise<readonly ReplicaOnDisk[]> {
-  const { files, codecs, stores, clock } = ports;
-  const marksBytes = root === undefined ? undefined : await files.read(`${root}/marks`);
-  const marks = marksBytes === undefined ? new Map() : decodeMarks(marksBytes, codecs.crc32c);
-  const hasStates = root !== undefined && (await files.list(`${root}/broker`)).length > 0;
-  const states = hasStates
-    ? await ReplicaStates.open({
-        stores,
-        crc32c: codecs.crc32c,
-        pending: new PendingOperations(clock),
-        path: `${root}/broker`,
-        createIfMissing: false,
-      })
-    : undefined;
-  const journaled = new Map<string, Batch[]>();
-  const reader = states && new JournalReader(ports, { states, marks: marks ?? new Map() });
-  if (reader !== undefined) {
-    for await (const { entries } of reader.read(`${root}/journal`)) {
-      for (const { replica, batch } of entries) {
-        if (!journaled.has(replica)) journaled.set(replica, []);
-        journaled.get(replica)?.push(batch);
-      }
-    }
-  }
-  const out: ReplicaOnDisk[] = [];
-  for (const directory of names) {
-    const name = parseDirectoryName(directory);
-    if (name === undefined) continue;
-    const path = `${parent}/${directory}`;
-    const state = states?.get(keyOf(name));
-    const segments = segmentsOnDisk(path, await files.list(path), state?.swap);
-    const defects: Defect[] = [];
-    const stateDefect = (message: string): void => {
-      defects.push({ kind: "state", offset: segments[0]?.base ?? 0, message });
-    };
-    if (state?.damaged === true) stateDefect("the replica's stored state fails its CRC");
-    if (marks === undefined) stateDefect("the durable marks fail their CRC");
-    if (reader?.doubted.has(keyOf(name)) === true) {
-      const message = "a damaged frame of the journal may have held the replica's last batches";
-      defects.push({ kind: "lost-tail", offset: marks?.get(keyOf(name))?.end ?? 0, message });
-    }
-    out.push({
-      path,
-      name: { ...name, topic: state?.head?.topic ?? name.topic },
-      segments,
-      journaled: journaled.get(keyOf(name)) ?? [],
-      logStartOffset: state?.head?.logStartOffset ?? segments[0]?.base ?? 0,
-      highWatermark: state?.highWatermark ?? 0,
-      durableMark: marks?.get(keyOf(name))?.end ?? 0,
-      clean: typeof state?.head?.cleanEnd === "number" && !journaled.has(keyOf(name)),
-      cutOffset: state?.head?.cut?.offset ?? Number.POSITIVE_INFINITY,
-      defects,
-    });
-  }
-  await states?.close();
-  return out;
-}
-
-/** Lists the segments as recovery would find them. During a swap, the cleaned segment counts. */
-function segmentsOnDisk(
-  path: string,
-  names: readonly string[],
-  swap: SegmentSwap | undefined,
-): SegmentOnDisk[] {
-  const cleaned = swap === undefined ? "" : segmentName(swap.base) + CLEANED_SUFFIX;
-  const swapping = swap !== undefined && names.includes(cleaned);
-  const segments: SegmentOnDisk[] = [];
-  if (swapping) segments.push({ base: swap.base, path: `${path}/${cleaned}` });
-  for (const name of names) {
-    const base = segmentBase(name);
-    if (base === undefined || (swapping && swap.replaced.includes(base))) continue;
-    segments.push({ base, path: `${path}/${name}` });
-  }
-  return segments.sort((left, right) => left.base - right.base);
 }
 
 async function verifyReplica(ports: VerifyPorts, replica: ReplicaOnDisk): Promise<ReplicaFindings> {
@@ -290,7 +209,7 @@ class ReplicaCheck {
   }
 
   async run(): Promise<ReplicaFindings> {
-    const { path, name, segments, durableMark, cutOffset } = this.#replica;
+    const { path, name, segments, durableEnd, durableMark, logStartOffset } = this.#replica;
     for (const segment of segments) {
       const { base } = segment;
       if (base > this.#expected) {
@@ -303,11 +222,13 @@ class ReplicaCheck {
         this.#defect("database", toOttlaError(error).message);
       }
     }
+    // The last segment may be left over from retention too.
+    this.#expected = Math.max(this.#expected, logStartOffset);
     for (const batch of this.#replica.journaled) {
       if (lastOffset(batch.header) >= this.#expected) this.#batch(batch);
     }
-    if (this.#expected < Math.min(durableMark, cutOffset)) {
-      const message = `the log ends at ${this.#expected}, below its durable mark ${durableMark}`;
+    if (this.#expected < durableEnd) {
+      const message = `the log ends at ${this.#expected}, but was durable up to ${durableEnd}`;
       this.#defect("lost-tail", message);
     }
     return {
@@ -319,7 +240,7 @@ class ReplicaCheck {
       batchesCount: this.#batchesCount,
       recordsCount: this.#recordsCount,
       sizeBytes: this.#sizeBytes,
-      logStartOffset: this.#replica.logStartOffset,
+      logStartOffset,
       logEndOffset: this.#expected,
       highWatermark: this.#replica.highWatermark,
       durableMark,
@@ -336,12 +257,15 @@ class ReplicaCheck {
       try {
         for (;;) {
           const entries = await iterator.next(CHUNK_ENTRIES_COUNT, CHUNK_BYTES);
-          if (entries.length === 0) return;
+          if (entries.length === 0) break;
           for (const entry of entries) if (isBatchKey(entry.key)) this.#entry(entry);
         }
       } finally {
         await iterator.close();
       }
+      const { segments, syncsEveryWrite } = this.#replica;
+      if (store.hasLostWrites === true && syncsEveryWrite && path === segments.at(-1)?.path)
+        this.#defect("lost-tail", "the last segment has lost writes that were synced");
     } finally {
       await store.close();
     }
@@ -381,6 +305,13 @@ class ReplicaCheck {
       );
     } else if (header.baseOffset >= this.#expected) {
       this.#epochs.assign(header.leaderEpoch, header.baseOffset);
+    }
+    // The CRC does not cover the epoch, and no later batch may exist to contradict it.
+    const { durableMark, markEpoch } = this.#replica;
+    const isMarked = markEpoch >= 0 && lastOffset(header) === durableMark - 1;
+    if (isMarked && header.leaderEpoch !== markEpoch) {
+      const message = `offset ${durableMark - 1} has leader epoch ${header.leaderEpoch}, but the durable mark has ${markEpoch}`;
+      this.#defect("epoch", message);
     }
     this.#expected = lastOffset(header) + 1;
     this.#batchesCount++;

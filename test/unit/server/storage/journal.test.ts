@@ -12,7 +12,11 @@ import { decodeFrames, encodeFrame } from "../../../../src/server/storage/journa
 import { SpareFiles } from "../../../../src/server/storage/journal/spare-files.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
-import { compareReplicas, verifyDirectory } from "../../../../src/server/storage/verify/verify.ts";
+import {
+  compareReplicas,
+  findDamage,
+  verifyDirectory,
+} from "../../../../src/server/storage/verify/verify.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import {
@@ -461,9 +465,13 @@ describe.each([3, 11])(
       return frames;
     }
 
-    function restartWith(...parts: Uint8Array[]): Promise<LevelLogs> {
+    /** Also checks that `ottla cluster recover` finds as many losses as the broker. */
+    async function restartWith(...parts: Uint8Array[]): Promise<LevelLogs> {
       journalFiles()[0]!.content = concatBytes([...parts, new Uint8Array(500)]);
-      return restart();
+      const damage = await findDamage(memory.restart("power loss"), "/data");
+      const logs = await start();
+      expect(logs.lostReplicas).toHaveLength(damage.size);
+      return logs;
     }
 
     const flipped = (frame: Uint8Array, at = -2): Uint8Array =>
@@ -494,6 +502,7 @@ describe.each([3, 11])(
         defects.push(found.defects.length);
       }
       expect(defects).toEqual([0, 1, 0]);
+      expect((await findDamage(memory.ports, "/data")).size).toBe(1);
       // This start ends before it verifies a log.
       await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
       expect(lostOf(await restart())).toEqual([1]);
@@ -664,4 +673,12 @@ test("readers of the same journaled batches share one copy, until the log is tru
   appendRecords(log, 1);
   await log.flush();
   expect((await read(3, 4))[0]?.bytes.buffer === old?.bytes.buffer).toBe(false);
+});
+
+test("a crash before a segment's database exists is no damage", async () => {
+  await written(await start(), 3);
+  await memory.ports.timers.sleep(TICKS_MS);
+  const { files } = memory.restart("crash");
+  await files.makeDirectory(`/data/logs/${await files.list("/data/logs")}/${"0".repeat(20)}`);
+  expect(await findDamage(memory.ports, "/data")).toEqual(new Map());
 });

@@ -10,8 +10,13 @@ import type {
 } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { batchKey, segmentName } from "../../../../src/server/storage/segments/keys.ts";
-import { compareReplicas, verifyDirectory } from "../../../../src/server/storage/verify/verify.ts";
+import {
+  compareReplicas,
+  findDamage,
+  verifyDirectory,
+} from "../../../../src/server/storage/verify/verify.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
+import { copyOnDisk } from "../../../../tools/support/copy-on-disk.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import {
   appendRecords,
@@ -280,6 +285,7 @@ describe("after a crash", () => {
       await memory.ports.timers.sleep(MARKED_MS);
       memory.restart();
       flipEpoch(0, flippedAt);
+      expect((await findDamage(memory.ports, "/data")).size).toBe(1);
       const { log: after, report, logs } = await start();
       expect(report.damaged).toHaveLength(1);
       expect(after.logEndOffset).toBe(0);
@@ -739,6 +745,30 @@ describe("offline check", () => {
     await expect(verifyDirectory(memory.ports, "/elsewhere").next()).rejects.toMatchObject({
       code: "INVALID_ARGUMENT",
     });
+  });
+
+  test("names a replica whose directory is gone", async () => {
+    const { logs, log } = await start();
+    appendRecords(log, 3);
+    await log.flush();
+    await logs.close({ cleanShutdownEpoch: 1 });
+    memory.node.disk.remove(PATH);
+    expect((await verifyDirectory(memory.ports, "/data").next()).value).toMatchObject({
+      topic: "events",
+      defects: [{ message: "the replica's directory is missing" }, { kind: "lost-tail" }],
+    });
+  });
+
+  test("ignores a gap between the segments that retention has left behind", async () => {
+    const { logs, log } = await start({ segmentBytes: 1_000 });
+    appendRecords(log, 60);
+    await log.flush();
+    const first = `${PATH}/${segmentName(0)}`;
+    await copyOnDisk(memory, first, "/kept");
+    await log.raiseLogStart(59);
+    await logs.close({ cleanShutdownEpoch: 1 });
+    await copyOnDisk(memory, "/kept", first);
+    expect((await verifyDirectory(memory.ports, "/data").next()).value?.defects).toEqual([]);
   });
 
   test("is refused while a broker runs on the directory", async () => {

@@ -44,11 +44,7 @@ export class Timing {
       ({ needsOrder, sink }) => needsOrder || (sink && !sink.isRepartition && graph.reads(sink)),
     );
     this.#ordered = new Set(this.#upstream(sensitive));
-    for (const step of this.#steps) {
-      const inputs = step.joinsTable ? step.inputs.slice(0, 1) : this.#feeders(step);
-      const delays = inputs.flatMap((input) => this.#delayAfter(input, step) ?? []);
-      if (delays.length > 0) this.#delays.set(step, Math.max(...delays));
-    }
+    this.setDelays(() => 0);
     for (const step of this.#ordered) {
       this.#linked.unite([step, ...this.#feeders(step)]);
       if (!sensitive.includes(step) && !step.source?.isRepartition) continue;
@@ -103,6 +99,17 @@ export class Timing {
   /** Zero, unless the subtopology reads what it has repartitioned itself. */
   stageOf(step: Step): number {
     return this.#stages.get(step) ?? 0;
+  }
+
+  /** `earlierMs` is how long an earlier deployment let a step hold its results. */
+  setDelays(earlierMs: (step: Step) => number): void {
+    for (const step of this.#steps) {
+      const inputs = step.joinsTable ? step.inputs.slice(0, 1) : this.#feeders(step);
+      const delays = inputs.flatMap(
+        (input) => this.#delayAfter(input, step, earlierMs(input)) ?? [],
+      );
+      if (delays.length > 0) this.#delays.set(step, Math.max(...delays));
+    }
   }
 
   delayOf(step: Step): number {
@@ -219,9 +226,11 @@ export class Timing {
     return isLookup ? step.inputs.slice(0, 1) : this.#feeders(step);
   }
 
-  #delayAfter(step: Step, reader: Step): number | undefined {
+  #delayAfter(step: Step, reader: Step, earlierMs: number): number | undefined {
     const heldMs = step.holdsMs?.(reader);
-    return heldMs === undefined ? this.#delays.get(step) : this.delayOf(step) + heldMs;
+    return heldMs === undefined
+      ? this.#delays.get(step)
+      : this.delayOf(step) + Math.max(heldMs, earlierMs);
   }
 
   /** All steps of these steps' subtopologies, and of those before them. */

@@ -61,7 +61,7 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-time-is-not-held-back",
     file: "src/streams/processor/timing.ts",
-    find: "this.delayOf(step) + heldMs",
+    find: "this.delayOf(step) + Math.max(heldMs, earlierMs)",
     replace: "0",
     scenario: "streams-time-held-results",
     seeds: "cluster",

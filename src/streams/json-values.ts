@@ -168,6 +168,7 @@ export function parseJson(text: string): unknown {
 function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethods): unknown {
   if (value === undefined) return ["undefined"];
   if (typeof value === "bigint") return ["BigInt", String(value)];
+  if (Object.is(value, -0)) return ["Number", "-0"];
   if (typeof value === "number") return Number.isFinite(value) ? value : ["Number", String(value)];
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (depth > MAX_DEPTH) throw refusal(key, value, `no cycle, and at most ${MAX_DEPTH} levels`);

@@ -15,8 +15,6 @@ export interface Plan {
   /** Every instance keeps all partitions of these topics, and catches up before it processes. */
   readonly globalTopics: readonly string[];
   readonly lineage: Lineage;
-  /** The steps whose input has no defined order. */
-  readonly racingSteps: readonly string[];
   /** Takes a table or windowed table of this topology, or its name. Throws INVALID_ARGUMENT. */
   storeOf(table: unknown): QueryableStore;
 }
@@ -189,6 +187,8 @@ export interface Inputs {
   foresee(topic: string, records: readonly InputRecord[]): Promise<void>;
   /** The offset of the first unprocessed record. Undefined if all that were added are processed. */
   pendingOffset(topic: string): number | undefined;
+  /** Between batches: the first record of each queue that waits for a later stage. A timed result has no topic. */
+  readonly held: readonly InputRecord[];
   /** The time up to which the task has processed the source's timeline. */
   positionMs(topic: string): number;
   /** The largest time among the source's records. */

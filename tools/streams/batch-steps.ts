@@ -16,13 +16,11 @@ function due({ name }: Step, event: Event, position: number): Event {
 }
 
 export function aggregate(step: Step, events: readonly Event[]): Event[] {
-  return events.map((event, at) => {
-    const seen = events.slice(0, at + 1);
-    return {
-      ...event,
-      value: step.kind === "count" ? seen.length : totalOf(step, seen),
-      atMs: latestOf(seen),
-    };
+  let [total, atMs] = [0, -Infinity];
+  return events.map((event) => {
+    total = step.kind === "count" ? total + 1 : add(step, total, event.value);
+    atMs = Math.max(atMs, event.atMs);
+    return { ...event, value: total, atMs };
   });
 }
 
@@ -34,21 +32,21 @@ export function windows(step: Step, events: readonly Event[], delayMs: number): 
       starts.unshift(start);
     return starts;
   };
-  const resultOf = (start: number, seen: readonly Event[]): Event => {
-    const inside = seen.filter(({ atMs }) => start <= atMs && atMs < start + spanMs);
-    return {
-      ...inside.at(-1)!,
-      value: mix(start, start + spanMs, totalOf(step, inside)),
-      atMs: latestOf(inside),
-    };
-  };
-  return step.isFinal
-    ? [...new Set(events.flatMap(startsOf))].map((start) =>
-        due(step, resultOf(start, events), start + spanMs + graceMs + delayMs),
-      )
-    : events.flatMap((event, at) =>
-        startsOf(event).map((start) => resultOf(start, events.slice(0, at + 1))),
-      );
+  const latest = new Map<number, { readonly total: number; readonly result: Event }>();
+  const updates = events.flatMap((event) =>
+    startsOf(event).map((start) => {
+      const before = latest.get(start);
+      const total = add(step, before?.total ?? 0, event.value);
+      const atMs = latestOf([event, before?.result ?? event]);
+      const result = { ...event, value: mix(start, start + spanMs, total), atMs };
+      latest.set(start, { total, result });
+      return result;
+    }),
+  );
+  if (!step.isFinal) return updates;
+  return [...latest].map(([start, { result }]) =>
+    due(step, result, start + spanMs + graceMs + delayMs),
+  );
 }
 
 export function sessions(step: Step, events: readonly Event[], delayMs: number): Event[] {

@@ -27,7 +27,7 @@ import {
   upstreamOf,
   type Value,
 } from "./case.ts";
-import { byKey, byPosition, type Event, inLane, isOrdered, loopsBefore } from "./order.ts";
+import { byKey, byPosition, type Event, inLane, isOrdered } from "./order.ts";
 
 export interface Expected {
   readonly events: readonly Event[];
@@ -37,10 +37,6 @@ export interface Expected {
    */
   readonly defined: "all" | "last" | "nothing";
   readonly delayMs: number;
-  /** Whether records that have passed a loop of `keyBy` have met others that have not. */
-  readonly isShuffled: boolean;
-  /** Whether such a mix has passed another `keyBy`, which gives its records their positions by arrival. */
-  readonly isDisplaced: boolean;
 }
 
 /** The last row of every key is still defined if `hasLast`. */
@@ -53,14 +49,7 @@ export function batchResults(given: Case): Map<string, Expected> {
     // The table side of a join only answers lookups.
     const timed = step.kind === "tableJoin" ? inputs.slice(0, 1) : inputs;
     const delayMs = Math.max(0, ...timed.map((input) => input.delayMs));
-    const loops = new Set(
-      timed.map((_, side) => loopsBefore(given.steps, step.inputs[side]!).join()),
-    );
-    const isShuffled = loops.size > 1 || timed.some((input) => input.isShuffled);
-    const [events, isDefined = true, hasLast = false] = outcomeOf(given, step, inputs, {
-      delayMs,
-      isShuffled,
-    });
+    const [events, isDefined = true, hasLast = false] = outcomeOf(given, step, inputs, delayMs);
     const isExact = inputs.every(({ defined }) => defined === "all");
     const hasRows =
       step.kind === "tablesJoin" && inputs.every(({ defined }) => defined !== "nothing");
@@ -68,9 +57,6 @@ export function batchResults(given: Case): Map<string, Expected> {
       events: events.toSorted(byPosition),
       defined: isExact && isDefined ? "all" : (isExact && hasLast) || hasRows ? "last" : "nothing",
       delayMs: delayMs + delayOf(step),
-      isShuffled,
-      isDisplaced:
-        (isShuffled && step.kind === "keyBy") || timed.some((input) => input.isDisplaced),
     });
   }
   return results;
@@ -81,15 +67,10 @@ function delayOf({ kind, isFinal, isLeft, spanMs = 0, graceMs = 0 }: Step): numb
   return kind === "session" || (kind === "streamJoin" && isLeft) ? spanMs + graceMs + 1 : 0;
 }
 
-function outcomeOf(
-  given: Case,
-  step: Step,
-  inputs: readonly Expected[],
-  { delayMs, isShuffled }: Pick<Expected, "delayMs" | "isShuffled">,
-): Outcome {
+function outcomeOf(given: Case, step: Step, inputs: readonly Expected[], delayMs: number): Outcome {
   const [events = [], others = []] = inputs.map((input) => input.events);
   const both = [...inLane(events, "left"), ...inLane(others, "right")].sort(byPosition);
-  const hasOrder = !isShuffled && isOrdered(both);
+  const hasOrder = isOrdered(both);
   const perKey = (compute: typeof windows, all = events): Event[] => {
     // Results keep the order of their causes, also between keys.
     const numbered = all.map((event, cause) => ({ ...event, cause }));
@@ -181,11 +162,10 @@ function moved({ partitions }: Case, step: Step, event: Event): Event {
 }
 
 function tableJoin({ steps }: Case, step: Step, stream: Expected, table: Expected): Outcome {
-  const [streamLoops = [], tableLoops = []] = step.inputs.map((name) => loopsBefore(steps, name));
   const upstream = upstreamOf(steps, step.inputs[1]!);
   const isTableLate =
     table.delayMs > 0 || steps.some(({ kind, name }) => kind === "process" && upstream.has(name));
-  let isDefined = !stream.isDisplaced && tableLoops.every((name) => streamLoops.includes(name));
+  let isDefined = true;
   const events = lookUp(step, stream.events, (event) => {
     const rowOf = (isSeen: (update: Event) => boolean): Value =>
       table.events.findLast((update) => update.key === event.key && isSeen(update))?.value ?? null;

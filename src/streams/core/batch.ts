@@ -89,6 +89,18 @@ export class Batch {
     );
   }
 
+  /** Returns an event that was held for the running step. It follows whatever is due at its moment. */
+  restore(
+    moment: Moment,
+    keyed: Keyed,
+    value: unknown,
+    timestamp: number,
+    isTimed: boolean,
+  ): Event {
+    const input = this.#create(undefined, moment, keyed, value, timestamp, false);
+    return isTimed ? this.#create(input, moment, keyed, value, timestamp, true) : input;
+  }
+
   drop(event: Dropped["event"], reason: Dropped["reason"], timeMs?: number): void {
     this.dropped.push({ event, reason, step: this.#step, timeMs });
   }

@@ -6,6 +6,8 @@
  * | `k` record key | A key's value or state, or the list of its timed rows |
  * | `t` time ... record key | A window, session, join input or timer, in the order in which they end |
  * | `h` ... | A table's replaced rows (table-history.ts) |
+ * | `q` queue, number | Events that wait for a later stage (held/stored-queue.ts) |
+ * | `r` ... | The rows that such events replaced (held/lagging-table.ts) |
  * | `m` name | A fact about the whole store |
  */
 
@@ -29,6 +31,8 @@ export const GRACE_ROW: Binary = "mgrace";
 export const LAYOUT_ROW: Binary = "mlayout";
 /** The row holds the first key whose final result has not been emitted. */
 export const EMITTED_ROW: Binary = "memitted";
+/** The row lists the queues of held events that are not empty. Its timestamp is the next event's serial. */
+export const HELD_ROW: Binary = "mheld";
 
 const NUMBER_BYTES = 8;
 const TWO_32 = 0x1_0000_0000;

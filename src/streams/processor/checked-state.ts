@@ -6,7 +6,7 @@ import type { Owner, StateFormat } from "../core/operator.ts";
 import type { Binary } from "../core/rows.ts";
 import { changedPath } from "../json-values.ts";
 import type { ProcessorOptions, RecordLimit } from "../plan.ts";
-import { explain, isSetupError, keyName } from "./failures.ts";
+import { explain, isSetupError, keyName, warnProcess } from "./failures.ts";
 import { bytesOf, type TopicFormat } from "./formats.ts";
 
 /** The most that a row adds to its record key and data: prefixes, times and its timestamp. */
@@ -31,8 +31,7 @@ export class CheckedState implements StateFormat {
     format: TopicFormat,
     limit: RecordLimit | undefined,
     fail: Batch["fail"],
-    alert: ProcessorOptions["alert"] = (code, _, text) =>
-      process.emitWarning(text, { type: "OttlaWarning", code }),
+    alert: ProcessorOptions["alert"] = warnProcess,
   ) {
     this.#store = store;
     this.#format = format;

@@ -4,7 +4,7 @@ import { invalidArgument } from "../../client/arguments.ts";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
-import { GRAPHS, type GraphTopic, STEPS, type Step, stepTitle } from "./graph.ts";
+import { GRAPHS, type GraphTopic, STEPS, type Step } from "./graph.ts";
 import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
 import { queryableStore } from "./store-query.ts";
@@ -33,7 +33,6 @@ export function compile(topology: object, applicationId: string): Plan {
   });
   return {
     subtopologies,
-    racingSteps: timing.racingSteps().map(stepTitle),
     globalTopics: [...new Set(graph.globals.map(({ name }) => name))],
     lineage: lineageOf(graph.steps, naming, timing),
     storeOf(table) {
@@ -50,9 +49,10 @@ function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): 
       ([topic, isRepartition]) => ({ topic, isRepartition }),
     );
   const sources = planned(steps.flatMap((step) => step.source ?? []));
-  const stores = steps
-    .flatMap((step) => step.store ?? [])
-    .map((store) => ({ name: store.name, changelogTopic: naming.changelog(store) }));
+  const stores = [
+    ...steps.flatMap(({ store }) => store?.name ?? []),
+    ...timing.sinkStores(steps),
+  ].map((name) => ({ name, changelogTopic: naming.changelog({ name }) }));
   for (const { topic } of sources) checkTopicName(topic);
   for (const { changelogTopic } of stores) checkTopicName(changelogTopic);
   return {

@@ -3,6 +3,7 @@
 import { isPromiseLike } from "../../client/arguments.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Event } from "../core/batch.ts";
+import { HeldLane } from "../core/held/held-input.ts";
 import type { Operator, Steps } from "../core/operator.ts";
 import type { Taken } from "../core/time/input-merge.ts";
 import type { Stamp } from "../core/time/stamps.ts";
@@ -30,9 +31,9 @@ export function source(step: Step, naming: Naming, input: () => BatchInput): Ope
     *run(batch): Steps {
       const { signal, taken } = input();
       for (let index = 0; index < taken.length; index++) {
-        const { entry, positionMs } = taken[index]!;
+        const { entry, lane, positionMs } = taken[index]!;
         const { record, refusal } = entry;
-        if (record.topic !== topic) continue;
+        if (record.topic !== topic || lane instanceof HeldLane) continue;
         const { headers, value: bytes } = record;
         const timestamp = from.isRepartition ? record.timestamp : (entry.timestamp ?? entry.timeMs);
         if (refusal?.isAhead) {

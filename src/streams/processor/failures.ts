@@ -73,3 +73,8 @@ export function keyName(id: Binary): string {
   const name = binaryOf(text) === id ? JSON.stringify(text) : `0x${bytesOf(id).toString("hex")}`;
   return name.length > SHOWN_KEY_CHARACTERS ? `${name.slice(0, SHOWN_KEY_CHARACTERS)}...` : name;
 }
+
+/** The default of `ProcessorOptions.alert`. */
+export function warnProcess(code: string, _fields: object, message: string): void {
+  process.emitWarning(message, { type: "OttlaWarning", code });
+}

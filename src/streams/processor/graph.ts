@@ -11,7 +11,7 @@ import type {
   Store,
   Windowed,
 } from "../core/operator.ts";
-import type { GlobalRows } from "../core/operators/tables.ts";
+import type { GlobalRows, TableView } from "../core/operators/tables.ts";
 import type { Binary } from "../core/rows.ts";
 import type { JoinHistory } from "../core/table-history.ts";
 import type { StepTime } from "../core/time/task-clock.ts";
@@ -43,6 +43,8 @@ export interface TaskParts extends AsyncHost {
   time(step: Step): StepTime;
   /** For a join with a table that can be ahead of its stream. */
   history(join: Step): JoinHistory | undefined;
+  /** For a join of tables that holds updates: one side's rows without those. Ask for it in each batch. */
+  laggingTable(join: Step, side: number): TableView["rows"] | undefined;
   /** A second value format for the step's store. */
   otherFormat(step: Step, codec: Codec<unknown>): StateFormat;
   global(topic: GraphTopic): GlobalRows;
@@ -68,8 +70,6 @@ export interface StepDefinition {
   readonly needsOrder?: boolean;
   /** It has windows or timers. */
   readonly usesTime?: boolean;
-  /** Only time matters to it: any order of its input gives the same final results. */
-  readonly isCommutative?: boolean;
   /** Its second input is a table in which it looks rows up. */
   readonly joinsTable?: boolean;
   /** If time makes it emit to this reader: how far a result's timestamp can be behind its time. */
@@ -126,6 +126,12 @@ export class Graph {
 /** These keep the graph out of the public types. */
 export const GRAPHS = new WeakMap<object, Graph>();
 export const STEPS = new WeakMap<object, Step>();
+
+export function reachable(from: readonly Step[], next: (step: Step) => readonly Step[]): Step[] {
+  const found = new Set(from);
+  for (const step of found) for (const each of next(step)) found.add(each);
+  return [...found];
+}
 
 export function isTableSource(step: Step): boolean {
   return step.outputs[0]?.label === "table";

@@ -11,6 +11,7 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
     if (step.source) sources.set(naming.topic(step.source), step);
     if (step.store) origins.set(step.store.name, originOf(step, naming));
   }
+  for (const name of timing.sinkStores(steps)) origins.set(name, { type: "records" });
   const downstream = (first: Step): Step[] => {
     const found = new Set([first]);
     for (const step of found) {

@@ -20,7 +20,7 @@ export class Naming {
     return isRepartition ? `${this.#applicationId}-${name}-repartition` : name;
   }
 
-  changelog({ name }: GraphStore): string {
+  changelog({ name }: Pick<GraphStore, "name">): string {
     return `${this.#applicationId}-${name}-changelog`;
   }
 

@@ -1,5 +1,7 @@
 /** A task's input queues and clocks, and the progress that it passes on. */
 
+import { HeldInput } from "../core/held/held-input.ts";
+import type { HistoryReader } from "../core/table-history.ts";
 import { type Entry, type InputRecord, NO_TIME, type Watermark } from "../core/time/input.ts";
 import { InputMerge, type Taken } from "../core/time/input-merge.ts";
 import { Outliers } from "../core/time/outliers.ts";
@@ -46,6 +48,8 @@ export class TaskInputs implements Inputs {
   readonly #clocks = new Map<string, TaskClock>();
   readonly #sources = new Map<string, TaskSource>();
   readonly #stages: InputMerge[] = [];
+  readonly #stageByNumber = new Map<number, InputMerge>();
+  readonly #held = new Map<TaskClock, HeldInput>();
   readonly #outlets: Outlet[] = [];
   /** Other tasks have yet to learn of a larger `seenMs`. */
   #hasNews = false;
@@ -67,6 +71,7 @@ export class TaskInputs implements Inputs {
         isAwaited: (topic) => this.#isOrdered || options.hasUnfetched(topic),
       });
       this.#stages.push(stage);
+      this.#stageByNumber.set(number, stage);
       for (const step of steps) {
         if (!step.sink || timing.stageOf(step) !== number || !timing.isStamped(step)) continue;
         const { clock } = this.timeOf(step);
@@ -129,6 +134,50 @@ export class TaskInputs implements Inputs {
     return { clock: this.#clocks.get(name)!, delayMs: this.#timing.delayOf(step) };
   }
 
+  /** The input through which a step gets its held events back. The first call adds it to the step's stage. */
+  heldInputOf(step: Step): HeldInput {
+    const { clock } = this.timeOf(step);
+    if (this.#held.has(clock)) return this.#held.get(clock)!;
+    const sources = [...this.#sources.values()];
+    const number = this.#timing.stageOf(step);
+    const earlier = sources.filter(
+      (each) => each.clock.timeline === clock.timeline && this.#timing.stageOf(each.step) < number,
+    );
+    const earlierMs = (): number => Math.max(NO_TIME, ...earlier.map((each) => each.clock.endMs));
+    const input = new HeldInput(this.#naming.topic(step.keyTopic), earlierMs);
+    const before = sources.find((each) => this.#timing.yieldsTo(each.step, step));
+    this.#stageByNumber.get(number)!.insert({ input, clock }, before);
+    this.#held.set(clock, input);
+    return input;
+  }
+
+  get held(): InputRecord[] {
+    return [...this.#held.values()].flatMap(({ lanes }) =>
+      lanes.flatMap(({ head }) => head?.record ?? []),
+    );
+  }
+
+  historyReader(join: Step): HistoryReader {
+    const timing = this.#timing;
+    const time = this.timeOf(join);
+    const own = [...this.#sources.values()].filter(
+      ({ clock }) => clock.timeline === time.clock.timeline,
+    );
+    const isBehind = timing.stageOf(join) > timing.stageOf(join.inputs[1]!);
+    const hasTimers = timing.followsTimers(join);
+    return {
+      ...time,
+      pendingMs: () => {
+        const reachedMs = Math.max(
+          ...own.flatMap(({ clock, input }) => [clock.endMs, input.reachedMs]),
+        );
+        return hasTimers && reachedMs > NO_TIME ? Infinity : reachedMs;
+      },
+      throughMs: () =>
+        isBehind ? this.#stageByNumber.get(timing.stageOf(join))!.throughMs() : Infinity,
+    };
+  }
+
   wanted(topic: string): number | "next" | undefined {
     return this.#sources.get(topic)!.input.wanted();
   }
@@ -181,15 +230,18 @@ export class TaskInputs implements Inputs {
     seen: ReadonlyMap<string, number>,
     ends: ReadonlyMap<string, number>,
   ): Concede | undefined {
-    const { input, linked } = this.#sources.get(topic)!;
+    const { clock, input, linked } = this.#sources.get(topic)!;
     if (!this.#isOrdered || !(input instanceof TopicInput) || input.next() !== undefined)
       return undefined;
     const largest = (topics: typeof linked): number =>
       Math.max(NO_TIME, ...topics.map((each) => seen.get(each.topic) ?? NO_TIME));
     const demand = {
       ends,
-      ownMs: largest(linked.filter(({ isOwn }) => isOwn)),
-      othersMs: largest(linked),
+      ownMs: Math.max(
+        largest(linked.filter(({ isOwn }) => isOwn)),
+        this.#held.get(clock)?.seenMs ?? NO_TIME,
+      ),
+      othersMs: Math.max(largest(linked), ...[...this.#held.values()].map(({ seenMs }) => seenMs)),
     };
     const isAwaited = [...this.#sources.values()].some((other) => {
       const head = other.input.next()?.head;

@@ -5,6 +5,7 @@ import { assert } from "../../core/base/assert.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { Batch, type Culprit, compareEvents, type Event } from "../core/batch.ts";
 import { BatchSize } from "../core/batch-size.ts";
+import { HeldLane } from "../core/held/held-input.ts";
 import type { Operator, Steps } from "../core/operator.ts";
 import { LAYOUT_ROW } from "../core/rows.ts";
 import { TableHistory } from "../core/table-history.ts";
@@ -26,6 +27,7 @@ import { type BatchInput, sink, source } from "./endpoints.ts";
 import { explain, isSetupError, recordName, timedName, timedRecord } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import type { Step, TaskParts } from "./graph.ts";
+import { HeldEvents } from "./held/held-events.ts";
 import { internalCodec } from "./internal-codec.ts";
 import type { Naming } from "./naming.ts";
 import { TaskInputs } from "./task-inputs.ts";
@@ -40,7 +42,8 @@ export class TaskProcessor implements Processor {
   readonly #size: BatchSize;
   readonly #meter: BatchMeter;
   readonly #concurrency: number;
-  readonly #stores = new Map<Step, BufferedRows>();
+  readonly #stores = new Map<string, BufferedRows>();
+  readonly #held: HeldEvents;
   readonly #operators = new Map<Step, Operator>();
   readonly #closeAfterIdleMs: number;
   /** After this long without input, no window is left to close. */
@@ -78,9 +81,20 @@ export class TaskProcessor implements Processor {
     this.#allClosedMs = Math.max(...steps.map(closedMs));
     this.#lastInputMs = options.clock.monotonicMs();
     const parts = this.#parts(naming, timing);
+    for (const name of [
+      ...steps.flatMap(({ store }) => store?.name ?? []),
+      ...timing.sinkStores(steps),
+    ])
+      this.#stores.set(name, new BufferedRows(name, options.state, this.#meter));
+    this.#held = new HeldEvents({
+      steps,
+      stores: this.#stores,
+      inputs: this.inputs,
+      naming,
+      timing,
+      options,
+    });
     for (const step of steps) {
-      if (step.store)
-        this.#stores.set(step, new BufferedRows(step.store.name, options.state, this.#meter));
       const operator =
         step.operator?.(parts, step) ??
         (step.sink
@@ -144,6 +158,7 @@ export class TaskProcessor implements Processor {
     const { clock, collectsFailures } = this.#options;
     this.#trimCache();
     this.#deferredUntilMs = -Infinity;
+    if (this.#isResuming) await drive(this.#held.load());
     const idleMs = this.inputs.hasWork ? 0 : this.#idleMs();
     const taken = await this.#take();
     if (signal.aborted) throw abortedError(signal);
@@ -171,6 +186,7 @@ export class TaskProcessor implements Processor {
     this.#input = { taken, signal, fail: batch.fail };
     await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced()));
     const outputs = await this.#run(batch, signal);
+    if (this.#held.isUsed) await drive(this.#held.finish());
     if (records.length === 0 && this.#mayDeferTime()) await drive(this.#deferTime());
     // A successor may be using the batch size by now.
     if (signal.aborted) throw abortedError(signal);
@@ -188,7 +204,10 @@ export class TaskProcessor implements Processor {
       .sort(([one], [other]) => one - other)
       .map(([input, error]) => ({ record: records[input]!, error }))
       .concat([...timedErrors.values()]);
-    return { processed: records.length, outputs, failures, drops };
+    const processed = this.#held.isUsed
+      ? taken.filter(({ lane }) => !(lane instanceof HeldLane))
+      : taken;
+    return { processed: processed.length, outputs, failures, drops };
   }
 
   /** A batch ends where more rows are due than it can handle, so that no record overtakes them. */
@@ -208,18 +227,16 @@ export class TaskProcessor implements Processor {
 
   async #run(batch: Batch, signal: AbortSignal): Promise<OutputRecord[]> {
     const events = new Map<Step, readonly Event[]>();
+    const check = (): Promise<void> | undefined => this.#meter.check(signal);
     const sent: (readonly Event[])[] = [];
     for (const [step, operator] of this.#operators) {
       const emitted = batch.begin(step.id, keepsUpdates(step));
       this.#meter.enter(step);
       events.set(step, emitted);
-      await drive(
-        operator.run(
-          batch,
-          step.inputs.map((input) => events.get(input)!),
-        ),
-        () => this.#meter.check(signal),
-      );
+      let sides: readonly (readonly Event[])[] = step.inputs.map((input) => events.get(input)!);
+      if (this.#held.has(step))
+        sides = await drive(this.#held.exchange(step, batch, this.#input!.taken, sides), check);
+      await drive(operator.run(batch, sides), check);
       this.#meter.leave(emitted);
       if (step.sink !== undefined) sent.push(emitted);
     }
@@ -243,8 +260,10 @@ export class TaskProcessor implements Processor {
   }
 
   *#checkLayouts(hasInput: boolean): Steps {
-    for (const [step, rows] of this.#stores) {
-      const { layout, name } = step.store!;
+    for (const { store } of this.#operators.keys()) {
+      if (store === undefined) continue;
+      const { layout, name } = store;
+      const rows = this.#stores.get(name)!;
       yield* rows.load([LAYOUT_ROW]);
       const stored = rows.get(LAYOUT_ROW)?.data;
       if (stored === undefined) {
@@ -261,6 +280,7 @@ export class TaskProcessor implements Processor {
   }
 
   #idleMs(): number {
+    if (this.inputs.held.length > 0) return 0;
     return this.#waking.every((topic) => this.inputs.isCaughtUp(topic))
       ? Math.max(0, Math.floor(this.#quietMs - this.#lastInputMs))
       : 0;
@@ -304,18 +324,24 @@ export class TaskProcessor implements Processor {
       signal: () => this.#input!.signal,
       store: (step) => {
         const { key, value } = naming.storeFormats(step);
-        return { rows: this.#stores.get(step)!, key, value: checked(step, value) };
+        return { rows: this.#stores.get(step.store!.name)!, key, value: checked(step, value) };
       },
       time: (step) => this.inputs.timeOf(step),
+      laggingTable: (join, side) => this.#held.tableOf(join, side),
       history: (join) => {
         const table = join.inputs[1]!;
         const joins = timing.historyReaders(table);
         if (!joins.includes(join)) return undefined;
         const isGrowing = joins.some((each) => timing.needsHistory(each));
-        const times = joins.map((each) => this.inputs.timeOf(each));
+        const times = joins.map((each) => this.inputs.historyReader(each));
         const shared =
           histories.get(table) ??
-          new TableHistory(this.#stores.get(table)!, times, timing.delayOf(table), isGrowing);
+          new TableHistory(
+            this.#stores.get(table.store!.name)!,
+            times,
+            timing.delayOf(table),
+            isGrowing,
+          );
         histories.set(table, shared);
         const time = this.inputs.timeOf(join);
         return { shared, time, isFirst: join === joins[0], isLast: join === joins.at(-1) };

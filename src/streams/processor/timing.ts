@@ -1,6 +1,7 @@
 /** Works out from the graph which steps need order, which share a clock, and how far each is behind it. */
 
-import { type Graph, isTableSource, type Step } from "./graph.ts";
+import { type Graph, isTableSource, reachable, type Step } from "./graph.ts";
+import { hostOf } from "./held/holders.ts";
 import { assignStages, type StageRule } from "./stages.ts";
 
 /** Disjoint sets of steps, each named by the id of one member. */
@@ -20,12 +21,6 @@ class Groups {
   }
 }
 
-function reachable(from: readonly Step[], next: (step: Step) => readonly Step[]): Step[] {
-  const found = new Set(from);
-  for (const step of found) for (const each of next(step)) found.add(each);
-  return [...found];
-}
-
 export class Timing {
   /** For each timeline, those whose records never meet its own, such as another stream that looks up its table. */
   readonly apartTimelines: ReadonlyMap<number, ReadonlySet<number>>;
@@ -36,6 +31,7 @@ export class Timing {
   /** Only the steps whose input can come from a closed window, an expired join or a timer. */
   readonly #delays = new Map<Step, number>();
   readonly #stages = new Map<Step, number>();
+  readonly #holders = new Set<Step>();
 
   constructor(graph: Graph) {
     this.#steps = [...graph.steps];
@@ -50,12 +46,8 @@ export class Timing {
       if (!sensitive.includes(step) && !step.source?.isRepartition) continue;
       this.#timelines.unite(reachable([step], (each) => this.#timeFeeders(each)));
     }
+    this.#setStages(this.#steps.filter((step) => sensitive.includes(step) || this.isStamped(step)));
     this.apartTimelines = this.#findApart();
-    const stages = assignStages(this.#stageRules(sensitive));
-    for (const step of this.#steps) {
-      const before = step.source ? [] : this.#timeFeeders(step).map((each) => this.stageOf(each));
-      this.#stages.set(step, Math.max(stages.get(step) ?? 0, ...before));
-    }
   }
 
   /** Whether the step's subtopology, or one after it, has a step whose results depend on order. */
@@ -112,14 +104,34 @@ export class Timing {
     }
   }
 
+  /** Whether records of an earlier stage reach the step, and have to wait there for their turn. */
+  holds(step: Step): boolean {
+    return this.#holders.has(step);
+  }
+
+  /** The stores that sinks get for their held records. */
+  sinkStores(steps: readonly Step[]): string[] {
+    return [
+      ...new Set(
+        steps.filter((step) => step.sink && this.holds(step)).map((step) => hostOf(step)!),
+      ),
+    ];
+  }
+
+  /** Whether a timer leads to the step. It can fire at a time at which the input had no record. */
+  followsTimers(step: Step): boolean {
+    return reachable([step], (each) => this.#timeFeeders(each)).some(
+      ({ label, usesTime }) => label === "process" && usesTime,
+    );
+  }
+
   delayOf(step: Step): number {
     return this.#delays.get(step) ?? 0;
   }
 
   /** Whether the table of a join can be ahead of its stream. */
   needsHistory(join: Step): boolean {
-    const table = sourcesOf(join.inputs[1]!);
-    return this.#delays.has(join) || table.some((step) => this.stageOf(step) < this.stageOf(join));
+    return this.#delays.has(join) || this.stageOf(join.inputs[1]!) < this.stageOf(join);
   }
 
   /**
@@ -143,23 +155,18 @@ export class Timing {
     });
   }
 
-  /** The steps whose input comes from both ends of a loop, in an order that can change their results. */
-  racingSteps(): Step[] {
-    return this.#steps.filter((step) => {
-      if (this.#readsMixedUpdates(step)) return true;
-      return (
-        this.#canRace(step) &&
-        this.#earliestStage(step) < this.stageOf(step.joinsTable ? step.inputs[1]! : step)
-      );
-    });
-  }
-
   /** The sources in the order in which they win ties: tables, those that feed a joined table, the rest. */
   ranked(steps: readonly Step[]): Step[] {
-    const tables = steps.flatMap((step) => (step.joinsTable ? step.inputs[1]! : []));
-    const feeding = reachable(tables, ({ inputs }) => inputs);
-    const rank = (step: Step): number => (isTableSource(step) ? 0 : feeding.includes(step) ? 1 : 2);
-    return steps.filter(({ source }) => source).sort((one, other) => rank(one) - rank(other));
+    return steps.filter(({ source }) => source).sort((one, other) => rankOf(one) - rankOf(other));
+  }
+
+  /** Held records win a tie, unless it is with a table's row that did not come from their own `keyBy`. */
+  yieldsTo(source: Step, holder: Step): boolean {
+    const isOwn =
+      this.writerOf(source) !== undefined && this.timelineOf(source) === this.timelineOf(holder);
+    return (
+      this.stageOf(source) === this.stageOf(holder) && (isOwn || rankOf(source) === RANK.stream)
+    );
   }
 
   /** The sources whose tasks exchange progress with this step's. Empty without an ordered `keyBy`. */
@@ -196,23 +203,23 @@ export class Timing {
     return apart;
   }
 
-  #canRace(step: Step): boolean {
-    return step.sink ? this.isStamped(step) : step.needsOrder === true && !step.isCommutative;
-  }
-
-  /**
-   * A commutative step on both ends of a loop has exact final results. Timing still decides its updates
-   * and when a pair of streams is joined, so a lookup or a store that reads those is not exact.
-   */
-  #readsMixedUpdates(step: Step): boolean {
-    const before = reachable(step.inputs, ({ inputs, label }) => (label === "final" ? [] : inputs));
-    const mixed = before.filter((each) => this.#earliestStage(each) < this.stageOf(each));
-    if (step.joinsTable) return mixed.some(({ store }) => store !== undefined);
-    return step.store !== undefined && mixed.some(({ label }) => label === "toStream");
-  }
-
-  #earliestStage(step: Step): number {
-    return Math.min(...streamSourcesOf(step).map((each) => this.stageOf(each)));
+  #setStages(sensitive: readonly Step[]): void {
+    // The updates of a count need order too, if such a step reads them.
+    const before = reachable(sensitive, ({ inputs }) => inputs);
+    const strict = before.filter((step) => step.store || sensitive.includes(step));
+    const stages = assignStages(this.#stageRules(strict));
+    const earliest = new Map<Step, number>();
+    for (const step of this.#steps) {
+      const { inputs, joinsTable } = step;
+      const stage = Math.max(stages.get(step) ?? 0, ...inputs.map((each) => this.stageOf(each)));
+      const first = Math.min(stage, ...streamInputsOf(step).map((each) => earliest.get(each)!));
+      this.#stages.set(step, stage);
+      if (strict.includes(step) && first < this.stageOf(joinsTable ? inputs[1]! : step)) {
+        this.#holders.add(step);
+        this.#timelines.unite(reachable([step], (each) => this.#timeFeeders(each)));
+      }
+      earliest.set(step, this.holds(step) ? stage : first);
+    }
   }
 
   #feeders(step: Step): readonly Step[] {
@@ -238,7 +245,7 @@ export class Timing {
     return reachable(steps, (step) => [...this.#feeders(step), ...step.outputs]);
   }
 
-  /** A loop separates its two ends. All other sources that meet stay together where they can. */
+  /** A loop separates its two ends. All other sources that meet stay together where they can, so that less is held. */
   #stageRules(sensitive: readonly Step[]): StageRule[] {
     const rules = (from: Step, to: Step, gap: 0 | 1): StageRule[] =>
       sourcesOf(from).flatMap((earlier) => sourcesOf(to).map((later) => ({ earlier, later, gap })));
@@ -251,26 +258,10 @@ export class Timing {
     const lookups = sensitive.flatMap(({ inputs, joinsTable }) =>
       joinsTable ? rules(inputs[1]!, inputs[0]!, 0) : [],
     );
-    const merges = this.#steps
-      .filter((step) => this.#canRace(step))
-      .map(streamSourcesOf)
-      .flatMap(together);
-    // If one must give way, it is the lookup across the loop, and not a merge that no loop leads to.
-    const isPlain = (rule: StageRule): boolean =>
-      loops.every(({ later }) => later !== rule.earlier && later !== rule.later);
     const meetings = sensitive.map(streamSourcesOf).flatMap(together);
     // These only save a table's history, so they come last.
     const savings = sensitive.map(sourcesOf).flatMap(together);
-    return [
-      ...loops,
-      ...merges.filter(isPlain),
-      ...lookups.filter(isPlain),
-      ...lookups,
-      ...merges,
-      ...meetings.filter(isPlain),
-      ...meetings,
-      ...savings,
-    ];
+    return [...loops, ...lookups, ...meetings, ...savings];
   }
 }
 
@@ -281,7 +272,19 @@ function sourcesOf(step: Step): Step[] {
 
 /** The same, without the tables that are only looked up. */
 function streamSourcesOf(step: Step): Step[] {
-  return reachable([step], ({ inputs, joinsTable }) =>
-    joinsTable ? inputs.slice(0, 1) : inputs,
-  ).filter(({ source }) => source);
+  return reachable([step], streamInputsOf).filter(({ source }) => source);
+}
+
+function streamInputsOf({ inputs, joinsTable }: Step): readonly Step[] {
+  return joinsTable ? inputs.slice(0, 1) : inputs;
+}
+
+const RANK = { table: 0, feedsTable: 1, stream: 2 } as const;
+
+function rankOf(source: Step): number {
+  if (isTableSource(source)) return RANK.table;
+  const after = reachable([source], ({ outputs }) => outputs);
+  return after.some(({ inputs, joinsTable }) => joinsTable && after.includes(inputs[1]!))
+    ? RANK.feedsTable
+    : RANK.stream;
 }

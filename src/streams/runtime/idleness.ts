@@ -6,6 +6,7 @@
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import type { Concede } from "../core/time/topic-input.ts";
 import type { Processor } from "../plan.ts";
+import { hasRollbackGuard } from "./core/commit-notes.ts";
 import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Task, TaskParts } from "./task.ts";
 
@@ -201,6 +202,7 @@ export class Idleness {
       signal,
       timeoutMs: QUESTION_TIMEOUT_MS,
     });
+    if (committed.some(({ metadata }) => hasRollbackGuard(metadata))) return;
     const reached = [
       ...committed.map(({ offset }) => offset),
       ...inputs.map(({ position }) => position),

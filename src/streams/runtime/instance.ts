@@ -89,7 +89,6 @@ export class Instance {
         ),
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
-    for (const step of plan.racingSteps) this.parts.warnings.onRacing(step);
     this.#progress = new GroupProgress(this.parts, () => this.tasks.all());
     this.tasks = new Tasks(
       this.parts,

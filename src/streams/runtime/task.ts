@@ -280,13 +280,15 @@ export class Task {
   /** The position is not committed, because it is after the records that wait in the queues. */
   #commits(): CommitOffsetMessage[] {
     const notes = this.#state.notes();
+    const hasHeld = this.#running().inputs.held.length > 0;
     return this.inputs.flatMap(({ partition, topic, topicId }) => {
       const offset = this.#offsets.get(topic);
       if (offset === undefined) return [];
       const note = this.#noted.get(topic)?.note ?? "";
-      const guarded = hasProcessedFrom(decodeNote(note).saved, offset)
-        ? withRollbackGuard(notes, this.subtopology.stores[0]?.name)
-        : notes;
+      const guarded =
+        hasHeld || hasProcessedFrom(decodeNote(note).saved, offset)
+          ? withRollbackGuard(notes, this.subtopology.stores[0]?.name)
+          : notes;
       const metadata = withInputNotes(guarded, note, offset);
       return [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
     });
@@ -322,7 +324,9 @@ export class Task {
 
   lagOf(input: PartitionState): number | null {
     const { lastStableOffset: end } = input;
-    const offset = this.isRunning ? this.#offsetOf(input) : undefined;
+    const offset = this.isRunning
+      ? (this.#heldOffset(input.topic) ?? this.#offsetOf(input))
+      : undefined;
     return offset === undefined || end < 0 ? null : Math.max(0, end - offset);
   }
 
@@ -352,6 +356,11 @@ export class Task {
 
   #offsetOf(input: PartitionState): number | undefined {
     return this.#processor?.inputs.pendingOffset(input.topic) ?? this.#unqueuedOffset(input);
+  }
+
+  /** A held record is committed, but its results are still to come. */
+  #heldOffset(topic: string): number | undefined {
+    return this.#processor?.inputs.held.find((record) => record.topic === topic)?.offset;
   }
 
   #unqueuedOffset({ position, topic }: PartitionState): number | undefined {
@@ -413,7 +422,7 @@ export class Task {
     const { clients, settings, warnings } = this.#parts;
     const nowMs = clients.nowMs();
     for (const { topic } of this.inputs) {
-      const offset = inputs.pendingOffset(topic);
+      const offset = this.#heldOffset(topic) ?? inputs.pendingOffset(topic);
       const wait = this.#waits.get(topic);
       if (offset === undefined) this.#waits.delete(topic);
       else if (wait?.offset !== offset) this.#waits.set(topic, { offset, sinceMs: nowMs });

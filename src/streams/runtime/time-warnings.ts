@@ -39,11 +39,6 @@ export class TimeWarnings {
     this.#clients.alert("OTTLA_STREAMS_FUTURE", { topic: record.topic, aheadMs }, message);
   }
 
-  onRacing(step: string): void {
-    const message = `the step ${step} gets records from before and after the same keyBy, so their order depends on timing; if that matters, pass the earlier side through a keyBy of its own`;
-    this.#clients.alert("OTTLA_STREAMS_UNORDERED", { step }, message);
-  }
-
   /** Returns the number of occurrences to report now, or 0. */
   #admit(name: string): number {
     const kind = this.#kinds.get(name) ?? { nextMs: -Infinity, count: 0 };

@@ -5,7 +5,13 @@ import { type Codec, codecs } from "../codecs.ts";
 import { Process, type ProcessResult } from "../core/operators/process.ts";
 import { findSessions, SessionAggregate } from "../core/operators/sessions.ts";
 import { StreamJoin } from "../core/operators/stream-join.ts";
-import { aggregate, type JoinRule, sourceTable, tableTableJoin } from "../core/operators/tables.ts";
+import {
+  aggregate,
+  type JoinRule,
+  sourceTable,
+  type TableView,
+  tableTableJoin,
+} from "../core/operators/tables.ts";
 import { findTimeWindows, TimeWindowAggregate } from "../core/operators/time-windows.ts";
 import type { GraphStore, GraphTopic, StepDefinition } from "../processor/graph.ts";
 import {
@@ -102,7 +108,6 @@ function timeWindowSteps(given: unknown): AggregateDefiner {
       closeAfterIdleMs,
       needsOrder: true,
       usesTime: true,
-      isCommutative: options === COUNT,
       holdsMs: ({ label }) => (label === "final" ? sizeMs + graceMs : undefined),
       store: {
         ...tableStore(name, aggregator.value, `windows of ${sizeMs} ms every ${advanceMs} ms`),
@@ -139,7 +144,6 @@ function sessionSteps(given: unknown): AggregateDefiner {
       closeAfterIdleMs,
       needsOrder: true,
       usesTime: true,
-      isCommutative: options === COUNT,
       // The update that removes a session also has the timestamp of its end.
       holdsMs: () => gapMs + graceMs + 1,
       store: { ...tableStore(name, value, "sessions"), findWindows: findSessions },
@@ -162,7 +166,6 @@ export function streamJoinStep(rule: JoinRule, options: unknown): Definition {
   return {
     label: joinLabel(rule),
     needsOrder: true,
-    isCommutative: true,
     usesTime: true,
     holdsMs: () => (rule.isLeftJoin ? times.withinMs + times.graceMs + 1 : undefined),
     store: { name, layout: "the inputs of a join", value: left },
@@ -184,11 +187,14 @@ export function tableJoinStep(rule: JoinRule, options: unknown): Definition {
   return {
     label: joinLabel(rule),
     needsOrder: true,
-    isCommutative: true,
     store: tableStore(name, value),
     operator: (task, step) => {
-      const [left, right] = step.inputs.map((input) => task.store(input));
-      return tableTableJoin({ left: left!, right: right!, result: task.store(step) }, rule);
+      const tables = step.inputs.map((input) => task.store(input));
+      const tableOf = (side: number): TableView => {
+        const { rows, value: format } = tables[side]!;
+        return { rows: task.laggingTable(step, side) ?? rows, value: format };
+      };
+      return tableTableJoin(tableOf, task.store(step), rule);
     },
   };
 }

@@ -20,6 +20,11 @@ export interface JoinRule {
   readonly isLeftJoin: boolean;
 }
 
+/** What a join reads of a table. */
+export interface TableView extends Pick<Store, "value"> {
+  readonly rows: Pick<Store["rows"], "load" | "get">;
+}
+
 /** A record of a table's topic. The table stores its bytes as they are. */
 export interface TableInput {
   readonly value: unknown;
@@ -106,11 +111,13 @@ export function streamTableJoin(
 }
 
 export function tableTableJoin(
-  { left, right, result }: Readonly<Record<"left" | "right" | "result", Store>>,
+  tableOf: (side: number) => TableView,
+  result: Store,
   { joiner, isLeftJoin }: JoinRule,
 ): Operator {
   return {
     *run(batch, [lefts = [], rights = []]): Steps {
+      const [left, right] = [tableOf(0), tableOf(1)];
       const nextRights = yield* updatesAfter(batch, lefts, right, rights);
       const nextLefts = yield* updatesAfter(batch, rights, left, lefts);
       yield* loadKeys(result, [...lefts, ...rights]);
@@ -172,7 +179,7 @@ export function globalJoin(table: GlobalRows, keyOf: Mapper, rule: JoinRule): Op
 function* updatesAfter(
   batch: Batch,
   events: readonly Event[],
-  table: Store,
+  table: TableView,
   updates: readonly Event[],
 ): Steps<ReadonlyMap<Event, Event | undefined>> {
   yield* loadKeys(table, events);
@@ -192,12 +199,12 @@ function* updatesAfter(
 }
 
 /** The table's row as it was when the event arrived. The store already has all updates of the batch. */
-function rowSeenBy({ id }: Event, table: Store, next: Event | undefined): Row | undefined {
+function rowSeenBy({ id }: Event, table: TableView, next: Event | undefined): Row | undefined {
   if (next !== undefined) return next.replaced;
   return id === null ? undefined : table.rows.get(keyedRow(id));
 }
 
-export function loadKeys({ rows }: Store, events: readonly Event[]): Steps {
+export function loadKeys({ rows }: TableView, events: readonly Event[]): Steps {
   return rows.load(events.filter(({ id }) => id !== null).map(({ id }) => keyedRow(id!)));
 }
 

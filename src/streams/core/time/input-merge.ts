@@ -15,7 +15,7 @@ export interface Taken {
 
 export interface MergeOptions {
   /** On a tie, the first wins. */
-  readonly sources: readonly Source[];
+  readonly sources: Source[];
   /** For each timeline, those that it need not wait for. */
   readonly apart: ReadonlyMap<number, ReadonlySet<number>>;
   /** The stages that feed this one. It never overtakes them. */
@@ -25,7 +25,7 @@ export interface MergeOptions {
 }
 
 export class InputMerge {
-  readonly clocks: readonly TaskClock[];
+  readonly clocks: TaskClock[];
   readonly #options: MergeOptions;
   /** Each source's next lane, as of the last `#first`. */
   readonly #lanes: (Lane | undefined)[] = [];
@@ -36,6 +36,13 @@ export class InputMerge {
   constructor(options: MergeOptions) {
     this.#options = options;
     this.clocks = [...new Set(options.sources.map(({ clock }) => clock))];
+  }
+
+  /** Adds a source that wins ties against `before`, and against those after it. */
+  insert(source: Source, before: Source | undefined): void {
+    const { sources } = this.#options;
+    sources.splice(before ? sources.indexOf(before) : sources.length, 0, source);
+    if (!this.clocks.includes(source.clock)) this.clocks.push(source.clock);
   }
 
   get hasRecord(): boolean {

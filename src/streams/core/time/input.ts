@@ -39,21 +39,21 @@ export function watermarkAt(timeMs: number): Watermark {
 }
 
 /** A queue whose latest removals can be undone until the next `compact`. */
-export class Lane {
+export class Lane<Item extends Entry = Entry> {
   /** False for records whose order is unknown. */
   movesTime: boolean;
-  #entries: Entry[] = [];
+  #entries: Item[] = [];
   #head = 0;
 
   constructor(movesTime = true) {
     this.movesTime = movesTime;
   }
 
-  get head(): Entry | undefined {
+  get head(): Item | undefined {
     return this.#entries[this.#head];
   }
 
-  push(entry: Entry): void {
+  push(entry: Item): void {
     this.#entries.push(entry);
   }
 
@@ -67,7 +67,7 @@ export class Lane {
   }
 
   /** Returns the entries that it forgets. */
-  compact(): readonly Entry[] {
+  compact(): readonly Item[] {
     const taken = this.#entries.splice(0, this.#head);
     this.#head = 0;
     return taken;
@@ -88,7 +88,4 @@ export interface Input {
   readonly reachedMs: number;
   /** The offset of the first unprocessed record. Undefined if all that were read are processed. */
   readonly pendingOffset: number | undefined;
-  /** Where the input needs records from, if it needs any. */
-  wanted(): number | "next" | undefined;
-  compact(): void;
 }

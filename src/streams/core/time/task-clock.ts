@@ -38,6 +38,11 @@ export class TaskClock {
     this.#advances.push({ input, positionMs });
   }
 
+  /** Call it between batches. */
+  rewind(positionMs: number): void {
+    this.endMs = Math.min(this.endMs, positionMs);
+  }
+
   /** Takes back the advances from this input on. */
   undo(input: number): void {
     this.#advances = this.#advances.filter((each) => each.input < input);

@@ -98,7 +98,7 @@ export class TopicInput implements Input {
   }
 
   isIdleSince({ offset, topic }: InputRecord): boolean {
-    return offset < (this.#concession()?.ends.get(topic) ?? 0);
+    return offset >= 0 && offset < (this.#concession()?.ends.get(topic) ?? 0);
   }
 
   wanted(): "next" | undefined {

@@ -63,11 +63,17 @@ export function withStoreNote(metadata: string, note: StoreNote): string {
 }
 
 /**
- * Stops 0.3.0, which would repeat the processed records after the offset. It takes the word for a truncated
- * changelog when it gets the task. Without a store, it fails on the changelog's name when it starts.
+ * Stops 0.3.0, which would repeat the processed records after the offset, or miss the held ones before it.
+ * It takes the word for a truncated changelog when it gets the task.
+ * Without a store, it fails on the changelog's name when it starts.
  */
 export function withRollbackGuard(metadata: string, store = GUARD_WITHOUT_STORE): string {
   return `${metadata} ${store}${GUARD}`;
+}
+
+/** A commit has the guard only while records of its task are waiting. */
+export function hasRollbackGuard(metadata: string): boolean {
+  return metadata.includes(GUARD);
 }
 
 /** Whether the commit comes from a version of the application without stores and without a `keyBy`. */

@@ -28,6 +28,11 @@ export interface Lineage {
   readonly origins: ReadonlyMap<string, StoreOrigin>;
   /** By the changelog's name. */
   readonly pending: ReadonlyMap<string, PendingRules>;
+  /**
+   * Raises each `holdsMs` to that of an earlier deployment, whose pending results would otherwise be
+   * late for the steps after it. Call it before creating a processor.
+   */
+  keepHolds(earlierMs: (changelog: string) => number): void;
 }
 
 /** What a store's pending results rely on, so that a deployment must keep it. */

@@ -74,25 +74,52 @@ test.each(Object.entries(HOLDING))("a longer grace reopens no %s", (_, hold) =>
   }),
 );
 
-test.each(Object.entries(HOLDING))("a %s before a lookup refuses a shorter grace", (_, hold) =>
-  play(async (stage) => {
-    const version = (graceMs: number): Topology =>
-      writing((input, topology) =>
-        hold(input, graceMs).join(topology.table(numbers("other")), pair),
+test.each(Object.entries(HOLDING))(
+  "a %s before a lookup finds its rows after a shorter grace",
+  (_, hold) =>
+    play(async (stage) => {
+      const version = (graceMs: number): Topology =>
+        writing((input, topology) =>
+          hold(input, graceMs).join(topology.table(numbers("other")), pair),
+        );
+      await deploy(
+        stage,
+        version(9_000),
+        ["other", 1, 0],
+        ["in", 1, 100],
+        ["other", 2, 200],
+        ["in", 1, 5_000],
       );
-    await deploy(
-      stage,
-      version(9_000),
-      ["other", 1, 0],
-      ["in", 1, 100],
-      ["other", 2, 200],
-      ["in", 1, 5_000],
-    );
-    const refused = stage.start("one", version(0));
-    await stage.stops(refused, /"n" has held its results for 1000\d ms.* 100\d ms/);
-    await deploy(stage, version(9_000), ["in", 1, 50_000]);
-    await stage.outputIs(11, 12);
-  }),
+      await deploy(stage, version(0), ["in", 1, 50_000]);
+      await stage.outputIs(11, 12);
+    }),
+);
+
+test.each(Object.entries(HOLDING))(
+  "a rollback of a grace makes no result of a %s late",
+  (_, hold) =>
+    play(async (stage) => {
+      const version = (graceMs: number, isBroken = false): Topology =>
+        writing((input) =>
+          hold(input, graceMs)
+            .keyBy("moved", () => "a", NUMBERS)
+            .map((value) => {
+              if (isBroken) throw new Error("a bug");
+              return value;
+            })
+            .window({ sizeMs: 2_000 })
+            .count("later")
+            .final()
+            .map(({ value }) => value),
+        );
+      await deploy(stage, version(0), ["in", 1, 100]);
+      await deploy(stage, version(9_000), ["in", 1, 1_500], ["in", 1, 7_000]);
+      // The pending results stay in the repartition topic, so the next start needs the delay too.
+      await stage.stops(stage.start("one", version(0, true)), /a bug/);
+      await stage.send("in", "a", 1, START_MS + 50_000);
+      stage.start("one", version(0));
+      await stage.outputIs(2, 1);
+    }),
 );
 
 test("a join that was a leftJoin emits no record without a partner", () =>

@@ -55,7 +55,14 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
       holdsMs: held[0],
     });
   }
-  return { fed, timelines, origins, pending };
+  const keepHolds: Lineage["keepHolds"] = (earlierMs) => {
+    timing.setDelays(({ store }) => (store ? earlierMs(naming.changelog(store)) : 0));
+    for (const [changelog, rules] of pending) {
+      if (rules.holdsMs === undefined) continue;
+      pending.set(changelog, { ...rules, holdsMs: Math.max(rules.holdsMs, earlierMs(changelog)) });
+    }
+  };
+  return { fed, timelines, origins, pending, keepHolds };
 }
 
 function sidesOf({ inputs }: Step, naming: Naming, timing: Timing): PendingRules {

@@ -183,6 +183,7 @@ export class Topics {
     }
     this.#reportAddedStores(offsets);
     this.#reportFailover(offsets);
+    this.#keepHolds();
     if (ledgerTopic !== undefined)
       await ledger.write([...discarded, ...(await this.#dropped(signal))], signal);
     if (hasLedger && ledgerTopic === undefined)
@@ -419,6 +420,19 @@ export class Topics {
       if (starts.every((start) => start === 0)) rows.push(ledgerRows.discarded(topicId));
     }
     return rows;
+  }
+
+  #keepHolds(): void {
+    const { applicationId, entries, ids } = this.history;
+    const { lineage } = this.#plan;
+    const earlierMs = (topic: string): number =>
+      (ids.has(topic) && entries.topic(topic)?.holdsMs) || 0;
+    for (const [topic, { holdsMs = Infinity }] of lineage.pending) {
+      if (holdsMs >= earlierMs(topic)) continue;
+      const message = `windows and timers after ${topic} keep waiting ${earlierMs(topic)} ms for its results, as in an earlier deployment; to make that ${holdsMs} ms, ${startOver(applicationId)}`;
+      this.#clients.warn({ topic }, message);
+    }
+    lineage.keepHolds(earlierMs);
   }
 
   #reportFailover(offsets: readonly Committed[]): void {

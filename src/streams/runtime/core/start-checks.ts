@@ -42,7 +42,7 @@ function conflictOf(before: OwnedTopic, plan: Plan, changelog: string): string |
   const definition = definitionOf(plan, changelog);
   if (before.definition !== undefined && before.definition !== definition)
     return `holds ${before.definition}, but the topology uses it for ${definition ?? "another table"}`;
-  const { holdsMs = Infinity, paths, sides } = plan.lineage.pending.get(changelog) ?? {};
+  const { paths, sides } = plan.lineage.pending.get(changelog) ?? {};
   for (const from of ["left", "right"] as const) {
     const to = from === "left" ? "right" : "left";
     const moved = before.sides?.[from].find((topic) => sides?.[to].includes(topic));
@@ -53,8 +53,7 @@ function conflictOf(before: OwnedTopic, plan: Plan, changelog: string): string |
   const { left, right } = before.paths ?? {};
   if (left !== right && left === paths?.right && right === paths?.left)
     return `holds the records of (${left}) on its left side and of (${right}) on its right, but the topology swaps them`;
-  if (holdsMs >= (before.holdsMs ?? 0)) return undefined;
-  return `has held its results for ${before.holdsMs} ms, but the topology's window and grace allow only ${holdsMs} ms, so pending results would be late for the steps after it`;
+  return undefined;
 }
 
 /** The inputs of a store, if all are set to be read again. Their log starts decide whether that rebuilds it. */

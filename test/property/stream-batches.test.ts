@@ -6,6 +6,7 @@ import { Prng } from "../../src/core/base/prng.ts";
 import { BatchSize } from "../../src/streams/core/batch-size.ts";
 import { NO_WATERMARK } from "../../src/streams/core/time/input.ts";
 import { decodeNote, outletId } from "../../src/streams/core/time/stamps.ts";
+import * as library from "../../src/streams/index.ts";
 import type {
   InputRecord,
   OutputRecord,
@@ -18,6 +19,11 @@ import { MemoryState } from "../../src/streams/processor/memory-state.ts";
 import { copy } from "../../src/streams/processor/memory-task.ts";
 import { type Case, GLOBAL_TOPIC, randomCase } from "../../tools/differential/streams/cases.ts";
 import { topologyOf } from "../../tools/differential/streams/topologies.ts";
+import { batchResults } from "../../tools/streams/batch.ts";
+import { scheduleOf } from "../../tools/streams/case.ts";
+import { differenceOf } from "../../tools/streams/compare.ts";
+import { randomCase as randomBatchCase } from "../../tools/streams/generate.ts";
+import { applicationOf, RESULTS_TOPIC, recordOf } from "../../tools/streams/topology.ts";
 
 const PARTITIONS = [0, 1, 2];
 const { signal } = new AbortController();
@@ -80,7 +86,7 @@ function* task(
       heldBytes: prng?.pick([1, 5_000]) ?? Infinity,
       readGlobal: async (_, keys) => keys,
       collectsFailures: false,
-      clock: { monotonicMs: () => 0, wallMs: () => 0 },
+      clock: { monotonicMs: () => 0, wallMs: () => Number.MAX_SAFE_INTEGER },
       timers: systemTimers,
     });
   };
@@ -135,11 +141,15 @@ function* task(
 }
 
 /** The committed output of each topic and key, in order. */
-async function run(given: Case, prng?: Prng): Promise<Record<string, string[]>> {
+async function run(
+  topology: object,
+  records: readonly OutputRecord[],
+  prng?: Prng,
+): Promise<Record<string, string[]>> {
   const logs = new Logs();
   const seen = new Map<string, number>();
-  for (const record of given.records) if (record.topic !== GLOBAL_TOPIC) logs.append(record);
-  const tasks = compile(topologyOf(given), "app").subtopologies.flatMap((subtopology) =>
+  for (const record of records) if (record.topic !== GLOBAL_TOPIC) logs.append(record);
+  const tasks = compile(topology, "app").subtopologies.flatMap((subtopology) =>
     PARTITIONS.map((partition) => ({
       steps: task(subtopology, partition, logs, seen, prng),
       speed: prng?.pick([1, 1, 10]) ?? 1,
@@ -153,7 +163,7 @@ async function run(given: Case, prng?: Prng): Promise<Record<string, string[]>> 
   }
   const results: Record<string, string[]> = {};
   for (const { key, timestamp, topic, value } of [...logs.all.values()].flat()) {
-    if (!topic.startsWith("out")) continue;
+    if (!topic.startsWith("out") && topic !== RESULTS_TOPIC) continue;
     results[`${topic} ${key}`] ??= [];
     results[`${topic} ${key}`]!.push(`${value} ${timestamp}`);
   }
@@ -171,7 +181,26 @@ function ordered({ records, steps }: Case): Case {
 it("results do not depend on fetches, batches, commits, aborts or the pace of other tasks", async () => {
   const property = fc.asyncProperty(fc.noShrink(fc.noBias(fc.nat())), async (seed) => {
     const given = ordered(randomCase(seed, { isForKafka: false }));
-    expect(await run(given, new Prng(seed))).toEqual(await run(given));
+    const topology = topologyOf(given);
+    expect(await run(topology, given.records, new Prng(seed))).toEqual(
+      await run(topology, given.records),
+    );
   });
   await fc.assert(property, { numRuns: 50 });
+});
+
+it("held records keep their order, whatever the batches, commits and aborts", async () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    const given = { ...randomBatchCase(seed, true), partitions: PARTITIONS.length };
+    if (given.steps.some(({ kind }) => kind === "globalJoin")) continue;
+    const records = scheduleOf(given).map((each) => ({
+      topic: each.topic,
+      ...recordOf(given, each),
+    }));
+    const lines = Object.values(
+      await run(applicationOf(library, given).topology, records, new Prng(seed)),
+    );
+    const results = lines.flat().map((line) => JSON.parse(line.split(" ")[0]!));
+    expect(differenceOf(given, batchResults(given), results), `seed ${seed}`).toBeUndefined();
+  }
 });

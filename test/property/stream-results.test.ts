@@ -1,12 +1,10 @@
 import { expect, it } from "vitest";
 import * as library from "../../src/streams/index.ts";
-import { compile } from "../../src/streams/processor/compile.ts";
 import { batchResults } from "../../tools/streams/batch.ts";
 import { INPUTS_OF } from "../../tools/streams/case.ts";
 import { differenceOf } from "../../tools/streams/compare.ts";
 import { randomCase } from "../../tools/streams/generate.ts";
 import { checkOnDriver } from "../../tools/streams/on-driver.ts";
-import { applicationOf } from "../../tools/streams/topology.ts";
 
 const cases = Array.from({ length: 300 }, (_, index) => randomCase(index + 1));
 
@@ -23,6 +21,8 @@ it.each([
   ["an out-of-order record finds the same row on both sides of a loop", 37_861],
   ["of two lookups that form a circle, the one outside the loop stays exact", 51_001],
   ["a lookup after a loop does not see a window that closes later", 49_357],
+  ["both sides of a loop keep their order in a second keyBy", 38_392],
+  ["a join of tables has exact updates if one table is read in a later stage", 87_194],
 ])("%s", async (_title, seed) => {
   expect(await checkOnDriver(randomCase(seed)).catch(String)).toBeUndefined();
 });
@@ -54,9 +54,11 @@ it("hopping windows on both sides of a loop join alike, live and from a backlog"
     expect(await run(isBacklog)).toEqual(["1100: 1", "1200: 2", "1300: 3"]);
 });
 
-it("both sides of a loop in a second keyBy are reported as a race", () => {
-  const { topology } = applicationOf(library, randomCase(38_392));
-  expect(compile(topology, "test").racingSteps.join()).toContain("keyBy5");
+it("random topologies around a loop give the batch results", async () => {
+  for (let seed = 1; seed <= 60; seed++) {
+    const replay = `npm run streams -- --loops --from ${seed} --seeds 1`;
+    expect(await checkOnDriver(randomCase(seed, true)).catch(String), replay).toBeUndefined();
+  }
 });
 
 it("a seed that draws three nested self-joins gets only two", () => {

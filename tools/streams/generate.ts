@@ -11,27 +11,34 @@ const KINDS: readonly Kind[] = [
 /** Results multiply with each join. Three nested self-joins can have more than fit in memory. */
 const JOINED_RECORDS_MAX = 6;
 
-export function randomCase(seed: number): Case {
+/** With `hasLoop`, the steps start with a stream and its `keyBy`, and mostly use what exists, so that those meet again. */
+export function randomCase(seed: number, hasLoop = false): Case {
   const prng = new Prng(seed);
   const disorderMs = prng.pick([0, 0, 30, 200]);
-  const steps = randomSteps(prng, disorderMs);
+  const steps = randomSteps(prng, disorderMs, hasLoop);
   const records = randomRecords(prng, steps, disorderMs);
   return { seed, partitions: prng.pick([1, 2, 2, 3, 3, 4]), steps, records };
 }
 
-function randomSteps(prng: Prng, disorderMs: number): Step[] {
+function randomSteps(prng: Prng, disorderMs: number, hasLoop: boolean): Step[] {
   const steps: Step[] = [];
   const append = (kind: Kind, inputs: readonly string[]): string => {
     const name = `${kind}${steps.length}`;
     steps.push({ name, kind, inputs, ...randomOptions(prng, kind, disorderMs) });
     return name;
   };
-  append("stream", []);
+  const first = append("stream", []);
+  if (hasLoop) {
+    const moved = append("keyBy", [first]);
+    const streams = [first, moved, append("merge", [first, moved])];
+    for (const kind of ["count", "aggregate"] as const) append(kind, [prng.pick(streams)]);
+  }
   for (let left = prng.between(2, 9); left > 0; left--) {
     const kind = prng.pick(KINDS);
     // The newest step makes a chain, and an older one a branch or a diamond.
     const inputs = INPUTS_OF[kind].map((sort, side) => {
       const known = steps.filter((step) => sortOf(step) === sort);
+      if (hasLoop && prng.chance(1, 2)) return prng.pick(known).name;
       if (known.length > 0 && side === 0 && prng.chance(2, 3)) return known.at(-1)!.name;
       if (known.length > 0 && prng.chance(side === 0 ? 5 : 3, 6)) return prng.pick(known).name;
       if (prng.chance(2, 3)) return append(sort, []);

@@ -1,5 +1,5 @@
 /** The order of records, as far as the manual defines it. */
-import { type Entry, groupBy, type Step, upstreamOf } from "./case.ts";
+import { type Entry, groupBy } from "./case.ts";
 
 export interface Event extends Entry {
   /** That of its input record, or the one at which it was due. */
@@ -41,21 +41,4 @@ export function isOrdered(events: readonly Event[]): boolean {
 
 export function inLane(events: readonly Event[], lane: string): Event[] {
   return events.map((event) => ({ ...event, lane: `${event.lane} ${lane}` }));
-}
-
-/** The `keyBy` steps up to `name` whose records come back to the tasks that sent them. */
-export function loopsBefore(steps: readonly Step[], name: string): string[] {
-  const upstream = upstreamOf(steps, name);
-  const loops = steps.filter((keyBy) => {
-    if (keyBy.kind !== "keyBy" || !upstream.has(keyBy.name)) return false;
-    const reached = new Set([keyBy]);
-    for (const from of reached) {
-      for (const step of steps) {
-        const sharesTask = from.kind !== "keyBy" && from.inputs.includes(step.name);
-        if (sharesTask || step.inputs.includes(from.name)) reached.add(step);
-      }
-    }
-    return [...reached].some((step) => step.name === keyBy.inputs[0]);
-  });
-  return loops.map((step) => step.name);
 }

@@ -12,6 +12,7 @@ interface Options {
   readonly seeds?: number;
   readonly minutes?: number;
   readonly brokers?: boolean;
+  readonly loops?: boolean;
   readonly faults: boolean;
   readonly shrink?: number;
   readonly failures: number;
@@ -36,6 +37,7 @@ const options = new Command("streams")
     matching(/^(?=.*[1-9])\d*\.?\d+$/, "a number above 0"),
   )
   .option("--brokers", "run on simulated brokers instead of TestDriver")
+  .option("--loops", "only topologies in which both sides of a keyBy meet again")
   .option("--no-faults", "with --brokers: one broker and no faults, which is faster")
   .option(
     "--shrink <runs>",
@@ -61,7 +63,7 @@ const steps = { all: 0, last: 0, nothing: 0 };
 let failures = 0;
 let seed = from;
 for (; seed < from + seeds && performance.now() < endMs && failures < options.failures; seed++) {
-  const given = randomCase(seed);
+  const given = randomCase(seed, options.loops);
   for (const { defined } of batchResults(given).values()) steps[defined]++;
   let failure = await failureOf(given);
   if (failure === undefined) continue;

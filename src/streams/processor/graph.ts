@@ -133,6 +133,11 @@ export function reachable(from: readonly Step[], next: (step: Step) => readonly 
   return [...found];
 }
 
+/** Without a table that is only looked up. */
+export function streamInputsOf({ inputs, joinsTable }: Step): readonly Step[] {
+  return joinsTable ? inputs.slice(0, 1) : inputs;
+}
+
 export function isTableSource(step: Step): boolean {
   return step.outputs[0]?.label === "table";
 }

@@ -1,6 +1,6 @@
 /** Finds which state depends on which input, for the checks of offsets and deployments. */
 import type { Lineage, PendingRules, StoreOrigin } from "../plan.ts";
-import { type Step, stepTitle } from "./graph.ts";
+import { reachable, type Step, stepTitle, streamInputsOf } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import type { Timing } from "./timing.ts";
 
@@ -84,10 +84,7 @@ function sidesOf({ inputs }: Step, naming: Naming, timing: Timing): PendingRules
 
 /** A step and those before it in its subtopology, without the tables that are only looked up. */
 function streamSteps(last: Step): Step[] {
-  const found = new Set([last]);
-  for (const { inputs, joinsTable } of found)
-    for (const input of joinsTable ? inputs.slice(0, 1) : inputs) found.add(input);
-  return [...found];
+  return reachable([last], streamInputsOf);
 }
 
 function pathTo(last: Step): string {

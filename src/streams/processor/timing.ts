@@ -1,6 +1,6 @@
 /** Works out from the graph which steps need order, which share a clock, and how far each is behind it. */
 
-import { type Graph, isTableSource, reachable, type Step } from "./graph.ts";
+import { type Graph, isTableSource, reachable, type Step, streamInputsOf } from "./graph.ts";
 import { hostOf } from "./held/holders.ts";
 import { assignStages, type StageRule } from "./stages.ts";
 
@@ -273,10 +273,6 @@ function sourcesOf(step: Step): Step[] {
 /** The same, without the tables that are only looked up. */
 function streamSourcesOf(step: Step): Step[] {
   return reachable([step], streamInputsOf).filter(({ source }) => source);
-}
-
-function streamInputsOf({ inputs, joinsTable }: Step): readonly Step[] {
-  return joinsTable ? inputs.slice(0, 1) : inputs;
 }
 
 const RANK = { table: 0, feedsTable: 1, stream: 2 } as const;

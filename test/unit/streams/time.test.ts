@@ -3,7 +3,6 @@ import type { ClusterClient } from "../../../src/client/cluster/cluster-client.t
 import type { InputRecord } from "../../../src/streams/core/time/input.ts";
 import { Outliers } from "../../../src/streams/core/time/outliers.ts";
 import { TopicInput } from "../../../src/streams/core/time/topic-input.ts";
-import { compile } from "../../../src/streams/processor/compile.ts";
 import { isCurrentLeader } from "../../../src/streams/runtime/log-ends.ts";
 import { codecs, TestDriver, Topology, topic } from "../../../src/streams/topology/index.ts";
 
@@ -202,62 +201,6 @@ it("deletes a joined row whose two sides one record deletes", async () => {
   const driver = new TestDriver(topology);
   await driver.send(one, [...at(1), { key: "a", value: null }]);
   expect(await driver.query(joined).get("a")).toBeUndefined();
-});
-
-it("names a step whose order a loop leaves open", () => {
-  const racing = (isRekeyed: boolean): readonly string[] => {
-    const topology = new Topology();
-    const stream = topology.stream(one);
-    const counts = stream.keyBy("to", String, NUMBERS).count("n");
-    (isRekeyed ? stream.keyBy("from", String, NUMBERS) : stream).join(counts, Math.max).to(out);
-    return compile(topology, "app").racingSteps;
-  };
-  expect([racing(false), racing(true)]).toEqual([["join"], []]);
-});
-
-it.each([false, true])(
-  "names the readers of state that both sides of a loop change (rekeyed: %s)",
-  (isRekeyed) => {
-    const topology = new Topology();
-    const [stream, table] = [topology.stream(one), topology.table(two)];
-    const after = stream.keyBy("to", String, NUMBERS);
-    const before = isRekeyed ? stream.keyBy("from", String, NUMBERS) : stream;
-    const counts = before.merge(after).count("n");
-    after.join(counts, Math.max);
-    counts.toStream().window({ sizeMs: 1 }).count("updates");
-    const sides = { left: NUMBERS.value, right: NUMBERS.value };
-    const pairs = before.join(after, Math.max, {
-      name: "pairs",
-      withinMs: 1,
-      graceMs: 0,
-      ...sides,
-    });
-    pairs.leftJoin(table, (pair) => pair);
-    pairs
-      .window({ sizeMs: 1 })
-      .count("exact")
-      .final()
-      .join(table, (_, row) => row);
-    expect(compile(topology, "app").racingSteps).toEqual(
-      isRekeyed ? [] : ["join", 'aggregate "updates"', "leftJoin"],
-    );
-  },
-);
-
-it("keeps merged streams in one stage beside a loop", () => {
-  const topology = new Topology();
-  const [left, right] = [topology.stream(one), topology.stream(two)];
-  left.keyBy("loop", String, NUMBERS).join(right.count("n"), Math.max).to(out);
-  left.merge(right).keyBy("on", String, NUMBERS).window({ sizeMs: 1 }).count("w");
-  expect(compile(topology, "app").racingSteps).toEqual([]);
-});
-
-it("names the lookup across a loop, and keeps the order of a merge beside it", () => {
-  const topology = new Topology();
-  const [left, right] = [topology.stream(one), topology.stream(two)];
-  left.join(right.keyBy("loop", String, NUMBERS).count("n"), Math.max).to(out);
-  left.merge(right).keyBy("on", String, NUMBERS).window({ sizeMs: 1 }).count("w");
-  expect(compile(topology, "app").racingSteps).toEqual(["join"]);
 });
 
 describe("idleness", () => {

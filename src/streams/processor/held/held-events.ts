@@ -141,8 +141,8 @@ export class HeldEvents {
         const record = isTimed
           ? timedRecord({ id, input, isTimed }, options.partition)
           : taken[input]!.entry.record;
-        const key = yield* forms.write(event.key, "key", record);
-        const value = yield* forms.write(event.value, "value", record);
+        const key = yield* forms.write(event, "key", record);
+        const value = yield* forms.write(event, "value", record);
         if (key === undefined || value === undefined) {
           holder.isUnordered = true;
           const message = `the step ${stepTitle(step)} gets records from before and after the same keyBy, and their order now depends on timing, because the ${key ? "value" : "key"} from ${recordName(record)} cannot be stored while it waits; use plain data there, or pass that side through a keyBy of its own`;

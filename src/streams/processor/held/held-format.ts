@@ -66,16 +66,12 @@ function recordOf(
 /** A value between two steps has no codec, so it takes the first form that gives it back unchanged. */
 export class ValueForms {
   readonly #formats = new Map<string, Formats>();
-  readonly #ways: ((
-    value: unknown,
-    part: keyof Formats,
-    record: InputRecord,
-  ) => Form | Promise<Form>)[] = [
-    (value) => taggedJson(value),
-    (_value, _part, { topic }) => [topic],
-  ];
+  /** Without the input topics, whose serializers might register a schema. */
+  readonly #written: string[] = [];
+  readonly #steps: readonly Step[];
 
   constructor(holder: Step, naming: Naming) {
+    this.#steps = holder.graph.steps;
     for (const step of reachable([holder], ({ inputs }) => inputs)) {
       const { label, sink, source, store } = step;
       const topic = sink ?? source;
@@ -83,16 +79,15 @@ export class ValueForms {
       const name = topic ? naming.topic(topic) : naming.changelog(store!);
       const formats = topic ? naming.topicFormats(topic) : naming.storeFormats(step);
       this.#formats.set(name, formats);
-      // The serializer of an input topic might register a schema.
-      if (source === undefined || source.isRepartition)
-        this.#ways.push(async (value, part) => [name, await formats[part].encode(value)]);
+      if (source === undefined || source.isRepartition) this.#written.push(name);
     }
   }
 
-  *write(value: unknown, part: keyof Formats, record: InputRecord): Steps<Form | undefined> {
-    for (const way of this.#ways) {
+  *write(event: Event, part: keyof Formats, record: InputRecord): Steps<Form | undefined> {
+    const value = event[part];
+    for (const make of this.#ways(event, part, record)) {
       try {
-        const form = (yield way(value, part, record)) as Form;
+        const form = (yield make()) as Form;
         if (isDeepStrictEqual(yield this.read(form, part, record), value)) return form;
       } catch (error) {
         if (isSetupError(error)) throw error;
@@ -113,4 +108,23 @@ export class ValueForms {
     if (data !== undefined) return format.decode(data);
     return format.decode(binaryOf(record[part] ?? ""), { topic, headers: record.headers });
   }
+
+  *#ways(
+    event: Event,
+    part: keyof Formats,
+    { topic }: InputRecord,
+  ): Generator<() => Form | Promise<Form>> {
+    yield () => taggedJson(event[part]);
+    // A comparison cannot see private fields, so only identity shows that the record has this value.
+    if (isFromSource(event, part, this.#steps)) yield () => [topic];
+    for (const name of this.#written)
+      yield async () => [name, await this.#formats.get(name)![part].encode(event[part])];
+  }
+}
+
+function isFromSource(event: Event, part: keyof Formats, steps: readonly Step[]): boolean {
+  const { label } = steps[event.step]!;
+  if (label === "source" || label === "table") return true;
+  const { cause } = event;
+  return cause !== undefined && cause[part] === event[part] && isFromSource(cause, part, steps);
 }

@@ -80,6 +80,9 @@ export interface PlannedTopic {
   readonly isRepartition: boolean;
 }
 
+/** Ends the name of a store that a sink gets for its held records. 0.3.0 runs the same topology without it. */
+export const HELD_SUFFIX = ".held";
+
 export interface PlannedStore {
   /** Unique in the topology, and made of the characters of a topic name. */
   readonly name: string;

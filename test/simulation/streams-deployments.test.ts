@@ -204,3 +204,47 @@ test.each([false, true])(
       await stage.outputIs(11, 22, 33);
     }),
 );
+
+const fail = (): number => {
+  throw new Error("a bug");
+};
+
+/** The first version fails after its holding step, so it leaves three records held. */
+async function leaveHeld(stage: Stage, broken: Topology): Promise<void> {
+  for (const value of [1, 2, 3]) await stage.send("in", "a", value, START_MS + value * 1_000);
+  await stage.stops(stage.start("one", broken), /a bug/);
+}
+
+test("held records reach their window in time after its loop is gone", () =>
+  play(async (stage) => {
+    const version = (isLoop: boolean): Topology =>
+      writing((input) => {
+        const moved = input.keyBy("moved", () => "b", NUMBERS);
+        return (isLoop ? input.merge(moved) : input)
+          .window({ sizeMs: 10 })
+          .aggregate("n", { initial: () => 0, add: isLoop ? fail : pair, value: NUMBERS.value })
+          .final()
+          .map(({ value }) => value);
+      });
+    await leaveHeld(stage, version(true));
+    await stage.send("in", "a", 4, START_MS + 50_000);
+    stage.start("one", version(false));
+    await stage.outputIs(1, 2, 3);
+  }));
+
+test("held records find their lookup behind an added one, and are never discarded with it", () =>
+  play(async (stage) => {
+    const version = (joiner: typeof pair | undefined, addedCount: number): Topology =>
+      writing((input) => {
+        const table = input.keyBy("moved", () => "a", NUMBERS).count("n");
+        for (let at = 0; at < addedCount; at++) input.leftJoin(table, pair).to(numbers("more"));
+        return joiner ? input.leftJoin(table, joiner) : input;
+      });
+    await leaveHeld(stage, version(fail, 0));
+    await stage.stops(
+      stage.start("one", version(undefined, 2)),
+      /"n" holds records for a step before "out"/,
+    );
+    stage.start("one", version(pair, 1));
+    await stage.outputIs(10, 21, 32);
+  }));

@@ -1,5 +1,6 @@
 /** Where a step's held events are stored, and how the step is found again after a deployment. */
 import { OttlaError } from "../../../core/model/errors.ts";
+import { HELD_SUFFIX } from "../../plan.ts";
 import { reachable, type Step } from "../graph.ts";
 
 /** Tells apart the steps that use a store which is not their own. */
@@ -12,7 +13,7 @@ export interface Address {
 
 /** A lookup uses its table's store. A sink gets a store only if it holds events. */
 export function hostOf({ inputs, joinsTable, keyTopic, sink, store }: Step): string | undefined {
-  if (sink) return `${sink.isRepartition ? "" : `${keyTopic.name}.`}${sink.name}.held`;
+  if (sink) return `${sink.isRepartition ? "" : `${keyTopic.name}.`}${sink.name}${HELD_SUFFIX}`;
   return (joinsTable ? inputs[1]!.store : store)?.name;
 }
 

@@ -2,7 +2,9 @@
  * The metadata of a task's committed offsets: its stores, and where their changelogs ended at that
  * commit. The next owner uses it to detect a renamed store, and a leader that reports a stale end.
  */
+
 import { LIMITS } from "../../../core/model/limits.ts";
+import { HELD_SUFFIX } from "../../plan.ts";
 
 export interface StoreNote {
   readonly store: string;
@@ -19,10 +21,16 @@ const GUARD = "::Infinity";
 /** Brokers refuse to look up a changelog with so long a name. */
 const GUARD_WITHOUT_STORE = "drain-before-rollback".padEnd(LIMITS.topicNameCharacters, "_");
 const ID_CHARACTERS = 8;
+/** Follows `HELD_SUFFIX` in a note. 0.3.0 then finds no changelog of that name, and ignores the store. */
+const DISGUISE = "_";
+
+function notedName(store: string): string {
+  return store.endsWith(HELD_SUFFIX) ? store + DISGUISE : store;
+}
 
 export function encodeStoreNotes(notes: readonly StoreNote[]): string {
   const words = notes.map(
-    ({ end, store, topicId }) => `${store}:${topicId.slice(0, ID_CHARACTERS)}:${end}`,
+    ({ end, store, topicId }) => `${notedName(store)}:${topicId.slice(0, ID_CHARACTERS)}:${end}`,
   );
   return [MARK, ...words].join(" ");
 }
@@ -38,7 +46,8 @@ export function decodeStoreNotes(metadata: string): StoreNote[] {
   return words
     .filter((word) => !word.startsWith(":") && word !== LEDGER_WORD && !word.endsWith(GUARD))
     .map((word) => {
-      const [store = "", topicId = "", end] = word.split(":");
+      const [name = "", topicId = "", end] = word.split(":");
+      const store = name.endsWith(HELD_SUFFIX + DISGUISE) ? name.slice(0, -DISGUISE.length) : name;
       return { store, topicId, end: Number(end) };
     });
 }
@@ -58,7 +67,9 @@ export function withStoreNote(metadata: string, note: StoreNote): string {
   const word = encodeStoreNotes([note]).split(" ")[1];
   return metadata
     .split(" ")
-    .map((each) => (each.startsWith(`${note.store}:`) && !each.endsWith(GUARD) ? word : each))
+    .map((each) =>
+      each.startsWith(`${notedName(note.store)}:`) && !each.endsWith(GUARD) ? word : each,
+    )
     .join(" ");
 }
 
@@ -68,7 +79,7 @@ export function withStoreNote(metadata: string, note: StoreNote): string {
  * Without a store, it fails on the changelog's name when it starts.
  */
 export function withRollbackGuard(metadata: string, store = GUARD_WITHOUT_STORE): string {
-  return `${metadata} ${store}${GUARD}`;
+  return `${metadata} ${store.endsWith(HELD_SUFFIX) ? GUARD_WITHOUT_STORE : store}${GUARD}`;
 }
 
 /** A commit has the guard only while records of its task are waiting. */

@@ -2,6 +2,7 @@
  * Assigns tasks: all partitions with one number of a subtopology's sources go to one member. It is
  * cooperative (KIP-429), and prefers a task's owner, then a member with the task's state on disk.
  */
+
 import type { SharingAssignor } from "../../../client/consumer/group/core/member.ts";
 import { contains } from "../../../client/consumer/group/core/partition-lists.ts";
 import { arrayOf, int32, object, type Shape, string } from "../../../client/shapes.ts";
@@ -16,6 +17,7 @@ import {
 } from "../../../core/group/assignors/assignor.ts";
 import { assignSticky, type Claim } from "../../../core/group/assignors/sticky.ts";
 import type { TopicPartitions } from "../../../core/group/classic/consumer-protocol.ts";
+import { HELD_SUFFIX } from "../../plan.ts";
 
 /** A subtopology as the group sees it. Both lists are sorted. */
 export interface Outline {
@@ -170,7 +172,9 @@ export class TaskAssignor implements SharingAssignor {
     const old = versionOf(
       outlines.map(({ sources, stores }) => ({
         sources,
-        stores: stores.filter((name) => !name.startsWith(TIME_STORE)),
+        stores: stores.filter(
+          (name) => !name.startsWith(TIME_STORE) && !name.endsWith(HELD_SUFFIX),
+        ),
       })),
     );
     this.hasOldPeer =

@@ -52,7 +52,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -136,7 +136,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
       ? streamsRate(Number(options.scale))
       : streamsAgainst(options.baseline, Number(options.scale)),
   "streams-keyby": () => streamsKeyBy(Number(options.scale)),
-  "streams-backlog": () => streamsBacklog(Number(options.scale)),
+  "streams-backlog": () => streamsBacklog(Number(options.scale), "keyBy"),
+  "streams-loop": () => streamsBacklog(Number(options.scale), "loop"),
   "streams-restart": () => streamsRestart(Number(options.scale)),
   "streams-keys": () => streamsKeys(Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),

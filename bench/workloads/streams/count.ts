@@ -11,7 +11,9 @@ const { codecs, Streams, Topology, topic }: typeof StreamsModule = await import(
 const text = { key: codecs.string, value: codecs.string };
 const topology = new Topology();
 const source = topology.stream(topic("input", text));
-const input = mode === "keyBy" ? source.keyBy("moved", (_, { key }) => `${key}x`, text) : source;
+const isMoved = mode === "keyBy" || mode === "loop";
+const moved = isMoved ? source.keyBy("moved", (_, { key }) => `${key}x`, text) : source;
+const input = mode === "loop" ? source.merge(moved) : moved;
 const counts =
   mode === "totals"
     ? input.count("counts").toStream().map(String)

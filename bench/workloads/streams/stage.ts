@@ -13,8 +13,8 @@ import { CACHE_DIRECTORY, LongRun, run } from "../../../tools/compat/programs.ts
 
 export const LIBRARIES = ["ottla", "kafka"] as const;
 export type Library = (typeof LIBRARIES)[number];
-/** "keyBy" changes each key before it counts in windows. */
-export type Mode = "windows" | "keyBy" | "totals";
+/** "keyBy" changes each key before it counts in windows, and "loop" counts both the old and the new key. */
+export type Mode = "windows" | "keyBy" | "loop" | "totals";
 
 export interface Progress {
   readonly count: number;
@@ -165,7 +165,7 @@ export class Stage implements AsyncDisposable {
     return last;
   }
 
-  /** Waits until a "keyBy" application has committed its input and its repartition topic. */
+  /** Waits until an application with a keyBy has committed its input and its repartition topic. */
   async drained(name: string): Promise<Progress> {
     await using probe = new Consumer({
       ...this.cluster.clientOptions,

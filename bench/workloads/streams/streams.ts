@@ -97,18 +97,19 @@ export async function streamsKeyBy(scale: number): Promise<Figure[]> {
 }
 
 /** Two new applications with a keyBy and a window. The second finds ten times the backlog. */
-export async function streamsBacklog(scale: number): Promise<Figure[]> {
+export async function streamsBacklog(scale: number, mode: "keyBy" | "loop"): Promise<Figure[]> {
   await using stage = await Stage.open(1);
   const count = Math.ceil(BACKLOG_RECORDS * scale);
   const memory: number[] = [];
   for (const [name, added] of Object.entries({ short: count, long: 9 * count })) {
     await stage.send(added, (index) => index % WINDOWED_KEYS);
-    stage.start(await stage.command("ottla", "keyBy", { name }));
+    stage.start(await stage.command("ottla", mode, { name }));
     await stage.drained(name);
     memory.unshift(stage.peakMemory());
     await stage.kill();
   }
-  return [ratio(`memory with a backlog of ${10 * count} records, against ${count}`, memory, "MB")];
+  const what = mode === "loop" ? "memory around a loop" : "memory";
+  return [ratio(`${what} with a backlog of ${10 * count} records, against ${count}`, memory, "MB")];
 }
 
 export async function streamsRestart(scale: number): Promise<Figure[]> {

@@ -83,6 +83,22 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-time-holds-nothing",
+    file: "src/streams/processor/timing.ts",
+    find: "this.#holders.add(step);",
+    replace: "",
+    scenario: "streams-time-held-records",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-forgets-held-records",
+    file: "src/streams/processor/held/held-queues.ts",
+    find: "listed.length > 0",
+    replace: "false",
+    scenario: "streams-time-held-records",
+    seeds: "cluster",
+  },
+  {
     name: "streams-time-accepts-the-future",
     file: "src/streams/processor/record-times.ts",
     find: "timeMs > nowMs + maxAheadMs",

@@ -367,6 +367,28 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "time-held-records",
+    "records that bypass a keyBy wait for those that pass it, also across a restart",
+    async (stage) => {
+      await create(stage, 2, "in");
+      await write(stage, "in", 0, [10, 20, 30]);
+      const topology = pipeline((input) =>
+        input
+          .merge(rekeyed(input).map((time) => -time))
+          .process<number, number>("order", {
+            state: value,
+            onRecord: (time) => ({ emit: [time] }),
+          }),
+      );
+      const { app } = stage.start("one", topology, { idleAfterMs: 600_000 });
+      await stage.until(() => app.status().records.processed, 3);
+      await app.close();
+      stage.start("two", topology);
+      await stage.outputIs(10, -10, 20, -20, 30, -30);
+    },
+  ),
+
+  streamsScenario(
     "time-set-aside",
     "late and future records are logged at a limited rate, and go to their topic",
     async (stage) => {

@@ -23,8 +23,12 @@ export function hasJoinedSecret(key: string, value: string): boolean {
 
 export const JOINED_ADVICE = 'give it its own line, with no "\\" at the end of the line before';
 
+export function hideSecret(text: string): string {
+  return text.replace(EMBEDDED_SECRET, "$1[hidden]");
+}
+
 /** Quotes and shortens a value for a message, removing any secret embedded in it. */
 export function quoteValue(value: string, characters: number = VALUE_CHARACTERS): string {
   const short = value.length > characters ? `${value.slice(0, characters)}...` : value;
-  return JSON.stringify(short.replace(EMBEDDED_SECRET, "$1[hidden]"));
+  return JSON.stringify(hideSecret(short));
 }

@@ -7,7 +7,7 @@ import { consequenceOf } from "./keys/consequences.ts";
 import { isLoopback } from "./quorum-bootstrap.ts";
 import { hasStore } from "./remote/remote-config.ts";
 import { hasOnlyRole } from "./roles.ts";
-import { hasJoinedSecret, JOINED_ADVICE } from "./secrets.ts";
+import { hasJoinedSecret, hideSecret, JOINED_ADVICE } from "./secrets.ts";
 import { isListenerSecurityKey, isOpen, securityWarnings } from "./security/check-security.ts";
 import { configBoolean, configNumber } from "./values.ts";
 
@@ -27,7 +27,6 @@ export function configWarnings({
   properties,
 }: BrokerConfig): readonly ConfigWarning[] {
   const warnings = [
-    ...joinedSecrets(properties),
     ...unsupportedSettings("broker", properties),
     ...securityWarnings({ listeners, properties }),
     ...settingsWithoutStore(properties),
@@ -63,7 +62,14 @@ export function configWarnings({
       fields: { listener: listener.name, apis },
     });
   }
-  return warnings;
+  const joined = joinedSecrets(properties);
+  return joined.length === 0 ? warnings : [...joined, ...warnings.map(withoutSecrets)];
+}
+
+function withoutSecrets(warning: ConfigWarning): ConfigWarning {
+  const hide = (_: string, value: unknown): unknown =>
+    typeof value === "string" ? hideSecret(value) : value;
+  return JSON.parse(JSON.stringify(warning, hide)) as ConfigWarning;
 }
 
 function joinedSecrets(properties: ReadonlyMap<string, string>): readonly ConfigWarning[] {

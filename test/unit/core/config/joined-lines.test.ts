@@ -2,11 +2,13 @@
 import { expect, test } from "vitest";
 import { BROKER_CONFIG_KEYS } from "../../../../src/core/config/definitions.ts";
 import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
+import { adminPasswordFileOf } from "../../../../src/core/config/security/access-config.ts";
 import { configWarnings } from "../../../../src/core/config/warnings.ts";
 
 const JOINED = "ssl.key.password=hunter2";
 const SETTINGS = {
   listeners: "SSL://:1",
+  "log.dirs": "/data",
   "ssl.keystore.location": "/k",
   "remote.log.storage.url": "s3://bucket/a?region=eu-west-1",
 };
@@ -25,7 +27,12 @@ test.each([
   expect(() => parseJoined(key)).toThrow(`the value of ${key} contains a secret setting`);
 });
 
+test("so is admin.password.file", () => {
+  expect(() => adminPasswordFileOf(parseJoined("admin.password.file"))).toThrow("secret setting");
+});
+
 test("every setting is refused or warned of, without the password", () => {
+  expect(() => parseJoined("broker.rack")).not.toThrow();
   const faults = [...BROKER_CONFIG_KEYS.keys()].flatMap((key) => {
     try {
       const said = JSON.stringify(configWarnings(parseJoined(key)));

@@ -120,7 +120,11 @@ function describeMissing(
       const name = { topic: "", topicId: key.slice(0, at), partition: Number(key.slice(at + 1)) };
       const message = "the replica's directory is missing";
       const replica = describe(evidence, name, parent, []);
-      return { ...replica, defects: [{ kind: "state", offset: replica.logStartOffset, message }] };
+      return {
+        ...replica,
+        journaled: [],
+        defects: [{ kind: "state", offset: replica.logStartOffset, message }],
+      };
     });
 }
 

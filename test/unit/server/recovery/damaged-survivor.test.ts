@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { checkImage } from "../../../../src/core/metadata/invariants.ts";
 import { loseBatchesFrom } from "../../../../tools/sim/observers/logs/stored-runs.ts";
-import { LostMajority } from "../../../support/lost-majority.ts";
+import { LostMajority, VOTERS } from "../../../support/lost-majority.ts";
 
 const diskOf = (cluster: LostMajority) => cluster.machine(1).node.disk;
 const logOf = (cluster: LostMajority) => `/data/logs/${diskOf(cluster).list("/data/logs")[0]}`;
@@ -61,4 +61,17 @@ test("a missing log gives way to another survivor, and is offline if it was the 
   expect(cluster.state(1, "single")?.leader).toBe(-1);
   await cluster.run([4]);
   expect(await cluster.readable(1, "shared")).toBe(3);
+});
+
+test("different copies in two log directories do not count as in sync", async () => {
+  const settings = { ...VOTERS, "metadata.log.dir": "/metadata", "log.dirs": "/data,/two" };
+  const cluster = await LostMajority.withOrders([1, 2, 3], settings);
+  cluster.crash(1);
+  await cluster.run([1], { "log.dirs": "/two" });
+  await cluster.whole("orders");
+  await cluster.produce(1, "orders", 2);
+  cluster.crash(1, 2, 3);
+  expect((await cluster.plan(1)).partitions).toMatchObject([
+    { outcome: "offline", damage: "two log directories have different copies" },
+  ]);
 });

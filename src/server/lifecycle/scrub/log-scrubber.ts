@@ -35,6 +35,14 @@ const STEP_MS = 1_000;
 const BUSY_DISK_MS = 100;
 /** A repair that must wait is tried again after one to two times this. */
 const RETRY_MS = 10_000;
+/** Between passes, the logs that were offline or on a full disk are tried at this interval. */
+const POSTPONED_MS = 60_000;
+
+interface Range {
+  readonly host: ReplicaHost;
+  readonly baseOffset: Offset;
+  readonly endOffset: Offset;
+}
 
 interface Finding {
   /** Where the read failed. */
@@ -49,6 +57,8 @@ export class LogScrubber {
   readonly #options: LogScrubberOptions;
   readonly #abort = new AbortController();
   readonly #findings = new Map<ReplicaHost, Finding>();
+  #postponed: Range[] = [];
+  #checkedMs = 0;
   #running: Promise<void> | undefined;
   #passesCount = 0;
 
@@ -82,9 +92,12 @@ export class LogScrubber {
         setting(INTERVAL),
         this.#passesCount === 0 ? FIRST_PASS_MS : Infinity,
       );
-      if (setting(RATE) === 0 || clock.monotonicMs() - sinceMs < waitMs) continue;
-      sinceMs = clock.monotonicMs();
-      await this.#pass();
+      if (setting(RATE) === 0) continue;
+      const nowMs = clock.monotonicMs();
+      if (nowMs - sinceMs >= waitMs) {
+        sinceMs = nowMs;
+        await this.#pass();
+      } else if (nowMs - this.#checkedMs >= POSTPONED_MS) await this.#checkAll(this.#postponed);
     }
   }
 
@@ -103,25 +116,28 @@ export class LogScrubber {
         .filter(({ baseOffset, endOffset }) => baseOffset < endOffset);
     });
     const first = ranges.length === 0 ? 0 : this.#ports.random.below(ranges.length);
-    for (const { host, baseOffset, endOffset } of [
-      ...ranges.slice(first),
-      ...ranges.slice(0, first),
-    ]) {
-      await this.#check(host, baseOffset, endOffset);
-    }
+    await this.#checkAll([...ranges.slice(first), ...ranges.slice(0, first)]);
     this.#passesCount++;
     this.#ports.meter.count("ottla_storage_scrub_passes_total", {}, 1);
   }
 
-  async #check(host: ReplicaHost, from: Offset, to: Offset): Promise<void> {
+  async #checkAll(ranges: readonly Range[]): Promise<void> {
+    this.#postponed = [];
+    for (const range of ranges) await this.#check(range);
+    this.#checkedMs = this.#ports.clock.monotonicMs();
+  }
+
+  async #check({ host, baseOffset, endOffset }: Range): Promise<void> {
     let owedBytes = OPENING_BYTES;
-    for (let offset = from; offset < to && !this.#findings.has(host); ) {
+    for (let offset = baseOffset; offset < endOffset && !this.#findings.has(host); ) {
       await this.#throttle(owedBytes);
       const read = await this.#read(host, offset);
       if (read.type === "failed") {
         const dueMs = this.#ports.clock.monotonicMs() + STEP_MS;
         this.#findings.set(host, { offset, isConfirmed: false, dueMs });
       }
+      if (read.type === "unavailable" && this.#isHosted(host))
+        this.#postponed.push({ host, baseOffset: offset, endOffset });
       if (read.type !== "sound") return;
       offset = read.endOffset;
       owedBytes = read.sizeBytes;
@@ -171,9 +187,9 @@ export class LogScrubber {
   /** Reads the place again, and repairs it if possible. Returns whether the finding is settled. */
   async #settle(host: ReplicaHost, finding: Finding): Promise<boolean> {
     const { logger, meter } = this.#ports;
-    const { hasController, replicas } = this.#options;
-    const { topic, topicId, partition } = host.name;
-    if (replicas.get(topicId, partition) !== host) return true;
+    const { hasController } = this.#options;
+    const { topic, partition } = host.name;
+    if (!this.#isHosted(host)) return true;
     const read = await this.#read(host, finding.offset);
     if (read.type !== "failed") return read.type !== "unavailable";
     const obstacle = hasController() ? this.#obstacle(host) : "there is no active controller";
@@ -208,6 +224,10 @@ export class LogScrubber {
     // It rejects if the replica has gone offline or was removed.
     await host.pause(condemn, this.#abort.signal).catch(() => undefined);
     return isStarted;
+  }
+
+  #isHosted(host: ReplicaHost): boolean {
+    return this.#options.replicas.get(host.name.topicId, host.name.partition) === host;
   }
 
   #obstacle({ assignment: { config, state } }: ReplicaHost): string | undefined {

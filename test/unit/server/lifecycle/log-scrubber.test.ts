@@ -84,6 +84,18 @@ test.each(Object.keys(DAMAGE))(
   },
 );
 
+test("a log that a full disk kept from a pass does not wait for the next one", async () => {
+  const cluster = await withSealed([1], { "log.scrub.interval.ms": "86400000" });
+  const { disk } = cluster.machine(1).node;
+  flip(cluster, 1, 7);
+  disk.full = true;
+  await cluster.world.runFor(35_000);
+  expect(saidCount(cluster, 1, "scrubber found")).toBe(0);
+  disk.full = false;
+  await cluster.world.runFor(70_000);
+  expect(saidCount(cluster, 1, "scrubber found")).toBe(1);
+});
+
 test("a damaged leader hands over before it is copied again", async () => {
   const cluster = await withSealed(IDS);
   const id = cluster.state()?.leader as number;

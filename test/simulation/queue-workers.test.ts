@@ -662,6 +662,77 @@ test("the slow jobs of a full pool outlast more deploys than they have attempts"
   });
 });
 
+/** Two loops feed one batch, which ends after `waitMs`. Returns the offsets that it had. */
+async function leaveUnsettled(sim: Simulation, waitMs: number): Promise<number[]> {
+  const { queue } = await workerOf(sim, 0);
+  const offsets: number[] = [];
+  const ended = sim.runFor(waitMs);
+  const loop = async () => {
+    for await (const { offset } of queue) {
+      offsets.push(offset);
+      return await ended;
+    }
+  };
+  void Promise.all([loop(), loop()]);
+  await ended;
+  await queue.close({ timeoutMs: 100 });
+  return offsets.sort((left, right) => left - right);
+}
+
+test("loops that feed one batch keep its messages apart, across leader changes and restarts", async () => {
+  await simulate({ ...small, brokers: 3 }, async (sim) => {
+    await workerOf(sim, 2);
+    for (let round = 0; round < 3; round++) {
+      expect(await leaveUnsettled(sim, 3_000)).toEqual([0, 1]);
+      const ids = round === 1 ? [1, 2, 3] : [sim.leaderOf(topic)];
+      for (const id of ids) await sim.killBroker(id);
+      await sim.runFor(5_000);
+      await Promise.all(ids.map((id) => sim.startBroker(id)));
+      await sim.runFor(5_000);
+    }
+    expect(await leaveUnsettled(sim, 3_000)).toHaveLength(1);
+  });
+});
+
+test("a postponement resets the count of unsettled deliveries", async () => {
+  await simulate(small, async (sim) => {
+    const { queue } = await workerOf(sim, 2);
+    for (let round = 0; round < 3; round++) await leaveUnsettled(sim, 1_000);
+    let count = 0;
+    for await (const { postpone } of queue) {
+      await postpone({ delayMs: 1_000 });
+      if (++count === 2) break;
+    }
+    expect(await leaveUnsettled(sim, 3_000)).toEqual([0, 1]);
+  });
+});
+
+test("a pool fills again after deploys, and spends no attempt while it is kept from that", async () => {
+  await simulate(small, async (sim) => {
+    await limitAttempts(sim, 1);
+    await workerOf(sim, 4);
+    const deploy = async (finishes: boolean): Promise<number[]> => {
+      const { queue, stalls } = await workerOf(sim, 0);
+      const iterator = queue[Symbol.asyncIterator]();
+      const held: QueueMessage[] = [];
+      for (let slot = 0; slot < 4; slot++)
+        void iterator.next().then(({ done, value }) => done || held.push(value));
+      const sizes: number[] = [];
+      for (let round = 0; round < (finishes ? 3 : 1); round++) {
+        await sim.until(() => held.length > 0);
+        await sim.runFor(7_000);
+        sizes.push(held.length);
+        if (finishes) for (const { ack } of held.splice(0)) void ack();
+      }
+      if (finishes) expect(stalls).toContainEqual(expect.stringMatching(/kept apart/));
+      await queue.close({ timeoutMs: 100 });
+      return sizes;
+    };
+    for (const size of [4, 4, 4, 4, 4, 1]) expect(await deploy(false)).toEqual([size]);
+    expect(await deploy(true)).toEqual([1, 2, 1]);
+  });
+});
+
 test("a batch that a signal ends spends an attempt if it is not settled", async () => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 2);

@@ -158,8 +158,8 @@ export class QueueDriver<Key, Value> {
     this.#touch();
   };
 
-  readonly postpone = (record: HeldRecord, delayMs: number): void => {
-    this.core.locks.postpone(record, delayMs);
+  readonly postpone = (record: HeldRecord, delayMs: number, reason?: string): void => {
+    this.core.locks.postpone(record, delayMs, reason);
     this.#touch();
   };
 

@@ -52,7 +52,7 @@ export interface PostponeOptions {
 }
 
 export interface Settler {
-  readonly postpone: (record: HeldRecord, delayMs: number) => void;
+  readonly postpone: (record: HeldRecord, delayMs: number, reason?: string) => void;
   readonly settle: (record: HeldRecord, outcome: Outcome, reason: string) => void;
   readonly releaseAfter: (record: HeldRecord, reason: string, delayMs: number) => void;
 }
@@ -116,7 +116,7 @@ export class Delivery {
         "postpone() needs brokers newer than 0.3.0, and metadata.version 10 or higher; release({ delayMs }) works, and spends a delivery";
       throw new OttlaError("UNSUPPORTED_VERSION", message);
     }
-    this.#settler.postpone(this.record, delayMs);
+    this.#settler.postpone(this.record, delayMs, "");
     return this.settle("release", undefined);
   }
 

@@ -14,7 +14,7 @@ import type { StatusOptions } from "../observability/status.ts";
 import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
 import { type HeldRecord, recordName } from "./core/held-record.ts";
 import { hasBody, type Loop, Loops } from "./core/loops.ts";
-import { isIsolated, reasonToGiveUp } from "./core/unsettled.ts";
+import { APART_MS, isIsolated, reasonToGiveUp } from "./core/unsettled.ts";
 import { QueueDriver } from "./driver.ts";
 import { frameName, HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
@@ -44,8 +44,6 @@ export interface QueueCloseOptions {
 /** How long `close` waits by default. A job may hang, and any other message may never be settled. */
 const CLOSE_MS = { job: 30 * 60_000, other: 30_000, afterJobs: 10_000 } as const;
 const JOBS_CHECK_MS = 1_000;
-/** How long a record is postponed if it must not join a loop's batch. */
-const APART_MS = 5_000;
 /** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
 
@@ -205,9 +203,10 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     }
     // In a batch, an isolated record would take the blame for a death that another one causes.
     record.unsettled = isIsolated(record) && loop.isConcurrent === true && this.#begun().length > 1;
-    if (!record.unsettled && this.#loops.take(loop, record)) return true;
-    this.#driver.postpone(record, APART_MS);
-    return false;
+    const delayMs = record.unsettled ? APART_MS.least : this.#driver.core.separation.admit(record);
+    if (delayMs === 0) this.#loops.take(loop, record);
+    else this.#driver.postpone(record, delayMs);
+    return delayMs === 0;
   }
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
@@ -334,10 +333,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     // Without a run or a loop, the messages that have begun may never be settled.
     const isRead = driver.readersCount > 0;
     const awaited = this.#begun();
+    const isWithholding = driver.core.separation.isWithholding(this.#cluster.nowMs());
     this.#health.start();
     await this.#drain(isRead);
     this.#health.stop();
-    driver.releaseAll(this.#loops.abandoned(awaited));
+    driver.releaseAll(this.#loops.abandoned(awaited, isWithholding));
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

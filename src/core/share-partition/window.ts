@@ -482,11 +482,12 @@ export class ShareWindow {
         // The member is alive after the record has run, or its unsettled count takes over.
         if (isUncounted !== true || run.isUnsettled === true) range.suspicion = SUSPICION.none;
         if (run.isUnsettled === true) range.unsettledCount++;
-        else if (isUncounted !== true) range.unsettledCount = 0;
+        // An application postpones without a reason. A worker that hands a record back gives one.
+        else if (isUncounted !== true || !reason) range.unsettledCount = 0;
         if (isUncounted === true) this.#giveBack(range, range.deliveryCount - 1);
         else this.#release(range, reason || "its consumer released it");
         if (wallMs === undefined || (isUncounted === true && run.delayMs === undefined)) return;
-        this.#backOff(range, run.delayMs, { monotonicMs: nowMs, wallMs });
+        this.#backOff(range, run, { monotonicMs: nowMs, wallMs });
         return;
       case ACKNOWLEDGE.reject:
         this.#count("rejected", sizeOf(range));
@@ -541,10 +542,12 @@ export class ShareWindow {
     this.#version++;
   }
 
-  #backOff(range: Range, wantedMs: number | undefined, now: Now): void {
+  #backOff(range: Range, run: AcknowledgementRun, now: Now): void {
     const { maxRetryBackoffMs, retryBackoffMs } = this.settings;
     const doubledMs = retryBackoffMs * 2 ** (range.deliveryCount - 1);
-    const delayMs = wantedMs ?? Math.min(doubledMs, Math.max(retryBackoffMs, maxRetryBackoffMs));
+    const backoffMs = Math.min(doubledMs, Math.max(retryBackoffMs, maxRetryBackoffMs));
+    // The application did not choose an unsettled record's delay, so it cannot shorten the group's.
+    const delayMs = Math.max(run.delayMs ?? backoffMs, run.isUnsettled === true ? backoffMs : 0);
     if (range.state !== "available" || delayMs <= 0) return;
     const lengthMs = Math.min(delayMs, LONGEST_DELAY_MS);
     // The wall clock may be rounded down, and a retry must not be early.

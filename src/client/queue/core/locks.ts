@@ -193,12 +193,12 @@ export class Locks {
     this.dueAtMs = Math.min(this.dueAtMs, atMs);
   }
 
-  /** Releases the record without spending its delivery. */
-  postpone(record: HeldRecord, delayMs: number): void {
+  /** Releases the record without spending its delivery. With a reason, it keeps its unsettled count. */
+  postpone(record: HeldRecord, delayMs: number, reason = "not handled"): void {
     if (record.state !== "waiting" && record.state !== "begun") return;
     record.uncounted = true;
     record.delayMs = delayMs;
-    this.settle(record, "release", "");
+    this.settle(record, "release", reason);
   }
 
   /** Releases a record that has no outcome, and tells the application if it has begun it. */

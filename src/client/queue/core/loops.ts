@@ -1,6 +1,6 @@
 /** Which records the application's loops work on, so that `close` knows what to wait for and to charge. */
 import type { HeldRecord } from "./held-record.ts";
-import { type Abandoned, abandon, mayShareBatch, wasUnsettled } from "./unsettled.ts";
+import { type Abandoned, abandon } from "./unsettled.ts";
 
 export interface Loop {
   /** Where the functions with the `for await` are defined. Empty if `next` is called by hand. */
@@ -30,20 +30,10 @@ export class Loops {
   /** The `for await` loops that have not ended. */
   readonly active = new Set<Loop>();
   readonly #takers = new WeakMap<HeldRecord, Loop>();
-  /** The taken records that an earlier loop left unsettled. */
-  #repeated: HeldRecord[] = [];
 
-  /** Returns false if the record must go back, to be tried in another batch. */
-  take(loop: Loop, record: HeldRecord): boolean {
-    if (wasUnsettled(record)) {
-      this.#repeated = this.#repeated.filter(({ state }) => state === "begun");
-      const company = this.#repeated.filter((other) => this.#isPassed(other));
-      if (!mayShareBatch([record, ...company])) return false;
-      this.#repeated.push(record);
-    }
+  take(loop: Loop, record: HeldRecord): void {
     this.#takers.set(record, loop);
     loop.record = record;
-    return true;
   }
 
   moveOn(loop: Loop): void {
@@ -76,8 +66,9 @@ export class Loops {
    * Of the records that `close` has waited for, those that a loop left unsettled, unless its body is
    * still running. A pool has stopped if one of its jobs has finished and it has not asked for another.
    * A full pool of slow jobs looks the same as a batching helper that has dropped its iterator.
+   * `isWithholding`: the worker has kept records from its loops, so a pool may otherwise have been full.
    */
-  abandoned(awaited: readonly HeldRecord[]): Abandoned[] {
+  abandoned(awaited: readonly HeldRecord[], isWithholding: boolean): Abandoned[] {
     const settled = awaited.filter(({ state }) => state !== "begun");
     const freed = new Set(settled.map((record) => this.#takers.get(record)));
     const left = awaited.filter((record) => {
@@ -87,7 +78,9 @@ export class Loops {
     });
     return left.map((record) => {
       const loop = this.#takers.get(record)!;
-      const hasStopped = loop.isEnded === true || (!hasBody(loop) && freed.has(loop));
+      const hasStopped = isWithholding
+        ? loop.isLeft === true
+        : loop.isEnded === true || (!hasBody(loop) && freed.has(loop));
       return abandon(record, hasStopped, left.length === 1);
     });
   }

@@ -8,7 +8,13 @@ import type { HeldRecord } from "./held-record.ts";
 
 /** By `unsettledCount`: how many records that were left unsettled may be held together. Then 1. */
 const COMPANY = [Infinity, Infinity, 8];
+/** Below these counts, an outage or a deploy is as likely a cause as a bad record, so that limit yields. */
+const YIELDS_BELOW = { whenIdle: 5, afterSuccess: 7 } as const;
 const MAX_UNSETTLED_COUNT = 10;
+/** How long a record is postponed if it must not join a batch. It rises while the loops get nothing. */
+export const APART_MS = { least: 5_000, most: 30_000 } as const;
+/** A batch or pool that has not grown for this long is idle. A postponed record returns just after. */
+const IDLE_MS = 4_000;
 /** A record without such company waits this long, doubled each time, so that the others get their turn. */
 const FIRST_DELAY_MS = 1_000;
 
@@ -28,7 +34,7 @@ function limitOf({ terms }: HeldRecord): number {
   return Math.max(MAX_UNSETTLED_COUNT, terms.deliveryCountLimit);
 }
 
-export function wasUnsettled(record: HeldRecord): boolean {
+function wasUnsettled(record: HeldRecord): boolean {
   return record.unsettledCount > 0 && isTracked(record);
 }
 
@@ -37,8 +43,48 @@ export function isIsolated(record: HeldRecord): boolean {
   return runsAlone(record) && isTracked(record);
 }
 
-export function mayShareBatch(records: readonly HeldRecord[]): boolean {
-  return records.every(({ unsettledCount }) => records.length <= (COMPANY[unsettledCount] ?? 1));
+/** Keeps records that were left unsettled apart. It covers all loops, because they may feed one batch. */
+export class Separation {
+  #held: HeldRecord[] = [];
+  /** Each accepted record makes room for one more, so the limit doubles with each batch that succeeds. */
+  #acceptedCount = 0;
+  #latestOrdinary: HeldRecord | undefined;
+  #admittedMs = 0;
+  #withholdsUntilMs = 0;
+
+  /** Takes a record that has just begun. Returns how long to postpone it, or 0 if a loop may have it. */
+  admit(record: HeldRecord): number {
+    const nowMs = record.sinceMs;
+    if (!wasUnsettled(record)) this.#latestOrdinary = record;
+    else if (this.#fits(record, nowMs)) this.#held.push(record);
+    else {
+      const waitedMs = Math.ceil(nowMs - this.#admittedMs);
+      const delayMs = Math.min(Math.max(waitedMs, APART_MS.least), APART_MS.most);
+      this.#withholdsUntilMs = Math.max(this.#withholdsUntilMs, nowMs + delayMs + IDLE_MS);
+      return delayMs;
+    }
+    this.#admittedMs = nowMs;
+    return 0;
+  }
+
+  isWithholding(nowMs: number): boolean {
+    return nowMs < this.#withholdsUntilMs;
+  }
+
+  #fits(record: HeldRecord, nowMs: number): boolean {
+    for (const { outcome, unsettledCount } of this.#held) {
+      if (outcome === "accept" && unsettledCount > 1) this.#acceptedCount++;
+    }
+    this.#held = this.#held.filter(({ state }) => state === "begun");
+    const isIdle = [this.#held[0], this.#latestOrdinary].every(
+      (each) => each?.state !== "begun" || nowMs - each.sinceMs >= IDLE_MS,
+    );
+    return [record, ...this.#held].every(({ unsettledCount }) => {
+      if (isIdle && unsettledCount < YIELDS_BELOW.whenIdle) return true;
+      const earnedCount = unsettledCount < YIELDS_BELOW.afterSuccess ? this.#acceptedCount : 0;
+      return this.#held.length < (COMPANY[unsettledCount] ?? 1) + earnedCount;
+    });
+  }
 }
 
 /** The reason for a dead letter, if no loop may get the record again. */

@@ -61,6 +61,15 @@ test("a postponed record keeps its only attempt, and its delay under a new leade
   expect(take(next, 1)).toMatchObject([{ firstOffset: 0, deliveryCount: 1 }]);
 });
 
+test("an unsettled record waits for the group's backoff, and keeps its count if it is handed back", () => {
+  const window = windowOver(log, { retryBackoffMs: 60_000 });
+  window.acknowledge("a", as(release, take(window, 1), { isUnsettled: true, delayMs: 500 }), 0, 0);
+  expect(window.nextDueMs).toBe(60_000);
+  window.endDelays(60_000);
+  window.acknowledge("a", as(release, take(window, 1), { isUncounted: true, reason: "closed" }), 0);
+  expect(take(window, 1)).toMatchObject([{ firstOffset: 0, unsettledCount: 1 }]);
+});
+
 test("locks are stored in a new version of the record, and only they need it", () => {
   const window = windowOver(log);
   for (const owner of ["a", "b", "c"]) take(window, 2, owner);

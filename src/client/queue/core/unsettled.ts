@@ -55,7 +55,9 @@ export class Separation {
   /** Takes a record that has just begun. Returns how long to postpone it, or 0 if a loop may have it. */
   admit(record: HeldRecord): number {
     const nowMs = record.sinceMs;
-    if (!wasUnsettled(record)) this.#latestOrdinary = record;
+    // Deaths raise the count only at the last attempt, but a suspect has been in a failed batch too.
+    const hasFailed = wasUnsettled(record) || (record.companyLimit > 0 && isTracked(record));
+    if (!hasFailed) this.#latestOrdinary = record;
     else if (this.#fits(record, nowMs)) this.#held.push(record);
     else {
       const waitedMs = Math.ceil(nowMs - this.#admittedMs);

@@ -41,7 +41,7 @@ export function printJson(value: unknown, sortKeys = false): string {
   if (value instanceof LosslessNumber) return value.value;
   if (typeof value === "bigint") return String(value);
   if (Array.isArray(value)) return `[${value.map((item) => printJson(item, sortKeys)).join(",")}]`;
-  if (!isObject(value)) return JSON.stringify(value) ?? "null";
+  if (!isJsonObject(value)) return JSON.stringify(value) ?? "null";
   if (typeof value["toJSON"] === "function") return printJson(value["toJSON"](), sortKeys);
   const keys = Object.keys(value).filter((key) => value[key] !== undefined);
   if (sortKeys) keys.sort(byText);
@@ -53,7 +53,7 @@ export function canonicalJson(value: unknown, formOfNumber = decimalForm): strin
   if (value instanceof LosslessNumber) return formOfNumber(value.value);
   const print = (member: unknown): string => canonicalJson(member, formOfNumber);
   if (Array.isArray(value)) return `[${value.map(print).join(",")}]`;
-  if (!isObject(value)) return printJson(value);
+  if (!isJsonObject(value)) return printJson(value);
   const keys = Object.keys(value).filter((key) => value[key] !== undefined);
   return `{${keys.sort(byText).map((key) => `${JSON.stringify(key)}:${print(value[key])}`)}}`;
 }
@@ -74,7 +74,7 @@ export function byText(a: string, b: string): number {
   return a < b ? -1 : Number(a > b);
 }
 
-export function isObject(value: unknown): value is JsonObject {
+export function isJsonObject(value: unknown): value is JsonObject {
   return (
     typeof value === "object" &&
     value !== null &&
@@ -149,7 +149,7 @@ export function shortestFloat(float: number): number {
 /** A value as an error message shows it. */
 export function shown(value: unknown): string {
   if (Array.isArray(value)) return "an array";
-  if (isObject(value)) return "an object";
+  if (isJsonObject(value)) return "an object";
   if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`;
   const text = typeof value === "string" ? JSON.stringify(value) : String(value);
   return text.length > 80 ? `${text.slice(0, 77)}...` : text;

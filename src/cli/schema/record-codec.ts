@@ -8,7 +8,7 @@ import { schemasOf } from "../../client/schema/schemas.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type ParsedSchema, SchemaError } from "../../core/model/schema-types.ts";
 import { frame, SCHEMA_ID_HEADERS, withoutLength } from "../../schema/framing.ts";
-import { isObject, parseJson, printJson } from "../../schema/json-text.ts";
+import { isJsonObject, parseJson, printJson } from "../../schema/json-text.ts";
 import { note } from "../output.ts";
 import type { Parsed, RecordReader } from "../records/produce-input.ts";
 import type { Decoding, PrintableRecord } from "../records/record-format.ts";
@@ -68,7 +68,7 @@ function withFieldsAsText(line: Uint8Array, encoders: readonly Encoder[]): Uint8
     // The reader reports it.
   }
   // kcat prints every field as text.
-  if (!isObject(record) || "payload" in record) return line;
+  if (!isJsonObject(record) || "payload" in record) return line;
   for (const { field } of encoders) {
     const value = record[field];
     const decoded = record[DECODED[field]];
@@ -98,7 +98,7 @@ function jsonOfString(decoded: string, record: Record<string, unknown>, field: F
   const encoding = record[`${field}Encoding`] === "base64" ? "base64" : "utf8";
   const stored = Buffer.from(String(record[field]), encoding).toString();
   const schema = record[`${field}Schema`];
-  const isAvro = isObject(schema) && schema["type"] === "AVRO";
+  const isAvro = isJsonObject(schema) && schema["type"] === "AVRO";
   return stored.endsWith(isAvro ? decoded : quoted) ? quoted : decoded;
 }
 

@@ -2,7 +2,7 @@
 
 import { errorAt } from "../../core/model/schema-types.ts";
 import { Mismatch } from "../format.ts";
-import { isObject, propertyOf } from "../json-text.ts";
+import { isJsonObject, propertyOf } from "../json-text.ts";
 import { type AvroSchema, type AvroType, branchName, simpleName } from "./model.ts";
 import { AvroValues } from "./values.ts";
 
@@ -43,11 +43,11 @@ function passesInJava(type: AvroType, value: unknown): boolean {
       return Array.isArray(value) && value.every((item) => passesInJava(type.items, item));
     case "map":
       return (
-        isObject(value) && Object.values(value).every((item) => passesInJava(type.items, item))
+        isJsonObject(value) && Object.values(value).every((item) => passesInJava(type.items, item))
       );
     case "record":
       return (
-        isObject(value) &&
+        isJsonObject(value) &&
         [...type.fields.values()].every((field) => {
           const given = propertyOf(value, field.name);
           // The field's own default is checked with its record.

@@ -9,7 +9,7 @@ import {
   type SchemaError,
 } from "../../core/model/schema-types.ts";
 import { inReference } from "../format.ts";
-import { isObject, type JsonObject, numberOf, parseJson, shown } from "../json-text.ts";
+import { isJsonObject, type JsonObject, numberOf, parseJson, shown } from "../json-text.ts";
 import { withoutComments } from "./comments.ts";
 import { isSameDefinition } from "./meaning.ts";
 import {
@@ -108,7 +108,7 @@ class Parser {
   #type(json: unknown, namespace: string, path: string): AvroType {
     if (typeof json === "string") return this.#byName(json, {}, namespace, path);
     if (Array.isArray(json)) return this.#union(json, namespace, path);
-    if (!isObject(json)) {
+    if (!isJsonObject(json)) {
       throw invalid(path, `a type must be a name, an object or an array, not ${shown(json)}`);
     }
     const kind = json["type"];
@@ -182,7 +182,8 @@ class Parser {
     const record = this.#define(json, { ...named, kind: "record", isError, fields }, path);
     if (!Array.isArray(json["fields"])) throw invalid(path, 'a record needs an array of "fields"');
     for (const field of json["fields"] as unknown[]) {
-      if (!isObject(field)) throw invalid(path, `a field must be an object, not ${shown(field)}`);
+      if (!isJsonObject(field))
+        throw invalid(path, `a field must be an object, not ${shown(field)}`);
       const name = this.#name(field["name"], `the name of field ${fields.size + 1}`, path);
       const at = `${path}.${name}`;
       if (fields.has(name)) throw invalid(at, "the record has two fields with this name");
@@ -259,7 +260,7 @@ function definitionsIn(
   found: Map<string, Definition>,
 ): Map<string, Definition> {
   if (Array.isArray(json)) for (const branch of json) definitionsIn(branch, namespace, found);
-  if (!isObject(json)) return found;
+  if (!isJsonObject(json)) return found;
   const { fields, items, name, namespace: own, type, values } = json;
   if (type === "array" || type === "map")
     return definitionsIn(type === "array" ? items : values, namespace, found);
@@ -267,7 +268,7 @@ function definitionsIn(
   const fullName = qualified(name, typeof own === "string" ? own : namespace);
   if (!found.has(fullName)) found.set(fullName, { json, namespace });
   if ((type !== "record" && type !== "error") || !Array.isArray(fields)) return found;
-  for (const field of fields.filter(isObject))
+  for (const field of fields.filter(isJsonObject))
     definitionsIn(field["type"], namespaceOf(fullName), found);
   return found;
 }

@@ -4,7 +4,7 @@ import { below, Mismatch, mapItems } from "../format.ts";
 import {
   integerOf,
   isDate,
-  isObject,
+  isJsonObject,
   type JsonObject,
   listed,
   numberIfSafe,
@@ -59,11 +59,11 @@ export class AvroValues {
   /** Checks a value and converts it for writing. Throws a `Mismatch`. */
   toWire(type: AvroType, value: unknown): unknown {
     if (type.kind === "union") return this.#unionToWire(type, value);
-    if (type.kind === "record" && isObject(value)) return this.#recordToWire(type, value);
+    if (type.kind === "record" && isJsonObject(value)) return this.#recordToWire(type, value);
     if (type.kind === "array" && Array.isArray(value)) {
       return mapItems(value, (item) => this.toWire(type.items, item));
     }
-    if (type.kind === "map" && isObject(value)) {
+    if (type.kind === "map" && isJsonObject(value)) {
       const pairs = value instanceof Map ? [...value] : Object.entries(value);
       const entries = pairs.map(([key, item]): MapEntry => {
         try {
@@ -168,7 +168,7 @@ export class AvroValues {
     if (choices.length === 0) {
       // If only one branch can be meant, its own error is more precise.
       const meant = type.branches.filter(({ kind }) =>
-        isObject(given) ? kind === "record" : kind !== "null",
+        isJsonObject(given) ? kind === "record" : kind !== "null",
       );
       if (meant.length === 1) choices.push({ branch: meant[0]!, value: given });
     }
@@ -200,7 +200,7 @@ export class AvroValues {
     const choices = branches
       .filter((branch) => this.#fits(branch, value))
       .map((branch) => ({ branch, value }));
-    const keys = isObject(value) ? Object.keys(value) : [];
+    const keys = isJsonObject(value) ? Object.keys(value) : [];
     if (keys.length !== 1) return choices;
     const inner = (value as JsonObject)[keys[0]!];
     const branch =
@@ -212,9 +212,9 @@ export class AvroValues {
 
   #fits(type: AvroType, value: unknown): boolean {
     if (type.kind === "array") return Array.isArray(value);
-    if (type.kind === "map") return isObject(value);
+    if (type.kind === "map") return isJsonObject(value);
     if (type.kind === "record") {
-      if (!isObject(value) || this.#unknownKey(type, value) !== undefined) return false;
+      if (!isJsonObject(value) || this.#unknownKey(type, value) !== undefined) return false;
       return [...type.fields.values()].every(
         (field) => propertyOf(value, field.name) !== undefined || isOptional(field),
       );

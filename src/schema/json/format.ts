@@ -1,7 +1,7 @@
 import { isInteger, parse } from "lossless-json";
 import { SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
-import { canonicalJson, isObject, numberIfSafe, parseJson, printJson } from "../json-text.ts";
+import { canonicalJson, isJsonObject, numberIfSafe, parseJson, printJson } from "../json-text.ts";
 import { compareJsonSchema } from "./compare.ts";
 import type { JsonSchema } from "./model.ts";
 import { parseJsonSchema } from "./parse.ts";
@@ -23,7 +23,7 @@ export const JSON_SCHEMA: Format<JsonSchema> = {
   describe({ text }) {
     const json = parseJson(text, "schema");
     const normalized = printJson(json, true);
-    const title = isObject(json) ? json["title"] : undefined;
+    const title = isJsonObject(json) ? json["title"] : undefined;
     const name = typeof title === "string" ? title : undefined;
     const key = keyOf(normalized);
     return {

@@ -2,7 +2,7 @@
 
 import { errorAt, type ResolvedReference, SchemaError } from "../../core/model/schema-types.ts";
 import { inReference } from "../format.ts";
-import { isObject, type JsonObject, parseJson, shown } from "../json-text.ts";
+import { isJsonObject, type JsonObject, parseJson, shown } from "../json-text.ts";
 import type { Draft, JsonSchema, Node } from "./model.ts";
 
 /** Relative names are resolved against this address. It is never contacted. */
@@ -92,7 +92,7 @@ class Parser {
   document(name: string, text: string): { draft: Draft; root: Node } {
     parseJson(text, "schema");
     const json: unknown = JSON.parse(text);
-    const declared = isObject(json) ? String(json["$schema"]) : "";
+    const declared = isJsonObject(json) ? String(json["$schema"]) : "";
     const draft = DRAFTS.find(([mark]) => declared.includes(mark))?.[1] ?? 7;
     const place = { base: addressOf(name, BASE), draft, path: `${name}#` };
     this.#resources.set(place.base, { ...place, json });
@@ -131,7 +131,7 @@ class Parser {
 
   #node(json: unknown, outer: Place): Node {
     if (typeof json === "boolean") return json;
-    if (!isObject(json)) {
+    if (!isJsonObject(json)) {
       throw errorAt(
         "INVALID_SCHEMA",
         outer.path,
@@ -245,7 +245,7 @@ function patternsOf(json: JsonObject): string[] {
 }
 
 function entriesOf(value: unknown): [string, unknown][] {
-  return isObject(value) ? Object.entries(value) : [];
+  return isJsonObject(value) ? Object.entries(value) : [];
 }
 
 function addressOf(name: string, base: string): string {

@@ -1,7 +1,7 @@
 /** Checks a user's value, and makes a message's fields of it. It accepts all that `toValue` returns. */
 import type { DescMessage, Registry } from "@bufbuild/protobuf";
 import { below, Mismatch, mapItems } from "../format.ts";
-import { isDate, isObject, type JsonObject, listed, numberOf } from "../json-text.ts";
+import { isDate, isJsonObject, type JsonObject, listed, numberOf } from "../json-text.ts";
 import { type Field, isMap, PRESENCE, SCALARS, scalarOf } from "./model.ts";
 import { bytesItem, enumItem, mismatch, scalarItem, textOf } from "./scalars.ts";
 import {
@@ -55,7 +55,7 @@ class Converter {
       case "Value":
         return fieldsOfJson(value);
       case "Any":
-        return isObject(value) && "@type" in value ? this.#packed(value) : value;
+        return isJsonObject(value) && "@type" in value ? this.#packed(value) : value;
     }
     if (kind === "Timestamp" && isDate(value)) return fieldsOfDate(value);
     if (typeof value !== "string") return value;
@@ -85,7 +85,8 @@ class Converter {
   }
 
   #object(type: DescMessage, value: unknown): Fields {
-    if (!isObject(value)) throw mismatch(`an object with the fields of ${type.typeName}`, value);
+    if (!isJsonObject(value))
+      throw mismatch(`an object with the fields of ${type.typeName}`, value);
     const fields = new Fields();
     for (const [key, each] of entriesOf(value)) {
       if (key === UNKNOWN_KEY) continue;
@@ -132,7 +133,7 @@ class Converter {
 
   #field(field: Field, value: unknown, fields: Fields): void {
     if (isMap(field)) {
-      if (!isObject(value)) throw mismatch("an object or a Map", value);
+      if (!isJsonObject(value)) throw mismatch("an object or a Map", value);
       const keyType = SCALARS.get(field.mapKey)!;
       const items = new Map<Item, Item>();
       for (const [name, each] of entriesOf(value)) {
@@ -205,7 +206,7 @@ function fieldsOfJson(value: unknown): unknown {
   if (typeof value === "boolean") return { bool_value: value };
   if (typeof value === "number") return { number_value: value };
   if (Array.isArray(value)) return { list_value: value };
-  if (isObject(value)) return isMarked(value) ? value[VALUE_KEY] : { struct_value: value };
+  if (isJsonObject(value)) return isMarked(value) ? value[VALUE_KEY] : { struct_value: value };
   const text = typeof value === "string" ? value : textOf(value);
   if (text !== undefined) return { string_value: text };
   if (numberOf(value) !== undefined) return { number_value: value };

@@ -1,6 +1,6 @@
 /** The types of `google.protobuf` that have a form of their own in the JSON mapping. */
 import type { DescMessage } from "@bufbuild/protobuf";
-import { isObject } from "../json-text.ts";
+import { isJsonObject } from "../json-text.ts";
 import { library } from "../library.ts";
 
 export const NULL_VALUE = "google.protobuf.NullValue";
@@ -51,9 +51,9 @@ export function hasOwnJson(type: DescMessage): boolean {
 
 /** Whether an object is the marked form of a `Value`, and not a `Struct`. */
 export function isMarked(value: unknown): boolean {
-  const fields = isObject(value) ? value[VALUE_KEY] : undefined;
+  const fields = isJsonObject(value) ? value[VALUE_KEY] : undefined;
   return (
-    isObject(fields) &&
+    isJsonObject(fields) &&
     Object.keys(value as object).length === 1 &&
     Object.keys(fields).every((key) => /^(null|number|struct)_value$/.test(key))
   );

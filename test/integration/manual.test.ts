@@ -26,21 +26,28 @@ const TUTORIALS = ["README.md", "docs/getting-started.md", "docs/concepts.md"];
 
 /** Every page of the manual that is not listed here must open with an example that runs. */
 const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
-  "has its own test in this file": ["simulation", "standby", "streams", "streams-state"],
+  "has its own test in this file": [
+    "disks",
+    "security/tls",
+    "simulation",
+    "standby",
+    "streams",
+    "streams-state",
+  ],
   "is a reference or a checklist": [
     ...["README", "capacity", "command", "configuration", "errors", "guarantees"],
     ...["metrics", "mirrors", "performance", "production", "request-limits", "runbook"],
     ...["sdk-reference", "troubleshooting"],
   ],
-  "needs containers": ["deployment", "kubernetes", "object-store"],
-  "needs a browser": ["console", "playground"],
+  "needs containers": ["deployment", "kubernetes"],
+  "needs a browser, as in test:console": ["playground"],
   "needs another operating system": ["platforms"],
   "needs Java or grpcurl, as in tools/compat": [
     "frameworks",
     "grpc-records",
     "migrating-from-kafka",
   ],
-  "needs the reader's drives or certificates": ["disks", "security/migration", "security/tls"],
+  "needs rolling restarts, as in tls.test.ts": ["security/migration"],
   "is followed by recover.test.ts": ["disaster-recovery"],
   "is followed by test/package": ["sdk-install"],
   "needs an older release, as in test/release": ["upgrading"],
@@ -55,7 +62,8 @@ const SECURE_OPTIONS = "--secure --data .ottla/secure";
 const isSecure = (page: string): boolean => textOf(page).includes(`ottla dev ${SECURE_OPTIONS}`);
 
 /** These commands are safe to repeat, and may show the effect of an earlier step only after a while. */
-const REPEATABLE = /^npx ottla (consume|monitor|\w+ (describe|dead-letters|explain))|^curl \S+$/;
+const REPEATABLE =
+  /^npx ottla (consume|monitor|\w+ (describe|dead-letters|explain))|^curl \S+$|^ls /;
 
 interface Running {
   readonly child: ChildProcess;
@@ -269,6 +277,29 @@ it("docs/standby.md: the failover prints what the page shows", async () => {
   await follow(rest, setup);
   standby.child.kill("SIGTERM");
 });
+
+it.each(["docs/disks.md", "docs/security/tls.md"])(
+  "%s: its own broker does what the page shows",
+  async (page) => {
+    const offset = await freeOffset();
+    const local = (text: string) =>
+      text.replace(/(?<=localhost:)\d+/g, (port) => `$((${port} + ${offset}))`);
+    const text = local(textOf(page));
+    const commands = withoutNpx(/(?:^ {4}.*\n)+/m.exec(text)![0].replace("npx", "exec npx"));
+    const listeners = local(
+      "export OTTLA_LISTENERS=GRPC://localhost:9192,INTERNAL://localhost:9392",
+    );
+    const setup = `unset OTTLA_BOOTSTRAP_SERVERS OTTLA_REGISTRY_URL; ${listeners}`;
+    const broker = start("sh", ["-ec", `${setup}\n${commands}`], directory);
+    clusters.push(broker);
+    await untilPrinted(broker, "the broker is ready", (lines) =>
+      lines.some((line) => line.includes("unfencing a broker")),
+    );
+    await follow(openingOf(text), local("export OTTLA_BOOTSTRAP_SERVERS=localhost:9192"));
+    broker.child.kill("SIGTERM");
+    await broker.succeeded();
+  },
+);
 
 describe("examples", () => {
   it("hello world reads back its record on every run", async () => {

@@ -22,7 +22,7 @@ export function registerBroker(program: Command): void {
       `
 Settings also come from the environment: OTTLA_LOG_DIRS, KAFKA_LOG_DIRS or KAFKA_CFG_LOG_DIRS sets
 log.dirs ("_" means ".", "__" means "_", "___" means "-"). --set overrides the environment, which
-overrides the file. A setting that requires TLS, authentication or authorization prevents startup.
+overrides the file. A security setting that Ottla does not support prevents startup.
 
 On SIGTERM, Ctrl-C or a closed terminal, the broker shuts down gracefully: it transfers its
 leaderships first. A second signal, at least one second later, stops it immediately. With nohup, it

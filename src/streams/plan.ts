@@ -160,7 +160,9 @@ export interface Processor {
   /** Whether a window with `closeAfterIdleMs` needs `onQuiet`. */
   readonly awaitsQuiet: boolean;
   /** At this monotonic time, neither this task nor any before it had unprocessed input. */
-  onQuiet(atMs: number): void;
+  onQuiet(atMs: number, openDepth?: number): void;
+  /** The least idle depth of this input's open windows that feed others. `onQuiet` gets the upstream tasks' least. */
+  openDepth(topic: string): number;
   /** Whether `process` would make progress. */
   readonly hasWork: boolean;
   /** Between batches: advances the watermarks, if no step has to run for that. Returns whether it did. */
@@ -222,7 +224,7 @@ export interface Inputs {
 export interface Drop {
   readonly reason: Dropped["reason"];
   readonly step: string;
-  /** Undefined for a result that time produced. */
+  /** Undefined for a result that time produced, and for a held record that was set aside before. */
   readonly record: InputRecord | undefined;
   readonly explain: () => string;
 }

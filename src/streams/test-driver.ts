@@ -181,12 +181,26 @@ export class TestDriver {
     this.#lastRun = this.#lastRun.then(async () => {
       if (this.#isPaused) return;
       await this.#settle();
-      for (const task of this.#tasks) {
-        task.processor.onQuiet(this.#clockMs);
-        if (task.processor.hasWork) await this.#settle();
+      for (let isBusy = true; isBusy; ) {
+        isBusy = false;
+        for (const task of this.#tasks) {
+          task.processor.onQuiet(this.#clockMs, this.#openDepth(task));
+          if (!task.processor.hasWork) continue;
+          isBusy = true;
+          await this.#settle();
+        }
       }
     });
     return this.#lastRun;
+  }
+
+  #openDepth({ subtopology: { upstreamTopics, wakingTopics } }: MemoryTask): number {
+    const depths = upstreamTopics
+      .filter((topic) => wakingTopics.includes(topic))
+      .flatMap((topic) =>
+        this.#readers.get(topic)!.map(({ processor }) => processor.openDepth(topic)),
+      );
+    return Math.min(...depths);
   }
 
   /** Runs all tasks until nothing is left, and treats the inputs that they wait for as idle. */

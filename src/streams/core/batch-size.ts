@@ -93,7 +93,12 @@ export class BatchSize {
     let limit = Math.min(this.#records, rounds * concurrency, this.#left());
     let records = 0;
     let bytes = 0;
+    let last: Sized | undefined;
     return (record) => {
+      // The held events of one record stay together. Timed ones have no offset.
+      if (record.offset === last?.offset && record.topic === last.topic && record.offset >= 0)
+        return true;
+      last = record;
       if (this.#isSuspect(record)) {
         rounds = 1;
         limit = Math.min(limit, isAsync && this.#setbacks === 1 ? concurrency : 1);

@@ -5,6 +5,7 @@
  */
 
 import type { Binary, Row } from "./rows.ts";
+import type { InputRecord } from "./time/input.ts";
 import type { Moment } from "./time/task-clock.ts";
 
 export interface Keyed {
@@ -25,6 +26,8 @@ export interface Event extends Keyed, Moment {
   readonly isTimed: boolean;
   /** For the update of a table, the row that the key had before. */
   replaced: Row | undefined;
+  /** For an event that was held. Its record need not be among the batch's inputs. */
+  readonly record?: InputRecord;
 }
 
 export interface Dropped {
@@ -37,7 +40,7 @@ export interface Dropped {
 
 export interface Culprit
   extends Pick<Event, "input" | "isTimed">,
-    Partial<Pick<Event, "id" | "timestamp" | "value">> {
+    Partial<Pick<Event, "id" | "record" | "timestamp" | "value">> {
   /** The stored value of a row that is due. */
   readonly data?: Binary | undefined;
 }
@@ -46,8 +49,8 @@ export const FAILED = Symbol("failed");
 
 export class Batch {
   readonly dropped: Dropped[] = [];
-  /** How long the task has had nothing to read. */
-  readonly idleMs: number;
+  /** How long the task has had nothing to read. Zero for a step that awaits an earlier window's results. */
+  idleMs: number;
   /** Reports an error that an event caused. It throws unless the record can be dead-lettered. */
   readonly fail: (event: Culprit, error: unknown) => void;
   #step = 0;
@@ -94,11 +97,12 @@ export class Batch {
     moment: Moment,
     keyed: Keyed,
     value: unknown,
-    timestamp: number,
-    isTimed: boolean,
+    { isTimed, record, timestamp }: Required<Pick<Event, "isTimed" | "record" | "timestamp">>,
   ): Event {
     const input = this.#create(undefined, moment, keyed, value, timestamp, false);
-    return isTimed ? this.#create(input, moment, keyed, value, timestamp, true) : input;
+    return isTimed
+      ? this.#create(input, moment, keyed, value, timestamp, true)
+      : Object.assign(input, { record });
   }
 
   drop(event: Dropped["event"], reason: Dropped["reason"], timeMs?: number): void {

@@ -39,6 +39,11 @@ export class EventTime {
     this.#idle = idle;
   }
 
+  /** After a batch: whether idleness may have a window left to close. */
+  get isOpen(): boolean {
+    return this.#lastRecordMs >= 0 && this.nowMs < this.#lastRecordMs + this.#idle!.limitMs;
+  }
+
   /** Starts a batch. Returns the time that the operator will have at its end. */
   *load(idleMs = 0): Steps<number> {
     const { clock, delayMs } = this.#step;

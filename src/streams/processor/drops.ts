@@ -3,7 +3,7 @@ import { toOttlaError } from "../../core/model/errors.ts";
 import type { Dropped } from "../core/batch.ts";
 import type { Taken } from "../core/time/input-merge.ts";
 import type { Drop } from "../plan.ts";
-import { keyName, recordName } from "./failures.ts";
+import { keyName, recordName, recordOf } from "./failures.ts";
 import { type Step, stepTitle } from "./graph.ts";
 
 export function dropOf(
@@ -11,22 +11,22 @@ export function dropOf(
   by: Step,
   taken: readonly Taken[],
 ): Drop {
-  const entry = event.isTimed ? undefined : taken[event.input]!.entry;
+  const record = event.isTimed ? undefined : recordOf(event, taken);
   const step = stepTitle(by);
   const why = (): string => {
-    if (reason === "ahead") return toOttlaError(entry!.refusal!.error).message;
+    if (reason === "ahead") return toOttlaError(taken[event.input]!.entry.refusal!.error).message;
     if (reason === "null")
       return "it needs a key and a value, and one is null; filter such records out first";
     return `it is late, with the timestamp ${event.timestamp} at event time ${timeMs}; a larger graceMs or idleAfterMs accepts more`;
   };
   const what = (): string =>
-    entry
-      ? recordName(entry.record)
+    record
+      ? recordName(record)
       : `a window's or timer's result for the key ${keyName(event.id ?? "")}`;
   return {
     reason,
     step,
-    record: entry?.record,
+    record,
     explain: () => `the step ${step} dropped ${what()}: ${why()}`,
   };
 }

@@ -2,8 +2,9 @@
 
 import { inspect } from "node:util";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import type { Culprit } from "../core/batch.ts";
+import type { Culprit, Event } from "../core/batch.ts";
 import type { Binary } from "../core/rows.ts";
+import type { Taken } from "../core/time/input-merge.ts";
 import { standardJson } from "../json-values.ts";
 import type { InputRecord } from "../plan.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
@@ -25,6 +26,14 @@ export function isSetupError(error: unknown): boolean {
 
 export function explain(context: string, cause: unknown): OttlaError {
   return new OttlaError("INVALID_RECORD", `${context}: ${toOttlaError(cause).message}`, { cause });
+}
+
+/** The record that an event came from, unless it is timed. */
+export function recordOf(
+  { cause, input, record }: Pick<Event, "input" | "record"> & Partial<Pick<Event, "cause">>,
+  taken: readonly Taken[],
+): InputRecord {
+  return record ?? (cause ? recordOf(cause, taken) : taken[input]!.entry.record);
 }
 
 export function recordName({ key, offset, partition, topic }: InputRecord): string {

@@ -22,12 +22,14 @@ interface Log {
 
 export class MemoryTask {
   readonly state = new MemoryState();
+  readonly subtopology: Subtopology;
   readonly processor: Processor;
   readonly #partition: number;
   readonly #tasksOf: ProcessorOptions["tasksOf"];
   readonly #logs = new Map<string, Log>();
 
   constructor(subtopology: Subtopology, options: Omit<ProcessorOptions, "state" | "hasUnfetched">) {
+    this.subtopology = subtopology;
     this.#partition = options.partition;
     this.#tasksOf = options.tasksOf;
     for (const { topic } of subtopology.sources)

@@ -13,6 +13,7 @@ import type { Taken } from "../core/time/input-merge.ts";
 import { positionStamp, type Stamp } from "../core/time/stamps.ts";
 import type {
   BatchResult,
+  InputRecord,
   OutputRecord,
   Processor,
   ProcessorOptions,
@@ -24,10 +25,11 @@ import { CheckedState } from "./checked-state.ts";
 import { drive } from "./drive.ts";
 import { dropOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
-import { explain, isSetupError, recordName, timedName, timedRecord } from "./failures.ts";
+import { explain, isSetupError, recordName, recordOf, timedName, timedRecord } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import type { Step, TaskParts } from "./graph.ts";
 import { HeldEvents } from "./held/held-events.ts";
+import { IdleOrder } from "./idle-order.ts";
 import { internalCodec } from "./internal-codec.ts";
 import type { Naming } from "./naming.ts";
 import { TaskInputs } from "./task-inputs.ts";
@@ -45,6 +47,7 @@ export class TaskProcessor implements Processor {
   readonly #stores = new Map<string, BufferedRows>();
   readonly #held: HeldEvents;
   readonly #operators = new Map<Step, Operator>();
+  readonly #idleOrder: IdleOrder;
   readonly #closeAfterIdleMs: number;
   /** After this long without input, no window is left to close. */
   readonly #allClosedMs: number;
@@ -107,6 +110,7 @@ export class TaskProcessor implements Processor {
           : source(step, naming, () => this.#input!));
       this.#operators.set(step, operator);
     }
+    this.#idleOrder = new IdleOrder(this.#operators, naming, timing);
     this.#isResuming = this.#stores.size > 0;
     this.#onlyRelaysTime =
       this.inputs.outlets.length > 0 &&
@@ -125,10 +129,21 @@ export class TaskProcessor implements Processor {
 
   get awaitsQuiet(): boolean {
     const sinceMs = this.#options.clock.monotonicMs() - this.#lastInputMs;
-    return sinceMs >= this.#closeAfterIdleMs && this.#usedIdleMs < this.#allClosedMs;
+    return (
+      sinceMs >= this.#closeAfterIdleMs &&
+      (this.#usedIdleMs < this.#allClosedMs || this.#idleOrder.isWaiting)
+    );
   }
 
-  onQuiet(atMs: number): void {
+  openDepth(topic: string): number {
+    return this.#idleOrder.openDepth(topic);
+  }
+
+  onQuiet(atMs: number, openDepth = Infinity): void {
+    // A running batch keeps its depth. The next answer soon follows.
+    if (this.#input !== undefined && openDepth !== this.#idleOrder.upstreamDepth) return;
+    if (openDepth > this.#idleOrder.upstreamDepth) this.#usedIdleMs = 0;
+    this.#idleOrder.upstreamDepth = openDepth;
     this.#quietMs = atMs;
   }
 
@@ -164,7 +179,7 @@ export class TaskProcessor implements Processor {
     if (signal.aborted) throw abortedError(signal);
     const records = taken.map(({ entry }) => entry.record);
     this.#size.started(records);
-    const errors = new Map<number, unknown>();
+    const errors = new Map<InputRecord, { input: number; error: unknown }>();
     const timedErrors = new Map<Culprit, BatchResult["failures"][number]>();
     const { steps } = [...this.#operators.keys()][0]!.graph;
     const batch: Batch = new Batch(idleMs, (culprit, error) => {
@@ -180,13 +195,21 @@ export class TaskProcessor implements Processor {
         });
         return;
       }
-      if (!collectsFailures) throw explain(`cannot process ${recordName(records[input]!)}`, error);
-      if (!errors.has(input)) errors.set(input, error);
+      const record = recordOf(culprit, taken);
+      if (!collectsFailures) throw explain(`cannot process ${recordName(record)}`, error);
+      if (!errors.has(record)) errors.set(record, { input, error });
     });
     this.#input = { taken, signal, fail: batch.fail };
     await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced()));
     const outputs = await this.#run(batch, signal);
-    if (this.#held.isUsed) await drive(this.#held.finish());
+    const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken));
+    const failures = [...errors]
+      .sort(([, one], [, other]) => one.input - other.input)
+      .map(([record, { error }]) => ({ record, error }))
+      .concat([...timedErrors.values()]);
+    const rejects = this.#held.isUsed
+      ? await drive(this.#held.finish({ drops, failures }))
+      : { drops, failures };
     if (records.length === 0 && this.#mayDeferTime()) await drive(this.#deferTime());
     // A successor may be using the batch size by now.
     if (signal.aborted) throw abortedError(signal);
@@ -195,19 +218,14 @@ export class TaskProcessor implements Processor {
     const isAwake =
       this.inputs.hasAdvanced(this.#waking) ||
       records.some(({ topic }) => this.#waking.includes(topic));
-    this.#usedIdleMs = isAwake ? 0 : Math.max(idleMs, this.#usedIdleMs);
+    this.#usedIdleMs = isAwake ? 0 : Math.max(batch.idleMs, this.#usedIdleMs);
     if (isAwake) this.#lastInputMs = clock.monotonicMs();
     this.inputs.finish(this.#hasBacklog());
     this.#size.finished(this.#meter.cost(), this.#concurrency);
-    const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken));
-    const failures = [...errors]
-      .sort(([one], [other]) => one - other)
-      .map(([input, error]) => ({ record: records[input]!, error }))
-      .concat([...timedErrors.values()]);
     const processed = this.#held.isUsed
       ? taken.filter(({ lane }) => !(lane instanceof HeldLane))
       : taken;
-    return { processed: processed.length, outputs, failures, drops };
+    return { processed: processed.length, outputs, ...rejects };
   }
 
   /** A batch ends where more rows are due than it can handle, so that no record overtakes them. */
@@ -229,7 +247,9 @@ export class TaskProcessor implements Processor {
     const events = new Map<Step, readonly Event[]>();
     const check = (): Promise<void> | undefined => this.#meter.check(signal);
     const sent: (readonly Event[])[] = [];
+    let { idleMs } = batch;
     for (const [step, operator] of this.#operators) {
+      batch.idleMs = this.#idleOrder.mayClose(step) ? idleMs : 0;
       const emitted = batch.begin(step.id, keepsUpdates(step));
       this.#meter.enter(step);
       events.set(step, emitted);
@@ -238,8 +258,11 @@ export class TaskProcessor implements Processor {
         sides = await drive(this.#held.exchange(step, batch, this.#input!.taken, sides), check);
       await drive(operator.run(batch, sides), check);
       this.#meter.leave(emitted);
+      // Later windows close in another batch, when these results have reached them.
+      if (step.closeAfterIdleMs !== undefined && emitted.length > 0) idleMs = 0;
       if (step.sink !== undefined) sent.push(emitted);
     }
+    batch.idleMs = idleMs;
     const ordered = sent.length === 1 ? sent[0]! : sent.flat().sort(compareEvents);
     return ordered.map(({ value }) => value as OutputRecord);
   }

@@ -88,6 +88,19 @@ export class Timing {
     );
   }
 
+  /** The windows whose results `closeAfterIdleMs` can send to this one. Their number is its idle depth. */
+  idleFeeders(window: Step): Step[] {
+    if (window.closeAfterIdleMs === undefined) return [];
+    const before = reachable([window], (each) => this.#timeFeeders(each));
+    return before.filter(
+      (step) =>
+        step.closeAfterIdleMs !== undefined &&
+        step.outputs.some(
+          (reader) => before.includes(reader) && step.holdsMs?.(reader) !== undefined,
+        ),
+    );
+  }
+
   /** Zero, unless the subtopology reads what it has repartitioned itself. */
   stageOf(step: Step): number {
     return this.#stages.get(step) ?? 0;

@@ -6,7 +6,7 @@
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
 import type { Concede } from "../core/time/topic-input.ts";
 import type { Processor } from "../plan.ts";
-import { hasRollbackGuard } from "./core/commit-notes.ts";
+import { hasRollbackGuard, openDepthOf } from "./core/commit-notes.ts";
 import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Task, TaskParts } from "./task.ts";
 
@@ -209,7 +209,8 @@ export class Idleness {
     ];
     const ends = await confirmedEnds(this.#parts.feed.cluster, [...committed, ...inputs], signal);
     if (ends.every((end, at) => end !== undefined && Math.max(0, reached[at] ?? 0) >= end.offset)) {
-      processor.onQuiet(askedMs);
+      const openDepth = Math.min(...committed.map(({ metadata }) => openDepthOf(metadata)));
+      processor.onQuiet(askedMs, openDepth);
     }
   }
 }

@@ -22,7 +22,13 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
-import { isStateless, timeNoteOf, withInputNotes, withRollbackGuard } from "./core/commit-notes.ts";
+import {
+  isStateless,
+  timeNoteOf,
+  withInputNotes,
+  withOpenDepth,
+  withRollbackGuard,
+} from "./core/commit-notes.ts";
 import type { Committed } from "./core/continuity.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
 import type { Settings } from "./options.ts";
@@ -81,7 +87,7 @@ export class Task {
   readonly #noted = new Map<string, { offset: number; note: string }>();
   /** Records that were taken from the feed, and wait for a slow `timestamp` or for a mark. */
   readonly #untimed = new Map<string, readonly InputRecord[]>();
-  /** Since when each input's first unprocessed record has been the same. */
+  /** Since when each input's first unprocessed record has been the same. A held result goes by its timestamp. */
   readonly #waits = new Map<string, { offset: number; sinceMs: number }>();
   /** Undefined while the task restores, and once it is closed. */
   #processor: Processor | undefined;
@@ -289,7 +295,10 @@ export class Task {
         hasHeld || hasProcessedFrom(decodeNote(note).saved, offset)
           ? withRollbackGuard(notes, this.subtopology.stores[0]?.name)
           : notes;
-      const metadata = withInputNotes(guarded, note, offset);
+      const metadata = withOpenDepth(
+        withInputNotes(guarded, note, offset),
+        this.#running().openDepth(topic),
+      );
       return [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
     });
   }
@@ -327,7 +336,9 @@ export class Task {
     const offset = this.isRunning
       ? (this.#heldOffset(input.topic) ?? this.#offsetOf(input))
       : undefined;
-    return offset === undefined || end < 0 ? null : Math.max(0, end - offset);
+    return offset === undefined || end < 0
+      ? null
+      : Math.max(this.#heldResult(input.topic) ? 1 : 0, end - offset);
   }
 
   status(): TaskStatus {
@@ -360,7 +371,14 @@ export class Task {
 
   /** A held record is committed, but its results are still to come. */
   #heldOffset(topic: string): number | undefined {
-    return this.#processor?.inputs.held.find((record) => record.topic === topic)?.offset;
+    const held = this.#processor?.inputs.held.filter((record) => record.topic === topic) ?? [];
+    return held.length === 0 ? undefined : Math.min(...held.map(({ offset }) => offset));
+  }
+
+  /** A held result of a window or timer has no input of its own, so it counts for the first. */
+  #heldResult(topic: string): InputRecord | undefined {
+    if (topic !== this.inputs[0]!.topic) return undefined;
+    return this.#processor?.inputs.held.find((record) => record.topic === "");
   }
 
   #unqueuedOffset({ position, topic }: PartitionState): number | undefined {
@@ -422,7 +440,10 @@ export class Task {
     const { clients, settings, warnings } = this.#parts;
     const nowMs = clients.nowMs();
     for (const { topic } of this.inputs) {
-      const offset = this.#heldOffset(topic) ?? inputs.pendingOffset(topic);
+      const offset =
+        this.#heldOffset(topic) ??
+        this.#heldResult(topic)?.timestamp ??
+        inputs.pendingOffset(topic);
       const wait = this.#waits.get(topic);
       if (offset === undefined) this.#waits.delete(topic);
       else if (wait?.offset !== offset) this.#waits.set(topic, { offset, sinceMs: nowMs });

@@ -14,6 +14,7 @@ import {
 import { newCluster, stateOf } from "../data/streams.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
 
+/** With three `keyBy`s, the records bypass the first and wait in a `.held` store before the second. */
 async function application(
   { root }: Build,
   cluster: MixedCluster,
@@ -27,7 +28,10 @@ async function application(
   const text = { key: codecs.string, value: codecs.string };
   const topology = new Topology();
   let stream = topology.stream(topic(`in${keyBys}`, text));
-  for (let at = 0; at < keyBys; at++) stream = stream.keyBy(`all${at}`, () => "all", text);
+  for (let at = 0; at < keyBys; at++) {
+    const moved = stream.keyBy(`all${at}`, () => "all", text);
+    stream = keyBys === 3 && at === 0 ? stream.merge(moved.filter(() => false)) : moved;
+  }
   stream.aggregate("list", {
     initial: () => "",
     add: (all, each) => all + each,
@@ -79,5 +83,9 @@ it("0.3.0 stops instead of repeating records, and continues once the lag is gone
     await runUntil(old, "157");
   };
   // The task between two keyBys has no store.
-  await Promise.all([rollBack(1, /up to offset Infinity/), rollBack(2, /drain-before-rollback/)]);
+  await Promise.all([
+    rollBack(1, /up to offset Infinity/),
+    rollBack(2, /drain-before-rollback/),
+    rollBack(3, /drain-before-rollback/),
+  ]);
 });

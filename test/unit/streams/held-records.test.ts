@@ -22,14 +22,14 @@ const input = topic("in", NUMBERS);
 afterEach(() => vi.restoreAllMocks());
 
 /** What a step sees of three records, each directly and after a keyBy. */
-async function seenWith(direct, { from = input, moved = NUMBERS } = {}) {
+async function seenWith(direct, { from = input, moved = NUMBERS, state = NUMBERS.value } = {}) {
   const topology = new Topology();
   const stream = topology.stream(from);
   const seen = [];
   stream
     .map(direct)
     .merge(stream.map((value) => -value).keyBy("moved", () => "a", moved))
-    .process("seen", { state: codecs.json(), onRecord: (value) => void seen.push(value) });
+    .process("seen", { state, onRecord: (value) => void seen.push(value) });
   const driver = new TestDriver(topology, { partitions: 2 });
   await driver.send(
     from,
@@ -62,6 +62,59 @@ it("an instance that differs from its record only in private fields is not taken
   });
   expect(seen.join()).toBe("10,-1,20,-2,30,-3");
 });
+
+class Price extends Money {
+  get cents() {
+    return Number(this);
+  }
+}
+
+const rounding = (Type) => ({
+  serializer: (value) => Number(value).toFixed(),
+  deserializer: (bytes) => new Type(Number(bytes)),
+});
+
+it.each([
+  ["a private field", new Money(0.25), { state: rounding(Money) }],
+  ["a getter", new Price(0.25), { moved: { ...NUMBERS, value: rounding(Price) } }],
+  ["a non-enumerable field", [Object.defineProperty({}, "cents", { value: 1 })], {}],
+])("a form that would change %s is not used", async (_, value, options) => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  expect((await seenWith(() => value, options))[0]).toBe(value);
+  expect(warn.mock.calls.join()).toMatch(/depends on timing/);
+});
+
+it("a large record is stored once for all of its parts", async () => {
+  const topology = new Topology();
+  const parts = topology.stream(input).flatMap((all) => all.map(() => 1));
+  const counts = parts
+    .merge(parts.filter(() => false).keyBy("moved", () => "a", NUMBERS))
+    .aggregate("n", { initial: () => 0, add: (count) => count + 1, value: NUMBERS.value });
+  const driver = new TestDriver(topology);
+  await driver.send(input, { key: "a", value: Array(1_000).fill("x".repeat(900)) });
+  expect(await driver.query(counts).get("a")).toBe(1_000);
+});
+
+it.each([false, true])(
+  "a window gets what idleness has closed before it (held: %s)",
+  async (isHeld) => {
+    const topology = new Topology();
+    const [stream, out] = [topology.stream(input), topic("out", NUMBERS)];
+    const counts = (from, sizeMs) =>
+      from.window({ sizeMs, closeAfterIdleMs: 5_000 }).count(`per-${sizeMs}`).final();
+    const short = counts(stream, 10);
+    const moved = stream.filter(() => false).keyBy("moved", () => "a", NUMBERS);
+    const both = isHeld ? short.merge(moved) : short;
+    for (const sizeMs of [100, 1_000])
+      counts(both, sizeMs)
+        .map(({ value }) => value)
+        .to(out);
+    const driver = new TestDriver(topology);
+    for (const timestamp of [0, 500]) await driver.send(input, { key: "a", value: 1, timestamp });
+    await driver.idle(5_000);
+    expect((await driver.read(out)).map(({ value }) => value)).toEqual([1, 1, 2]);
+  },
+);
 
 it("a value that cannot be stored warns, and overtakes no record of its side", async () => {
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();

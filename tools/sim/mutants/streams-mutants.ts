@@ -173,7 +173,7 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-idle-time-stands-still",
     file: "src/streams/runtime/idleness.ts",
-    find: "processor.onQuiet(askedMs);",
+    find: "processor.onQuiet(askedMs, openDepth);",
     replace: "",
     scenario: "streams-quiet-partition",
     seeds: "cluster",

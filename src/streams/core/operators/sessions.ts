@@ -79,6 +79,10 @@ export class SessionAggregate implements Operator {
     return this.#time.horizon(this.#closing, this.#openForMs + 1);
   }
 
+  get isOpen(): boolean {
+    return this.#time.isOpen || this.hasBacklog;
+  }
+
   *nextDue(): Steps<number> {
     return this.#time.positionOf((yield* this.#closing.nextMs()) + this.#openForMs + 1);
   }

@@ -76,6 +76,10 @@ export class TimeWindowAggregate implements Operator {
     return this.#time.positionOf(this.#closesAt(restMs));
   }
 
+  get isOpen(): boolean {
+    return this.#time.isOpen || this.hasBacklog;
+  }
+
   *nextDue(): Steps<number> {
     return this.#time.positionOf(this.#closesAt(this.#firstOpen(yield* this.#time.load())));
   }

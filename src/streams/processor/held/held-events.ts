@@ -7,13 +7,13 @@ import { HeldLane } from "../../core/held/held-input.ts";
 import { LaggingTable } from "../../core/held/lagging-table.ts";
 import type { Rows, Steps } from "../../core/operator.ts";
 import type { Taken } from "../../core/time/input-merge.ts";
-import type { ProcessorOptions } from "../../plan.ts";
-import { recordName, timedRecord, warnProcess } from "../failures.ts";
+import type { BatchResult, InputRecord, ProcessorOptions } from "../../plan.ts";
+import { recordName, recordOf, timedRecord, warnProcess } from "../failures.ts";
 import { type Step, stepTitle } from "../graph.ts";
 import type { Naming } from "../naming.ts";
 import type { TaskInputs } from "../task-inputs.ts";
 import type { Timing } from "../timing.ts";
-import { ValueForms } from "./held-format.ts";
+import { type Copy, ValueForms } from "./held-format.ts";
 import { type Arrived, HeldQueues, type QueuedEvent } from "./held-queues.ts";
 
 export interface HeldParts {
@@ -35,6 +35,7 @@ interface Holder {
 }
 
 type Early = Arrived & { readonly event: Event };
+type Rejects = Pick<BatchResult, "drops" | "failures">;
 type Sides = readonly (readonly Event[])[];
 
 export class HeldEvents {
@@ -43,6 +44,8 @@ export class HeldEvents {
   readonly #holders = new Map<Step, Holder>();
   /** What each step has held in the running batch. */
   #early: Early[][] = [];
+  /** By the name of the record, for the running batch. */
+  readonly #copies = new Map<string, readonly Copy[]>();
 
   constructor(parts: HeldParts) {
     const { inputs, options, steps, stores, timing } = parts;
@@ -95,22 +98,16 @@ export class HeldEvents {
       if (table) yield* table.hold([...held]);
       const all = events.filter((event) => !held.has(event));
       for (const [at, { input, positionMs, queued }] of own.entries()) {
-        const { id, record, timestamp } = queued;
-        const isTimed = queued.isTimed || taken[input]?.entry !== queued;
+        const { copies, id, isTimed, record, timestamp } = queued;
+        for (const copy of copies) this.#addCopy(record, copy);
         try {
           const key = yield holder.forms.read(queued.key, "key", record);
           const value = yield holder.forms.read(queued.value, "value", record);
-          const event = batch.restore(
-            { input, positionMs },
-            { id, key },
-            value,
-            timestamp,
-            isTimed,
-          );
+          const event = batch.restore({ input, positionMs }, { id, key }, value, queued);
           event.replaced = replaced[at];
           all.push(event);
         } catch (error) {
-          batch.fail({ id, input, isTimed, timestamp }, error);
+          batch.fail({ id, input, isTimed, record, timestamp }, error);
         }
       }
       passing.push(own.length === 0 ? all : all.sort((one, other) => one.input - other.input));
@@ -118,12 +115,37 @@ export class HeldEvents {
     return passing;
   }
 
-  /** Ends a batch. Events keep the order in which they would have reached their steps. */
-  finish(): Steps {
+  /** Ends a batch. Returns its rejects, without a second dead letter or late copy of any record. */
+  *finish(all: Rejects): Steps<Rejects> {
+    const failures = all.failures.filter(
+      ({ record }) => record.topic === "" || this.#addCopy(record, "dead"),
+    );
+    const drops = all.drops.map((drop) =>
+      drop.record && drop.reason !== "null" && !this.#addCopy(drop.record, "late")
+        ? { ...drop, record: undefined }
+        : drop,
+    );
+    // Events keep the order in which they would have reached their steps.
     const early = this.#early.flat();
     this.#early = [];
     early.sort((one, other) => compareEvents(one.event, other.event, one.step.id, other.step.id));
-    return this.#queues.update(early);
+    const copies = this.#copies;
+    yield* this.#queues.update(
+      early,
+      ({ record }) => (copies.size > 0 && copies.get(recordName(record))) || [],
+    );
+    // A batch also ends where a queue has to be read, which can be between two steps' events of one record.
+    const next = this.#parts.inputs.held.map(recordName);
+    for (const name of copies.keys()) if (!next.includes(name)) copies.delete(name);
+    return { drops, failures };
+  }
+
+  /** Returns whether it is the first of its kind. */
+  #addCopy(record: InputRecord, copy: Copy): boolean {
+    const made = this.#copies.get(recordName(record)) ?? [];
+    if (made.includes(copy)) return false;
+    this.#copies.set(recordName(record), [...made, copy]);
+    return true;
   }
 
   /** Returns undefined if the step cannot hold events. 0.3.0 would not find them. */
@@ -140,7 +162,7 @@ export class HeldEvents {
         const { id, input, isTimed, timestamp } = event;
         const record = isTimed
           ? timedRecord({ id, input, isTimed }, options.partition)
-          : taken[input]!.entry.record;
+          : recordOf(event, taken);
         const key = yield* forms.write(event, "key", record);
         const value = yield* forms.write(event, "value", record);
         if (key === undefined || value === undefined) {

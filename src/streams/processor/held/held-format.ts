@@ -1,4 +1,4 @@
-/** The stored form of a held event: one line of JSON, with the record that it came from. */
+/** The stored form of held events: one line of JSON for a record and all events that came from it. */
 import { isDeepStrictEqual } from "node:util";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Event } from "../../core/batch.ts";
@@ -25,26 +25,47 @@ export interface HeldEvent extends Pick<Event, "id" | "isTimed" | "timestamp"> {
   readonly record: InputRecord;
 }
 
-type Bytes = Binary | null;
+/** A topic that gets a record at most once. */
+export type Copy = "dead" | "late";
 
-export function encodeHeld(event: HeldEvent, serial: number): Binary {
-  const { headers, key, offset, timestamp, topic, value } = event.record;
-  const binary = (bytes: Buffer | null): Bytes => bytes && binaryOf(bytes);
-  const pairs = headers.map((header) => [header.key, binary(header.value)]);
-  const own = [serial, event.timeMs, event.side, event.timestamp, event.id, event.key, event.value];
-  const record = [topic, offset, timestamp, binary(key), binary(value), pairs];
-  return binaryOf(JSON.stringify(event.isTimed ? own : [...own, record]));
+export interface StoredEvent extends HeldEvent {
+  readonly serial: number;
+  /** Those that an earlier step has made of the record. */
+  readonly copies: readonly Copy[];
 }
 
-export function decodeHeld(line: Binary, partition: number): HeldEvent & { serial: number } {
-  const [serial, timeMs, side, timestamp, id, key, value, from] = JSON.parse(
-    bytesOf(line).toString(),
+type Bytes = Binary | null;
+type Fields = [number, number, number, number, Bytes, Form, Form];
+
+/** The events share their record. */
+export function encodeHeld(events: readonly StoredEvent[]): Binary {
+  const { copies, isTimed, record } = events[0]!;
+  const { headers, key, offset, timestamp, topic, value } = record;
+  const binary = (bytes: Buffer | null): Bytes => bytes && binaryOf(bytes);
+  const pairs = headers.map((header) => [header.key, binary(header.value)]);
+  const own = events.map(
+    (each): Fields => [
+      each.serial,
+      each.timeMs,
+      each.side,
+      each.timestamp,
+      each.id,
+      each.key,
+      each.value,
+    ],
   );
+  const from = [topic, offset, timestamp, binary(key), binary(value), pairs];
+  return binaryOf(JSON.stringify(isTimed ? [own] : [own, from, ...copies]));
+}
+
+export function decodeHeld(line: Binary, partition: number): StoredEvent[] {
+  const [own, from, ...copies] = JSON.parse(bytesOf(line).toString());
   const isTimed = from === undefined;
-  const record = isTimed
-    ? timedRecord({ input: -1, isTimed, id }, partition)
-    : recordOf(from, partition);
-  return { serial, timeMs, side, timestamp, id, key, value, isTimed, record };
+  const shared = isTimed ? undefined : recordOf(from, partition);
+  return (own as Fields[]).map(([serial, timeMs, side, timestamp, id, key, value]) => {
+    const record = shared ?? timedRecord({ input: -1, isTimed, id, timestamp }, partition);
+    return { serial, timeMs, side, timestamp, id, key, value, isTimed, record, copies };
+  });
 }
 
 function recordOf(
@@ -67,7 +88,7 @@ function recordOf(
 export class ValueForms {
   readonly #formats = new Map<string, Formats>();
   /** Without the input topics, whose serializers might register a schema. */
-  readonly #written: string[] = [];
+  readonly #written = new Map<Step, string>();
   readonly #steps: readonly Step[];
 
   constructor(holder: Step, naming: Naming) {
@@ -79,7 +100,7 @@ export class ValueForms {
       const name = topic ? naming.topic(topic) : naming.changelog(store!);
       const formats = topic ? naming.topicFormats(topic) : naming.storeFormats(step);
       this.#formats.set(name, formats);
-      if (source === undefined || source.isRepartition) this.#written.push(name);
+      if (source === undefined || source.isRepartition) this.#written.set(step, name);
     }
   }
 
@@ -88,7 +109,9 @@ export class ValueForms {
     for (const make of this.#ways(event, part, record)) {
       try {
         const form = (yield make()) as Form;
-        if (isDeepStrictEqual(yield this.read(form, part, record), value)) return form;
+        const read = yield this.read(form, part, record);
+        const isOriginal = typeof form !== "string" && form[1] === undefined;
+        if (isDeepStrictEqual(read, value) && (isOriginal || keepsHidden(value, read))) return form;
       } catch (error) {
         if (isSetupError(error)) throw error;
       }
@@ -116,15 +139,47 @@ export class ValueForms {
   ): Generator<() => Form | Promise<Form>> {
     yield () => taggedJson(event[part]);
     // A comparison cannot see private fields, so only identity shows that the record has this value.
-    if (isFromSource(event, part, this.#steps)) yield () => [topic];
-    for (const name of this.#written)
+    const emitters = emittersOf(event, part).map((id) => this.#steps[id]!);
+    if (emitters.some(({ label }) => label === "source" || label === "table")) yield () => [topic];
+    for (const [step, name] of this.#written) {
+      // A store's codec is meant for its own rows, and may round or trim any other value.
+      if (part === "value" && step.store && !(emitters.includes(step) && step.store.isQueryable))
+        continue;
       yield async () => [name, await this.#formats.get(name)![part].encode(event[part])];
+    }
   }
 }
 
-function isFromSource(event: Event, part: keyof Formats, steps: readonly Step[]): boolean {
-  const { label } = steps[event.step]!;
-  if (label === "source" || label === "table") return true;
-  const { cause } = event;
-  return cause !== undefined && cause[part] === event[part] && isFromSource(cause, part, steps);
+/** The steps that emitted this very key or value. */
+function emittersOf(event: Event, part: keyof Formats): number[] {
+  const { cause, step } = event;
+  return cause !== undefined && cause[part] === event[part]
+    ? [step, ...emittersOf(cause, part)]
+    : [step];
+}
+
+/** Whether two deeply equal values also agree in their non-enumerable fields and their classes' getters. */
+function keepsHidden(value: unknown, read: unknown): boolean {
+  if (Object.is(value, read)) return true;
+  if (typeof value !== "object" || typeof read !== "object" || !value || !read) return false;
+  if (ArrayBuffer.isView(value)) return true;
+  if (value instanceof Map || value instanceof Set)
+    return keepsHidden([...value], [...(read as Iterable<unknown>)]);
+  return (
+    Reflect.ownKeys(value).every((key) =>
+      keepsHidden(Reflect.get(value, key), Reflect.get(read, key)),
+    ) &&
+    gettersOf(value).every((key) =>
+      isDeepStrictEqual(Reflect.get(value, key), Reflect.get(read, key)),
+    )
+  );
+}
+
+function gettersOf(value: object): PropertyKey[] {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype === null || prototype === Object.prototype || Array.isArray(prototype)) return [];
+  const own = Reflect.ownKeys(prototype).filter(
+    (key) => Object.getOwnPropertyDescriptor(prototype, key)!.get,
+  );
+  return [...own, ...gettersOf(prototype)];
 }

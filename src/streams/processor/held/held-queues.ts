@@ -1,17 +1,23 @@
 /** A task's queues of held events: one for each holding step and earlier stage. */
-import { groupBy } from "../../../core/base/group-by.ts";
-import { compareHeld, type HeldEntry, HeldLane } from "../../core/held/held-input.ts";
+import { compareHeld, HeldLane } from "../../core/held/held-input.ts";
 import { type Cursor, type Extent, StoredQueue } from "../../core/held/stored-queue.ts";
 import type { Rows, Steps } from "../../core/operator.ts";
 import { HELD_ROW } from "../../core/rows.ts";
 import type { Step } from "../graph.ts";
 import type { TaskInputs } from "../task-inputs.ts";
-import { decodeHeld, encodeHeld, type HeldEvent } from "./held-format.ts";
+import {
+  type Copy,
+  decodeHeld,
+  encodeHeld,
+  type HeldEvent,
+  type StoredEvent,
+} from "./held-format.ts";
 import { type Address, addressOf, findHolder, hostOf } from "./holders.ts";
 
-export interface QueuedEvent extends HeldEvent, Pick<HeldEntry, "serial"> {
+export interface QueuedEvent extends StoredEvent {
   readonly step: Step;
-  readonly next: Cursor;
+  /** Only for the last event of a line. */
+  readonly next: Cursor | undefined;
 }
 
 export interface Arrived {
@@ -24,6 +30,8 @@ export interface Arrived {
 interface Listed extends Extent {
   readonly stage: number;
   readonly address: Address | undefined;
+  /** Of the first event. Its line can start with some that were taken. */
+  readonly serial: number;
 }
 
 interface Queue extends Pick<Listed, "stage" | "address"> {
@@ -57,8 +65,11 @@ export class HeldQueues {
       yield* rows.load([HELD_ROW]);
       const { data = "[]", timestamp = 0 } = rows.get(HELD_ROW) ?? {};
       this.#serial = Math.max(this.#serial, timestamp);
-      for (const { address, stage, ...extent } of JSON.parse(data) as Listed[])
-        yield* this.#read(this.#open(findHolder(host, address, this.#steps), stage, extent));
+      for (const { address, serial, stage, ...extent } of JSON.parse(data) as Listed[])
+        yield* this.#read(
+          this.#open(findHolder(host, address, this.#steps), stage, extent),
+          serial,
+        );
     }
     return this.#queues;
   }
@@ -75,25 +86,36 @@ export class HeldQueues {
   }
 
   /** Ends a batch: deletes the events that it took, and adds those that it held, in order. */
-  *update(arrived: readonly Arrived[]): Steps {
-    const lines = arrived.map((each) => ({
-      queue: this.#queueOf(each),
-      line: encodeHeld(each.held, this.#serial++),
-    }));
-    const added = groupBy(lines, ({ queue }) => queue);
+  *update(arrived: readonly Arrived[], copiesOf: (event: HeldEvent) => readonly Copy[]): Steps {
+    const added = new Map<Queue, StoredEvent[][]>();
+    for (const each of arrived) {
+      const queue = this.#queueOf(each);
+      const lines = added.get(queue) ?? [];
+      added.set(queue, lines);
+      if (lines.at(-1)?.[0]?.record !== each.held.record) lines.push([]);
+      lines.at(-1)!.push({ serial: this.#serial++, copies: copiesOf(each.held), ...each.held });
+    }
     const changed = new Set<string>();
     for (const queue of this.#queues) {
       const { lane, step } = queue;
-      const [last, own] = [lane.compact().at(-1), added.get(queue)];
-      if (last) lane.queue.deleteBefore(last.next);
-      if (own) lane.queue.append(own.map(({ line }) => line));
-      if (last || own) changed.add(hostOf(step)!);
+      const [taken, own] = [lane.compact(), added.get(queue)];
+      const end = taken.findLast(({ next }) => next)?.next;
+      if (end) lane.queue.deleteBefore(end);
+      if (own) lane.queue.append(own.map(encodeHeld));
+      if (taken.length > 0 || own) changed.add(hostOf(step)!);
       if (lane.isStarved) yield* this.#read(queue);
     }
     for (const host of changed) {
       const listed = this.#queues
         .filter(({ lane, step }) => lane.head && hostOf(step) === host)
-        .map(({ address, lane, stage }): Listed => ({ address, stage, ...lane.queue.extent }));
+        .map(
+          ({ address, lane, stage }): Listed => ({
+            address,
+            stage,
+            serial: lane.head!.serial,
+            ...lane.queue.extent,
+          }),
+        );
       const row = { timestamp: this.#serial, data: JSON.stringify(listed) };
       this.#stores.get(host)!.set(HELD_ROW, listed.length > 0 ? row : undefined);
     }
@@ -116,12 +138,14 @@ export class HeldQueues {
     return queue;
   }
 
-  *#read({ lane, step }: Queue): Steps {
+  *#read({ lane, step }: Queue, firstSerial = 0): Steps {
     const input = this.#inputs.heldInputOf(step);
     for (const { data, next } of yield* lane.queue.read()) {
-      const event = Object.assign(decodeHeld(data, this.#partition), { step, next });
-      input.seenMs = Math.max(input.seenMs, event.timeMs);
-      lane.push(event);
+      const events = decodeHeld(data, this.#partition);
+      for (const event of events.filter(({ serial }) => serial >= firstSerial)) {
+        input.seenMs = Math.max(input.seenMs, event.timeMs);
+        lane.push(Object.assign(event, { step, next: event === events.at(-1) ? next : undefined }));
+      }
     }
   }
 }

@@ -97,6 +97,15 @@ export function withInputNotes(metadata: string, note: string, offset: number): 
   return `${metadata} :${note} :${offset}`;
 }
 
+/** Follows the input's notes, while windows are open that later ones wait for. */
+export function withOpenDepth(metadata: string, depth: number): string {
+  return depth === Infinity ? metadata : `${metadata} :${depth}`;
+}
+
+export function openDepthOf(metadata: string): number {
+  return Number((hasNotes(metadata) && metadata.split(" :")[3]) || Infinity);
+}
+
 export function timeNoteOf(metadata: string): string {
   return (metadata.startsWith(MARK) && metadata.split(" :")[1]) || "";
 }

@@ -22,6 +22,7 @@ import { parseBootstrapServers } from "./quorum-bootstrap.ts";
 import { refuse } from "./refuse.ts";
 import { remoteConfig, withTieringDefault } from "./remote/remote-config.ts";
 import { advertisedBeside, hasOnlyRole, withControllerListener } from "./roles.ts";
+import { hasJoinedSecret, hideSecret } from "./secrets.ts";
 import { isListenerSecurityKey, securedListeners } from "./security/check-security.ts";
 import { checkPeerAuthentication } from "./security/peer-authentication.ts";
 import { configBoolean, configNumber, resolveConfig } from "./values.ts";
@@ -43,7 +44,7 @@ export function parseBrokerConfig(
   given: ReadonlyMap<string, string>,
   metadataVersion: number = HIGHEST_METADATA_VERSION,
 ): BrokerConfig {
-  const properties = withTieringDefault(withFittingSession(trimmed(given)));
+  const properties = withTieringDefault(withFittingSession(withSafeRack(trimmed(given))));
   refuseProtection(properties);
   refuseZooKeeper(properties);
   for (const [key, value] of properties) {
@@ -143,6 +144,13 @@ export function parseBrokerConfig(
 function trimmed(given: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   const entries = [...given].map(([key, value]) => [key, value.trim()] as const);
   return new Map(entries.filter(([key, value]) => value !== "" || !EMPTY_IS_UNSET.has(key)));
+}
+
+/** Every client is told the rack. Unlike a path, it still works without a password that was joined to it. */
+function withSafeRack(properties: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  const key = "broker.rack";
+  const rack = properties.get(key) ?? "";
+  return hasJoinedSecret(key, rack) ? new Map(properties).set(key, hideSecret(rack)) : properties;
 }
 
 /**

@@ -44,3 +44,9 @@ test("every setting is refused or warned of, without the password", () => {
   });
   expect(faults).toEqual([]);
 });
+
+test("the rack, which every client is told, loses the password", () => {
+  const { properties, rack } = parseJoined("broker.rack");
+  expect(rack).toBe("/assl.key.password=[hidden]");
+  expect(properties.get("broker.rack")).toBe(rack);
+});

@@ -3,7 +3,6 @@ import type { BrokerId, LeaderEpoch, Offset, TopicPartition } from "../model/ids
 import type { StoredRange } from "../model/share-state.ts";
 import type { GroupError } from "./calls.ts";
 import type { OffsetEntry } from "./offsets/offset-table.ts";
-import type { OffsetValue } from "./offsets-topic/records.ts";
 import type { ShareStateValue } from "./share/records.ts";
 
 export interface MirroredPosition extends TopicPartition {
@@ -65,18 +64,12 @@ export function judgeOffset(entry: OffsetEntry | undefined, position: PlacedPosi
   if (entry === undefined) return "write";
   const { pendingCount, transactional, value } = entry;
   if (transactional.length > 0) return "local";
-  if (value !== undefined && isCommittedOnMirror(value, position)) {
+  // `sinceMs` serves as an id, because the clocks of the controller and the coordinator can differ.
+  if (value !== undefined && value.mirrorSinceMs === position.sinceMs) {
     return value.offset === position.offset ? "skip" : "local";
   }
   if (pendingCount > 0) return "busy";
   return value?.isCopied ? judgeCopy(value.offset, value.commitTimestampMs, position) : "write";
-}
-
-/** `sinceMs` serves as an id, because the clocks of the controller and the coordinator can differ. */
-function isCommittedOnMirror(value: OffsetValue, { sinceMs }: PlacedPosition): boolean {
-  // The record of a commit with its own retention time has no tagged fields.
-  if (value.topicId === undefined) return value.commitTimestampMs >= sinceMs;
-  return value.mirrorSinceMs === sinceMs;
 }
 
 export function judgeShare(stored: ShareStateValue | undefined, position: PlacedPosition): Verdict {

@@ -86,6 +86,8 @@ const TOPIC_ID_TAG = 10_001;
 /** Holds the topic id of a copied offset, in place of `TOPIC_ID_TAG`. */
 const COPIED_TAG = 10_002;
 const MIRROR_SINCE_TAG = 10_003;
+/** The expiry of a commit on a mirror. Version 1, which has a field for it, has no tags. */
+const EXPIRY_TAG = 10_004;
 const COMPLETING = "\u0001";
 
 /** Keys and offset values are small and frequent, so they share one buffer and are copied out. */
@@ -144,15 +146,17 @@ export function encodeOffsetValue(value: OffsetValue): Uint8Array {
   if (version === 1) writer.int64(expireTimestampMs);
   else if (topicId !== undefined) {
     const { isCopied, mirrorSinceMs } = value;
-    writer.uvarint(mirrorSinceMs === undefined ? 1 : 2);
+    const expires = expireTimestampMs !== NONE;
+    writer.uvarint(1 + Number(mirrorSinceMs !== undefined) + Number(expires));
     writeTag(writer, isCopied ? COPIED_TAG : TOPIC_ID_TAG, topicId);
     if (mirrorSinceMs !== undefined) writeTag(writer, MIRROR_SINCE_TAG, String(mirrorSinceMs));
+    if (expires) writeTag(writer, EXPIRY_TAG, String(expireTimestampMs));
   }
   return writer.toBytes();
 }
 
-function offsetValueVersion({ expireTimestampMs, topicId }: OffsetValue): number {
-  if (expireTimestampMs !== NONE) return 1;
+function offsetValueVersion({ expireTimestampMs, mirrorSinceMs, topicId }: OffsetValue): number {
+  if (expireTimestampMs !== NONE && mirrorSinceMs === undefined) return 1;
   return topicId === undefined ? 3 : FLEXIBLE;
 }
 
@@ -168,12 +172,13 @@ export function decodeOffsetValue(bytes: Uint8Array, likelyTopicId?: TopicId): O
     const leaderEpoch = version >= 3 ? reader.int32() : NONE;
     const metadata = readString(reader, version);
     const commitTimestampMs = reader.int64();
-    const expireTimestampMs = version === 1 ? reader.int64() : NONE;
+    let expireTimestampMs = version === 1 ? reader.int64() : NONE;
     let topicId: TopicId | undefined;
     let isCopied = false;
     let mirrorSinceMs: number | undefined;
     readTags(reader, version, (tag, end) => {
       isCopied ||= tag === COPIED_TAG;
+      if (tag === EXPIRY_TAG) expireTimestampMs = Number(reader.rawString(end));
       if (tag === MIRROR_SINCE_TAG) mirrorSinceMs = Number(reader.rawString(end));
       if (tag === TOPIC_ID_TAG || tag === COPIED_TAG)
         topicId = reader.rawString(end, likelyTopicId);

@@ -146,7 +146,7 @@ function losses(report: Report, atRisk: readonly Partition[]): readonly string[]
       `The metadata log is damaged: it ends at index ${metadata.lastIndex}, not at ${metadata.lastIndex + metadata.missingCount}.`,
     !report.verified && "The records in damaged logs, because the logs were not checked.",
     behind > 0 &&
-      `The newest records of ${count(behind, "partition")} (maybe behind). This node leads with what it has. It cannot tell whether anything was written after it left the ISR, which a shutdown also causes.`,
+      `The newest records of ${count(behind, "partition")} (maybe behind). This node leads with what it has. It cannot tell whether anything was written after it left the ISR, which a shutdown also causes, or whether a crash lost records that flush.messages left unflushed.`,
     offline > 0 &&
       `All records of ${count(offline, "partition")} (offline)${butTiered}. These wait for a lost broker's disk, or for an unclean election.`,
     ...[...CONSEQUENCES].map(

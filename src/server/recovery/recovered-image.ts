@@ -12,6 +12,7 @@ import {
 } from "../../core/metadata/recoveries.ts";
 import {
   type BrokerId,
+  type DirectoryId,
   NONE,
   partitionKey,
   type Term,
@@ -50,6 +51,10 @@ export interface RecoveryOptions {
   readonly lost: readonly BrokerId[];
   readonly term: Term;
   readonly stored: readonly StoredReplica[];
+  /** The survivor's log directories that are present. */
+  readonly directories: readonly DirectoryId[];
+  /** Whether an intact log may lack acknowledged records, even if the metadata has it in sync. */
+  readonly mayLackTail: (replica: StoredReplica, topic: string) => boolean;
   /** The highest leader epoch in the object store, by partition. */
   readonly storedEpochs: ReadonlyMap<string, number>;
   readonly wallMs: number;
@@ -70,10 +75,10 @@ export function recoverImage(
       const stored = onDisk.get(partitionKey(topic.id, partition));
       const storedEpoch = options.storedEpochs.get(partitionKey(topic.id, partition)) ?? 0;
       const inSync = inSyncOf(state);
-      const damage = stored === undefined ? missingLog(state, self) : stored.damage;
-      const outcome = outcomeOf({ damage, inSync, stored }, options);
-      // A leader with a damaged or missing log would cost the intact replicas their place in the ELR.
-      const givesWay = outcome === "elsewhere" && damage !== undefined;
+      const damage = stored?.damage ?? missingLog(state, stored, options);
+      const outcome = outcomeOf({ damage, inSync, stored, topic: topic.name }, options);
+      // A leader with an incomplete log would cost the intact replicas their place in the ELR.
+      const givesWay = outcome === "elsewhere" && (damage !== undefined || inSync.includes(self));
       const members =
         outcome === "offline"
           ? offline(state, self)
@@ -125,20 +130,33 @@ function inSyncOf(state: PartitionState): readonly BrokerId[] {
   return replicas.filter((id) => isr.includes(id) || elr.includes(id) || id === last);
 }
 
-function missingLog(state: PartitionState, self: BrokerId): string | undefined {
+function missingLog(
+  state: PartitionState,
+  stored: StoredReplica | undefined,
+  { directories: present, self }: RecoveryOptions,
+): string | undefined {
   const { directories, lastKnownLeader, replicas } = state;
+  const directory = directories[replicas.indexOf(self)] ?? "";
+  // If the log's own drive is gone, a copy on another drive may be an old one.
+  if (stored !== undefined && (directory === "" || present.includes(directory))) return undefined;
   // The broker may not have created the log of a new partition yet.
-  const isNew = directories[replicas.indexOf(self)] === "" && lastKnownLeader !== self;
+  const isNew = directory === "" && lastKnownLeader !== self;
   if (isNew || !inSyncOf(state).includes(self)) return undefined;
   return "the log is missing; check that every drive of log.dirs is mounted";
 }
 
 function outcomeOf(
-  { damage, inSync, stored }: Pick<RecoveredPartition, "damage" | "inSync" | "stored">,
-  { lost, self }: RecoveryOptions,
+  {
+    damage,
+    inSync,
+    stored,
+    topic,
+  }: Pick<RecoveredPartition, "damage" | "inSync" | "stored" | "topic">,
+  { lost, mayLackTail, self }: RecoveryOptions,
 ): PartitionOutcome {
   const isDamaged = damage !== undefined;
-  if (inSync.includes(self) && !isDamaged) return "in-sync";
+  const isInDoubt = stored !== undefined && mayLackTail(stored, topic);
+  if (inSync.includes(self) && !isDamaged && !isInDoubt) return "in-sync";
   const others = inSync.filter((id) => id !== self);
   if (others.some((id) => !lost.includes(id))) return "elsewhere";
   return stored === undefined || (isDamaged && others.length > 0) ? "offline" : "behind";

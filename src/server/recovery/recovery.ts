@@ -1,6 +1,7 @@
 /** Plans and carries out the recovery of a cluster on one stopped node, after the quorum was lost. */
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import { isStrict } from "../../core/metadata/image-configs.ts";
 import { recoveriesOf } from "../../core/metadata/recoveries.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, partitionKey, uuidFrom } from "../../core/model/ids.ts";
@@ -74,6 +75,11 @@ export async function planRecovery(
     lost,
     term: before.term,
     stored,
+    directories: (await dataDirectories(ports, config)).map(({ directoryId }) => directoryId),
+    // Lost metadata may have taken the node out of the ISR, and a crash may have been a power loss.
+    mayLackTail: ({ hadCleanShutdown }, topic) =>
+      before.missingCount > 0 ||
+      !(hadCleanShutdown || isStrict(found.image, topic, config.properties)),
     storedEpochs: found.storedEpochs,
     wallMs: Math.floor(ports.clock.wallMs()),
   });
@@ -119,10 +125,11 @@ async function storedReplicas(
   const replicas = new Map<string, StoredReplica>();
   for (const { path, directoryId } of await dataDirectories(ports, config)) {
     const listed = await listStoredReplicas(ports, { path, directoryId });
-    const damage = verify && listed.length > 0 ? await findDamage(ports, path) : undefined;
+    const isReadable = listed.some((replica) => replica.damage === undefined);
+    const damage = verify && isReadable ? await findDamage(ports, path) : undefined;
     for (const replica of listed) {
       const key = partitionKey(replica.topicId, replica.partition);
-      replicas.set(key, mergeCopies(replicas.get(key), { ...replica, damage: damage?.get(key) }));
+      replicas.set(key, mergeCopies(replicas.get(key), { damage: damage?.get(key), ...replica }));
     }
   }
   return [...replicas.values()];

@@ -114,6 +114,7 @@ export class DataDirectory implements LogDirectory {
         );
       }
       states = await openStates(ports, options);
+      marks.restoreFrom(states);
       const { journalMaxBytes: maxBytes, pending } = options;
       const journalOptions = { path: `${path}/journal`, maxBytes, pending };
       const journal = await Journal.open(ports, journalOptions, { states, marks });

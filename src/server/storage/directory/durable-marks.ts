@@ -25,6 +25,7 @@ import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
 import type { Files } from "../../../ports/files.ts";
 import { Serial } from "../serial.ts";
+import type { ReplicaStates } from "./replica-states.ts";
 
 const VERSION = 2;
 const VERSION_WITHOUT_EPOCHS = 1;
@@ -96,17 +97,30 @@ export class DurableMarks {
   #changed = false;
   /** The file exists but failed its CRC, so the marks are unknown. */
   readonly damaged: boolean;
+  /** The file was missing or damaged, so a replica without a mark may have had records. */
+  readonly areUnknown: boolean;
 
-  private constructor(options: DurableMarksOptions, marks: Map<string, DurableMark> | undefined) {
+  private constructor(options: DurableMarksOptions, bytes: Uint8Array | undefined) {
+    const marks = bytes && decodeMarks(bytes, options.crc32c);
     this.#options = options;
     this.#marks = marks ?? new Map();
-    this.damaged = marks === undefined;
+    this.areUnknown = marks === undefined;
+    this.damaged = this.areUnknown && bytes !== undefined;
   }
 
   static async open(options: DurableMarksOptions): Promise<DurableMarks> {
-    const bytes = await options.files.read(options.path);
-    const marks = bytes === undefined ? new Map() : decodeMarks(bytes, options.crc32c);
-    return new DurableMarks(options, marks);
+    return new DurableMarks(options, await options.files.read(options.path));
+  }
+
+  /** Replaces unknown marks with the offsets that the replica states show to have been fsynced. */
+  restoreFrom(states: Pick<ReplicaStates, "get" | "replicas">): void {
+    if (!this.areUnknown) return;
+    for (const replica of states.replicas()) {
+      const { head, highWatermark } = states.get(replica);
+      if (head?.cut !== null) continue;
+      const isStrict = head.journalId !== undefined || head.syncsEveryWrite === true;
+      this.expect(replica, Math.max(head.cleanEnd ?? 0, isStrict ? highWatermark : 0));
+    }
   }
 
   /** At 0 if nothing was ever fsynced. */

@@ -1,4 +1,5 @@
 /** Lists the replicas of a stopped broker's data directory, without reading their segments. */
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import {
   type DirectoryId,
   type LeaderEpoch,
@@ -20,7 +21,8 @@ export interface StoredReplica extends LocalReplica {
   readonly logEndOffset: Offset;
   /** The leader epoch at the durable mark, or -1. */
   readonly leaderEpoch: LeaderEpoch;
-  /** Set by a caller that has read the segments and found a defect. */
+  readonly hadCleanShutdown?: boolean;
+  /** Set if the replica states are unreadable, or by a caller that has found a defect in the segments. */
   readonly damage?: string | undefined;
 }
 
@@ -41,8 +43,25 @@ export async function listStoredReplicas(
     pending: new PendingOperations(clock),
     path: `${path}/broker`,
     createIfMissing: false,
-  });
+  }).catch((error: unknown) => toOttlaError(error));
+  if (states instanceof OttlaError) {
+    const isMissing = (await files.list(`${path}/broker`)).length === 0;
+    if (!isMissing && states.code !== "DIRECTORY_DAMAGED") throw states;
+    const damage = `the replica states cannot be read: ${states.message}`;
+    return names.map((name) => {
+      const { end, epoch } = marks.get(partitionKey(name.topicId, name.partition));
+      return {
+        ...name,
+        directoryId,
+        logStartOffset: 0,
+        logEndOffset: end,
+        leaderEpoch: epoch,
+        damage,
+      };
+    });
+  }
   try {
+    const hadCleanShutdown = await states.hasCleanShutdown();
     const journalEnds = new Map<string, Offset>();
     const journal = new JournalReader(ports, { states, marks });
     for await (const { entries } of journal.read(`${path}/journal`)) {
@@ -58,7 +77,15 @@ export async function listStoredReplicas(
         cleanEnd ?? mark.end,
         journalEnds.get(key) ?? 0,
       );
-      return { ...name, topic, directoryId, logStartOffset, logEndOffset, leaderEpoch: mark.epoch };
+      return {
+        ...name,
+        topic,
+        directoryId,
+        logStartOffset,
+        logEndOffset,
+        leaderEpoch: mark.epoch,
+        hadCleanShutdown,
+      };
     });
   } finally {
     await states.close();

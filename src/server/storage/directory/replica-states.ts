@@ -334,6 +334,12 @@ export class ReplicaStates {
     return typeof decoded === "number" ? decoded : -1;
   }
 
+  /** Leaves the marker in place. */
+  async hasCleanShutdown(): Promise<boolean> {
+    const value = await this.#watched(this.#store.get(utf8(CLEAN_SHUTDOWN_KEY)));
+    return this.isWhole && value !== undefined;
+  }
+
   async putCleanShutdown(epoch: BrokerEpoch): Promise<void> {
     const value = encodeChecked(epoch, this.#options.crc32c);
     this.#queued.push({ type: "put", key: utf8(CLEAN_SHUTDOWN_KEY), value });

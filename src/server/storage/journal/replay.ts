@@ -31,7 +31,7 @@ export interface FoundFile {
 
 export interface KnownReplicas {
   readonly states: Pick<ReplicaStates, "get" | "replicas" | "isWhole">;
-  readonly marks: { get(replica: string): DurableMark | undefined };
+  readonly marks: { get(replica: string): DurableMark | undefined; readonly areUnknown?: boolean };
 }
 
 export class JournalReader {
@@ -103,7 +103,8 @@ export class JournalReader {
   #isUnaccounted({ replica, journalId }: JournalEntry): boolean {
     const { states, marks } = this.#known;
     const { head, damaged } = states.get(replica);
-    if (head === undefined && !damaged) return (marks.get(replica)?.end ?? 0) > 0;
+    if (head === undefined && !damaged)
+      return marks.areUnknown === true || (marks.get(replica)?.end ?? 0) > 0;
     return damaged || (!states.isWhole && head?.journalId !== journalId);
   }
 

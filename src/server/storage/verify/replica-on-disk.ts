@@ -2,7 +2,7 @@
 import { type LeaderEpoch, type Offset, partitionKey } from "../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { type DurableMark, decodeMarks } from "../directory/durable-marks.ts";
+import { DurableMarks } from "../directory/durable-marks.ts";
 import { parseDirectoryName } from "../directory/replica-names.ts";
 import { ReplicaStates, type SegmentSwap } from "../directory/replica-states.ts";
 import { JournalReader } from "../journal/replay.ts";
@@ -36,6 +36,8 @@ export interface ReplicaOnDisk {
   readonly segments: readonly SegmentOnDisk[];
   /** Its batches in the directory's journal. Some of them may be in the segments too. */
   readonly journaled: readonly Batch[];
+  /** The journal cannot replace batches below this offset, because compaction has changed them. */
+  readonly cleanedOffset: Offset;
   readonly logStartOffset: Offset;
   readonly highWatermark: Offset;
   readonly durableMark: Offset;
@@ -65,8 +67,10 @@ export async function describeReplicas(
   { root, parent, names, withMissing = false }: Place,
 ): Promise<readonly ReplicaOnDisk[]> {
   const { files, codecs, stores, clock } = ports;
-  const marksBytes = root === undefined ? undefined : await files.read(`${root}/marks`);
-  const marks = marksBytes === undefined ? new Map() : decodeMarks(marksBytes, codecs.crc32c);
+  const marks =
+    root === undefined
+      ? undefined
+      : await DurableMarks.open({ files, crc32c: codecs.crc32c, path: `${root}/marks` });
   const hasStates = root !== undefined && (await files.list(`${root}/broker`)).length > 0;
   const states = hasStates
     ? await ReplicaStates.open({
@@ -77,10 +81,13 @@ export async function describeReplicas(
         createIfMissing: false,
       })
     : undefined;
+  if (states !== undefined) marks?.restoreFrom(states);
   const journaled = new Map<string, Batch[]>();
-  const reader = states && new JournalReader(ports, { states, marks: marks ?? new Map() });
+  const reader = states && marks && new JournalReader(ports, { states, marks });
+  let hasDamagedFrames = false;
   if (reader !== undefined) {
-    for await (const { entries } of reader.read(`${root}/journal`)) {
+    for await (const { damagedBytes, entries } of reader.read(`${root}/journal`)) {
+      hasDamagedFrames ||= damagedBytes > 0;
       for (const { replica, batch } of entries) {
         if (!journaled.has(replica)) journaled.set(replica, []);
         journaled.get(replica)?.push(batch);
@@ -88,6 +95,7 @@ export async function describeReplicas(
     }
   }
   const evidence = { marks, states, reader, journaled };
+  if (!hasDamagedFrames) for (const key of usersOfShortJournal(evidence)) reader?.doubted.add(key);
   const found: ReplicaOnDisk[] = [];
   for (const directory of names) {
     const name = parseDirectoryName(directory);
@@ -100,11 +108,25 @@ export async function describeReplicas(
 
 /** What a data directory knows of its replicas, apart from their segments. */
 interface Evidence {
-  /** Undefined if they are damaged. */
-  readonly marks: ReadonlyMap<string, DurableMark> | undefined;
-  readonly states: Pick<ReplicaStates, "get"> | undefined;
+  /** Undefined outside a data directory. */
+  readonly marks: DurableMarks | undefined;
+  readonly states: Pick<ReplicaStates, "get" | "replicas"> | undefined;
   readonly reader: JournalReader | undefined;
   readonly journaled: ReadonlyMap<string, readonly Batch[]>;
+}
+
+/** If one mark shows that the journal has lost its end, the other marks may be too old to show it. */
+function usersOfShortJournal({ journaled, marks, states }: Evidence): readonly string[] {
+  if (marks === undefined || states === undefined) return [];
+  const users = states.replicas().filter((key) => states.get(key).head?.journalId !== undefined);
+  const isShort = users.some((key) => {
+    const { end, epoch } = marks.get(key);
+    const last = journaled.get(key)?.at(-1);
+    const isJournaled = end > (states.get(key).head?.cleanEnd ?? Infinity);
+    // A mark without an epoch is left from an earlier loss.
+    return epoch >= 0 && isJournaled && (last === undefined || lastOffset(last.header) + 1 < end);
+  });
+  return isShort ? users : [];
 }
 
 function describeMissing(
@@ -113,9 +135,12 @@ function describeMissing(
   found: readonly ReplicaOnDisk[],
 ): ReplicaOnDisk[] {
   const keys = new Set(found.map(({ name }) => partitionKey(name.topicId, name.partition)));
-  return [...(evidence.marks ?? [])]
-    .filter(([key, { end }]) => end > 0 && !keys.has(key) && evidence.states?.get(key).head)
-    .map(([key]): ReplicaOnDisk => {
+  const { marks, states } = evidence;
+  if (marks === undefined) return [];
+  return marks
+    .replicas()
+    .filter((key) => marks.get(key).end > 0 && !keys.has(key) && states?.get(key).head)
+    .map((key): ReplicaOnDisk => {
       const at = key.lastIndexOf("-");
       const name = { topic: "", topicId: key.slice(0, at), partition: Number(key.slice(at + 1)) };
       const message = "the replica's directory is missing";
@@ -135,7 +160,7 @@ function describe(
   fileNames: readonly string[],
 ): ReplicaOnDisk {
   const key = partitionKey(name.topicId, name.partition);
-  const { damaged, head, highWatermark = 0, swap } = states?.get(key) ?? {};
+  const { cleanedOffset = 0, damaged, head, highWatermark = 0, swap } = states?.get(key) ?? {};
   const mark = marks?.get(key) ?? { end: 0, epoch: -1 };
   const all = segmentsOnDisk(path, fileNames, swap);
   const logStartOffset = head?.logStartOffset ?? all[0]?.base ?? 0;
@@ -146,9 +171,12 @@ function describe(
     defects.push({ kind: "state", offset: segments[0]?.base ?? 0, message });
   };
   if (damaged === true) stateDefect("the replica's stored state fails its CRC");
-  if (marks === undefined) stateDefect("the durable marks fail their CRC");
+  if (marks !== undefined && states === undefined)
+    stateDefect("the replica states in the directory broker are missing");
+  if (marks?.damaged === true) stateDefect("the durable marks fail their CRC");
   if (reader?.doubted.has(key) === true) {
-    const message = "a damaged frame of the journal may have held the replica's last batches";
+    const message =
+      "a damaged or missing frame of the journal may have held the replica's last batches";
     defects.push({ kind: "lost-tail", offset: mark.end, message });
   }
   const last = journaled.get(key)?.at(-1);
@@ -166,6 +194,7 @@ function describe(
     name: { ...name, topic: head?.topic ?? name.topic },
     segments,
     journaled: journaled.get(key) ?? [],
+    cleanedOffset,
     logStartOffset,
     highWatermark,
     durableMark: mark.end,

@@ -219,12 +219,17 @@ class ReplicaCheck {
       try {
         await this.#segment(segment.path);
       } catch (error) {
-        this.#defect("database", toOttlaError(error).message);
+        const { code, message } = toOttlaError(error);
+        this.#defect("database", message);
+        // Unlike a database whose creation was interrupted, it may hold records above the mark.
+        if (code === "DIRECTORY_DAMAGED" && segment === segments.at(-1))
+          this.#defect("lost-tail", `the end of the log cannot be read: ${message}`);
       }
     }
     // The last segment may be left over from retention too.
     this.#expected = Math.max(this.#expected, logStartOffset);
-    for (const batch of this.#replica.journaled) {
+    const { cleanedOffset, journaled } = this.#replica;
+    for (const batch of this.#expected < cleanedOffset ? [] : journaled) {
       if (lastOffset(batch.header) >= this.#expected) this.#batch(batch);
     }
     if (this.#expected < durableEnd) {

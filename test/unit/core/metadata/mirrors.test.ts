@@ -189,6 +189,8 @@ test("the log, a snapshot and a recovery keep the marks", () => {
     lost: [2],
     term: 1,
     stored: [],
+    directories: [],
+    mayLackTail: () => false,
     storedEpochs: new Map(),
     wallMs: 0,
   };

@@ -75,3 +75,61 @@ test("different copies in two log directories do not count as in sync", async ()
     { outcome: "offline", damage: "two log directories have different copies" },
   ]);
 });
+
+test("an old copy does not stand in for the log on a missing drive", async () => {
+  const settings = { ...VOTERS, "metadata.log.dir": "/metadata", "log.dirs": "/data,/two" };
+  const cluster = await LostMajority.withOrders([1, 2, 3], settings);
+  cluster.crash(1);
+  await cluster.run([1], { "log.dirs": "/two" });
+  await cluster.whole("orders");
+  await cluster.produce(1, "orders", 2);
+  cluster.crash(1, 2, 3);
+  diskOf(cluster).remove("/two");
+  expect((await cluster.recover(1)).partitions[0]?.outcome).toBe("offline");
+  await cluster.run([1]);
+  await cluster.run([2, 3]);
+  expect(await cluster.readable(1, "orders")).toBe(12);
+});
+
+test.each([
+  { lost: "journal marks", isRestarted: false },
+  { lost: "journal marks", isRestarted: true },
+  { lost: "broker", isRestarted: false },
+  { lost: "broker", isRestarted: true },
+  { lost: "journal", isRestarted: true },
+  { lost: "logs", isRestarted: true },
+  { lost: "logs marks broker journal", isRestarted: true },
+  { lost: "marks broker journal", isRestarted: false },
+  { lost: "marks broker", isRestarted: true },
+])("journaled records are missed without $lost (restarted: $isRestarted)", async (loss) => {
+  const cluster = await LostMajority.withOrders();
+  await cluster.world.runFor(6_000);
+  cluster.crash(1, 2, 3);
+  for (const name of loss.lost.split(" ")) diskOf(cluster).remove(`/data/${name}`);
+  if (loss.isRestarted) {
+    await cluster.start(1);
+    await cluster.world.runFor(3_000);
+    cluster.crash(1);
+  }
+  expect((await cluster.recover(1)).partitions[0]?.outcome).toBe("offline");
+  await cluster.run([1]);
+  await cluster.run([2, 3]);
+  expect(await cluster.readable(1, "orders")).toBe(10);
+});
+
+test.each([
+  ["power loss", "behind"],
+  ["shutdown", "in-sync"],
+])("after a %s, a topic that acknowledges before fsync is %s", async (end, outcome) => {
+  const cluster = await LostMajority.withOrders();
+  await cluster.configure(1, "orders", "flush.messages", "1000");
+  await cluster.produce(1, "orders", 2);
+  cluster.crash(2, 3);
+  await cluster.world.runFor(3_000);
+  if (end === "shutdown") await cluster.world.settle(cluster.broker(1).shutdown());
+  cluster.machine(1).restart("power loss");
+  const { partitions } = await cluster.recover(1);
+  await cluster.run([1]);
+  const isComplete = (await cluster.readable(1, "orders")) === 12;
+  expect([partitions[0]?.outcome, isComplete]).toEqual([outcome, end === "shutdown"]);
+});

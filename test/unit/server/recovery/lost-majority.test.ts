@@ -167,7 +167,9 @@ describe("a recovered survivor", () => {
     await cluster.produce(1, "orders", 2);
     cluster.crash(1, 2, 3);
     await cluster.restore(1, ["/data/raft"]);
-    expect((await cluster.recover(1)).before.missingCount).toBeGreaterThan(0);
+    const { before, partitions } = await cluster.recover(1);
+    expect(before.missingCount).toBeGreaterThan(0);
+    expect(partitions[0]?.outcome).toBe("behind");
     await cluster.run([1]);
     expect(await cluster.readable(1, "orders")).toBe(12);
   });

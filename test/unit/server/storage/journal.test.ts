@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { concatBytes } from "../../../../src/core/base/bytes.ts";
+import { concatBytes, utf8 } from "../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../src/core/base/prng.ts";
 import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import {
@@ -7,6 +7,7 @@ import {
   REUSED_JOURNAL_METADATA_VERSION,
 } from "../../../../src/core/model/metadata-version.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
+import { encodeChecked } from "../../../../src/server/storage/directory/checked-value.ts";
 import { parseFileName } from "../../../../src/server/storage/journal/file-names.ts";
 import { decodeFrames, encodeFrame } from "../../../../src/server/storage/journal/frames.ts";
 import { SpareFiles } from "../../../../src/server/storage/journal/spare-files.ts";
@@ -681,4 +682,34 @@ test("a crash before a segment's database exists is no damage", async () => {
   const { files } = memory.restart("crash");
   await files.makeDirectory(`/data/logs/${await files.list("/data/logs")}/${"0".repeat(20)}`);
   expect(await findDamage(memory.ports, "/data")).toEqual(new Map());
+});
+
+describe("the offline check does not rely on old marks", () => {
+  const damage = async () => [...(await findDamage(memory.restart("crash"), "/data")).values()];
+  const segment = () => `/data/logs/${memory.node.disk.list("/data/logs")}/${"0".repeat(20)}`;
+
+  test("if the last segment is damaged", async () => {
+    await written(await start(), 3, { flushMessages: 1_000 });
+    memory.node.disk.store(segment(), false).damaged = true;
+    expect(await damage()).toEqual([expect.stringContaining("the end of the log cannot be read")]);
+  });
+
+  test("if another replica shows that the journal has lost its end", async () => {
+    const logs = await start();
+    await written(logs, 3);
+    await memory.ports.timers.sleep(TICKS_MS);
+    await written(logs, 1, { partition: 1 });
+    memory.node.disk.remove(JOURNAL);
+    expect(await damage()).toHaveLength(2);
+  });
+});
+
+test("the journal does not replace a compacted segment in the offline check", async () => {
+  await written(await start(), 3);
+  await memory.ports.timers.sleep(TICKS_MS);
+  const ports = memory.restart("crash");
+  const key = utf8(`s/${replica().topicId}-0/cleaned`);
+  const states = memory.node.disk.store("/data/broker", false);
+  states.perform([{ type: "put", key, value: encodeChecked(2, crc32c) }], true);
+  expect((await findDamage(ports, "/data")).size).toBe(1);
 });

@@ -61,6 +61,13 @@ it("random topologies around a loop give the batch results", async () => {
   }
 });
 
+it.each([2_621, 4_408])(
+  "no later record overtakes one with the time at which its input was idle (%i)",
+  async (seed) => {
+    expect(await checkOnDriver(randomCase(seed, true)).catch(String)).toBeUndefined();
+  },
+);
+
 it("a seed that draws three nested self-joins gets only two", () => {
   expect(randomCase(11_020).steps.filter(({ kind }) => kind === "streamJoin")).toHaveLength(2);
 });

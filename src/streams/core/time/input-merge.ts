@@ -176,7 +176,8 @@ export class InputMerge {
       if (this.#lanes[at] !== undefined || !isAwaited(input.topic)) continue;
       if (this.#isApart(sources[at]!, sources[first]!.clock.timeline)) continue;
       const throughMs = watermarkOf(sources[at]!, sources[first]!.clock.timeline);
-      if (throughMs < timeMs - Number(at > first) && !input.isIdleSince(record)) return input;
+      const neededMs = at > first && !input.mayRepeatTime ? timeMs - 1 : timeMs;
+      if (throughMs < neededMs && !input.isIdleSince(record)) return input;
     }
     return undefined;
   }

@@ -82,6 +82,8 @@ export interface Input {
   next(): Lane | undefined;
   /** Holds while there is no `next`. */
   watermark(): Watermark;
+  /** A writer that was idle can come back at the very time of its watermark, so no later record may rely on it. */
+  readonly mayRepeatTime?: boolean;
   /** Whether the input was found idle after this record of another input had been written. */
   isIdleSince(record: InputRecord): boolean;
   /** A time that the input's timeline is known to reach in other tasks. */

@@ -76,6 +76,7 @@ export interface RepartitionOptions {
 
 export class RepartitionInput implements Input {
   readonly topic: string;
+  readonly mayRepeatTime = true;
   seenMs = NO_TIME;
   reachedMs = NO_TIME;
   readonly #options: RepartitionOptions;
@@ -244,7 +245,7 @@ export class RepartitionInput implements Input {
     if (first < 0) return undefined;
     for (let at = 0; at < this.#awaited; at++) {
       const { head, ownMs } = this.#writers[at]!;
-      if (head === undefined && ownMs < firstMs - Number(at > first)) return undefined;
+      if (head === undefined && ownMs < firstMs) return undefined;
     }
     return this.#writers[first];
   }

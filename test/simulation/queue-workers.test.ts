@@ -1,5 +1,6 @@
 /** Long, hung and blocking handlers of a queue consumer, and what it reports, on virtual time. */
 import { Readable } from "node:stream";
+import { queryObjects } from "node:v8";
 import { expect, test } from "vitest";
 import {
   Admin,
@@ -691,6 +692,33 @@ test("loops that feed one batch keep its messages apart, across leader changes a
       await sim.runFor(5_000);
     }
     expect(await leaveUnsettled(sim, 3_000)).toHaveLength(1);
+  });
+});
+
+test("a batch that cannot fill is explained, and keeps no memory for the messages that stay out", async () => {
+  await simulate({ ...small, checkDeterminism: false }, async (sim) => {
+    const length = 50;
+    await workerOf(sim, length);
+    const fill = async (): Promise<void> => {
+      const { queue } = await workerOf(sim, 0);
+      const batch: QueueMessage[] = [];
+      for await (const message of queue) if (batch.push(message) === length) break;
+      await queue.close();
+    };
+    for (let round = 0; round < 5; round++) await fill();
+    void fill();
+    await sim.runFor(10_000);
+    const promisesCount = queryObjects(Promise, { format: "count" });
+    await sim.runFor(2 * MINUTE_MS);
+    expect(queryObjects(Promise, { format: "count" }) - promisesCount).toBeLessThan(2 * length);
+    const { problems } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect(problems).toMatchObject([
+      {
+        reason: "job-held-long",
+        message: expect.stringContaining("left 50 jobs unsettled"),
+        remedy: expect.stringContaining("save partial batches"),
+      },
+    ]);
   });
 });
 

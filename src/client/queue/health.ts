@@ -134,7 +134,7 @@ export class QueueHealth {
       const text = "the worker fetches nothing during the last attempt of an isolated job";
       findings.push({ text, isProblem: false });
     }
-    if (core.separation.isWithholding(nowMs)) {
+    if (core.locks.separation.isWithholding(nowMs)) {
       const text =
         "messages that loops left unsettled several times are kept apart, so a batch or pool may not fill; save partial batches after a timeout, and release the message that fails";
       findings.push({ text, isProblem: false });

@@ -157,11 +157,14 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       if (isDone) return finish(loop);
       end ??= this.#begin(first, signal);
       if (loop.places.length > 0) this.#loops.active.add(loop);
-      const taken = signal?.aborted === true ? undefined : await this.#driver.take(first);
-      // A pool calls `next` concurrently, so another call may have got a record meanwhile.
-      this.#loops.moveOn(loop);
-      if (taken !== undefined && !this.#admit(loop, taken.delivery.record)) return next(loop);
-      if (taken !== undefined) return { done: false, value: taken.message };
+      // Recursion would keep a promise for each record that is not admitted.
+      while (!isDone && signal?.aborted !== true) {
+        const taken = await this.#driver.take(first);
+        // A pool calls `next` concurrently, so another call may have got a record meanwhile.
+        this.#loops.moveOn(loop);
+        if (taken === undefined) break;
+        if (this.#admit(loop, taken.delivery.record)) return { done: false, value: taken.message };
+      }
       if (isDone) return finish(loop);
       finish(loop);
       this.#throwIfFailed(signal);
@@ -203,7 +206,9 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     }
     // In a batch, an isolated record would take the blame for a death that another one causes.
     record.unsettled = isIsolated(record) && loop.isConcurrent === true && this.#begun().length > 1;
-    const delayMs = record.unsettled ? APART_MS.least : this.#driver.core.separation.admit(record);
+    const delayMs = record.unsettled
+      ? APART_MS.least
+      : this.#driver.core.locks.separation.admit(record);
     if (delayMs === 0) this.#loops.take(loop, record);
     else this.#driver.postpone(record, delayMs);
     return delayMs === 0;
@@ -333,7 +338,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     // Without a run or a loop, the messages that have begun may never be settled.
     const isRead = driver.readersCount > 0;
     const awaited = this.#begun();
-    const isWithholding = driver.core.separation.isWithholding(this.#cluster.nowMs());
+    const isWithholding = driver.core.locks.separation.isWithholding(this.#cluster.nowMs());
     this.#health.start();
     await this.#drain(isRead);
     this.#health.stop();

@@ -43,7 +43,9 @@ export const QUEUE_REASONS = {
   "topic-read-only": warns(
     "To run its jobs in this cluster, use ottla mirror promote or failover.",
   ),
-  "job-held-long": warns("If its handler hangs, restart that worker and set maxProcessingMs."),
+  "job-held-long": warns(
+    "If its handler hangs, restart that worker and set maxProcessingMs. If it waits in a batch, save partial batches after a timeout, and release any message that fails.",
+  ),
   "jobs-isolated": warns("Find out why the workers died. More workers finish these jobs sooner."),
   "dead-letter-topic-missing": warns("Create the topic, or name another."),
   "dead-letter-topic-compacted": warns("Set its cleanup.policy to delete."),

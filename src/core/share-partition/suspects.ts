@@ -3,7 +3,7 @@
  * suspect. Each death puts it among fewer other suspects, and only one that ran alone is given up.
  */
 import { SUSPICION } from "../model/share-state.ts";
-import { type Range, sizeOf } from "./ranges.ts";
+import { isFinished, type Range, sizeOf } from "./ranges.ts";
 
 /** What happened to a record before a delivery. */
 export type History = Readonly<Pick<Range, "deliveryCount" | "suspicion">>;
@@ -47,6 +47,13 @@ export function companyOf(locked: Range, deliveryCountLimit: number): number {
 export function isolatedCount(all: readonly Range[], deliveryCountLimit: number): number {
   return all
     .filter((one) => one.state === "available" && companyLimit(one, deliveryCountLimit, true) === 1)
+    .reduce((sum, one) => sum + sizeOf(one), 0);
+}
+
+/** The unfinished records that a worker's loops keep apart. */
+export function separatedCount(all: readonly Range[]): number {
+  return all
+    .filter((one) => !isFinished(one) && one.unsettledCount > 1)
     .reduce((sum, one) => sum + sizeOf(one), 0);
 }
 

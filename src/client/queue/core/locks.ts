@@ -9,7 +9,7 @@ import {
   type QueuePartition,
   recordName,
 } from "./held-record.ts";
-import type { Abandoned } from "./unsettled.ts";
+import { type Abandoned, Separation } from "./unsettled.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** The broker cuts a reason too. This limit keeps requests small. */
@@ -65,6 +65,7 @@ export class Locks {
   /** No deadline is earlier than this. */
   dueAtMs = NEVER;
   readonly company = new Company();
+  readonly separation = new Separation();
   readonly #options: LockOptions;
   readonly #events: LockEvents;
   /** The latest delivery of each record that has not ended. */
@@ -176,6 +177,7 @@ export class Locks {
     record.outcome = outcome;
     record.reason = reason.slice(0, REASON_CHARACTERS).replace(LONE_SURROGATE, "\ufffd");
     this.#outcomes.push(record);
+    this.separation.remove(record);
   }
 
   /** Releases the record for a later delivery. If the broker cannot keep the delay, the lock does. */
@@ -232,6 +234,7 @@ export class Locks {
     record.state = "ended";
     record.error = error;
     if (record.companyLimit > 0) this.company.remove(record);
+    if (isBegun) this.separation.remove(record);
     this.count--;
     if (isBegun && error !== undefined) this.#events.onLost(record, error);
     this.#events.onEnded(record);

@@ -20,7 +20,6 @@ import type { HeldRecord, LedPartition, LockTerms, QueuePartition } from "./held
 import { type FetchPlan, LeaderStream, type PartitionState, STALL_MS } from "./leader-stream.ts";
 import { type LockEvents, type LockOptions, Locks } from "./locks.ts";
 import { Outbox, type OutboxOptions, type Parcel } from "./outbox.ts";
-import { Separation } from "./unsettled.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** The timeout of a broker that leads none of the assigned partitions any more. It may be frozen. */
@@ -54,7 +53,6 @@ export interface Acquired {
 export class QueueCore {
   readonly locks: Locks;
   readonly blockLimit = new BlockLimit();
-  readonly separation = new Separation();
   /** Whether an operator has paused the group. */
   isPaused = false;
   readonly #options: QueueCoreOptions;

@@ -15,6 +15,8 @@ const MAX_UNSETTLED_COUNT = 10;
 export const APART_MS = { least: 5_000, most: 30_000 } as const;
 /** A batch or pool that has not grown for this long is idle. A postponed record returns just after. */
 const IDLE_MS = 4_000;
+/** A record is hung or forgotten if one that began this much later is accepted. It then limits no other. */
+const OVERTAKEN_MS = 30 * 60_000;
 /** A record without such company waits this long, doubled each time, so that the others get their turn. */
 const FIRST_DELAY_MS = 1_000;
 
@@ -45,21 +47,25 @@ export function isIsolated(record: HeldRecord): boolean {
 
 /** Keeps records that were left unsettled apart. It covers all loops, because they may feed one batch. */
 export class Separation {
-  #held: HeldRecord[] = [];
+  /** By `unsettledCount`, oldest first, so that admitting a record does not scan a large batch. */
+  readonly #held = new Map<number, Set<HeldRecord>>();
   /** Each accepted record makes room for one more, so the limit doubles with each batch that succeeds. */
   #acceptedCount = 0;
   #latestOrdinary: HeldRecord | undefined;
+  /** When the newest accepted record began. */
+  #progressMs = 0;
   #admittedMs = 0;
   #withholdsUntilMs = 0;
 
   /** Takes a record that has just begun. Returns how long to postpone it, or 0 if a loop may have it. */
   admit(record: HeldRecord): number {
-    const nowMs = record.sinceMs;
+    const { sinceMs: nowMs, unsettledCount } = record;
     // Deaths raise the count only at the last attempt, but a suspect has been in a failed batch too.
     const hasFailed = wasUnsettled(record) || (record.companyLimit > 0 && isTracked(record));
-    if (!hasFailed) this.#latestOrdinary = record;
-    else if (this.#fits(record, nowMs)) this.#held.push(record);
-    else {
+    if (!hasFailed || record.state !== "begun") this.#latestOrdinary = record;
+    else if (this.#fits(record, nowMs)) {
+      this.#held.set(unsettledCount, (this.#held.get(unsettledCount) ?? new Set()).add(record));
+    } else {
       const waitedMs = Math.ceil(nowMs - this.#admittedMs);
       const delayMs = Math.min(Math.max(waitedMs, APART_MS.least), APART_MS.most);
       this.#withholdsUntilMs = Math.max(this.#withholdsUntilMs, nowMs + delayMs + IDLE_MS);
@@ -69,22 +75,30 @@ export class Separation {
     return 0;
   }
 
+  /** Takes any record that has got its outcome or lost its lock. */
+  remove(record: HeldRecord): void {
+    const wasHeld = this.#held.get(record.unsettledCount)?.delete(record) === true;
+    if (record.outcome !== "accept") return;
+    this.#progressMs = Math.max(this.#progressMs, record.sinceMs);
+    if (wasHeld && record.unsettledCount > 1) this.#acceptedCount++;
+  }
+
   isWithholding(nowMs: number): boolean {
     return nowMs < this.#withholdsUntilMs;
   }
 
   #fits(record: HeldRecord, nowMs: number): boolean {
-    for (const { outcome, unsettledCount } of this.#held) {
-      if (outcome === "accept" && unsettledCount > 1) this.#acceptedCount++;
-    }
-    this.#held = this.#held.filter(({ state }) => state === "begun");
-    const isIdle = [this.#held[0], this.#latestOrdinary].every(
-      (each) => each?.state !== "begun" || nowMs - each.sinceMs >= IDLE_MS,
-    );
-    return [record, ...this.#held].every(({ unsettledCount }) => {
+    const groups = [...this.#held.values()];
+    const heldCount = groups.reduce((sum, { size }) => sum + size, 0);
+    const oldest = groups.flatMap(([first]) => first ?? []);
+    const hasWaited = (each: HeldRecord | undefined): boolean =>
+      each?.state !== "begun" || nowMs - each.sinceMs >= IDLE_MS;
+    const isIdle = oldest.some(hasWaited) && hasWaited(this.#latestOrdinary);
+    return [record, ...oldest].every(({ sinceMs, unsettledCount }) => {
+      if (this.#progressMs - sinceMs >= OVERTAKEN_MS) return true;
       if (isIdle && unsettledCount < YIELDS_BELOW.whenIdle) return true;
       const earnedCount = unsettledCount < YIELDS_BELOW.afterSuccess ? this.#acceptedCount : 0;
-      return this.#held.length < (COMPANY[unsettledCount] ?? 1) + earnedCount;
+      return heldCount < (COMPANY[unsettledCount] ?? 1) + earnedCount;
     });
   }
 }

@@ -65,12 +65,6 @@ function isList(array: readonly unknown[]): boolean {
   );
 }
 
-/** The fields beside an array's items, which precede them. `filter` skips holes. */
-function namedFields(array: readonly unknown[]): [string, unknown][] {
-  const items = array.filter(() => true).length;
-  return Object.values(array).length === items ? [] : Object.entries(array).slice(items);
-}
-
 function typeOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }
@@ -178,8 +172,15 @@ function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethod
     if (symbol !== undefined) throw refusal(key, value, `string keys, not ${String(symbol)}`);
     if (Array.isArray(value)) {
       if (!Array.isArray(Object.getPrototypeOf(value))) throw refusal(key, value, "a plain array");
+      // Items that are stored as named fields keep the holes between them.
+      if (value.filter(() => true).length < value.length)
+        return [
+          "Array",
+          [],
+          { ...mapFields(Object.fromEntries(Object.entries(value)), inner), length: value.length },
+        ];
       const form = ["Array", Array.from(value, (item) => inner(item))];
-      const named = namedFields(value);
+      const named = isList(value) ? [] : Object.entries(value).slice(value.length);
       return named.length === 0 ? form : [...form, mapFields(Object.fromEntries(named), inner)];
     }
     if (isRecord(value, onMethods)) return mapFields(value, inner);

@@ -52,7 +52,9 @@ test.each(Object.entries(REJECTING))("a %s record is copied once", (_, reject) =
       );
       const parts = input.flatMap((value) => Array<number>(50).fill(value)).merge(moved);
       for (const name of ["one", "two"]) reject(parts, name);
-      parts.aggregate("sums", SUM);
+      const later = parts.merge(moved.keyBy("again", () => "a", NUMBERS));
+      reject(later, "later");
+      later.aggregate("sums", SUM);
     },
     async (stage, topology) => {
       const running = stage.start("one", topology, COPIES);
@@ -62,6 +64,33 @@ test.each(Object.entries(REJECTING))("a %s record is copied once", (_, reject) =
     },
   ),
 );
+
+test("a crash between two steps that reject a record repeats no dead letter", () => {
+  let isStuck = true;
+  return play(
+    (input, moved) => {
+      REJECTING.failed(input.merge(moved), "first");
+      const later = input
+        .merge(moved.keyBy("again", () => "a", NUMBERS))
+        .aggregate("later", SUM)
+        .toStream()
+        .mapAsync((sum) => (isStuck ? new Promise<number>(() => undefined) : Promise.resolve(sum)));
+      REJECTING.failed(
+        later.map((sum) => (sum === 10 || sum === 12 ? 0 : sum)),
+        "second",
+      );
+    },
+    async (stage, topology) => {
+      stage.start("one", topology, COPIES);
+      await stage.outputIs(1, 2);
+      isStuck = false;
+      const running = stage.start("one", topology, COPIES);
+      await stage.until(() => running.get("a", "later"), 22);
+      await stage.send("out", "a", 0);
+      await stage.outputIs(1, 2, 0);
+    },
+  );
+});
 
 test("a record that is released early keeps its dead letter", () =>
   play(

@@ -8,6 +8,7 @@
  * | `h` ... | A table's replaced rows (table-history.ts) |
  * | `q` queue, number | Events that wait for a later stage (held/stored-queue.ts) |
  * | `r` ... | The rows that such events replaced (held/lagging-table.ts) |
+ * | `s` ... | The dead letters and late copies of held records (held/expiring-set.ts) |
  * | `m` name | A fact about the whole store |
  */
 

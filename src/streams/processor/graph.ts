@@ -41,6 +41,7 @@ export interface GraphStore {
 export interface TaskParts extends AsyncHost {
   store(step: Step): Store;
   time(step: Step): StepTime;
+  closeAfterIdleMs(step: Step): number | undefined;
   /** For a join with a table that can be ahead of its stream. */
   history(join: Step): JoinHistory | undefined;
   /** For a join of tables that holds updates: one side's rows without those. Ask for it in each batch. */

@@ -41,6 +41,7 @@ const CACHE_BYTES = 4 << 20;
 export class TaskProcessor implements Processor {
   readonly inputs: TaskInputs;
   readonly #options: ProcessorOptions;
+  readonly #timing: Timing;
   readonly #size: BatchSize;
   readonly #meter: BatchMeter;
   readonly #concurrency: number;
@@ -65,16 +66,19 @@ export class TaskProcessor implements Processor {
 
   constructor(steps: readonly Step[], naming: Naming, timing: Timing, options: ProcessorOptions) {
     this.#options = options;
+    this.#timing = timing;
     this.inputs = new TaskInputs(steps, naming, timing, options);
     this.#size = options.batchSize ?? new BatchSize();
     this.#meter = new BatchMeter(options);
     this.#concurrency = Math.min(...steps.map((step) => step.concurrency ?? Infinity));
-    this.#closeAfterIdleMs = Math.min(...steps.map((step) => step.closeAfterIdleMs ?? Infinity));
+    this.#closeAfterIdleMs = Math.min(
+      ...steps.map((step) => timing.closeAfterIdleMs(step) ?? Infinity),
+    );
     const closedMs = (step: Step): number =>
-      step.closeAfterIdleMs === undefined
+      timing.closeAfterIdleMs(step) === undefined
         ? 0
         : Math.max(
-            step.closeAfterIdleMs,
+            timing.closeAfterIdleMs(step)!,
             step.holdsMs!({ label: "final" })! + timing.delayOf(step),
           );
     this.#waking = timing
@@ -259,7 +263,7 @@ export class TaskProcessor implements Processor {
       await drive(operator.run(batch, sides), check);
       this.#meter.leave(emitted);
       // Later windows close in another batch, when these results have reached them.
-      if (step.closeAfterIdleMs !== undefined && emitted.length > 0) idleMs = 0;
+      if (this.#timing.closeAfterIdleMs(step) && emitted.length > 0) idleMs = 0;
       if (step.sink !== undefined) sent.push(emitted);
     }
     batch.idleMs = idleMs;
@@ -350,6 +354,7 @@ export class TaskProcessor implements Processor {
         return { rows: this.#stores.get(step.store!.name)!, key, value: checked(step, value) };
       },
       time: (step) => this.inputs.timeOf(step),
+      closeAfterIdleMs: (step) => timing.closeAfterIdleMs(step),
       laggingTable: (join, side) => this.#held.tableOf(join, side),
       history: (join) => {
         const table = join.inputs[1]!;

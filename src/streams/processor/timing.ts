@@ -31,6 +31,7 @@ export class Timing {
   /** Only the steps whose input can come from a closed window, an expired join or a timer. */
   readonly #delays = new Map<Step, number>();
   readonly #stages = new Map<Step, number>();
+  readonly #idleMs = new Map<Step, number>();
   readonly #holders = new Set<Step>();
 
   constructor(graph: Graph) {
@@ -41,6 +42,7 @@ export class Timing {
     );
     this.#ordered = new Set(this.#upstream(sensitive));
     this.setDelays(() => 0);
+    this.#setIdleTimes();
     for (const step of this.#ordered) {
       this.#linked.unite([step, ...this.#feeders(step)]);
       if (!sensitive.includes(step) && !step.source?.isRepartition) continue;
@@ -78,10 +80,15 @@ export class Timing {
     return !this.usesTime(source) && steps.filter((each) => each.source).length > 1;
   }
 
+  /** The step's own option, or that of the windows which get all of its delayed results. */
+  closeAfterIdleMs(step: Step): number | undefined {
+    return this.#idleMs.get(step);
+  }
+
   /** The sources whose records keep these steps' windows from closing after `closeAfterIdleMs`. */
   wakingSources(steps: readonly Step[]): Step[] {
     const timelines = steps
-      .filter((step) => step.closeAfterIdleMs)
+      .filter((step) => this.#idleMs.has(step))
       .map((step) => this.timelineOf(step));
     return this.#upstream(steps).filter(
       (step) => step.source && timelines.includes(this.timelineOf(step)),
@@ -90,11 +97,11 @@ export class Timing {
 
   /** The windows whose results `closeAfterIdleMs` can send to this one. Their number is its idle depth. */
   idleFeeders(window: Step): Step[] {
-    if (window.closeAfterIdleMs === undefined) return [];
+    if (!this.#idleMs.has(window)) return [];
     const before = reachable([window], (each) => this.#timeFeeders(each));
     return before.filter(
       (step) =>
-        step.closeAfterIdleMs !== undefined &&
+        this.#idleMs.has(step) &&
         step.outputs.some(
           (reader) => before.includes(reader) && step.holdsMs?.(reader) !== undefined,
         ),
@@ -200,6 +207,23 @@ export class Timing {
   writerOf({ source }: Step): Step | undefined {
     if (!source?.isRepartition) return undefined;
     return this.#steps.find(({ sink }) => sink?.isRepartition && sink.name === source.name);
+  }
+
+  /** A step with any other reader inherits nothing, because that reader must not depend on the wall clock. */
+  #setIdleTimes(): void {
+    const allowed = new Map<Step, number>();
+    for (const step of this.#steps.toReversed()) {
+      const later = this.#steps
+        .filter((each) => this.#feeders(each).includes(step))
+        .map((each) =>
+          each.joinsTable && each.inputs[1] === step ? Infinity : allowed.get(each)!,
+        );
+      const idleMs = step.closeAfterIdleMs ?? (later.length > 0 ? Math.max(...later) : Infinity);
+      allowed.set(step, idleMs);
+      const isDelaying = step.outputs.some((reader) => (step.holdsMs?.(reader) ?? 0) > 0);
+      if (idleMs < Infinity && (step.closeAfterIdleMs || isDelaying))
+        this.#idleMs.set(step, idleMs);
+    }
   }
 
   #findApart(): Map<number, Set<number>> {

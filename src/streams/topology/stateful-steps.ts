@@ -118,7 +118,7 @@ function timeWindowSteps(given: unknown): AggregateDefiner {
         return new TimeWindowAggregate(
           task.store(step),
           task.time(step),
-          windows,
+          { ...windows, closeAfterIdleMs: task.closeAfterIdleMs(step) },
           aggregator,
           emitsFinal,
         );
@@ -134,7 +134,6 @@ const sessionOptions = exactly<SessionWindowOptions>("the session window", {
 
 function sessionSteps(given: unknown): AggregateDefiner {
   const { gapMs, graceMs = 0, closeAfterIdleMs } = sessionOptions(given);
-  const windows = { gapMs, graceMs, closeAfterIdleMs };
   return (name, options) => {
     const { initial, add, merge, value } = aggregateOptions(options);
     if (merge === undefined)
@@ -148,7 +147,12 @@ function sessionSteps(given: unknown): AggregateDefiner {
       holdsMs: () => gapMs + graceMs + 1,
       store: { ...tableStore(name, value, "sessions"), findWindows: findSessions },
       operator: (task, step) =>
-        new SessionAggregate(task.store(step), task.time(step), windows, { initial, add, merge }),
+        new SessionAggregate(
+          task.store(step),
+          task.time(step),
+          { gapMs, graceMs, closeAfterIdleMs: task.closeAfterIdleMs(step) },
+          { initial, add, merge },
+        ),
     };
   };
 }
@@ -172,7 +176,11 @@ export function streamJoinStep(rule: JoinRule, options: unknown): Definition {
     operator: (task, step) => {
       const { rows, key, value } = task.store(step);
       const store = { rows, key, left: value, right: task.otherFormat(step, right) };
-      return new StreamJoin(store, task.time(step), { ...rule, ...times });
+      return new StreamJoin(store, task.time(step), {
+        ...rule,
+        ...times,
+        closeAfterIdleMs: task.closeAfterIdleMs(step),
+      });
     },
   };
 }

@@ -84,6 +84,44 @@ it.each([
   expect(warn.mock.calls.join()).toMatch(/depends on timing/);
 });
 
+it.each([
+  ["an invalid Date", { at: new Date(Number.NaN) }],
+  ["a sparse array", Object.assign(Array(5), { 2: 1 })],
+])("%s waits for its turn", async (_, value) => {
+  expect(await seenWith(() => value)).toStrictEqual([value, -1, value, -2, value, -3]);
+});
+
+it.each(
+  Object.entries({
+    window: (stream) => stream.window({ sizeMs: 10 }).count("first").final(),
+    session: (stream) => stream.window({ gapMs: 10 }).count("first").final(),
+    leftJoin: (stream) =>
+      stream.leftJoin(
+        stream.filter(() => false),
+        (value) => value,
+        { name: "first", withinMs: 10, graceMs: 0, left: NUMBERS.value, right: NUMBERS.value },
+      ),
+  }),
+)("a %s inherits closeAfterIdleMs, unless it has another reader", async (_, delay) => {
+  for (const isShared of [false, true]) {
+    const topology = new Topology();
+    const out = topic("out", NUMBERS);
+    const delayed = delay(topology.stream(input));
+    if (isShared) delayed.to(topic("other", NUMBERS));
+    delayed
+      .keyBy("moved", () => "b", NUMBERS)
+      .window({ sizeMs: 1_000, closeAfterIdleMs: 5_000 })
+      .count("second")
+      .final()
+      .to(out);
+    const driver = new TestDriver(topology, { partitions: 2 });
+    for (const timestamp of [0, 500]) await driver.send(input, { key: "a", value: 1, timestamp });
+    await driver.idle(5_000);
+    await driver.idle(5_000);
+    expect((await driver.read(out)).map(({ value }) => value.value)).toEqual([isShared ? 1 : 2]);
+  }
+});
+
 it("a large record is stored once for all of its parts", async () => {
   const topology = new Topology();
   const parts = topology.stream(input).flatMap((all) => all.map(() => 1));

@@ -23,6 +23,7 @@ import type { JoinRule } from "./tables.ts";
 export interface StreamJoinRule extends JoinRule {
   readonly withinMs: number;
   readonly graceMs: number;
+  readonly closeAfterIdleMs: number | undefined;
 }
 
 export interface JoinStore {
@@ -48,13 +49,20 @@ export class StreamJoin implements Operator {
   constructor(store: JoinStore, time: StepTime, rule: StreamJoinRule) {
     this.#store = store;
     this.#rule = rule;
-    this.#time = new EventTime(store.rows, time, rule.graceMs);
+    this.#time = new EventTime(store.rows, time, rule.graceMs, {
+      afterMs: rule.closeAfterIdleMs,
+      limitMs: rule.withinMs + rule.graceMs + 1,
+    });
     this.#expiring = new DueRows(store.rows);
     this.#timestamps = new KeyLists(store.rows);
   }
 
   get hasBacklog(): boolean {
     return this.#expiring.hasBacklog;
+  }
+
+  get isOpen(): boolean {
+    return this.#time.isOpen || this.hasBacklog;
   }
 
   horizon(): Steps<number> {
@@ -71,6 +79,7 @@ export class StreamJoin implements Operator {
     const arrivals = interleave(inputs, batch.step);
     const hasDue = yield* this.#load(
       arrivals.filter(({ event }) => event.id !== null && event.value !== null),
+      batch.idleMs,
     );
     for (const arrival of arrivals) {
       const { event, isLeft } = arrival;
@@ -94,10 +103,10 @@ export class StreamJoin implements Operator {
   }
 
   /** Returns whether any row is due. */
-  *#load(arrivals: readonly Arrival[]): Steps<boolean> {
+  *#load(arrivals: readonly Arrival[], idleMs: number): Steps<boolean> {
     const { graceMs, withinMs } = this.#rule;
     const events = arrivals.map(({ event }) => event);
-    const endTimeMs = yield* this.#time.load();
+    const endTimeMs = yield* this.#time.load(idleMs);
     const due = yield* this.#expiring.load(timedRow(endTimeMs - withinMs - graceMs));
     yield* this.#timestamps.load([
       ...events.flatMap(({ id }) => [sideOf(true, id!), sideOf(false, id!)]),

@@ -13,7 +13,7 @@ import { type Step, stepTitle } from "../graph.ts";
 import type { Naming } from "../naming.ts";
 import type { TaskInputs } from "../task-inputs.ts";
 import type { Timing } from "../timing.ts";
-import { type Copy, ValueForms } from "./held-format.ts";
+import { COPIES, type Copy, ValueForms } from "./held-format.ts";
 import { type Arrived, HeldQueues, type QueuedEvent } from "./held-queues.ts";
 
 export interface HeldParts {
@@ -38,14 +38,20 @@ type Early = Arrived & { readonly event: Event };
 type Rejects = Pick<BatchResult, "drops" | "failures">;
 type Sides = readonly (readonly Event[])[];
 
+function copyName({ offset, topic }: InputRecord, copy: Copy): string {
+  return `${copy} ${topic} ${offset}`;
+}
+
 export class HeldEvents {
   readonly #parts: HeldParts;
   readonly #queues: HeldQueues;
   readonly #holders = new Map<Step, Holder>();
   /** What each step has held in the running batch. */
   #early: Early[][] = [];
-  /** By the name of the record, for the running batch. */
-  readonly #copies = new Map<string, readonly Copy[]>();
+  /** The records of the events that the running batch has taken from the queues. */
+  readonly #released = new Set<InputRecord>();
+  /** The names of the copies that the running batch's records have. */
+  readonly #copies = new Set<string>();
 
   constructor(parts: HeldParts) {
     const { inputs, options, steps, stores, timing } = parts;
@@ -99,7 +105,8 @@ export class HeldEvents {
       const all = events.filter((event) => !held.has(event));
       for (const [at, { input, positionMs, queued }] of own.entries()) {
         const { copies, id, isTimed, record, timestamp } = queued;
-        for (const copy of copies) this.#addCopy(record, copy);
+        this.#released.add(record);
+        for (const copy of copies) this.#copies.add(copyName(record, copy));
         try {
           const key = yield holder.forms.read(queued.key, "key", record);
           const value = yield holder.forms.read(queued.value, "value", record);
@@ -117,11 +124,24 @@ export class HeldEvents {
 
   /** Ends a batch. Returns its rejects, without a second dead letter or late copy of any record. */
   *finish(all: Rejects): Steps<Rejects> {
+    const copies = this.#copies;
+    const namesOf = (): string[] =>
+      [...this.#released].flatMap((record) => COPIES.map((copy) => copyName(record, copy)));
+    for (const name of yield* this.#queues.recall(namesOf)) copies.add(name);
+    // Another step's queue can have the same record, without a note of these copies.
+    const unnoted: string[] = [];
+    const isFirst = (record: InputRecord, copy: Copy): boolean => {
+      const name = copyName(record, copy);
+      if (copies.has(name)) return false;
+      copies.add(name);
+      if (this.#released.has(record)) unnoted.push(name);
+      return true;
+    };
     const failures = all.failures.filter(
-      ({ record }) => record.topic === "" || this.#addCopy(record, "dead"),
+      ({ record }) => record.topic === "" || isFirst(record, "dead"),
     );
     const drops = all.drops.map((drop) =>
-      drop.record && drop.reason !== "null" && !this.#addCopy(drop.record, "late")
+      drop.record && drop.reason !== "null" && !isFirst(drop.record, "late")
         ? { ...drop, record: undefined }
         : drop,
     );
@@ -129,23 +149,13 @@ export class HeldEvents {
     const early = this.#early.flat();
     this.#early = [];
     early.sort((one, other) => compareEvents(one.event, other.event, one.step.id, other.step.id));
-    const copies = this.#copies;
-    yield* this.#queues.update(
-      early,
-      ({ record }) => (copies.size > 0 && copies.get(recordName(record))) || [],
+    yield* this.#queues.update(early, ({ record }) =>
+      COPIES.filter((copy) => copies.size > 0 && copies.has(copyName(record, copy))),
     );
-    // A batch also ends where a queue has to be read, which can be between two steps' events of one record.
-    const next = this.#parts.inputs.held.map(recordName);
-    for (const name of copies.keys()) if (!next.includes(name)) copies.delete(name);
+    yield* this.#queues.remember(unnoted);
+    copies.clear();
+    this.#released.clear();
     return { drops, failures };
-  }
-
-  /** Returns whether it is the first of its kind. */
-  #addCopy(record: InputRecord, copy: Copy): boolean {
-    const made = this.#copies.get(recordName(record)) ?? [];
-    if (made.includes(copy)) return false;
-    this.#copies.set(recordName(record), [...made, copy]);
-    return true;
   }
 
   /** Returns undefined if the step cannot hold events. 0.3.0 would not find them. */

@@ -25,8 +25,9 @@ export interface HeldEvent extends Pick<Event, "id" | "isTimed" | "timestamp"> {
   readonly record: InputRecord;
 }
 
-/** A topic that gets a record at most once. */
-export type Copy = "dead" | "late";
+/** The topics that get a record at most once. */
+export const COPIES = ["dead", "late"] as const;
+export type Copy = (typeof COPIES)[number];
 
 export interface StoredEvent extends HeldEvent {
   readonly serial: number;
@@ -110,8 +111,11 @@ export class ValueForms {
       try {
         const form = (yield make()) as Form;
         const read = yield this.read(form, part, record);
-        const isOriginal = typeof form !== "string" && form[1] === undefined;
-        if (isDeepStrictEqual(read, value) && (isOriginal || keepsHidden(value, read))) return form;
+        // Tagged JSON refuses all that `hasSameParts` cannot see. Node 20 finds no invalid Date deeply equal.
+        const isTagged = typeof form === "string";
+        if (!isTagged && !isDeepStrictEqual(read, value)) continue;
+        const isOriginal = !isTagged && form[1] === undefined;
+        if (isOriginal || hasSameParts(value, read)) return form;
       } catch (error) {
         if (isSetupError(error)) throw error;
       }
@@ -158,16 +162,17 @@ function emittersOf(event: Event, part: keyof Formats): number[] {
     : [step];
 }
 
-/** Whether two deeply equal values also agree in their non-enumerable fields and their classes' getters. */
-function keepsHidden(value: unknown, read: unknown): boolean {
+/** Compares classes, entries, getters and fields, also the non-enumerable ones, but not a Date's time. */
+function hasSameParts(value: unknown, read: unknown): boolean {
   if (Object.is(value, read)) return true;
   if (typeof value !== "object" || typeof read !== "object" || !value || !read) return false;
-  if (ArrayBuffer.isView(value)) return true;
+  if (Object.getPrototypeOf(value) !== Object.getPrototypeOf(read)) return false;
+  if (ArrayBuffer.isView(value)) return isDeepStrictEqual(value, read);
   if (value instanceof Map || value instanceof Set)
-    return keepsHidden([...value], [...(read as Iterable<unknown>)]);
+    return hasSameParts([...value], [...(read as Iterable<unknown>)]);
   return (
     Reflect.ownKeys(value).every((key) =>
-      keepsHidden(Reflect.get(value, key), Reflect.get(read, key)),
+      hasSameParts(Reflect.get(value, key), Reflect.get(read, key)),
     ) &&
     gettersOf(value).every((key) =>
       isDeepStrictEqual(Reflect.get(value, key), Reflect.get(read, key)),

@@ -1,4 +1,5 @@
 /** A task's queues of held events: one for each holding step and earlier stage. */
+import { ExpiringSet } from "../../core/held/expiring-set.ts";
 import { compareHeld, HeldLane } from "../../core/held/held-input.ts";
 import { type Cursor, type Extent, StoredQueue } from "../../core/held/stored-queue.ts";
 import type { Rows, Steps } from "../../core/operator.ts";
@@ -119,6 +120,23 @@ export class HeldQueues {
       const row = { timestamp: this.#serial, data: JSON.stringify(listed) };
       this.#stores.get(host)!.set(HELD_ROW, listed.length > 0 ? row : undefined);
     }
+  }
+
+  /** Call it after `update`. Stores the names until all events that are now queued have been taken. */
+  *remember(names: readonly string[]): Steps {
+    const waiting = this.#queues.filter(({ lane }) => lane.head);
+    const firstSerial = Math.min(...waiting.map(({ lane }) => lane.head!.serial));
+    for (const rows of this.#stores.values()) yield* new ExpiringSet(rows).expire(firstSerial);
+    if (waiting.length === 0) return;
+    const set = new ExpiringSet(this.#stores.get(hostOf(waiting[0]!.step)!)!);
+    for (const name of names) yield* set.add(name, this.#serial);
+  }
+
+  *recall(namesOf: () => readonly string[]): Steps<string[]> {
+    const found: string[][] = [];
+    for (const rows of this.#stores.values())
+      found.push(yield* new ExpiringSet(rows).find(namesOf));
+    return found.flat();
   }
 
   #queueOf({ stage, step }: Arrived): Queue {

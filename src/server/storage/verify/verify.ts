@@ -97,9 +97,8 @@ export async function findDamage(
 
 /** Whether an interrupted write explains the defect. The broker truncates such a log at its start. */
 function mayBeTorn({ kind, offset }: Defect, replica: ReplicaOnDisk): boolean {
-  // A crash may interrupt the creation of a database. If records went with it, another defect follows.
-  if (kind === "database" && offset === replica.segments.at(-1)?.base) return true;
-  if (kind === "state" || kind === "lost-tail" || offset < replica.durableEnd) return false;
+  if (["database", "state", "lost-tail"].includes(kind) || offset < replica.durableEnd)
+    return false;
   return !(replica.syncsEveryWrite && (kind === "crc" || kind === "malformed"));
 }
 
@@ -220,10 +219,15 @@ class ReplicaCheck {
         await this.#segment(segment.path);
       } catch (error) {
         const { code, message } = toOttlaError(error);
-        this.#defect("database", message);
-        // Unlike a database whose creation was interrupted, it may hold records above the mark.
-        if (code === "DIRECTORY_DAMAGED" && segment === segments.at(-1))
-          this.#defect("lost-tail", `the end of the log cannot be read: ${message}`);
+        // A crash may interrupt the creation of a database, which ends with the file CURRENT.
+        const isUnfinished =
+          segment === segments.at(-1) &&
+          code !== "DIRECTORY_DAMAGED" &&
+          (await this.#ports.files.list(segment.path).then(
+            (names) => !names.includes("CURRENT"),
+            () => false,
+          ));
+        if (!isUnfinished) this.#defect("database", message);
       }
     }
     // The last segment may be left over from retention too.

@@ -682,6 +682,7 @@ test("a crash before a segment's database exists is no damage", async () => {
   const { files } = memory.restart("crash");
   await files.makeDirectory(`/data/logs/${await files.list("/data/logs")}/${"0".repeat(20)}`);
   expect(await findDamage(memory.ports, "/data")).toEqual(new Map());
+  expect((await verifyDirectory(memory.ports, "/data").next()).value?.defects).toEqual([]);
 });
 
 describe("the offline check does not rely on old marks", () => {
@@ -691,7 +692,7 @@ describe("the offline check does not rely on old marks", () => {
   test("if the last segment is damaged", async () => {
     await written(await start(), 3, { flushMessages: 1_000 });
     memory.node.disk.store(segment(), false).damaged = true;
-    expect(await damage()).toEqual([expect.stringContaining("the end of the log cannot be read")]);
+    expect(await damage()).toEqual([expect.stringContaining("manifest is damaged")]);
   });
 
   test("if another replica shows that the journal has lost its end", async () => {

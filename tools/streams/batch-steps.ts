@@ -6,10 +6,6 @@ import { add, mix, onRecord, onTimer, type Reaction, type Step, type Value } fro
 import { byPosition, type Event } from "./order.ts";
 
 const latestOf = (events: readonly Event[]): number => Math.max(...events.map(({ atMs }) => atMs));
-const earliestOf = (events: readonly Event[]): number =>
-  Math.min(...events.map(({ atMs }) => atMs));
-const totalOf = (step: Step, events: readonly Event[]): number =>
-  events.reduce((total, { value }) => add(step, total, value), 0);
 
 function due({ name }: Step, event: Event, position: number): Event {
   return { ...event, position, topic: null, lane: `${name} ${event.key}` };
@@ -49,40 +45,42 @@ export function windows(step: Step, events: readonly Event[], delayMs: number): 
   );
 }
 
+type Session = Readonly<Record<"fromMs" | "toMs" | "total", number>>;
+
 export function sessions(step: Step, events: readonly Event[], delayMs: number): Event[] {
   const { spanMs = 0, graceMs = 0 } = step;
-  const split = (seen: readonly Event[]): Event[][] => {
-    const all: Event[][] = [];
-    for (const event of seen.toSorted((one, other) => one.atMs - other.atMs)) {
-      const last = all.at(-1);
-      if (last !== undefined && event.atMs - last.at(-1)!.atMs <= spanMs) last.push(event);
-      else all.push([event]);
-    }
-    return all;
-  };
-  const resultOf = (
-    cause: Event,
-    session: readonly Event[],
-    total: Value = totalOf(step, session),
-  ): Event => ({
+  const resultOf = (cause: Event, { fromMs, toMs }: Session, total: Value): Event => ({
     ...cause,
-    value: mix(earliestOf(session), latestOf(session), total),
-    atMs: latestOf(session),
+    value: mix(fromMs, toMs, total),
+    atMs: toMs,
   });
-  if (step.isFinal) {
-    return split(events).map((session) =>
-      due(step, resultOf(session[0]!, session), latestOf(session) + spanMs + graceMs + 1 + delayMs),
+  let all: (Session & { readonly first: Event })[] = [];
+  const updates = events.flatMap((event) => {
+    const { atMs, value } = event;
+    const near = all.filter(({ fromMs, toMs }) => fromMs - spanMs <= atMs && atMs <= toMs + spanMs);
+    const first = near[0] !== undefined && near[0].fromMs <= atMs ? near[0].first : event;
+    const total = near.reduce((sum, old) => add(step, sum, old.total), add(step, 0, value));
+    const session = {
+      first,
+      fromMs: first.atMs,
+      toMs: Math.max(atMs, near.at(-1)?.toMs ?? atMs),
+      total,
+    };
+    all = [...all.filter((old) => !near.includes(old)), session].sort(
+      (one, other) => one.fromMs - other.fromMs,
     );
-  }
-  return events.flatMap((event, at) => {
-    const session = split(events.slice(0, at + 1)).find((each) => each.includes(event))!;
     // As in Kafka Streams, only a session of a single instant is updated without being replaced.
-    const replaced =
-      earliestOf(session) === latestOf(session)
-        ? []
-        : split(session.filter((each) => each !== event));
-    return [...replaced.map((old) => resultOf(event, old, null)), resultOf(event, session)];
+    const replaced = session.fromMs === session.toMs ? [] : near;
+    return [...replaced.map((old) => resultOf(event, old, null)), resultOf(event, session, total)];
   });
+  if (!step.isFinal) return updates;
+  return all.map((session) =>
+    due(
+      step,
+      resultOf(session.first, session, session.total),
+      session.toMs + spanMs + graceMs + 1 + delayMs,
+    ),
+  );
 }
 
 export function process(step: Step, events: readonly Event[], delayMs: number): Event[] {

@@ -722,6 +722,27 @@ test("a batch that cannot fill is explained, and keeps no memory for the message
   });
 });
 
+test("a hung job lets failed ones run on a quiet queue, and takes no blame for them", async () => {
+  await simulate(small, async (sim) => {
+    await workerOf(sim, 1);
+    const take = async (count: number): Promise<number[]> => {
+      const { queue } = await workerOf(sim, 0);
+      const iterator = queue.messages();
+      const offsets: number[] = [];
+      while (offsets.length < count) offsets.push((await iterator.next()).value.offset);
+      await queue.close({ timeoutMs: 100 });
+      return offsets;
+    };
+    for (let round = 0; round < 7; round++) await take(1);
+    await workerOf(sim, 1);
+    for (let round = 0; round < 4; round++) {
+      // On virtual time, this outlasts the hung job's delay, so it comes first.
+      await sim.runFor(MINUTE_MS + 10_000);
+      expect(await take(2)).toEqual([0, 1]);
+    }
+  });
+});
+
 test("a postponement resets the count of unsettled deliveries", async () => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 2);

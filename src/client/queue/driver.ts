@@ -143,6 +143,12 @@ export class QueueDriver<Key, Value> {
     return this.#inbox.take(owner);
   }
 
+  /** As `Separation.admit`, which can have something to tell the leaders. */
+  admit(record: HeldRecord): number {
+    this.#touch();
+    return this.core.locks.separation.admit(record);
+  }
+
   cancel(owner: object): void {
     this.#inbox.cancel(owner);
     this.#touch();

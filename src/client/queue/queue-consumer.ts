@@ -206,9 +206,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     }
     // In a batch, an isolated record would take the blame for a death that another one causes.
     record.unsettled = isIsolated(record) && loop.isConcurrent === true && this.#begun().length > 1;
-    const delayMs = record.unsettled
-      ? APART_MS.least
-      : this.#driver.core.locks.separation.admit(record);
+    const delayMs = record.unsettled ? APART_MS.least : this.#driver.admit(record);
     if (delayMs === 0) this.#loops.take(loop, record);
     else this.#driver.postpone(record, delayMs);
     return delayMs === 0;

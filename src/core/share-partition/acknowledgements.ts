@@ -23,7 +23,7 @@ export interface AcknowledgementBatch {
   readonly delayMs?: number | undefined;
   /** The delivery of released records does not count, as when they are postponed. */
   readonly isUncounted?: boolean | undefined;
-  /** The application left the released records without an outcome. */
+  /** The application left the released records without an outcome. With `start`, it takes one such time back. */
   readonly isUnsettled?: boolean | undefined;
 }
 

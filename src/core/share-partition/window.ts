@@ -472,6 +472,10 @@ export class ShareWindow {
         this.#renew(range, nowMs);
         return;
       case ACKNOWLEDGE.start:
+        if (run.isUnsettled === true && range.unsettledCount > 0) {
+          range.unsettledCount--;
+          this.#locksVersion++;
+        }
         if (range.isStarted) return;
         this.#locksVersion++;
         range.startedMs = nowMs;

@@ -13,27 +13,33 @@ test.each<[Partial<HeldRecord>, number]>([
   [{}, 0],
   [{ companyLimit: 16 }, 5_000],
   [{ unsettledCount: 1 }, 5_000],
-  [{ unsettledCount: 1, sinceMs: 60_000 }, 30_000],
+  [{ unsettledCount: 1, sinceMs: 9_000 }, 9_000],
 ])("beside a record near its limit, %j is postponed for %i ms", (history, delayMs) => {
-  const separation = new Separation();
+  const separation = new Separation(() => undefined);
   expect(separation.admit(begun({ unsettledCount: 9 }))).toBe(0);
   expect(separation.admit(begun(history))).toBe(delayMs);
 });
 
-test.each<[Partial<HeldRecord>, number]>([
-  [{ sinceMs: 1_800_000, outcome: "accept" }, 0],
-  [{ sinceMs: 1_799_999, outcome: "accept" }, 30_000],
-  [{ sinceMs: 1_800_000, outcome: "release" }, 30_000],
-])("after the new record %j, a forgotten one postpones a suspect for %i ms", (later, delayMs) => {
-  const separation = new Separation();
-  separation.admit(begun({ unsettledCount: 5 }));
-  separation.remove(begun(later));
-  expect(separation.admit(begun({ unsettledCount: 5, sinceMs: 3_600_000 }))).toBe(30_000);
-  expect(separation.admit(begun({ companyLimit: 16, sinceMs: 3_600_000 }))).toBe(delayMs);
-});
+test.each<[Partial<HeldRecord>, number, number]>([
+  [{ sinceMs: 10_000, outcome: "accept" }, 5, 0],
+  [{ sinceMs: 9_999, outcome: "accept" }, 5, 30_000],
+  [{ sinceMs: 10_000, outcome: "release" }, 5, 30_000],
+  [{ sinceMs: 10_000, outcome: "release" }, 4, 0],
+])(
+  "after %j, a forgotten record postpones one with count %i for %i ms",
+  (later, unsettledCount, delayMs) => {
+    const excused: HeldRecord[] = [];
+    const separation = new Separation((record) => excused.push(record));
+    const forgotten = begun({ unsettledCount: 5 });
+    separation.admit(forgotten);
+    separation.remove(begun(later));
+    expect(separation.admit(begun({ unsettledCount, sinceMs: 60_000 }))).toBe(delayMs);
+    expect(excused).toEqual(delayMs === 0 ? [forgotten] : []);
+  },
+);
 
 test("admitting a record does not scan the batch", () => {
-  const separation = new Separation();
+  const separation = new Separation(() => undefined);
   const { proxy, revoke } = Proxy.revocable(begun({ unsettledCount: 1 }), {});
   separation.admit(begun({ unsettledCount: 1 }));
   separation.admit(proxy);

@@ -62,6 +62,8 @@ export interface HeldRecord {
   uncounted: boolean;
   /** Of a release: whether the application left the record without an outcome. */
   unsettled: boolean;
+  /** Its loop has got other failed records, so this delivery must not raise its unsettled count. */
+  isExcused: boolean;
   expiresAtMs: number;
   /** Infinity while a renewal is in flight, and after the broker has refused one. */
   renewAtMs: number;
@@ -81,7 +83,8 @@ type Range = { -readonly [Key in keyof Acknowledgement]: Acknowledgement[Key] };
 export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Range[] {
   const ranges: Range[] = [];
   for (const record of records.sort((left, right) => left.offset - right.offset)) {
-    const { delayMs, offset, uncounted, unsettled } = record;
+    const { delayMs, offset, uncounted } = record;
+    const unsettled = kind === "start" ? record.isExcused : record.unsettled;
     const type = TYPES[kind === "outcome" ? (record.outcome ?? "release") : kind];
     const reason = kind === "outcome" ? record.reason : "";
     const last = ranges.at(-1);

@@ -65,7 +65,10 @@ export class Locks {
   /** No deadline is earlier than this. */
   dueAtMs = NEVER;
   readonly company = new Company();
-  readonly separation = new Separation();
+  readonly separation: Separation = new Separation((record) => {
+    record.isExcused = true;
+    this.#start(record);
+  });
   readonly #options: LockOptions;
   readonly #events: LockEvents;
   /** The latest delivery of each record that has not ended. */
@@ -105,6 +108,7 @@ export class Locks {
       delayMs: 0,
       uncounted: false,
       unsettled: false,
+      isExcused: false,
       expiresAtMs: NEVER,
       renewAtMs: NEVER,
       limitAtMs: nowMs + Math.max(this.#options.maxProcessingMs, PREPARING_MS),

@@ -15,8 +15,8 @@ const MAX_UNSETTLED_COUNT = 10;
 export const APART_MS = { least: 5_000, most: 30_000 } as const;
 /** A batch or pool that has not grown for this long is idle. A postponed record returns just after. */
 const IDLE_MS = 4_000;
-/** A record is hung or forgotten if one that began this much later is accepted. It then limits no other. */
-const OVERTAKEN_MS = 30 * 60_000;
+/** A record that keeps others out for this long may be hung or forgotten. */
+const HUNG_MS = 10_000;
 /** A record without such company waits this long, doubled each time, so that the others get their turn. */
 const FIRST_DELAY_MS = 1_000;
 
@@ -56,6 +56,12 @@ export class Separation {
   #progressMs = 0;
   #admittedMs = 0;
   #withholdsUntilMs = 0;
+  readonly #excuse: (record: HeldRecord) => void;
+
+  /** `excuse` gets a record that is no longer kept apart, so that this delivery cannot count against it. */
+  constructor(excuse: (record: HeldRecord) => void) {
+    this.#excuse = excuse;
+  }
 
   /** Takes a record that has just begun. Returns how long to postpone it, or 0 if a loop may have it. */
   admit(record: HeldRecord): number {
@@ -63,7 +69,7 @@ export class Separation {
     // Deaths raise the count only at the last attempt, but a suspect has been in a failed batch too.
     const hasFailed = wasUnsettled(record) || (record.companyLimit > 0 && isTracked(record));
     if (!hasFailed || record.state !== "begun") this.#latestOrdinary = record;
-    else if (this.#fits(record, nowMs)) {
+    else if (this.#fits(record, nowMs) || this.#fitsBesideHung(record, nowMs)) {
       this.#held.set(unsettledCount, (this.#held.get(unsettledCount) ?? new Set()).add(record));
     } else {
       const waitedMs = Math.ceil(nowMs - this.#admittedMs);
@@ -87,6 +93,21 @@ export class Separation {
     return nowMs < this.#withholdsUntilMs;
   }
 
+  /** A record does not wait for its batch if a much later one was accepted, and hardly if no batch is filling. */
+  #fitsBesideHung(record: HeldRecord, nowMs: number): boolean {
+    const isIdle =
+      this.#latestOrdinary?.state !== "begun" && record.unsettledCount < YIELDS_BELOW.whenIdle;
+    const hungMs = (isIdle ? nowMs : this.#progressMs) - HUNG_MS;
+    for (const group of this.#held.values()) {
+      for (const other of group) {
+        if (other.sinceMs > hungMs) break;
+        group.delete(other);
+        this.#excuse(other);
+      }
+    }
+    return this.#fits(record, nowMs);
+  }
+
   #fits(record: HeldRecord, nowMs: number): boolean {
     const groups = [...this.#held.values()];
     const heldCount = groups.reduce((sum, { size }) => sum + size, 0);
@@ -94,8 +115,7 @@ export class Separation {
     const hasWaited = (each: HeldRecord | undefined): boolean =>
       each?.state !== "begun" || nowMs - each.sinceMs >= IDLE_MS;
     const isIdle = oldest.some(hasWaited) && hasWaited(this.#latestOrdinary);
-    return [record, ...oldest].every(({ sinceMs, unsettledCount }) => {
-      if (this.#progressMs - sinceMs >= OVERTAKEN_MS) return true;
+    return [record, ...oldest].every(({ unsettledCount }) => {
       if (isIdle && unsettledCount < YIELDS_BELOW.whenIdle) return true;
       const earnedCount = unsettledCount < YIELDS_BELOW.afterSuccess ? this.#acceptedCount : 0;
       return heldCount < (COMPANY[unsettledCount] ?? 1) + earnedCount;

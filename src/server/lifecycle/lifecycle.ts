@@ -35,6 +35,7 @@ import type { ElectedReplica } from "../replication/remote-part.ts";
 import { ReplicaManager } from "../replication/replica-manager.ts";
 import { DEFAULT_LOG_CLEANER_CONFIG } from "../storage/cleaner/log-cleaner.ts";
 import { LOWEST_FORMAT_VERSION } from "../storage/directory/meta.ts";
+import { forgetLosses } from "../storage/directory/unreported-losses.ts";
 import { LevelLogs } from "../storage/manager/level-logs.ts";
 import { openRaftDirectory } from "../storage/raft/directory.ts";
 import { RemoteReader } from "../tiering/read/remote-reader.ts";
@@ -347,6 +348,9 @@ export class Lifecycle {
     const own = image.brokers.get(this.config.nodeId);
     if (!this.#hasServed && own?.incarnationId === this.incarnationId && !own.fenced) {
       this.#hasServed = true;
+      // A list that stays only makes a recovery more cautious, and the disk watch reports a failing drive.
+      for (const path of this.logs.paths)
+        forgetLosses(this.#ports.files, path).catch(() => undefined);
       this.#warnOfMinIsr(image);
     }
     this.replicas.onMetadata(image);

@@ -77,7 +77,8 @@ export async function planRecovery(
     stored,
     directories: (await dataDirectories(ports, config)).map(({ directoryId }) => directoryId),
     // Lost metadata may have taken the node out of the ISR, and a crash may have been a power loss.
-    mayLackTail: ({ hadCleanShutdown }, topic) =>
+    mayLackTail: ({ hadCleanShutdown, isBesideLoss }, topic) =>
+      isBesideLoss ||
       before.missingCount > 0 ||
       !(hadCleanShutdown || isStrict(found.image, topic, config.properties)),
     storedEpochs: found.storedEpochs,

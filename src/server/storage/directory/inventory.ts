@@ -1,4 +1,5 @@
 /** Lists the replicas of a stopped broker's data directory, without reading their segments. */
+
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import {
   type DirectoryId,
@@ -14,6 +15,7 @@ import { PendingOperations } from "../pending-operations.ts";
 import { DurableMarks } from "./durable-marks.ts";
 import { parseDirectoryName } from "./replica-names.ts";
 import { ReplicaStates } from "./replica-states.ts";
+import { readLosses } from "./unreported-losses.ts";
 
 export interface StoredReplica extends LocalReplica {
   readonly logStartOffset: Offset;
@@ -22,7 +24,9 @@ export interface StoredReplica extends LocalReplica {
   /** The leader epoch at the durable mark, or -1. */
   readonly leaderEpoch: LeaderEpoch;
   readonly hadCleanShutdown?: boolean;
-  /** Set if the replica states are unreadable, or by a caller that has found a defect in the segments. */
+  /** A start found a log of its directory incomplete, and may have discarded what this one has lost. */
+  readonly isBesideLoss?: boolean;
+  /** Set if the states are unreadable or a start found a loss, or by a caller that has read the segments. */
   readonly damage?: string | undefined;
 }
 
@@ -62,6 +66,7 @@ export async function listStoredReplicas(
   }
   try {
     const hadCleanShutdown = await states.hasCleanShutdown();
+    const losses = new Set(await readLosses(files, path));
     const journalEnds = new Map<string, Offset>();
     const journal = new JournalReader(ports, { states, marks });
     for await (const { entries } of journal.read(`${path}/journal`)) {
@@ -85,6 +90,8 @@ export async function listStoredReplicas(
         logEndOffset,
         leaderEpoch: mark.epoch,
         hadCleanShutdown,
+        isBesideLoss: losses.size > 0,
+        ...(losses.has(key) && { damage: "the broker found the log incomplete when it started" }),
       };
     });
   } finally {

@@ -1,10 +1,12 @@
 /** Loads the logs of replicas, and verifies those that were not closed cleanly or have failed. */
 
+import { groupBy } from "../../../core/base/group-by.ts";
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LogCleaner } from "../cleaner/log-cleaner.ts";
 import type { DiskReserves } from "../directory/disk-reserves.ts";
+import { addLosses } from "../directory/unreported-losses.ts";
 import { inParallel } from "../in-parallel.ts";
 import { continuation } from "../journal/replay.ts";
 import { LevelPartitionLog } from "../log/level-partition-log.ts";
@@ -52,9 +54,15 @@ export class ReplicaLoader {
   async recover(): Promise<RecoveryReport> {
     const unclean = [...this.#slots.values()].filter((slot) => !this.#isClean(slot));
     const reports: LoadReport[] = [];
+    // Without a mark and a state, nothing says how long a log was.
+    const incomplete = unclean.filter(
+      ({ directory: { marks, states }, key }) => marks.areUnknown && !states.get(key).head,
+    );
     await inParallel(unclean, RECOVERIES_AT_ONCE_COUNT, async (slot) => {
       try {
-        reports.push(await slot.serial.run(() => this.#verify(slot)));
+        const report = await slot.serial.run(() => this.#verify(slot));
+        reports.push(report);
+        if (report.truncated || this.#slots.lost.has(slot.key)) incomplete.push(slot);
       } catch (error) {
         // The log is not known to be lost. It stays offline until `open` succeeds in verifying it.
         slot.suspicion = "tail";
@@ -65,6 +73,7 @@ export class ReplicaLoader {
       }
     });
     await this.#pool.closeAll();
+    if (incomplete.length > 0) await this.#recordLosses(incomplete);
     const report: RecoveryReport = {
       verified: reports.length,
       truncated: reports.flatMap(({ truncated }) => truncated ?? []),
@@ -123,6 +132,20 @@ export class ReplicaLoader {
     slot.log = log;
     if (log.isCompacted) this.#cleaner.begin();
     return log;
+  }
+
+  async #recordLosses(slots: readonly ReplicaSlot[]): Promise<void> {
+    const { files, logger } = this.#ports;
+    for (const [directory, own] of groupBy(slots, (slot) => slot.directory.path)) {
+      await addLosses(
+        files,
+        directory,
+        own.map(({ key }) => key),
+      ).catch((error: unknown) => {
+        const reason = toOttlaError(error).message;
+        logger.warn("the list of incomplete logs could not be saved", { directory, reason });
+      });
+    }
   }
 
   #isClean({ key, directory }: ReplicaSlot): boolean {

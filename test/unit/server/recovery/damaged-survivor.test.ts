@@ -100,6 +100,7 @@ test.each([
   { lost: "logs", isRestarted: true },
   { lost: "logs marks broker journal", isRestarted: true },
   { lost: "marks broker journal", isRestarted: false },
+  { lost: "marks broker journal", isRestarted: true },
   { lost: "marks broker", isRestarted: true },
 ])("journaled records are missed without $lost (restarted: $isRestarted)", async (loss) => {
   const cluster = await LostMajority.withOrders();
@@ -132,4 +133,14 @@ test.each([
   await cluster.run([1]);
   const isComplete = (await cluster.readable(1, "orders")) === 12;
   expect([partitions[0]?.outcome, isComplete]).toEqual([outcome, end === "shutdown"]);
+});
+
+test("a loss that the survivor has since repaired does not count", async () => {
+  const cluster = await LostMajority.withOrders();
+  cluster.crash(1);
+  for (const name of ["marks", "broker", "journal"]) diskOf(cluster).remove(`/data/${name}`);
+  await cluster.run([1]);
+  await cluster.whole("orders");
+  cluster.crash(1, 2, 3);
+  expect((await cluster.recover(1)).partitions[0]?.outcome).toBe("in-sync");
 });

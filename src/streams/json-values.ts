@@ -7,6 +7,8 @@ import { OttlaError } from "../core/model/errors.ts";
 
 export const TAG = "~";
 const MAX_DEPTH = 1_000;
+/** They are stored as their bytes, which are little-endian on every supported platform. */
+const TYPED_ARRAY = /^(?:Big)?(?:Int|Uint|Float)\d+(?:Clamped)?Array$/;
 
 type Fields = Record<PropertyKey, unknown>;
 
@@ -198,8 +200,12 @@ function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethod
           type,
           [...(value as Map<unknown, unknown>)].map((pair) => pair.map((part) => inner(part))),
         ];
-      if (type === "Buffer" || type === "Uint8Array")
-        return [type, Buffer.from(value as Uint8Array).toString("base64")];
+      if (type === "ArrayBuffer")
+        return [type, Buffer.from(value as ArrayBuffer).toString("base64")];
+      if (type === "Buffer" || TYPED_ARRAY.test(type)) {
+        const { buffer, byteLength, byteOffset } = value as ArrayBufferView;
+        return [type, Buffer.from(buffer, byteOffset, byteLength).toString("base64")];
+      }
     }
   }
   throw refusal(
@@ -232,9 +238,11 @@ function untagged(value: unknown): unknown {
       return Object.setPrototypeOf(mapFields(content, untagged), null);
     case "Buffer":
       return Buffer.from(content, "base64");
-    case "Uint8Array":
-      return new Uint8Array(Buffer.from(content, "base64"));
+    case "ArrayBuffer":
+      return new Uint8Array(Buffer.from(content, "base64")).buffer;
     default:
+      if (TYPED_ARRAY.test(type) && type in globalThis)
+        return new (Reflect.get(globalThis, type))(untagged(["ArrayBuffer", content]));
       throw new OttlaError("INVALID_RECORD", `the stored JSON has the unknown type ${type}`);
   }
 }

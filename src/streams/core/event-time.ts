@@ -41,7 +41,13 @@ export class EventTime {
 
   /** After a batch: whether idleness may have a window left to close. */
   get isOpen(): boolean {
-    return this.#lastRecordMs >= 0 && this.nowMs < this.#lastRecordMs + this.#idle!.limitMs;
+    return this.#lastRecordMs >= 0 && this.nowMs < this.idleEndMs;
+  }
+
+  /** The time at which idleness stops. */
+  get idleEndMs(): number {
+    const { clock, delayMs, idleReachMs = Infinity } = this.#step;
+    return Math.min(this.#lastRecordMs + this.#idle!.limitMs, clock.endMs + idleReachMs - delayMs);
   }
 
   /** Starts a batch. Returns the time that the operator will have at its end. */
@@ -58,7 +64,7 @@ export class EventTime {
     this.nowMs = Math.max(nowMs, clock.startMs - delayMs);
     let endMs = clock.endMs;
     if (lastRecordMs >= 0 && this.#idle?.afterMs !== undefined && idleMs >= this.#idle.afterMs) {
-      const closedMs = lastRecordMs + this.#idle.limitMs + delayMs;
+      const closedMs = this.idleEndMs + delayMs;
       endMs = Math.max(endMs, Math.min(Math.max(endMs, lastRecordMs) + idleMs, closedMs));
     }
     this.#endMs = Math.max(nowMs, endMs - delayMs);
@@ -96,6 +102,7 @@ export class EventTime {
   /** The end of the jump in time that passes `timeMs`. */
   jumpEnd(timeMs: number): number {
     const { clock, delayMs } = this.#step;
+    if (this.positionOf(timeMs) > clock.endMs && this.#step.idleReachMs) return this.nowMs;
     const { positionMs } = clock.reaching(this.positionOf(timeMs));
     return (positionMs === clock.endMs ? Math.max(positionMs, clock.goalMs) : positionMs) - delayMs;
   }

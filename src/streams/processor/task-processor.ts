@@ -79,7 +79,7 @@ export class TaskProcessor implements Processor {
         ? 0
         : Math.max(
             timing.closeAfterIdleMs(step)!,
-            step.holdsMs!({ label: "final" })! + timing.delayOf(step),
+            timing.idleReachMs(step) ?? step.holdsMs!({ label: "final" })! + timing.delayOf(step),
           );
     this.#waking = timing
       .wakingSources(steps)
@@ -353,7 +353,7 @@ export class TaskProcessor implements Processor {
         const { key, value } = naming.storeFormats(step);
         return { rows: this.#stores.get(step.store!.name)!, key, value: checked(step, value) };
       },
-      time: (step) => this.inputs.timeOf(step),
+      time: (step) => ({ ...this.inputs.timeOf(step), idleReachMs: timing.idleReachMs(step) }),
       closeAfterIdleMs: (step) => timing.closeAfterIdleMs(step),
       laggingTable: (join, side) => this.#held.tableOf(join, side),
       history: (join) => {

@@ -85,6 +85,24 @@ export class Timing {
     return this.#idleMs.get(step);
   }
 
+  /**
+   * For timers that follow the wall clock, and the windows after them: how far past the clock idleness
+   * takes them all. That closes every window of the input, and a periodic timer's next result is not late.
+   */
+  idleReachMs(step: Step): number | undefined {
+    if (
+      !this.#idleMs.has(step) ||
+      ![step, ...this.idleFeeders(step)].some(({ label }) => label === "process")
+    )
+      return undefined;
+    const steps = [...this.#idleMs.keys()].filter(
+      (each) => this.timelineOf(each) === this.timelineOf(step),
+    );
+    return Math.max(
+      ...steps.map((each) => each.holdsMs!({ label: "final" })! + this.delayOf(each)),
+    );
+  }
+
   /** The sources whose records keep these steps' windows from closing after `closeAfterIdleMs`. */
   wakingSources(steps: readonly Step[]): Step[] {
     const timelines = steps
@@ -220,7 +238,7 @@ export class Timing {
         );
       const idleMs = step.closeAfterIdleMs ?? (later.length > 0 ? Math.max(...later) : Infinity);
       allowed.set(step, idleMs);
-      const isDelaying = step.outputs.some((reader) => (step.holdsMs?.(reader) ?? 0) > 0);
+      const isDelaying = step.outputs.some((reader) => step.holdsMs?.(reader) !== undefined);
       if (idleMs < Infinity && (step.closeAfterIdleMs || isDelaying))
         this.#idleMs.set(step, idleMs);
     }

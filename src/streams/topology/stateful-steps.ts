@@ -232,13 +232,18 @@ export function processStep(name: unknown, options: unknown): Definition {
     holdsMs: () => (onTimer === undefined ? undefined : 0),
     store: { name: stepName(name), layout: "states and timers", value: state },
     operator: (task, step) =>
-      new Process(task.store(step), task.time(step), {
-        onRecord(value, context) {
-          const result = processResult(onRecord(value, context) ?? {});
-          if (onTimer !== undefined || typeof result.timerMs !== "number") return result;
-          throw invalidArgument("onTimer", onTimer, "a function, because onRecord sets a timer");
+      new Process(
+        task.store(step),
+        task.time(step),
+        {
+          onRecord(value, context) {
+            const result = processResult(onRecord(value, context) ?? {});
+            if (onTimer !== undefined || typeof result.timerMs !== "number") return result;
+            throw invalidArgument("onTimer", onTimer, "a function, because onRecord sets a timer");
+          },
+          onTimer: (context) => processResult(onTimer?.(context) ?? {}),
         },
-        onTimer: (context) => processResult(onTimer?.(context) ?? {}),
-      }),
+        task.closeAfterIdleMs(step),
+      ),
   };
 }

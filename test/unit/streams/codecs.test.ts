@@ -90,7 +90,7 @@ describe("state", () => {
     [() => 1],
     [Symbol("a")],
     [new URL("http://a")],
-    [new Float64Array(1)],
+    [new DataView(new ArrayBuffer(1))],
   ])("refuses %o", async (part) => {
     await expect(stored({ part })).rejects.toThrow(/has an instance of \w+ in "part"/);
   });

@@ -44,6 +44,7 @@ it.each([
     { at: new Date(5), debit: -0, ids: new Set([1n]), none: undefined, text: "é\n\ud800" },
   ],
   ["a value larger than a changelog's record", "x".repeat(1_200_000)],
+  ["binary data", [Float32Array.of(1, 2.5, 3).subarray(1), Uint8Array.of(7).buffer]],
   ["null", null],
 ])("%s waits for its turn unchanged", async (_, value) => {
   expect(await seenWith(() => value)).toStrictEqual([value, -1, value, -2, value, -3]);

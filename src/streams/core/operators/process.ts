@@ -51,6 +51,9 @@ const MAX_LINKED_PERIODS = 1_000_000;
 const HAS_STATE = "s";
 
 export class Process implements Operator {
+  /** Whether idleness may have a timer left to fire. */
+  isOpen = false;
+  readonly #closeAfterIdleMs: number;
   readonly #store: Store;
   readonly #handlers: Handlers;
   readonly #time: EventTime;
@@ -59,11 +62,20 @@ export class Process implements Operator {
   /** The shortest time from a timer to the one that it set. Undefined until one has fired. */
   #periodMs: number | undefined;
 
-  constructor(store: Store, time: StepTime, handlers: Handlers) {
+  constructor(
+    store: Store,
+    time: StepTime,
+    handlers: Handlers,
+    closeAfterIdleMs: number | undefined,
+  ) {
+    this.#closeAfterIdleMs = closeAfterIdleMs ?? Infinity;
     this.#store = store;
     this.#maxPeriods = time.clock.isLinked ? MAX_LINKED_PERIODS : MAX_PERIODS;
     this.#handlers = handlers;
-    this.#time = new EventTime(store.rows, time);
+    this.#time = new EventTime(store.rows, time, 0, {
+      afterMs: closeAfterIdleMs,
+      limitMs: Infinity,
+    });
     this.#timers = new DueRows(store.rows);
   }
 
@@ -85,7 +97,7 @@ export class Process implements Operator {
   }
 
   *run(batch: Batch, [events = []]: readonly (readonly Event[])[]): Steps {
-    const endTimeMs = yield* this.#time.load();
+    const endTimeMs = yield* this.#time.load(batch.idleMs);
     const due = yield* this.#timers.load(timedRow(endTimeMs + 1));
     yield* this.#store.rows.load(due.map((key) => keyedRow(afterNumbers(key, 1))));
     yield* loadKeys(this.#store, events);
@@ -110,6 +122,10 @@ export class Process implements Operator {
     }
     this.#time.finish(events.length + due.length > 0);
     yield* this.#fireDue(batch, undefined);
+    this.isOpen = this.#time.isOpen || this.hasBacklog;
+    if (!this.isOpen || batch.idleMs < this.#closeAfterIdleMs) return;
+    const end = timedRow(this.#time.idleEndMs + 1);
+    this.isOpen = (yield* this.#store.rows.firstKey(this.#timers.end, end)) < end;
   }
 
   /** `cause` is the record that has set a timer in the past. */

@@ -71,4 +71,6 @@ export class TaskClock {
 export interface StepTime {
   readonly clock: TaskClock;
   readonly delayMs: number;
+  /** How far past the clock `closeAfterIdleMs` can take the step. Default: no limit. */
+  readonly idleReachMs?: number | undefined;
 }

@@ -1,0 +1,39 @@
+/** Timers before a window with `closeAfterIdleMs`. */
+import { describe, expect, it } from "vitest";
+import { codecs, TestDriver, Topology, topic } from "../../../src/streams/topology/index.ts";
+
+const NUMBERS = { key: codecs.string, value: codecs.json() };
+const [input, out] = ["in", "out"].map((name) => topic(name, NUMBERS));
+
+const PATHS = {
+  directly: (stream) => stream,
+  "after a keyBy": (stream) => stream.keyBy("k", () => "b", NUMBERS),
+  "around a keyBy": (stream) =>
+    stream.merge(stream.filter(() => false).keyBy("k", () => "b", NUMBERS)),
+  "after another window": (stream) => stream.window({ sizeMs: 100 }).count("first").final(),
+};
+
+describe.each(Object.entries(PATHS))("timers that reach the window %s", (_, path) => {
+  it.each([
+    ["fire once", 500, undefined, [2], [2]],
+    ["are far ahead", 15_000, undefined, [], [1]],
+    ["repeat", 500, 1_000, [4], [4, 5, 5, 5]],
+  ])("and %s are never late", async (_how, afterMs, periodMs, whenIdle, atEnd) => {
+    const topology = new Topology();
+    const fired = topology.stream(input).process("p", {
+      state: NUMBERS.value,
+      onRecord: (_value, { timestamp }) => ({ timerMs: timestamp + afterMs }),
+      onTimer: ({ timestamp }) => ({ emit: [1], timerMs: periodMs && timestamp + periodMs }),
+    });
+    path(fired).window({ sizeMs: 5_000, closeAfterIdleMs: 1_000 }).count("n").final().to(out);
+    const driver = new TestDriver(topology, { partitions: 2 });
+    const send = (timestamp) => driver.send(input, { key: "a", value: 1, timestamp });
+    const read = async () => (await driver.read(out)).map(({ value }) => value.value);
+    await send(1_000);
+    await send(3_000);
+    for (let second = 0; second < 20; second++) await driver.idle(1_000);
+    expect(await read()).toEqual(whenIdle);
+    await send(21_000);
+    expect([[...whenIdle, ...(await read())], driver.dropped.late]).toEqual([atEnd, 0]);
+  });
+});

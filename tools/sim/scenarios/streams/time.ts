@@ -373,12 +373,10 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
       await create(stage, 2, "in");
       await write(stage, "in", 0, [10, 20, 30]);
       const topology = pipeline((input) =>
-        input
-          .merge(rekeyed(input).map((time) => -time))
-          .process<number, number>("order", {
-            state: value,
-            onRecord: (time) => ({ emit: [time] }),
-          }),
+        input.merge(rekeyed(input).map((time) => -time)).process<number, number>("order", {
+          state: value,
+          onRecord: (time) => ({ emit: [time] }),
+        }),
       );
       const { app } = stage.start("one", topology, { idleAfterMs: 600_000 });
       await stage.until(() => app.status().records.processed, 3);

@@ -25,6 +25,8 @@ test.each<[Partial<HeldRecord>, number, number]>([
   [{ sinceMs: 9_999, outcome: "accept" }, 5, 30_000],
   [{ sinceMs: 10_000, outcome: "release" }, 5, 30_000],
   [{ sinceMs: 10_000, outcome: "release" }, 4, 0],
+  [{ sinceMs: 1_799_999, outcome: "accept" }, 7, 30_000],
+  [{ sinceMs: 1_800_000, outcome: "accept" }, 7, 0],
 ])(
   "after %j, a forgotten record postpones one with count %i for %i ms",
   (later, unsettledCount, delayMs) => {
@@ -37,6 +39,18 @@ test.each<[Partial<HeldRecord>, number, number]>([
     expect(excused).toEqual(delayMs === 0 ? [forgotten] : []);
   },
 );
+
+test("an excused record keeps out one near its limit until it ends", () => {
+  const separation = new Separation(() => undefined);
+  const slow = begun({ unsettledCount: 5 });
+  const other = begun({ unsettledCount: 1, sinceMs: 10_000, outcome: "accept" });
+  const nearLimit = begun({ unsettledCount: 7, sinceMs: 10_000 });
+  expect([separation.admit(slow), separation.admit(other)]).toEqual([0, 0]);
+  separation.remove(other);
+  expect(separation.admit(nearLimit)).toBe(5_000);
+  separation.remove(slow);
+  expect(separation.admit(nearLimit)).toBe(0);
+});
 
 test("admitting a record does not scan the batch", () => {
   const separation = new Separation(() => undefined);

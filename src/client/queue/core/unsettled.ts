@@ -17,6 +17,8 @@ export const APART_MS = { least: 5_000, most: 30_000 } as const;
 const IDLE_MS = 4_000;
 /** A record that keeps others out for this long may be hung or forgotten. */
 const HUNG_MS = 10_000;
+/** It may also be slow to fail. A record near its limit would take the blame, so that one waits this long. */
+const SURELY_HUNG_MS = 30 * 60_000;
 /** A record without such company waits this long, doubled each time, so that the others get their turn. */
 const FIRST_DELAY_MS = 1_000;
 
@@ -40,6 +42,10 @@ function wasUnsettled(record: HeldRecord): boolean {
   return record.unsettledCount > 0 && isTracked(record);
 }
 
+function isNearLimit({ unsettledCount }: HeldRecord): boolean {
+  return unsettledCount >= YIELDS_BELOW.afterSuccess;
+}
+
 /** Whether a death of the worker would make the record a dead letter. */
 export function isIsolated(record: HeldRecord): boolean {
   return runsAlone(record) && isTracked(record);
@@ -49,6 +55,7 @@ export function isIsolated(record: HeldRecord): boolean {
 export class Separation {
   /** By `unsettledCount`, oldest first, so that admitting a record does not scan a large batch. */
   readonly #held = new Map<number, Set<HeldRecord>>();
+  readonly #excused = new Set<HeldRecord>();
   /** Each accepted record makes room for one more, so the limit doubles with each batch that succeeds. */
   #acceptedCount = 0;
   #latestOrdinary: HeldRecord | undefined;
@@ -84,6 +91,7 @@ export class Separation {
   /** Takes any record that has got its outcome or lost its lock. */
   remove(record: HeldRecord): void {
     const wasHeld = this.#held.get(record.unsettledCount)?.delete(record) === true;
+    this.#excused.delete(record);
     if (record.outcome !== "accept") return;
     this.#progressMs = Math.max(this.#progressMs, record.sinceMs);
     if (wasHeld && record.unsettledCount > 1) this.#acceptedCount++;
@@ -97,11 +105,13 @@ export class Separation {
   #fitsBesideHung(record: HeldRecord, nowMs: number): boolean {
     const isIdle =
       this.#latestOrdinary?.state !== "begun" && record.unsettledCount < YIELDS_BELOW.whenIdle;
-    const hungMs = (isIdle ? nowMs : this.#progressMs) - HUNG_MS;
+    const hungMs =
+      (isIdle ? nowMs : this.#progressMs) - (isNearLimit(record) ? SURELY_HUNG_MS : HUNG_MS);
     for (const group of this.#held.values()) {
       for (const other of group) {
         if (other.sinceMs > hungMs) break;
         group.delete(other);
+        this.#excused.add(other);
         this.#excuse(other);
       }
     }
@@ -109,6 +119,10 @@ export class Separation {
   }
 
   #fits(record: HeldRecord, nowMs: number): boolean {
+    if (isNearLimit(record)) {
+      for (const { sinceMs } of this.#excused)
+        if (this.#progressMs - sinceMs < SURELY_HUNG_MS) return false;
+    }
     const groups = [...this.#held.values()];
     const heldCount = groups.reduce((sum, { size }) => sum + size, 0);
     const oldest = groups.flatMap(([first]) => first ?? []);

@@ -65,7 +65,9 @@ export class EventTime {
     let endMs = clock.endMs;
     if (lastRecordMs >= 0 && this.#idle?.afterMs !== undefined && idleMs >= this.#idle.afterMs) {
       const closedMs = this.idleEndMs + delayMs;
-      endMs = Math.max(endMs, Math.min(Math.max(endMs, lastRecordMs) + idleMs, closedMs));
+      // The timestamp of a timer's result already includes the idle time that made it fire.
+      const fromMs = this.#step.idleReachMs ? endMs : Math.max(endMs, lastRecordMs);
+      endMs = Math.max(endMs, Math.min(fromMs + idleMs, closedMs));
     }
     this.#endMs = Math.max(nowMs, endMs - delayMs);
     return this.#endMs;

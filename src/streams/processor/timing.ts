@@ -98,9 +98,12 @@ export class Timing {
     const steps = [...this.#idleMs.keys()].filter(
       (each) => this.timelineOf(each) === this.timelineOf(step),
     );
-    return Math.max(
-      ...steps.map((each) => each.holdsMs!({ label: "final" })! + this.delayOf(each)),
-    );
+    const holdsMs = (each: Step): number => each.holdsMs!({ label: "final" })!;
+    // A timer's result can extend the last input's session by another gap.
+    const extensionMs = steps
+      .filter(({ store }) => store?.layout === "sessions")
+      .reduce((sum, each) => sum + holdsMs(each), 0);
+    return Math.max(...steps.map((each) => holdsMs(each) + this.delayOf(each))) + extensionMs;
   }
 
   /** The sources whose records keep these steps' windows from closing after `closeAfterIdleMs`. */

@@ -37,3 +37,28 @@ describe.each(Object.entries(PATHS))("timers that reach the window %s", (_, path
     expect([[...whenIdle, ...(await read())], driver.dropped.late]).toEqual([atEnd, 0]);
   });
 });
+
+it.each([
+  ["does not close its window early", { sizeMs: 5_000 }, [1_000, 4_000], [3]],
+  ["does not keep its session open", { gapMs: 3_000 }, [1_000], [2]],
+])("a timer's result %s", async (_, window, timestamps, counts) => {
+  const topology = new Topology();
+  topology
+    .stream(input)
+    .process("p", {
+      state: NUMBERS.value,
+      onRecord: (_value, { timestamp }) => ({ emit: [1], timerMs: timestamp + 2_500 }),
+      onTimer: () => ({ emit: [1] }),
+    })
+    .window({ ...window, closeAfterIdleMs: 1_000 })
+    .count("n")
+    .final()
+    .to(out);
+  const driver = new TestDriver(topology);
+  for (let timestamp = 1_000; timestamp < 10_000; timestamp += 500) {
+    if (timestamps.includes(timestamp)) await driver.send(input, { key: "a", value: 1, timestamp });
+    await driver.idle(500);
+  }
+  const results = (await driver.read(out)).map(({ value }) => value.value);
+  expect([results, driver.dropped.late]).toEqual([counts, 0]);
+});

@@ -95,9 +95,10 @@ export class Timing {
       ![step, ...this.idleFeeders(step)].some(({ label }) => label === "process")
     )
       return undefined;
-    const steps = [...this.#idleMs.keys()].filter(
-      (each) => this.timelineOf(each) === this.timelineOf(step),
-    );
+    const steps = reachable([step], (each) => [
+      ...this.idleFeeders(each),
+      ...this.#steps.filter((later) => this.idleFeeders(later).includes(each)),
+    ]);
     const holdsMs = (each: Step): number => each.holdsMs!({ label: "final" })!;
     // A timer's result can extend the last input's session by another gap.
     const extensionMs = steps

@@ -20,12 +20,15 @@ describe.each(Object.entries(PATHS))("timers that reach the window %s", (_, path
     ["repeat", 500, 1_000, [4], [4, 5, 5, 5]],
   ])("and %s are never late", async (_how, afterMs, periodMs, whenIdle, atEnd) => {
     const topology = new Topology();
-    const fired = topology.stream(input).process("p", {
+    const stream = topology.stream(input);
+    const fired = stream.process("p", {
       state: NUMBERS.value,
       onRecord: (_value, { timestamp }) => ({ timerMs: timestamp + afterMs }),
       onTimer: ({ timestamp }) => ({ emit: [1], timerMs: periodMs && timestamp + periodMs }),
     });
     path(fired).window({ sizeMs: 5_000, closeAfterIdleMs: 1_000 }).count("n").final().to(out);
+    // A longer window beside the timers must not make theirs wait.
+    stream.window({ sizeMs: 3_600_000, closeAfterIdleMs: 1_000 }).count("hourly");
     const driver = new TestDriver(topology, { partitions: 2 });
     const send = (timestamp) => driver.send(input, { key: "a", value: 1, timestamp });
     const read = async () => (await driver.read(out)).map(({ value }) => value.value);

@@ -11,6 +11,7 @@ export class IdleOrder {
   /** The least depth that was open in any upstream task, when they were last found quiet. */
   upstreamDepth = Infinity;
   readonly #operators: ReadonlyMap<Step, Operator>;
+  readonly #timing: Timing;
   readonly #feeders: ReadonlyMap<Step, readonly Step[]>;
   /** The task's windows that feed others, with their inputs. */
   readonly #awaited: readonly { readonly step: Step; readonly topics: readonly string[] }[];
@@ -18,6 +19,7 @@ export class IdleOrder {
   constructor(operators: ReadonlyMap<Step, Operator>, naming: Naming, timing: Timing) {
     const steps = [...operators.keys()];
     this.#operators = operators;
+    this.#timing = timing;
     this.#feeders = new Map(steps.map((step) => [step, timing.idleFeeders(step)]));
     const all = steps[0]!.graph.steps.flatMap((step) => timing.idleFeeders(step));
     this.#awaited = steps
@@ -32,9 +34,10 @@ export class IdleOrder {
     return [...this.#feeders.values()].some(({ length }) => length > this.upstreamDepth);
   }
 
-  mayClose(step: Step): boolean {
+  mayClose(step: Step, idleMs: number): boolean {
     const feeders = this.#feeders.get(step)!;
-    return feeders.length <= this.upstreamDepth && !feeders.some((each) => this.#isOpen(each));
+    const blocks = (each: Step): boolean => this.#isOpen(each) && !this.#keepsPace(each, idleMs);
+    return feeders.length <= this.upstreamDepth && !feeders.some(blocks);
   }
 
   openDepth(topic: string): number {
@@ -42,6 +45,12 @@ export class IdleOrder {
       ({ step, topics }) => this.#isOpen(step) && topics.includes(topic),
     );
     return Math.min(...open.map(({ step }) => this.#feeders.get(step)!.length));
+  }
+
+  /** The task's own timers have fired up to the same idle time, earlier in the batch. */
+  #keepsPace(step: Step, idleMs: number): boolean {
+    if (step.label !== "process" || this.#operators.get(step)!.hasBacklog) return false;
+    return idleMs >= this.#timing.closeAfterIdleMs(step)!;
   }
 
   #isOpen(step: Step): boolean {

@@ -253,7 +253,7 @@ export class TaskProcessor implements Processor {
     const sent: (readonly Event[])[] = [];
     let { idleMs } = batch;
     for (const [step, operator] of this.#operators) {
-      batch.idleMs = this.#idleOrder.mayClose(step) ? idleMs : 0;
+      batch.idleMs = this.#idleOrder.mayClose(step, idleMs) ? idleMs : 0;
       const emitted = batch.begin(step.id, keepsUpdates(step));
       this.#meter.enter(step);
       events.set(step, emitted);

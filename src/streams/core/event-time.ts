@@ -44,6 +44,11 @@ export class EventTime {
     return this.#lastRecordMs >= 0 && this.nowMs < this.idleEndMs;
   }
 
+  /** After a batch: how far idleness has taken the time past the clock. */
+  get aheadMs(): number {
+    return Math.max(0, this.positionOf(this.nowMs) - this.#step.clock.endMs);
+  }
+
   /** The time at which idleness stops. */
   get idleEndMs(): number {
     const { clock, delayMs, idleReachMs = Infinity } = this.#step;

@@ -15,6 +15,8 @@ export type Steps<Result = void> = Generator<unknown, Result, unknown>;
 export interface Operator {
   /** For windows, after a batch: some may be left to close. */
   readonly isOpen?: boolean;
+  /** See `EventTime.aheadMs`. */
+  readonly aheadMs?: number;
   /** `inputs` has the events of each step that feeds this one. Results go to `batch.emit`. */
   run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps;
   /** Before `run`: the position past which more than `limit` rows would be due. The batch ends there. */

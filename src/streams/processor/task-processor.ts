@@ -219,11 +219,15 @@ export class TaskProcessor implements Processor {
     if (signal.aborted) throw abortedError(signal);
     this.#input = undefined;
     this.#isResuming = false;
-    const isAwake =
-      this.inputs.hasAdvanced(this.#waking) ||
-      records.some(({ topic }) => this.#waking.includes(topic));
-    this.#usedIdleMs = isAwake ? 0 : Math.max(batch.idleMs, this.#usedIdleMs);
-    if (isAwake) this.#lastInputMs = clock.monotonicMs();
+    const hasAdvanced = this.inputs.hasAdvanced(this.#waking);
+    const wakes = ({ entry }: Taken): boolean => this.#waking.includes(entry.record.topic);
+    this.#usedIdleMs =
+      hasAdvanced || taken.some(wakes) ? 0 : Math.max(batch.idleMs, this.#usedIdleMs);
+    if (
+      hasAdvanced ||
+      taken.some((each) => wakes(each) && !this.#idleOrder.isIdleResult(each.entry))
+    )
+      this.#lastInputMs = clock.monotonicMs();
     this.inputs.finish(this.#hasBacklog());
     this.#size.finished(this.#meter.cost(), this.#concurrency);
     const processed = this.#held.isUsed
@@ -253,7 +257,7 @@ export class TaskProcessor implements Processor {
     const sent: (readonly Event[])[] = [];
     let { idleMs } = batch;
     for (const [step, operator] of this.#operators) {
-      batch.idleMs = this.#idleOrder.mayClose(step, idleMs) ? idleMs : 0;
+      batch.idleMs = idleMs && Math.min(idleMs, this.#idleOrder.allowedMs(step));
       const emitted = batch.begin(step.id, keepsUpdates(step));
       this.#meter.enter(step);
       events.set(step, emitted);

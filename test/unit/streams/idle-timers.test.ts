@@ -66,18 +66,22 @@ it.each([
   expect([results, driver.dropped.late]).toEqual([counts, 0]);
 });
 
-it("a short window does not wait for a long one with the same periodic timer", async () => {
-  const topology = new Topology();
-  const fired = topology.stream(input).process("p", {
-    state: NUMBERS.value,
-    onRecord: () => ({ timerMs: 500 }),
-    onTimer: ({ timestamp }) => ({ emit: [1], timerMs: timestamp + 1_000 }),
-  });
-  for (const sizeMs of [3_600_000, 5_000])
-    fired.window({ sizeMs, closeAfterIdleMs: 1_000 }).count(`n${sizeMs}`).final().to(out);
-  const driver = new TestDriver(topology);
-  await driver.send(input, { key: "a", value: 1, timestamp: 0 });
-  for (let second = 0; second < 12; second++) await driver.idle(1_000);
-  const counts = (await driver.read(out)).map(({ value }) => value.value);
-  expect([counts, driver.dropped.late]).toEqual([[5, 5], 0]);
-});
+it.each(Object.entries(PATHS))(
+  "a short window does not wait for a long one that gets the same timer %s",
+  async (_, path) => {
+    const topology = new Topology();
+    const fired = topology.stream(input).process("p", {
+      state: NUMBERS.value,
+      onRecord: () => ({ timerMs: 500 }),
+      onTimer: ({ timestamp }) => ({ emit: [1], timerMs: timestamp + 1_000 }),
+    });
+    const results = path(fired);
+    for (const sizeMs of [3_600_000, 5_000])
+      results.window({ sizeMs, closeAfterIdleMs: 1_000 }).count(`n${sizeMs}`).final().to(out);
+    const driver = new TestDriver(topology);
+    await driver.send(input, { key: "a", value: 1, timestamp: 0 });
+    for (let second = 0; second < 12; second++) await driver.idle(1_000);
+    const counts = (await driver.read(out)).map(({ value }) => value.value);
+    expect([counts, driver.dropped.late]).toEqual([[5, 5], 0]);
+  },
+);

@@ -79,6 +79,10 @@ export class Process implements Operator {
     this.#timers = new DueRows(store.rows);
   }
 
+  get aheadMs(): number {
+    return this.#time.aheadMs;
+  }
+
   get hasBacklog(): boolean {
     return this.#timers.hasBacklog;
   }

@@ -71,6 +71,10 @@ export class SessionAggregate implements Operator {
     this.#spans = new KeyLists(store.rows);
   }
 
+  get aheadMs(): number {
+    return this.#time.aheadMs;
+  }
+
   get hasBacklog(): boolean {
     return this.#closing.hasBacklog;
   }

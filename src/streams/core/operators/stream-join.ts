@@ -57,6 +57,10 @@ export class StreamJoin implements Operator {
     this.#timestamps = new KeyLists(store.rows);
   }
 
+  get aheadMs(): number {
+    return this.#time.aheadMs;
+  }
+
   get hasBacklog(): boolean {
     return this.#expiring.hasBacklog;
   }

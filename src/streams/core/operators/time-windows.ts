@@ -65,6 +65,10 @@ export class TimeWindowAggregate implements Operator {
     this.#expiring = new DueRows(store.rows);
   }
 
+  get aheadMs(): number {
+    return this.#time.aheadMs;
+  }
+
   get hasBacklog(): boolean {
     return this.#expiring.hasBacklog || this.#closing?.hasBacklog === true;
   }

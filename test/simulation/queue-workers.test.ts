@@ -683,13 +683,19 @@ async function leaveUnsettled(sim: Simulation, waitMs: number): Promise<number[]
 test("loops that feed one batch keep its messages apart, across leader changes and restarts", async () => {
   await simulate({ ...small, brokers: 3 }, async (sim) => {
     await workerOf(sim, 2);
+    const admin = new QueueAdmin(sim.clientOptions);
+    const isReady = () =>
+      admin.describe(topic).then(
+        ({ partitions }) => partitions[0]?.waiting === 2,
+        () => false,
+      );
     for (let round = 0; round < 3; round++) {
       expect(await leaveUnsettled(sim, 3_000)).toEqual([0, 1]);
       const ids = round === 1 ? [1, 2, 3] : [sim.leaderOf(topic)];
       for (const id of ids) await sim.killBroker(id);
-      await sim.runFor(5_000);
+      if (ids.length === 1) await sim.until(isReady);
       await Promise.all(ids.map((id) => sim.startBroker(id)));
-      await sim.runFor(5_000);
+      await sim.until(isReady);
     }
     expect(await leaveUnsettled(sim, 3_000)).toHaveLength(1);
   });
@@ -734,10 +740,11 @@ test("a hung job lets failed ones run on a quiet queue, and takes no blame for t
       return offsets;
     };
     for (let round = 0; round < 7; round++) await take(1);
+    const admin = new QueueAdmin(sim.clientOptions);
     await workerOf(sim, 1);
     for (let round = 0; round < 4; round++) {
-      // On virtual time, this outlasts the hung job's delay, so it comes first.
-      await sim.runFor(MINUTE_MS + 10_000);
+      // Once neither job is delayed, the hung one comes first.
+      await sim.until(async () => (await admin.describe(topic)).partitions[0]?.waiting === 2);
       expect(await take(2)).toEqual([0, 1]);
     }
   });

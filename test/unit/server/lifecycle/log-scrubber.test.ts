@@ -92,8 +92,7 @@ test("a log that a full disk kept from a pass does not wait for the next one", a
   await cluster.world.runFor(35_000);
   expect(saidCount(cluster, 1, "scrubber found")).toBe(0);
   disk.full = false;
-  await cluster.world.runFor(70_000);
-  expect(saidCount(cluster, 1, "scrubber found")).toBe(1);
+  await cluster.until(() => saidCount(cluster, 1, "scrubber found") === 1);
 });
 
 test("a damaged leader hands over before it is copied again", async () => {

@@ -122,6 +122,8 @@ export class Sweeper {
     if (!(await this.#pause(GRACE_INTERVALS)) || this.#isStopped) return;
     if (!(await isSoleOwner(bucket, watch.image))) {
       await this.#renewToken(bucket);
+      // A deposed controller's image lacks its successor's token. The renewal has judged by a newer one.
+      if (!this.#hasTwin) return;
       this.#ports.logger.error("another cluster with this id uses the store; nothing is deleted", {
         store: bucket.store.url,
         action: `Stop the other cluster, then delete ${tokensFolder(bucket.clusterId)} in the store.`,

@@ -8,6 +8,7 @@ import {
 } from "../../../../src/core/model/metadata-version.ts";
 import type { Batch } from "../../../../src/core/record/batch.ts";
 import { encodeChecked } from "../../../../src/server/storage/directory/checked-value.ts";
+import { DurableMarks } from "../../../../src/server/storage/directory/durable-marks.ts";
 import { parseFileName } from "../../../../src/server/storage/journal/file-names.ts";
 import { decodeFrames, encodeFrame } from "../../../../src/server/storage/journal/frames.ts";
 import { SpareFiles } from "../../../../src/server/storage/journal/spare-files.ts";
@@ -676,9 +677,16 @@ test("readers of the same journaled batches share one copy, until the log is tru
   expect((await read(3, 4))[0]?.bytes.buffer === old?.bytes.buffer).toBe(false);
 });
 
+/** Waits until the durable mark on disk has reached `end`. */
+async function untilMarked(end: number): Promise<void> {
+  const { files, timers } = memory.ports;
+  const read = () => DurableMarks.open({ files, crc32c, path: "/data/marks" });
+  while ((await read()).get(`${replica().topicId}-0`).end < end) await timers.sleep(100);
+}
+
 test("a crash before a segment's database exists is no damage", async () => {
   await written(await start(), 3);
-  await memory.ports.timers.sleep(TICKS_MS);
+  await untilMarked(3);
   const { files } = memory.restart("crash");
   await files.makeDirectory(`/data/logs/${await files.list("/data/logs")}/${"0".repeat(20)}`);
   expect(await findDamage(memory.ports, "/data")).toEqual(new Map());
@@ -698,7 +706,7 @@ describe("the offline check does not rely on old marks", () => {
   test("if another replica shows that the journal has lost its end", async () => {
     const logs = await start();
     await written(logs, 3);
-    await memory.ports.timers.sleep(TICKS_MS);
+    await untilMarked(3);
     await written(logs, 1, { partition: 1 });
     memory.node.disk.remove(JOURNAL);
     expect(await damage()).toHaveLength(2);
@@ -707,7 +715,7 @@ describe("the offline check does not rely on old marks", () => {
 
 test("the journal does not replace a compacted segment in the offline check", async () => {
   await written(await start(), 3);
-  await memory.ports.timers.sleep(TICKS_MS);
+  await untilMarked(3);
   const ports = memory.restart("crash");
   const key = utf8(`s/${replica().topicId}-0/cleaned`);
   const states = memory.node.disk.store("/data/broker", false);

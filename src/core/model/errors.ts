@@ -255,7 +255,7 @@ export const ERRORS = {
     49,
     false,
     "FAILED_PRECONDITION",
-    "The transactional id has expired or belongs to another producer id. Start a new producer.",
+    "The coordinator has forgotten the transactional id, or it belongs to another producer id. Start a new producer.",
   ),
   INVALID_TRANSACTION_TIMEOUT: row(
     50,

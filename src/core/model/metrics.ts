@@ -138,6 +138,10 @@ export const COUNTERS = {
     help: "Completed rebalances.",
     labels: [],
   },
+  ottla_transactional_ids_forgotten_total: {
+    help: "Transactional ids that the coordinator removed, by cause: expired, or evicted (before it expired, to make room for a new id).",
+    labels: ["cause"],
+  },
   ottla_transaction_commits_total: { help: "Transactions committed.", labels: [] },
   ottla_transaction_aborts_total: {
     help: "Transactions aborted, by cause: producer, timeout, fencing (by a new producer) or operator.",

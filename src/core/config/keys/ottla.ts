@@ -14,4 +14,5 @@ log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | 
 remote.log.object.bytes | int | 67108864 | 1..268435456 | read-only | yes | A leader uploads once this many bytes of a partition are waiting, and holds them in memory meanwhile.
 remote.log.storage.url | string | ~ | * | read-only | yes | The object store for backups and tiered storage: s3://BUCKET/PREFIX?region=NAME&endpoint=URL, or file:///DIRECTORY for a directory that all nodes share. Set the same store on every node.
 socket.sendfile.enable | boolean | false | * | read-only | no | Has no effect: the broker checks every batch that it sends.
+transactional.id.max.expired.count | int | 10000 | 0.. | read-only | yes | How many expired transactional ids the cluster remembers, so that their last producers can continue. Each partition of the transaction topic has an equal share. With 0, a producer is fenced when its id expires.
 `;

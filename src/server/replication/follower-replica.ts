@@ -35,6 +35,8 @@ export interface FollowerReplicaOptions {
   readonly isBeingAdded: () => boolean;
   readonly wasMirrored: () => boolean;
   readonly deleteRetentionMs: () => number;
+  /** See `TopicConfig.keepsTombstonesForReplicas`. */
+  readonly needsEveryTombstone: () => boolean;
   readonly onChangeNeeded: (change: LogChange) => void;
   /** Called when the log start offset must be raised to match the leader's. */
   readonly onLogStartDue: (offset: Offset) => void;
@@ -172,7 +174,7 @@ export class FollowerReplica implements ReadableReplica {
       return { action: "reset", offset, producers: log.producers.idleSince(offset) };
     }
     // If the leader's log starts later, it refuses the next fetch and names its start.
-    if (this.#mayMissMarker(batches, fetched.highWatermark))
+    if (this.#mayMissRemoved(batches, fetched.highWatermark))
       return { action: "reset", offset: 0, producers: [] };
     let end = log.logEndOffset;
     let epoch = log.epochs.latest;
@@ -249,11 +251,12 @@ export class FollowerReplica implements ReadableReplica {
    * the partition was moved off it and back still has its old log, and the leader may have removed the
    * marker of a transaction that is open there. A replica that gets compacted batches is not in sync,
    * so it can discard its log. Only a mirror's batches may be compacted before they are committed.
+   * In a topic that keeps tombstones for its replicas, any old record may have lost its tombstone too.
    *
    * After a restart the metadata shows the reassignment. After a network partition the first batches
    * may arrive before the metadata, so a long silence counts too.
    */
-  #mayMissMarker(batches: readonly Batch[], committedEnd: Offset): boolean {
+  #mayMissRemoved(batches: readonly Batch[], committedEnd: Offset): boolean {
     const { log } = this;
     const { deleteRetentionMs, isBeingAdded } = this.#options;
     const nowMs = this.#ports.clock.monotonicMs();
@@ -261,14 +264,16 @@ export class FollowerReplica implements ReadableReplica {
       this.#endAtAbsence = log.logEndOffset;
     }
     this.#receivedMs = nowMs;
+    const isOld = (offset: Offset): boolean =>
+      offset < this.#endAtAbsence || (offset < this.#firstLogEnd && isBeingAdded());
+    const hasCompactedBelow = (end: Offset): boolean =>
+      batches.some(({ header }) => isCompacted(header) && header.baseOffset < end);
+    const hasOldKeys = this.#options.needsEveryTombstone() && isOld(log.logStartOffset);
+    if (hasOldKeys && hasCompactedBelow(committedEnd)) return true;
     const openOffset = log.producers.firstUnstableOffset;
     if (openOffset === undefined) return false;
-    const isOld =
-      openOffset < this.#endAtAbsence || (openOffset < this.#firstLogEnd && isBeingAdded());
     const cleanableEnd = this.#options.wasMirrored() ? committedEnd : Number.POSITIVE_INFINITY;
-    return (
-      isOld && batches.some(({ header }) => isCompacted(header) && header.baseOffset < cleanableEnd)
-    );
+    return isOld(openOffset) && hasCompactedBelow(cleanableEnd);
   }
 
   #reset({ logStartOffset: offset, producers }: FetchRefusal): LogChange | undefined {

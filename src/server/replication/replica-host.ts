@@ -546,6 +546,7 @@ export class ReplicaHost {
       isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
       wasMirrored: () => this.#owner.mirrorOf(this.name) !== undefined,
       deleteRetentionMs: () => this.#assignment.config.deleteRetentionMs,
+      needsEveryTombstone: () => this.#assignment.config.keepsTombstonesForReplicas === true,
       onChangeNeeded: (change) => this.#changeLog(follower, change),
       onLogStartDue: (offset) => this.#raiseLogStart(offset),
       onDiskFull: () => this.#onDiskFull(),

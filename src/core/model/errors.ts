@@ -697,7 +697,7 @@ export const ERRORS = {
     -1,
     true,
     "RESOURCE_EXHAUSTED",
-    "Free space in log.dirs. The replica recovers automatically.",
+    "Free space or inodes (df -i) in log.dirs. The replica recovers automatically.",
   ),
   BACKUP_FAILED: row(
     -1,

@@ -252,6 +252,10 @@ export const COUNTERS = {
     help: "Times that the scrubber found a replica damaged.",
     labels: [],
   },
+  ottla_storage_merged_tables_total: {
+    help: "Files freed by the background merge of segments that have many small LevelDB tables.",
+    labels: [],
+  },
   ottla_storage_recoveries_total: {
     help: "Logs verified when opened.",
     labels: ["result"],
@@ -761,6 +765,14 @@ export const GAUGES = {
   },
   ottla_storage_free_bytes: {
     help: "Free bytes of a log directory's file system, including the broker's reserve.",
+    labels: ["directory"],
+  },
+  ottla_storage_total_inodes: {
+    help: "Inodes of a log directory's file system, or 0 if it has no limit.",
+    labels: ["directory"],
+  },
+  ottla_storage_free_inodes: {
+    help: "Free inodes of a log directory's file system, or 0 if it has no limit.",
     labels: ["directory"],
   },
   ottla_deduplication_ids: {

@@ -1,5 +1,6 @@
 /** Builds the production implementations of a broker's ports. */
 
+import { getHeapStatistics } from "node:v8";
 import { logVerbosity, setLogVerbosity } from "@grpc/grpc-js";
 import type { BrokerId } from "../core/model/ids.ts";
 import type { Ports } from "../ports/ports.ts";
@@ -78,6 +79,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     patterns: re2Patterns,
     calendar: cronerCalendar,
     memory: new MemoryBudget(),
+    heapLimitBytes: getHeapStatistics().heap_size_limit,
     network: new GrpcPeerNetwork(logger, meter),
     logger,
     meter,

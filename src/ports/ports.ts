@@ -29,6 +29,8 @@ export interface Ports {
   readonly objects?: ObjectStore | undefined;
   readonly codecs: Codecs;
   readonly memory: WorkMemory;
+  /** The size at which the JavaScript heap ends the process. Undefined in the simulator. */
+  readonly heapLimitBytes?: number | undefined;
   /** Gets memory that may be reused from now on. The simulator overwrites it, to expose late readers. */
   readonly poison?: ((bytes: Uint8Array) => void) | undefined;
   readonly cleaners: BatchCleaners;

@@ -55,7 +55,7 @@ export const LIMITS = {
   produceInFlightBytes: 256 * 1024 * 1024,
   /** Batches of one producer that a leader remembers for retries (Kafka: 5). */
   producerBatchesCount: 5,
-  /** Producer states of one partition. The producer that has been idle longest is evicted first. */
+  /** A partition with more producer states evicts idle ones. See `producer-budget.ts`. */
   producersPerPartitionCount: 20_000,
   /** The most recent producers of a partition, which never expire. */
   producersKeptCount: 32,

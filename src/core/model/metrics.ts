@@ -256,6 +256,14 @@ export const COUNTERS = {
     help: "Files freed by the background merge of segments that have many small LevelDB tables.",
     labels: [],
   },
+  ottla_producer_state_evictions_total: {
+    help: "Producer states evicted at a limit. The kind is idle, or early if the producer may have been active.",
+    labels: ["kind"],
+  },
+  ottla_producer_state_refusals_total: {
+    help: "Batches refused with a retriable error because of the limits on producer states.",
+    labels: [],
+  },
   ottla_storage_recoveries_total: {
     help: "Logs verified when opened.",
     labels: ["result"],
@@ -734,6 +742,8 @@ export const GAUGES = {
     help: "Bytes written to disk.",
     labels: [],
   },
+  ottla_producer_states: { help: "Producer states of all replicas on the broker.", labels: [] },
+  ottla_producer_states_max: { help: "The effective max.producer.states.", labels: [] },
   ottla_storage_open_databases: { help: "LevelDB databases that are open.", labels: [] },
   ottla_storage_damaged_replicas: {
     help: "Replicas that the scrubber found damaged, and whose repair has not started.",

@@ -178,7 +178,7 @@ export class CompactionPass {
     const { firstDirtyOffset, dirty } = this.#cleanable;
     const before = await this.#log.cleanedState();
     if (before !== undefined && before.offset <= firstDirtyOffset) {
-      this.#producers.restore(before.producers);
+      this.#producers.restore(before.producers.filter((state) => this.#isRemembered(state)));
     } else {
       await this.#foldClean();
     }
@@ -202,7 +202,7 @@ export class CompactionPass {
       for await (const batches of this.#batches(segment, segment.baseOffset, 0)) {
         for (const { batch } of batches) {
           if (lastOffset(batch.header) >= firstDirtyOffset) return;
-          this.#producers.apply(batch);
+          if (this.#isRemembered(batch.header)) this.#producers.apply(batch);
         }
       }
     }
@@ -225,7 +225,7 @@ export class CompactionPass {
           { field: "log.cleaner.dedupe.buffer.size" },
         );
       }
-      this.#producers.apply(batch);
+      if (this.#isRemembered(header)) this.#producers.apply(batch);
       this.#mappedEnd = lastOffset(header) + 1;
     }
     return true;
@@ -350,6 +350,11 @@ export class CompactionPass {
     const level = this.#log.config.compressionLevels[codec];
     const compressed = codec === "none" ? undefined : await codecs.compress(codec, records, level);
     return batchOf(cleaned, compressed, codecs.crc32c);
+  }
+
+  /** Following only the log's producers keeps the cleaner's states within the same limits. */
+  #isRemembered({ producerId }: Pick<BatchHeader, "producerId">): boolean {
+    return this.#log.producers.get(producerId) !== undefined;
   }
 
   /**

@@ -35,6 +35,12 @@ export const RELEASES: readonly Release[] = [
     formatVersion: 10,
     hasStreams: true,
   },
+  {
+    version: "0.4.0",
+    commit: "2b44a480712671fac7ea637e080d2c1d1245706b",
+    formatVersion: 11,
+    hasStreams: true,
+  },
 ];
 
 /** Each format after the first has data from the build that introduced it, released or not. */

@@ -37,6 +37,9 @@ const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
 const LOGIN_CHECK_MS = 2_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 
+/** Node's ERR_HTTP2_OUT_OF_STREAMS, of which grpc-js passes on only the message. */
+const OUT_OF_STREAMS = "No stream ID is available";
+
 const CHANNEL_OPTIONS = {
   "grpc.max_receive_message_length": LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,
   "grpc.max_send_message_length": LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,
@@ -87,11 +90,12 @@ export class GrpcTransport implements Transport {
 class GrpcConnection implements Connection {
   readonly #address: string;
   readonly #clock: Clock;
-  readonly #client: Client;
+  readonly #newClient: () => Client;
   readonly #metadata: Metadata;
   readonly #security: SharedSecurity;
   readonly #channel: ChannelSecurity;
   readonly #connectShare: () => GrpcConnection;
+  #client: Client;
   #isClosed = false;
 
   constructor(
@@ -107,7 +111,8 @@ class GrpcConnection implements Connection {
     this.#metadata = metadata;
     this.#address = host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
     this.#clock = clock;
-    this.#client = new Client(this.#address, this.#channel, channelOptions);
+    this.#newClient = () => new Client(this.#address, this.#channel, channelOptions);
+    this.#client = this.#newClient();
     this.#connectShare = () =>
       new GrpcConnection(address, clock, metadata, security, SHARE_CHANNEL_OPTIONS);
   }
@@ -158,7 +163,7 @@ class GrpcConnection implements Connection {
           if (error === null) this.#security.hasWorked = true;
           // A broker that shuts down also cancels calls. Only the caller's signal means ABORTED.
           if (error !== null && signal?.aborted === true) reject(abortedError(signal));
-          else if (error !== null) reject(this.#errorOf(error, name));
+          else if (error !== null) reject(this.#onError(error, name));
           else resolve(response as UnaryCalls[Name]["response"]);
         },
       );
@@ -212,7 +217,12 @@ class GrpcConnection implements Connection {
     this.#client.close();
   }
 
-  #errorOf(error: ServiceError, name: string): OttlaError {
+  #onError(error: ServiceError, name: string): OttlaError {
+    // An HTTP/2 connection has ids for 2^30 calls. grpc-js keeps it after that, and fails every call.
+    if (error.message.includes(OUT_OF_STREAMS) && !this.#isClosed) {
+      this.#client.close();
+      this.#client = this.#newClient();
+    }
     return this.#channel.errorOf(error, `${name} to ${this.#address}`);
   }
 
@@ -260,7 +270,7 @@ class GrpcConnection implements Connection {
     call.on("data", (response: Calls[Name]["response"]) => {
       if (!ended) events.onMessage(response);
     });
-    call.on("error", (error: ServiceError) => end(this.#errorOf(error, name)));
+    call.on("error", (error: ServiceError) => end(this.#onError(error, name)));
     call.on("end", () => {
       end(new OttlaError("NETWORK_EXCEPTION", `${this.#address} ended the ${name} stream`));
     });

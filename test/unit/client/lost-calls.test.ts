@@ -1,8 +1,8 @@
 import { once } from "node:events";
-import { createServer, type ServerHttp2Stream } from "node:http2";
+import http2, { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { systemClock } from "../../../src/adapters/system/system-clock.ts";
 import { GrpcTransport } from "../../../src/client/cluster/grpc-transport.ts";
 import type { Connection } from "../../../src/client/cluster/transport.ts";
@@ -53,6 +53,25 @@ test("a broker that does not know the method is reported as an older release", a
     code: "UNSUPPORTED_VERSION",
     message: expect.stringContaining("older release"),
   });
+});
+
+test("a connection that has used up its HTTP/2 stream ids is replaced", async () => {
+  const refusal = { ...GRPC, "grpc-status": 9, "ottla-error-code": "NOT_COORDINATOR" };
+  const server = createServer().on("stream", (stream: ServerHttp2Stream) => {
+    stream.resume().on("end", () => stream.respond(refusal, { endStream: true }));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const connect = vi.spyOn(http2, "connect");
+  onTestFinished(() => connect.mockRestore());
+  const connection = connectTo((server.address() as AddressInfo).port);
+  const fails = (code: string) =>
+    expect(initTransactions(connection)).rejects.toMatchObject({ code });
+  await fails("NOT_COORDINATOR");
+  connect.mock.results[0]?.value.setNextStreamID(2 ** 31 - 1);
+  await fails("NOT_COORDINATOR");
+  await fails("NETWORK_EXCEPTION");
+  await fails("NOT_COORDINATOR");
 });
 
 test("a call on a connection that was closed meanwhile is retriable", async () => {

@@ -51,6 +51,14 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-follows-after-an-absence",
+    file: "src/streams/runtime/state/restorer.ts",
+    find: "!Number.isFinite(end) && this.#wasAbsent(topic)",
+    replace: "false",
+    scenario: "streams-absent-global-table",
+    seeds: "cluster",
+  },
+  {
     name: "streams-keeps-old-state",
     file: "src/streams/runtime/core/checkpoint.ts",
     find: "isOld && position",

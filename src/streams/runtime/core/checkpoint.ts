@@ -39,7 +39,8 @@ export function whyUnusable(
     const position = positions[partition];
     if (position === undefined) continue;
     if (position.offset > offset) return "it is ahead of its topic";
-    const isOld = wallMs - position.wallMs >= topic.deleteRetentionMs;
+    // A time in the future means that the clock was set back, so the age is unknown.
+    const isOld = wallMs < position.wallMs || wallMs - position.wallMs >= topic.deleteRetentionMs;
     if (isOld && position.offset < recordsEnd) return "it is older than delete.retention.ms";
   }
   return undefined;

@@ -104,17 +104,19 @@ export class GlobalCopy {
     const jobs = [
       (stop: AbortSignal) => this.restorer.read(topic, ends, stop),
       async (stop: AbortSignal) =>
-        this.#follow(topic, count, await this.#countAbove(count, stop), stop),
+        this.#follow(topic, count, await this.#countAbove(topic, count, stop), stop),
     ];
     return together(jobs, signal, (job, stop) => job(stop));
   }
 
-  async #countAbove(count: number, signal: AbortSignal): Promise<number> {
+  async #countAbove(topic: CopiedTopic, count: number, signal: AbortSignal): Promise<number> {
     for (;;) {
       await this.#clients.environment.timers.sleep(CHECK_INTERVAL_MS, signal);
       // The fetches report a deleted topic, and an outage must not stop reads of the copy.
       const found = await this.#clients.find(this.#topic, signal).catch(() => undefined);
-      if (found !== undefined && found.partitions.length > count) return found.partitions.length;
+      if (found === undefined) continue;
+      this.restorer.noteContact(topic);
+      if (found.partitions.length > count) return found.partitions.length;
     }
   }
 }

@@ -4,17 +4,21 @@ import type { PartitionState } from "../../../client/consumer/core/partition-sta
 import { hasUntaken } from "../../../client/consumer/partition-feed.ts";
 import { abortedError } from "../../../client/errors.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import type { Clients } from "../clients.ts";
+import { CHECK_INTERVAL_MS, type Clients } from "../clients.ts";
 import { type CopiedTopic, type LogEnd, whyUnusable } from "../core/checkpoint.ts";
 import { together } from "../signals.ts";
 import type { TopicCopy } from "./topic-copy.ts";
 
 const WRITE_RECORDS = 10_000;
+/** Contact is noted only at intervals, so a shorter absence cannot be told from a quiet topic. */
+const MIN_ABSENCE_MS = 3 * CHECK_INTERVAL_MS;
 
 export class Restorer {
   readonly #clients: Clients;
   readonly #copy: TopicCopy;
   readonly #reading = new Map<PartitionState, number>();
+  /** By the wall clock, because the monotonic one stops while a machine is suspended. */
+  #contactMs = 0;
 
   constructor(clients: Clients, copy: TopicCopy) {
     this.#clients = clients;
@@ -33,6 +37,7 @@ export class Restorer {
   /** Opens the copy and reads up to `ends`. A copy that cannot continue is rebuilt, once. */
   async restore(topic: CopiedTopic, ends: readonly LogEnd[], signal: AbortSignal): Promise<void> {
     const copy = this.#copy;
+    this.#contactMs = this.#clients.wallMs();
     let reason: string | undefined;
     try {
       await copy.open();
@@ -53,6 +58,11 @@ export class Restorer {
       const message = `cannot keep ${topic.name} in stateDir: ${copy.failure.message}`;
       throw new OttlaError("DIRECTORY_DAMAGED", message, { cause, field: "stateDir" });
     }
+  }
+
+  /** The cluster has answered. After a long absence, only `restore` lets the copy follow again. */
+  noteContact(topic: CopiedTopic): void {
+    if (!this.#wasAbsent(topic)) this.#contactMs = this.#clients.wallMs();
   }
 
   needsRebuild(thrown: unknown): boolean {
@@ -76,14 +86,20 @@ export class Restorer {
     });
   }
 
+  /** Whether the process was frozen or cut off for so long that tombstones may be gone. */
+  #wasAbsent({ deleteRetentionMs }: CopiedTopic): boolean {
+    return this.#clients.wallMs() - this.#contactMs >= Math.max(deleteRetentionMs, MIN_ABSENCE_MS);
+  }
+
   async #readPartition(
-    { id: topicId, name }: CopiedTopic,
+    topic: CopiedTopic,
     state: PartitionState,
     end: number,
     signal: AbortSignal,
   ): Promise<void> {
     const clients = this.#clients;
     const copy = this.#copy;
+    const { id: topicId, name } = topic;
     const { partition } = state;
     let { offset, wallMs } = copy.checkpoint?.positions[partition] ?? {
       offset: 0,
@@ -101,6 +117,10 @@ export class Restorer {
       if (state.topicId !== topicId) {
         throw new OttlaError("OFFSET_OUT_OF_RANGE", `${name} was deleted and recreated`);
       }
+      if (!Number.isFinite(end) && this.#wasAbsent(topic)) {
+        throw new OttlaError("OFFSET_OUT_OF_RANGE", `${name} was not read for delete.retention.ms`);
+      }
+      this.noteContact(topic);
       // The last offsets may be markers, or aborted, compacted or deleted records.
       offset = Math.min(state.position ?? offset, end);
       if (offset === end || !hasUntaken(state)) wallMs = clients.wallMs();

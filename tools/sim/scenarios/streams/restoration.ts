@@ -1,8 +1,16 @@
 /** The known ways in which stream processors restore wrong state, or never finish restoring. */
 import assert from "node:assert/strict";
 import { globalTable, resetApplication, Topology } from "../../../../src/streams/index.ts";
+import { RETRY_MS } from "../../../../src/streams/runtime/clients.ts";
 import type { Scenario } from "../scenario.ts";
 import { CHANGELOG, numbers, type Running, type Stage, streamsScenario } from "./stage.ts";
+
+const BRIEF_TOMBSTONES = {
+  "cleanup.policy": "compact",
+  "delete.retention.ms": 1_000,
+  "segment.ms": 500,
+  "min.cleanable.dirty.ratio": 0,
+};
 
 /** Starts the machine `one`, and waits until the sum of `a` is 1. */
 export async function begin(stage: Stage, partitions = 1): Promise<Running> {
@@ -104,13 +112,7 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
     "missed-tombstone",
     "local state older than delete.retention.ms is discarded",
     async (stage) => {
-      const configs = {
-        "cleanup.policy": "compact",
-        "delete.retention.ms": 1_000,
-        "segment.ms": 500,
-        "min.cleanable.dirty.ratio": 0,
-      };
-      await stage.admin.createTopics([{ name: "in", partitions: 1, configs }]);
+      await stage.admin.createTopics([{ name: "in", partitions: 1, configs: BRIEF_TOMBSTONES }]);
       await stage.send("in", "a", 1);
       const open = () => globalTable(numbers("in"), { ...stage.options, stateDir: "/state" });
       const table = open();
@@ -122,6 +124,31 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
         await stage.send("in", "b", second);
       }
       assert.equal(await open().get("a"), undefined);
+    },
+  ),
+
+  streamsScenario(
+    "absent-global-table",
+    "a global table that was frozen for delete.retention.ms is rebuilt, and a quiet one is not",
+    async (stage) => {
+      await stage.admin.createTopics([{ name: "in", partitions: 1, configs: BRIEF_TOMBSTONES }]);
+      const table = globalTable(numbers("in"), stage.boot("one"));
+      await stage.sleep(40_000);
+      await stage.send("in", "a", 1);
+      const sentMs = stage.world.nowMs;
+      await stage.until(() => table.get("a"), 1);
+      assert(stage.world.nowMs - sentMs < RETRY_MS / 2, "the quiet table was restored again");
+      const thaw = stage.freeze("one");
+      // An open fetch stream would still deliver the tombstone.
+      stage.restartBroker();
+      await stage.send("in", "a", null);
+      for (let round = 0; round < 8; round++) {
+        await stage.sleep(5_000);
+        await stage.send("in", "b", round);
+      }
+      thaw();
+      await stage.until(() => table.get("b"), 7);
+      assert.equal(await table.get("a"), undefined);
     },
   ),
 

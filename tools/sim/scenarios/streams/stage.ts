@@ -145,6 +145,13 @@ export class Stage {
     network.setQuality(links, { minMs: 1, meanMs: 0, bytesPerSecond });
   }
 
+  /** Suspends a machine. Returns a function that resumes it. */
+  freeze(machine: string): () => void {
+    const node = this.#nodes.get(machine) as SimNode;
+    node.pause();
+    return () => node.resume();
+  }
+
   restartBroker(): void {
     const broker = this.#cluster.broker(1);
     this.#cluster.kill(broker, "crash");

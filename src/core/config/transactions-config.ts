@@ -4,6 +4,8 @@ import { configNumber } from "./values.ts";
 export interface TransactionsConfig {
   readonly maxTimeoutMs: number;
   readonly idExpirationMs: number;
+  /** For each partition of the transaction topic. */
+  readonly maxExpiredIdsCount: number;
   readonly expirationCheckIntervalMs: number;
   /** Tests raise it, so that a producer soon runs out of epochs. */
   readonly firstProducerEpoch: number;
@@ -18,14 +20,16 @@ export interface TransactionsConfig {
 
 export function transactionsConfig(properties: ReadonlyMap<string, string>): TransactionsConfig {
   const number = (key: string): number => configNumber("broker", key, { properties });
+  const topicPartitions = number("transaction.state.log.num.partitions");
   return {
     maxTimeoutMs: number("transaction.max.timeout.ms"),
     idExpirationMs: number("transactional.id.expiration.ms"),
+    maxExpiredIdsCount: Math.ceil(number("transactional.id.max.expired.count") / topicPartitions),
     expirationCheckIntervalMs: number("transaction.remove.expired.transaction.cleanup.interval.ms"),
     firstProducerEpoch: number("internal.transaction.first.producer.epoch"),
     loadBufferBytes: number("transaction.state.log.load.buffer.size"),
     topicMinIsr: number("transaction.state.log.min.isr"),
-    topicPartitions: number("transaction.state.log.num.partitions"),
+    topicPartitions,
     topicReplicationFactor: number("transaction.state.log.replication.factor"),
     topicReplicationFactorIsSet: properties.has("transaction.state.log.replication.factor"),
     topicSegmentBytes: number("transaction.state.log.segment.bytes"),

@@ -72,6 +72,15 @@ export function producerError(
   return isKnown ? fenced(transaction, request) : unknownProducer(request);
 }
 
+/** A producer that missed the answer to its last commit or abort still holds its id. */
+export function renewalError(
+  transaction: Transaction,
+  request: TransactionalProducer,
+): TransactionError | undefined {
+  if (isSameProducer(request, transaction.previous)) return undefined;
+  return producerError(transaction, request);
+}
+
 export function unknownProducer(request: TransactionalProducer): TransactionError {
   return {
     code: "INVALID_PRODUCER_ID_MAPPING",

@@ -18,7 +18,7 @@ import type {
 } from "./calls.ts";
 import { decodeKey, decodeValue, encodeKey } from "./records.ts";
 import { refused, refusedAbort, refusedDescription, refusedProducer } from "./refusals.ts";
-import { endStep, initStep, producerError, unknownProducer } from "./rules.ts";
+import { endStep, initStep, producerError, renewalError, unknownProducer } from "./rules.ts";
 import {
   isCompleting,
   isSameProducer,
@@ -34,6 +34,8 @@ export interface TransactionShardOptions {
   /** `transactional.id.expiration.ms` */
   readonly idExpirationMs: number;
   readonly expirationCheckIntervalMs: number;
+  /** The shard forgets the oldest expired ids beyond this number. */
+  readonly maxExpiredIdsCount: number;
   /** The epoch with which a new transactional id begins. */
   readonly firstProducerEpoch: ProducerEpoch;
   /** Returns an unused producer id, or undefined if none is at hand. */
@@ -54,6 +56,12 @@ export interface Decision {
   readonly cause: DecisionCause;
   readonly marker: MarkerIdentity;
   readonly partitions: readonly TransactionPartition[];
+}
+
+/** An id that the shard has removed. `evicted`: before it expired, to make room for a new one. */
+export interface ForgottenId {
+  readonly transactionalId: string;
+  readonly cause: "expired" | "evicted";
 }
 
 interface Entry extends Logged, Timed {
@@ -93,8 +101,14 @@ export class TransactionShard implements StateMachine {
   readonly #entries = new Map<string, Entry>();
   /** Those that are ongoing or completing. */
   readonly #open = new Set<Entry>();
-  /** All others, the longest idle first. */
+  /** The others that have not expired, the longest idle first. */
   #idle = new Set<Entry>();
+  /**
+   * Oldest first. Operators no longer see them, but only its entry tells the last producer of an id,
+   * which may continue, from one that was replaced.
+   */
+  readonly #expired = new Set<Entry>();
+  readonly #forgotten: ForgottenId[] = [];
   readonly #timeouts = new DeadlineQueue<Entry>();
   readonly #holds = new DeadlineQueue<Held>();
   #decisions: Decision[] = [];
@@ -113,8 +127,9 @@ export class TransactionShard implements StateMachine {
     return Math.min(this.#log.nextDeadlineMs, this.#timeouts.nextMs, this.#holds.nextMs, checkMs);
   }
 
+  /** Without the expired ones. */
   get idsCount(): number {
-    return this.#entries.size;
+    return this.#entries.size - this.#expired.size;
   }
 
   /** The transactions that are ongoing or completing. */
@@ -177,14 +192,14 @@ export class TransactionShard implements StateMachine {
       this.#refuseAtOnce(call, NO_PRODUCER_ID);
       return;
     }
-    if (this.#options.isFull(this.#entries.size)) {
+    if (this.#options.isFull(this.idsCount)) {
       // Flink takes a new id for each checkpoint, so a refusal would soon lock out every producer.
       const [longestIdle] = this.#idle;
-      if (longestIdle !== undefined) this.#remove(longestIdle);
+      if (longestIdle !== undefined) this.#forget(longestIdle, "evicted");
     }
     const entry = this.#put(request.transactionalId, {
       producer: { producerId: freshId, producerEpoch: this.#options.firstProducerEpoch },
-      // The producer of an expired id may repeat this request too.
+      // The producer of a forgotten id may repeat this request too.
       previous: identityOf(request),
       marker: undefined,
       state: "Empty",
@@ -233,10 +248,26 @@ export class TransactionShard implements StateMachine {
     else this.#end(call, entry, request, now);
   }
 
+  /** Counts as a use of the id, and changes nothing else. */
+  renew(token: Token, request: TransactionalProducer, now: Now): void {
+    const call = this.#begin(token, refused, now);
+    const entry = this.#entries.get(request.transactionalId);
+    const error = entry && renewalError(entry, request);
+    if (entry === undefined || error !== undefined) {
+      this.#refuse(call, error ?? unknownProducer(request));
+      return;
+    }
+    if (!this.#open.has(entry)) {
+      this.#touch(entry, now);
+      this.#log.write(entry);
+    }
+    this.#log.answer(call, entry.sequence, DONE);
+  }
+
   /** An operator's abort. */
   abort(token: Token, transactionalId: string, now: Now): void {
     const call = this.#begin(token, refusedAbort, now);
-    const entry = this.#entries.get(transactionalId);
+    const entry = this.#unexpired(transactionalId);
     if (entry === undefined) this.#refuse(call, notFound(transactionalId));
     else if (entry.state !== "Ongoing") {
       this.#log.answerConfirmed(call, { error: undefined, aborted: false });
@@ -247,7 +278,7 @@ export class TransactionShard implements StateMachine {
 
   describe(token: Token, transactionalId: string, now: Now): void {
     const call = this.#begin(token, (error) => refusedDescription(error, transactionalId), now);
-    const entry = this.#entries.get(transactionalId);
+    const entry = this.#unexpired(transactionalId);
     if (entry === undefined) {
       this.#refuseAtOnce(call, notFound(transactionalId));
       return;
@@ -260,7 +291,13 @@ export class TransactionShard implements StateMachine {
   }
 
   *list(): IterableIterator<ListedTransaction> {
-    for (const entry of this.#entries.values()) yield listedOf(entry);
+    for (const entry of this.#entries.values())
+      if (!this.#expired.has(entry)) yield listedOf(entry);
+  }
+
+  /** Removes and returns the ids that were forgotten since the last call. */
+  takeForgotten(): readonly ForgottenId[] {
+    return this.#forgotten.splice(0);
   }
 
   /** Removes and returns the decisions that were committed since the last call. */
@@ -283,9 +320,7 @@ export class TransactionShard implements StateMachine {
     this.#log.nowMs = now.monotonicMs;
     entry.state = entry.state === "PrepareCommit" ? "CompleteCommit" : "CompleteAbort";
     entry.marker = undefined;
-    entry.updateTimeMs = now.wallMs;
-    this.#open.delete(entry);
-    this.#idle.add(entry);
+    this.#touch(entry, now);
     this.#log.writeCompletion(entry);
     const { held } = entry;
     entry.held = [];
@@ -317,6 +352,23 @@ export class TransactionShard implements StateMachine {
     return entry;
   }
 
+  #unexpired(transactionalId: string): Entry | undefined {
+    const entry = this.#entries.get(transactionalId);
+    return entry === undefined || this.#expired.has(entry) ? undefined : entry;
+  }
+
+  /** Records a use of the id, and moves it to the set that its state belongs in. */
+  #touch(entry: Entry, now: Now): void {
+    entry.updateTimeMs = now.wallMs;
+    this.#expired.delete(entry);
+    this.#idle.delete(entry);
+    if (entry.state === "Ongoing" || isCompleting(entry)) this.#open.add(entry);
+    else {
+      this.#open.delete(entry);
+      this.#idle.add(entry);
+    }
+  }
+
   #reinit(call: HeldCall, entry: Entry, request: InitTransactions, now: Now): void {
     const step = initStep(entry, request);
     if (typeof step !== "string") {
@@ -341,9 +393,7 @@ export class TransactionShard implements StateMachine {
     entry.state = "Empty";
     entry.timeoutMs = request.transactionTimeoutMs;
     entry.startTimeMs = NONE;
-    this.#idle.delete(entry);
-    this.#idle.add(entry);
-    entry.updateTimeMs = now.wallMs;
+    this.#touch(entry, now);
     this.#log.write(entry);
     this.#log.answer(call, entry.sequence, producerOf(entry));
   }
@@ -381,7 +431,7 @@ export class TransactionShard implements StateMachine {
       }
       if (begins) this.#beginTransaction(entry, now);
       for (const [key, partition] of added) entry.partitions.set(key, partition);
-      entry.updateTimeMs = now.wallMs;
+      this.#touch(entry, now);
       this.#log.write(entry);
     }
     this.#log.answer(call, entry.sequence, DONE);
@@ -390,9 +440,7 @@ export class TransactionShard implements StateMachine {
   #beginTransaction(entry: Entry, now: Now): void {
     entry.state = "Ongoing";
     entry.previous = undefined;
-    this.#idle.delete(entry);
     entry.startTimeMs = now.wallMs;
-    this.#open.add(entry);
     this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs);
   }
 
@@ -433,9 +481,7 @@ export class TransactionShard implements StateMachine {
     }
     if (entry.state !== "Ongoing") entry.startTimeMs = now.wallMs;
     entry.state = commit ? "PrepareCommit" : "PrepareAbort";
-    entry.updateTimeMs = now.wallMs;
-    this.#open.add(entry);
-    this.#idle.delete(entry);
+    this.#touch(entry, now);
     this.#timeouts.set(entry, NEVER);
     const decision = decisionOf(entry, cause);
     this.#log.write(entry, () => this.#decisions.push(decision));
@@ -479,16 +525,24 @@ export class TransactionShard implements StateMachine {
   }
 
   #expireIds(now: Now): void {
-    const { expirationCheckIntervalMs, idExpirationMs } = this.#options;
+    const { expirationCheckIntervalMs, idExpirationMs, maxExpiredIdsCount } = this.#options;
     this.#expirationCheckMs = now.monotonicMs + expirationCheckIntervalMs;
-    for (const entry of this.#entries.values()) {
-      if (this.#open.has(entry) || now.wallMs - entry.updateTimeMs < idExpirationMs) continue;
-      this.#remove(entry);
+    for (const entry of this.#idle) {
+      if (now.wallMs - entry.updateTimeMs < idExpirationMs) continue;
+      this.#idle.delete(entry);
+      this.#expired.add(entry);
+    }
+    for (const entry of this.#expired) {
+      if (this.#expired.size <= maxExpiredIdsCount) break;
+      this.#forget(entry, "expired");
     }
   }
 
-  #remove(entry: Entry): void {
-    this.#entries.delete(entry.transactionalId);
+  #forget(entry: Entry, cause: ForgottenId["cause"]): void {
+    const { transactionalId } = entry;
+    this.#forgotten.push({ transactionalId, cause });
+    this.#entries.delete(transactionalId);
+    this.#expired.delete(entry);
     this.#idle.delete(entry);
     this.#log.remove(entry);
   }

@@ -450,6 +450,10 @@ export class CallerApi implements Operations {
     return this.#broker.addOffsets(...args);
   }
 
+  renewTransactionalId(...args: Args<"renewTransactionalId">): Result<"renewTransactionalId"> {
+    return this.#broker.renewTransactionalId(...args);
+  }
+
   endTransaction(...args: Args<"endTransaction">): Result<"endTransaction"> {
     return this.#broker.endTransaction(...args);
   }

@@ -704,6 +704,12 @@ export class Broker implements ListenerApi, BrokerAccess {
     return this.#transactions.addOffsets(...call);
   }
 
+  renewTransactionalId(
+    ...call: Parameters<TransactionApi["renewTransactionalId"]>
+  ): ReturnType<TransactionApi["renewTransactionalId"]> {
+    return this.#transactions.renewTransactionalId(...call);
+  }
+
   endTransaction(
     ...call: Parameters<TransactionApi["endTransaction"]>
   ): ReturnType<TransactionApi["endTransaction"]> {

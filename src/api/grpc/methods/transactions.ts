@@ -25,6 +25,11 @@ export const TRANSACTION_METHODS = {
   ),
   InitTransactions: method(v1.InitTransactionsRequest, v1.TransactionalProducer, initTransactions),
   EndTransaction: method(v1.EndTransactionRequest, v1.TransactionalProducer, endTransaction),
+  RenewTransactionalId: method(
+    v1.RenewTransactionalIdRequest,
+    v1.RenewTransactionalIdResponse,
+    renewTransactionalId,
+  ),
   TransactionOffsetCommit: method(
     v1.TransactionOffsetCommitRequest,
     v1.OffsetCommitResponse,
@@ -103,6 +108,19 @@ async function endTransaction(
       ...identityFrom(request),
     }),
   );
+}
+
+async function renewTransactionalId(
+  request: ottla.v1.RenewTransactionalIdRequest.$Properties,
+  { broker }: AdminCall,
+): Promise<ottla.v1.RenewTransactionalIdResponse.$Properties> {
+  const transactionalId = request.transactionalId ?? "";
+  const { error } = await broker.renewTransactionalId({
+    transactionalId,
+    ...identityFrom(request),
+  });
+  throwIf(error);
+  return {};
 }
 
 async function offsetCommit(

@@ -52,6 +52,11 @@ export class TransactionCore {
     return this.#fenced;
   }
 
+  /** Undefined before the coordinator's first answer, and once the producer is fenced. */
+  get identity(): ProducerIdentity | undefined {
+    return this.#fenced === undefined ? this.#identity : undefined;
+  }
+
   /** What is known about the transaction that ended last. */
   get outcome(): TransactionOutcome {
     return this.#outcome;

@@ -4,6 +4,7 @@
  * with offsets, in parallel with them, and one request to the coordinator.
  */
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { Timer } from "../../../ports/clock.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
 import { CoordinatorLink } from "../../cluster/coordinator-link.ts";
 import type { CallOptions, Connection } from "../../cluster/transport.ts";
@@ -11,6 +12,7 @@ import { closedError } from "../../errors.ts";
 import type { ProducerIdentity } from "../core/producer-identity.ts";
 import {
   type CoordinatorStep,
+  isTransient,
   TransactionCore,
   type TransactionOutcome,
 } from "../core/transaction-core.ts";
@@ -34,12 +36,16 @@ export interface TransactionParts<Key, Value> {
 type Callback<Key, Value, Result> = (transaction: Transaction<Key, Value>) => Result;
 type Returned<Result> = { readonly value: Result } | { readonly thrown: unknown };
 
+/** Far below the id's expiration, because a coordinator with too many ids evicts the longest idle. */
+const RENEWAL_INTERVAL_MS = 300_000;
+
 export class Transactions<Key, Value> {
   readonly #parts: TransactionParts<Key, Value>;
   readonly #core: TransactionCore;
   readonly #link: CoordinatorLink;
   readonly #offsets: OffsetCommits;
   readonly #turns: Turns;
+  readonly #renewals: Timer;
   readonly #closed = new AbortController();
   /** Stops waiting for the running callback. */
   #interrupt: ((error: OttlaError) => void) | undefined;
@@ -53,6 +59,7 @@ export class Transactions<Key, Value> {
     this.#link = new CoordinatorLink(cluster, { type: "transaction", id });
     this.#offsets = new OffsetCommits(cluster);
     this.#turns = new Turns(cluster.environment.timers, maxBlockMs);
+    this.#renewals = cluster.environment.timers.every(RENEWAL_INTERVAL_MS, () => this.#renew());
   }
 
   async init(): Promise<void> {
@@ -78,7 +85,26 @@ export class Transactions<Key, Value> {
 
   /** Ends the requests to coordinators. */
   close(): void {
+    this.#renewals.cancel();
     this.#closed.abort();
+  }
+
+  /** A renewal changes no epoch, so it can overlap a transaction. */
+  #renew(): void {
+    const { identity } = this.#core;
+    if (identity === undefined) return;
+    const { cluster, options } = this.#parts;
+    const request = { transactionalId: options.transactionalId, ...identity };
+    this.#link
+      .call(
+        {
+          send: (connection, call) => connection.call("RenewTransactionalId", request, call),
+          shouldRetry: isTransient,
+        },
+        { timeoutMs: cluster.options.requestTimeoutMs, signal: this.#closed.signal },
+      )
+      // An older broker lacks the call. If the id is lost, the next transaction reports that.
+      .catch(() => undefined);
   }
 
   /** Gets a producer id, or finishes an end that timed out. */

@@ -14,6 +14,7 @@ import type {
   ListedTransactions,
   ListTransactions,
   ProducerResult,
+  TransactionalProducer,
   TransactionError,
   TransactionResult,
 } from "../../../core/transaction/calls.ts";
@@ -39,6 +40,8 @@ export interface TransactionApi {
    * COORDINATOR_NOT_AVAILABLE the outcome is unknown, and repeating the same request reveals it.
    */
   endTransaction(request: EndTransaction): Promise<ProducerResult>;
+  /** Keeps the id of an idle producer from expiring or being evicted. */
+  renewTransactionalId(request: TransactionalProducer): Promise<TransactionResult>;
   describeTransactions(
     transactionalIds: readonly string[],
   ): Promise<readonly DescribedTransaction[]>;

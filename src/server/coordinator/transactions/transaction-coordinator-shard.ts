@@ -7,6 +7,7 @@ import type { LeaderEpoch, TopicPartition } from "../../../core/model/ids.ts";
 import type { CommitsReport } from "../../../core/tier/backup-messages.ts";
 import {
   type Decision,
+  type ForgottenId,
   TransactionShard,
   type TransactionShardOptions,
 } from "../../../core/transaction/shard.ts";
@@ -27,6 +28,7 @@ export class TransactionCoordinatorShard extends CoordinatorShard<TransactionSha
   readonly #context: ShardContext;
   readonly #markers: MarkerSender;
   #begunCommitsCount = 0;
+  #hasEvicted = false;
 
   constructor(ports: Ports, context: ShardContext, options: TransactionCoordinatorShardOptions) {
     super(ports, context, {
@@ -76,6 +78,7 @@ export class TransactionCoordinatorShard extends CoordinatorShard<TransactionSha
   }
 
   protected override onChanged(): void {
+    for (const forgotten of this.machine.takeForgotten()) this.#reportForgotten(forgotten);
     for (const decision of this.machine.takeDecisions()) {
       this.#report(decision);
       if (decision.commit) this.#begunCommitsCount++;
@@ -99,6 +102,17 @@ export class TransactionCoordinatorShard extends CoordinatorShard<TransactionSha
   #complete(transactionalId: string): void {
     this.machine.complete(transactionalId, this.#context.now());
     this.afterChange();
+  }
+
+  #reportForgotten({ cause, transactionalId }: ForgottenId): void {
+    const { logger, meter } = this.#ports;
+    meter.count("ottla_transactional_ids_forgotten_total", { cause }, 1);
+    if (cause !== "evicted" || this.#hasEvicted) return;
+    this.#hasEvicted = true;
+    logger.warn("too many transactional ids: each new one now evicts the longest idle", {
+      partition: this.partition,
+      transactionalId,
+    });
   }
 
   #report(decision: Decision): void {

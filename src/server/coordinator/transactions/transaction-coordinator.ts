@@ -235,6 +235,12 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
     return request.commit ? this.commitHold.pass(end) : end();
   }
 
+  renewTransactionalId(request: TransactionalProducer): Promise<TransactionResult> {
+    return this.#write(request.transactionalId, refused, (machine, token, now) =>
+      machine.renew(token, request, now),
+    );
+  }
+
   abortTransaction(transactionalId: string): Promise<AbortResult> {
     return this.#write(transactionalId, refusedAbort, (machine, token, now) =>
       machine.abort(token, transactionalId, now),

@@ -32,6 +32,7 @@ export class ShardFixture {
     this.#options = {
       idExpirationMs: 100_000,
       expirationCheckIntervalMs: 1_000,
+      maxExpiredIdsCount: 0,
       firstProducerEpoch: 0,
       takeProducerId: () => this.spareIds.shift(),
       isFull: () => false,
@@ -118,6 +119,10 @@ export class ShardFixture {
   end(producer: ProducerIdentity, commit: boolean, transactionVersion: 1 | 2 = 2): Reply {
     const request = { ...named(producer), commit, transactionVersion };
     return this.call((token) => this.shard.end(token, request, this.now));
+  }
+
+  renew(producer: ProducerIdentity): Reply {
+    return this.call((token) => this.shard.renew(token, named(producer), this.now));
   }
 
   /** Returns a producer with a transaction that is open on partition 0. */

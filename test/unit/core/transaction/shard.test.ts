@@ -193,6 +193,67 @@ describe("a full shard", () => {
   });
 });
 
+describe("an expired id", () => {
+  const expire = (f: ShardFixture): void => {
+    f.advance(100_000);
+    f.commitLog();
+    f.failOver();
+    expect([f.shard.idsCount, f.state]).toEqual([0, undefined]);
+  };
+
+  test("is hidden until its last producer continues, and a replaced one stays fenced", () => {
+    const f = new ShardFixture({ maxExpiredIdsCount: 1 });
+    const old = f.logged(f.init());
+    expire(f);
+    const successor = f.logged(f.init());
+    expire(f);
+    for (const reply of [f.add(old, 0), f.init(old), f.end(old, false), f.renew(old)]) {
+      expect(f.logged(reply).error?.code).toBe("PRODUCER_FENCED");
+    }
+    const described = f.call((token) => f.shard.describe(token, ID, f.now));
+    expect(described()?.error?.code).toBe("TRANSACTIONAL_ID_NOT_FOUND");
+    expect(f.logged(f.add(successor, 0)).error).toBeUndefined();
+    expect([f.shard.idsCount, f.state]).toEqual([1, "Ongoing"]);
+  });
+
+  test.each([true, false])("keeps its last outcome (committed: %s)", (isCommitted) => {
+    const f = new ShardFixture({ maxExpiredIdsCount: 1 });
+    const producer = f.begun();
+    if (isCommitted) f.end(producer, true);
+    else f.advance(TIMEOUT_MS);
+    f.commitLog();
+    f.writeMarkers();
+    expect(f.logged(f.renew(producer)).error).toBeUndefined();
+    expire(f);
+    expect(f.logged(f.add(producer, 1)).error?.code).toBe("PRODUCER_FENCED");
+    const code = isCommitted ? undefined : "INVALID_TXN_STATE";
+    expect(f.logged(f.end(producer, true)).error?.code).toBe(code);
+  });
+
+  test("is forgotten when newer expired ids need its place", () => {
+    const f = new ShardFixture({ maxExpiredIdsCount: 2 });
+    const ids = ["a", "b", "c"];
+    for (const id of ids) f.logged(f.init(undefined, id));
+    f.advance(100_000);
+    expect(f.shard.takeForgotten()).toEqual([{ transactionalId: "a", cause: "expired" }]);
+    expire(f);
+    expect(ids.filter((id) => f.shard.has(id))).toEqual(["b", "c"]);
+  });
+});
+
+test("a renewed id neither expires nor is evicted, also after a failover", () => {
+  const f = new ShardFixture({ isFull: (count) => count >= 2 });
+  const producer = f.logged(f.init());
+  f.logged(f.init(undefined, "a"));
+  f.advance(60_000);
+  f.logged(f.renew(producer));
+  f.failOver();
+  f.logged(f.init(undefined, "b"));
+  expect(f.shard.takeForgotten()).toEqual([{ transactionalId: "a", cause: "evicted" }]);
+  f.advance(60_000);
+  expect(f.logged(f.add(producer, 0)).error).toBeUndefined();
+});
+
 describe("fencing", () => {
   test("a new producer aborts the open transaction, and the old one learns no newer epoch", () => {
     const f = new ShardFixture();

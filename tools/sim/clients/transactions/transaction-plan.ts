@@ -69,6 +69,7 @@ export function drawTransactions(prng: Prng, features: Features): TransactionsPl
       ...(prng.chance(1, 6)
         ? {
             "transactional.id.expiration.ms": "1500",
+            "transactional.id.max.expired.count": "1",
             "transaction.remove.expired.transaction.cleanup.interval.ms": "500",
           }
         : {}),

@@ -45,7 +45,8 @@ const NEXT: Readonly<Record<State, readonly State[]>> = {
   Ongoing: ["Ongoing", "PrepareCommit", "PrepareAbort"],
   PrepareCommit: ["CompleteCommit"],
   PrepareAbort: ["CompleteAbort"],
-  CompleteCommit: AFTER_AN_END,
+  // A renewal repeats the state.
+  CompleteCommit: [...AFTER_AN_END, "CompleteCommit"],
   CompleteAbort: AFTER_AN_END,
 };
 

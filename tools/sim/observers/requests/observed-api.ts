@@ -73,6 +73,7 @@ export function observedApi(
     initTransactions: (request) => api.initTransactions(request),
     addPartitions: (request) => api.addPartitions(request),
     addOffsets: (request) => api.addOffsets(request),
+    renewTransactionalId: (request) => api.renewTransactionalId(request),
     endTransaction: (request) => api.endTransaction(request),
     describeTransactions: (transactionalIds) => api.describeTransactions(transactionalIds),
     listTransactions: (request) => api.listTransactions(request),

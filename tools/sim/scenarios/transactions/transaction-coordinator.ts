@@ -159,6 +159,31 @@ export const abortOfNothing = scenario(
   },
 );
 
+export const zombieOfAnExpiredId = scenario(
+  "zombie-of-an-expired-id",
+  "after an id has expired, its last producer continues and a replaced one stays fenced",
+  {
+    ...TRANSACTIONAL,
+    properties: {
+      ...TRANSACTIONAL.properties,
+      "transactional.id.expiration.ms": "1000",
+      "transaction.remove.expired.transaction.cleanup.interval.ms": "500",
+    },
+  },
+  async (script) => {
+    const options = { flow: 1, transactionalId: "ledger" } as const;
+    const zombie = await ScriptedTransactor.start(script, "zombie", options);
+    await script.wait(2_000);
+    const producer = await ScriptedTransactor.start(script, "successor", options);
+    await script.wait(2_000);
+    const recovery = await zombie.outcome("its recovery", zombie.raw.init(true));
+    script.expectEqual("the zombie is fenced", recovery, "PRODUCER_FENCED");
+    await producer.send("m1");
+    await producer.commit();
+    await expectCommitted(script, ["m1"]);
+  },
+);
+
 export const zombieProducer = scenario(
   "zombie-producer",
   "a new producer aborts its predecessor's transaction, and the predecessor cannot come back",

@@ -26,6 +26,7 @@ import {
   successorWritesTheMarkers,
   timeoutAfterFailover,
   transactionOfADeletedTopic,
+  zombieOfAnExpiredId,
   zombieProducer,
 } from "./transaction-coordinator.ts";
 import {
@@ -56,6 +57,7 @@ export const TRANSACTION_SCENARIOS: readonly Scenario[] = [
   endTxnOfAClosedConnection,
   abortOfNothing,
   zombieProducer,
+  zombieOfAnExpiredId,
   epochsRunOut,
   transactionOfADeletedTopic,
   oldCoordinatorSeesARepeat,

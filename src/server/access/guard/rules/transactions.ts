@@ -52,6 +52,11 @@ export const TRANSACTION_RULES = {
     return error ? { error, ...NO_PRODUCER } : await broker.endTransaction(request);
   },
 
+  async renewTransactionalId({ broker, rights }, request) {
+    const error = writeRefusal(rights, "RenewTransactionalId", request.transactionalId);
+    return error ? { error } : await broker.renewTransactionalId(request);
+  },
+
   describeTransactions: ({ broker, rights }, ids) =>
     perItem(
       ids,

@@ -370,6 +370,7 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
   FindTransactionCoordinator: [[DESCRIBE_ID], { transactionalIds: ["x"] }],
   InitTransactions: [[WRITE_ID], { transactionalId: "x", transactionTimeoutMs: 10_000 }],
   EndTransaction: [[WRITE_ID], producer],
+  RenewTransactionalId: [[WRITE_ID], producer],
   TransactionOffsetCommit: [[WRITE_ID, group("read"), topic("read")], { ...producer, commit }],
   DescribeTransactions: [[DESCRIBE_ID], { transactionalIds: ["x"] }],
   DescribeProducers: [[topic("read")], { partitions }],

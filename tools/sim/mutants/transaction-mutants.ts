@@ -35,6 +35,14 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "expired-id-is-forgotten",
+    file: "src/core/transaction/shard.ts",
+    find: "if (this.#expired.size <= maxExpiredIdsCount) break;",
+    replace: "",
+    scenario: "zombie-of-an-expired-id",
+    seeds: "cluster",
+  },
+  {
     name: "any-partition-is-verified",
     file: "src/core/transaction/shard.ts",
     find: "if (entry.partitions.has(keyOf(partition))) this.#log.answer",

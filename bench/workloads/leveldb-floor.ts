@@ -5,7 +5,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ClassicLevel } from "classic-level";
+import { Level } from "level";
 import type { Figure } from "../report.ts";
 
 const BATCH_BYTES = 128 * 1024;
@@ -26,7 +26,7 @@ async function once(): Promise<number> {
     const began = performance.now();
     await Promise.all(
       Array.from({ length: DATABASES }, async (_, index) => {
-        const database = new ClassicLevel<Buffer, Buffer>(join(directory, String(index)), {
+        const database = new Level<Buffer, Buffer>(join(directory, String(index)), {
           keyEncoding: "buffer",
           valueEncoding: "buffer",
           compression: false,

@@ -103,9 +103,10 @@ describe.each(["tarball", "git"])("the package installed from %s", (source) => {
     await expectConsoleAndApi(served.httpUrl);
   });
 
-  it("has only the pinned classic-level", () => {
+  it("has the pinned level, and only the pinned classic-level", () => {
     const manifestOf = (file: string) => JSON.parse(readFileSync(join(project, file), "utf8"));
     const { dependencies } = manifestOf("node_modules/ottla/package.json");
+    expect(manifestOf("node_modules/level/package.json").version).toBe(dependencies.level);
     const copies = filesIn(project).filter((file) => file.endsWith("/classic-level/package.json"));
     expect(copies.map((file) => manifestOf(file).version)).toEqual([dependencies["classic-level"]]);
   });

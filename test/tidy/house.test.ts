@@ -44,15 +44,19 @@ describe("house", () => {
   });
 
   // src/adapters/leveldb relies on this version's internals. Users get neither the lock file nor
-  // `overrides`, so a wrapper such as `level` would load the newest version in its own range.
-  it("depends on classic-level directly, and through no other package", () => {
+  // `overrides`, so only the direct dependency holds the range of `level` to it.
+  it("pins level, and the classic-level that it loads", () => {
     const packages: Record<string, { dependencies?: Record<string, string> }> = JSON.parse(
       textOf("package-lock.json"),
     ).packages;
     const ranges = Object.entries(packages)
       .map(([path, { dependencies }]) => [path, dependencies?.["classic-level"]])
       .filter(([, range]) => range !== undefined);
-    expect(ranges).toEqual([["", "3.0.0"]]);
+    expect(ranges).toEqual([
+      ["", "3.0.0"],
+      ["node_modules/level", "^3.0.0"],
+    ]);
+    expect(packages[""]?.dependencies?.level).toBe("10.0.0");
   });
 
   it("uses every error of the table, and every metric of the catalogue", () => {

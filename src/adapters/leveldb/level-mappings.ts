@@ -8,9 +8,9 @@
  */
 import { linkSync, mkdtempSync, rmSync, unlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { ClassicLevel } from "classic-level";
 import type { KeyValueStores } from "../../ports/key-value-store.ts";
 import { encodeRecord, fileName, TAGS } from "./level-format.ts";
+import { Level } from "./level-package.ts";
 import { levelStores } from "./level-stores.ts";
 
 const MAPPINGS_COUNT = 1_000;
@@ -22,7 +22,7 @@ const EMPTY_TABLE = Buffer.from(
 );
 
 /** Keeps the placeholder from being collected, which would close it. */
-let placeholder: Promise<ClassicLevel> | undefined;
+let placeholder: Promise<Level> | undefined;
 
 /**
  * Like `levelStores`, but on Linux no table is mapped. Call it before any database with tables is
@@ -40,7 +40,7 @@ export function unmappedLevelStores(onFailure: (reason: string) => void): KeyVal
 }
 
 /** The calls are synchronous, because 2,000 asynchronous ones cost several times as much CPU. */
-async function takeMappings(parent: string): Promise<ClassicLevel> {
+async function takeMappings(parent: string): Promise<Level> {
   const path = mkdtempSync(`${parent}/ottla-mappings-`);
   try {
     const tables = Array.from(
@@ -52,7 +52,7 @@ async function takeMappings(parent: string): Promise<ClassicLevel> {
     writeFileSync(`${path}/MANIFEST-000001`, manifest());
     writeFileSync(`${path}/CURRENT`, "MANIFEST-000001\n");
     // The cache of open tables has 16 shards, and each must have room for its share.
-    const level = new ClassicLevel(path, {
+    const level = new Level(path, {
       createIfMissing: false,
       maxOpenFiles: 16 * MAPPINGS_COUNT,
     });

@@ -1,0 +1,11 @@
+import { ClassicLevel } from "classic-level";
+import { expect, test, vi } from "vitest";
+
+const load = () => import("../../../../src/adapters/leveldb/level-package.ts");
+
+test("databases open through level, unless it was installed with another classic-level", async () => {
+  expect((await load()).Level).toBe((await import("level")).Level);
+  vi.resetModules();
+  vi.doMock("level", () => ({ Level: class Newer {} }));
+  expect((await load()).Level).toBe(ClassicLevel);
+});

@@ -29,6 +29,8 @@ export interface NodePortsOptions {
   readonly brokerId: BrokerId;
   /** Level and destination of the log. Default: "info", standard output. */
   readonly log?: Omit<PinoLoggerOptions, "fields">;
+  /** See `StoreOptions.rotationBytes`. */
+  readonly rotationBytes?: number | undefined;
   /** Called after a fatal error was logged. Default: the process exits with `FATAL_EXIT_CODE`. */
   readonly onFatal?: (reason: string, cause: unknown) => void;
 }
@@ -66,12 +68,14 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
       action: "Make /dev/shm or TMPDIR writable, then restart the broker.",
     }),
   );
+  const { rotationBytes } = options;
+  const open: typeof stores.open = (path, given) => stores.open(path, { rotationBytes, ...given });
   return {
     clock: systemClock,
     timers: systemTimers,
     turns: TURNS,
     random: systemRandom,
-    stores: boundedStores(stores, openFilesBudget().storesCount),
+    stores: boundedStores({ ...stores, open }, openFilesBudget().storesCount),
     files: nodeFiles,
     codecs: createNativeCodecs(new ThreadedZstd()),
     cleaners: cleanerThreads,

@@ -26,6 +26,8 @@ export interface Files {
   freeBytes(path: string): Promise<number>;
   /** Size of the file system of `path`. */
   totalBytes(path: string): Promise<number>;
+  /** Undefined if the file system of `path` has no limit on the number of files. */
+  inodes?(path: string): Promise<Inodes | undefined>;
   /**
    * Grows or shrinks a file that only occupies space, and creates it if necessary. Shrinking frees
    * the space at once, even on a full disk. After a rejection or a crash the size may be anywhere
@@ -40,6 +42,11 @@ export interface Files {
    * `usedPath`, it is that file, renamed and cut to the size, and appends overwrite it from its start.
    */
   createJournalFile(path: string, sizeBytes: number, usedPath?: string): Promise<JournalFile>;
+}
+
+export interface Inodes {
+  readonly freeCount: number;
+  readonly totalCount: number;
 }
 
 /** A file for synced appends. `Files.read` returns what was appended, and then any zeros or old bytes. */

@@ -99,6 +99,8 @@ export interface StoreAppender extends Pick<KeyValueStore, "write" | "close"> {
 export interface StoreOptions {
   /** Bytes of writes held in memory before they become a table. Default 4 MiB. */
   readonly writeBufferBytes?: number;
+  /** How much LevelDB's manifest and info log may grow before it starts new ones. Default 256 KiB. */
+  readonly rotationBytes?: number | undefined;
   /** Default true. */
   readonly createIfMissing?: boolean;
   /**
@@ -107,6 +109,13 @@ export interface StoreOptions {
    * readers must verify them. Default false.
    */
   readonly appendOnly?: boolean;
+}
+
+export interface MergedTables {
+  /** How many files fewer the store has. 0 if nothing more is worth merging. */
+  readonly freedCount: number;
+  /** The error of each table that was left as it is. */
+  readonly unreadable: readonly string[];
 }
 
 export interface KeyValueStores {
@@ -125,4 +134,9 @@ export interface KeyValueStores {
    * keep the store closed until the appender is.
    */
   openAppender?(path: string): Promise<StoreAppender | undefined>;
+  /**
+   * Merges some of the small files of an append-only store. Its entries stay the same, also after a
+   * crash or a rejection. It takes no lock, so the caller must keep the store closed meanwhile.
+   */
+  readonly mergeTables?: ((path: string) => Promise<MergedTables>) | undefined;
 }

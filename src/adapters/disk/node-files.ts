@@ -1,6 +1,6 @@
-import { readdir, readFile, rm, stat, statfs } from "node:fs/promises";
+import { readdir, readFile, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { FileLock, Files, JournalFile, SlotFile } from "../../ports/files.ts";
+import type { FileLock, Files, Inodes, JournalFile, SlotFile } from "../../ports/files.ts";
 import { briefFiles } from "./brief-files.ts";
 import { remove, rename as renameFile } from "./busy-files.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
@@ -13,11 +13,8 @@ import {
 } from "./durable-directory.ts";
 import { holdSpace } from "./held-space.ts";
 import { createJournalFile } from "./journal-file.ts";
-import { open } from "./open-file.ts";
+import { DRAFT_NAME, replaceFile } from "./replace-file.ts";
 import { openSlotFile } from "./slot-file.ts";
-
-/** The temporary file of `replace`. The next call in the same directory overwrites a leftover. */
-const DRAFT_NAME = ".draft~";
 
 /**
  * The operating system's files. Changes that a power loss could undo are synced before they
@@ -120,6 +117,16 @@ class NodeFiles implements Files {
     }
   }
 
+  async inodes(path: string): Promise<Inodes | undefined> {
+    try {
+      const { files, ffree } = await statfs(await existingAncestor(path));
+      // Btrfs reports no inodes at all, and some network file systems more free ones than they have.
+      return files > 0 && ffree <= files ? { freeCount: ffree, totalCount: files } : undefined;
+    } catch (thrown) {
+      throw storageError(thrown, `cannot read the free inodes of ${path}`);
+    }
+  }
+
   holdSpace(path: string, sizeBytes: number): Promise<void> {
     return holdSpace(path, sizeBytes);
   }
@@ -138,27 +145,6 @@ class NodeFiles implements Files {
 }
 
 export const nodeFiles: Files = new NodeFiles();
-
-async function replaceFile(path: string, content: Uint8Array): Promise<void> {
-  const draft = `${dirname(path)}/${DRAFT_NAME}`;
-  try {
-    await briefFiles.run(async () => {
-      const handle = await open(draft, "w");
-      try {
-        await handle.writeFile(content);
-        await handle.sync();
-      } finally {
-        await handle.close();
-      }
-    });
-    await renameFile(draft, path);
-    await syncDirectory(dirname(path));
-  } catch (thrown) {
-    // The partial file may be using the last free space of a full disk.
-    await rm(draft, { force: true }).catch(() => undefined);
-    throw storageError(thrown, `cannot replace ${path}`);
-  }
-}
 
 /** A file that disappears during the walk counts as 0, because LevelDB removes files on its own. */
 async function sizeOf(path: string): Promise<number> {

@@ -12,7 +12,8 @@ import type { StoreAppender, WriteOperation } from "../../ports/key-value-store.
 import { briefFiles } from "../disk/brief-files.ts";
 import { levelError } from "./level-errors.ts";
 import { decodeWriteAheadLog, encodeRecord, encodeWrite, fileName } from "./level-format.ts";
-import { needsRecovery, numbersOf, readManifest } from "./level-recovery.ts";
+import { Manifest } from "./level-manifest.ts";
+import { needsRecovery, numbersOf } from "./level-recovery.ts";
 import { placeValues, VALUES_NAME, writeAll } from "./value-file.ts";
 
 /** An opening reads the whole log, and makes one table for each write buffer that it fills. */
@@ -32,7 +33,7 @@ export async function openAppender(path: string): Promise<StoreAppender | undefi
     const names = await readdir(path);
     const [number, ...others] = numbersOf(names);
     if (!names.includes(VALUES_NAME) || others.length > 0 || needsRecovery(names)) return undefined;
-    const manifest = await readManifest(path, names);
+    const manifest = await Manifest.read(path, names);
     if (number !== manifest.logNumber) return undefined;
     const [logPath, valuesPath] = [`${path}/${fileName(number, "log")}`, `${path}/${VALUES_NAME}`];
     const bytes = await readFile(logPath);

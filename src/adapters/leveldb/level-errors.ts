@@ -12,6 +12,10 @@ export function levelError(thrown: unknown, what: string): OttlaError {
   return new OttlaError(errorCode(code, message), `${what}: ${message}`, { cause: thrown });
 }
 
+export function damagedError(path: string, reason: string): OttlaError {
+  return new OttlaError("DIRECTORY_DAMAGED", `cannot open ${path}: ${reason}`);
+}
+
 function errorCode(code: unknown, message: string): ErrorCode {
   if (/no space left on device|disk quota exceeded|not enough space on the disk/i.test(message))
     return "DISK_FULL";

@@ -9,7 +9,7 @@ import type { WriteOperation } from "../../ports/key-value-store.ts";
 import { crc32c } from "../codecs/codec-packages.ts";
 import { bufferOf } from "../system/buffer-of.ts";
 
-const BLOCK_BYTES = 32 * 1024;
+export const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
 const [FULL, FIRST, MIDDLE, LAST] = [1, 2, 3, 4];
 /** A record of a write-ahead log begins with its sequence number u64 and its count of changes u32. */
@@ -30,29 +30,11 @@ export const TAGS = {
   previousLogNumber: 9,
 } as const;
 
-/** The values of each field: `n` is a number, and `b` is bytes with their length. */
-const SHAPES: Readonly<Record<number, string>> = {
-  [TAGS.comparator]: "b",
-  [TAGS.logNumber]: "n",
-  [TAGS.nextFileNumber]: "n",
-  [TAGS.lastSequence]: "n",
-  [TAGS.compactPointer]: "nb",
-  [TAGS.deletedFile]: "nn",
-  [TAGS.newFile]: "nnnbb",
-  [TAGS.previousLogNumber]: "n",
-};
-
 export interface WriteAheadLog {
   /** The sequence number of the last change before the first bad byte, or 0. */
   readonly lastSequence: number;
   /** `torn`: it ends in bad bytes. `damaged`: a later write follows them. */
   readonly state: "whole" | "torn" | "damaged";
-}
-
-export interface Manifest {
-  /** The logs with lower numbers are in tables. 0 until the database was first opened. */
-  readonly logNumber: number;
-  readonly lastSequence: number;
 }
 
 export function decodeWriteAheadLog(bytes: Uint8Array): WriteAheadLog {
@@ -72,25 +54,6 @@ export function decodeWriteAheadLog(bytes: Uint8Array): WriteAheadLog {
   return { lastSequence, state: "torn" };
 }
 
-/** The state after the manifest's intact records. */
-export function decodeManifest(bytes: Uint8Array): Manifest {
-  const latest = new Map<number, number>();
-  for (const fragments of recordsOf(bufferOf(bytes)).records) {
-    const fields = new FieldReader(fragments, 0);
-    while (fields.hasMore) {
-      const tag = fields.number();
-      for (const kind of SHAPES[tag] ?? "") {
-        if (kind === "b") fields.bytes();
-        else latest.set(tag, fields.number());
-      }
-    }
-  }
-  return {
-    logNumber: latest.get(TAGS.logNumber) ?? 0,
-    lastSequence: latest.get(TAGS.lastSequence) ?? 0,
-  };
-}
-
 /** The changes in a write-ahead log before its first bad byte, oldest first. */
 export function* decodeChanges(bytes: Uint8Array): Generator<WriteOperation> {
   for (const fragments of recordsOf(bufferOf(bytes)).records) {
@@ -103,12 +66,13 @@ export function* decodeChanges(bytes: Uint8Array): Generator<WriteOperation> {
   }
 }
 
-class FieldReader {
+/** Reads varints, and bytes that follow their length. */
+export class FieldReader {
   readonly #record: Uint8Array;
   #at: number;
 
-  constructor(fragments: readonly Uint8Array[], at: number) {
-    this.#record = concatBytes(fragments);
+  constructor(fragments: readonly Uint8Array[], at = 0) {
+    this.#record = fragments.length === 1 ? (fragments[0] as Uint8Array) : concatBytes(fragments);
     this.#at = at;
   }
 
@@ -124,28 +88,65 @@ class FieldReader {
     }
   }
 
-  bytes(): Uint8Array {
-    const length = this.number();
+  bytes(length: number = this.number()): Uint8Array {
     this.#at += length;
     return this.#record.subarray(this.#at - length, this.#at);
   }
 }
 
-/** The record of one write (`db/write_batch.cc`). Each change takes one sequence number. */
-export function encodeWrite(sequence: number, operations: readonly WriteOperation[]): Uint8Array {
-  const header = Buffer.alloc(WRITE_HEADER_BYTES);
-  header.writeUIntLE(sequence, 0, 6);
-  header.writeUInt32LE(operations.length, 8);
-  const parts: Uint8Array[] = [header];
-  for (const each of operations) {
-    parts.push(Uint8Array.of(CHANGE_TAGS[each.type], ...varint(each.key.length)), each.key);
-    if (each.type === "put") parts.push(Uint8Array.from(varint(each.value.length)), each.value);
+export class FieldWriter {
+  #buffer = Buffer.allocUnsafe(256);
+  length = 0;
+
+  number(value: number): this {
+    this.#reserve(8);
+    let rest = value;
+    for (; rest >= 128; rest = Math.floor(rest / 128)) {
+      this.#buffer[this.length++] = (rest % 128) | 128;
+    }
+    this.#buffer[this.length++] = rest;
+    return this;
   }
-  return concatBytes(parts);
+
+  uint32(value: number): this {
+    this.#reserve(4);
+    this.length = this.#buffer.writeUInt32LE(value, this.length);
+    return this;
+  }
+
+  bytes(bytes: Uint8Array): this {
+    return this.number(bytes.length).raw(bytes);
+  }
+
+  /** Without their length. */
+  raw(bytes: Uint8Array): this {
+    this.#reserve(bytes.length);
+    this.#buffer.set(bytes, this.length);
+    this.length += bytes.length;
+    return this;
+  }
+
+  get written(): Uint8Array {
+    return this.#buffer.subarray(0, this.length);
+  }
+
+  #reserve(bytes: number): void {
+    if (this.length + bytes <= this.#buffer.length) return;
+    this.#buffer = Buffer.concat([this.written], 2 * this.length + bytes);
+  }
 }
 
-function varint(value: number): number[] {
-  return value < 128 ? [value] : [(value & 127) | 128, ...varint(value >>> 7)];
+/** The record of one write (`db/write_batch.cc`). Each change takes one sequence number. */
+export function encodeWrite(sequence: number, operations: readonly WriteOperation[]): Uint8Array {
+  const fields = new FieldWriter()
+    .uint32(sequence % 2 ** 32)
+    .uint32(Math.floor(sequence / 2 ** 32));
+  fields.uint32(operations.length);
+  for (const each of operations) {
+    fields.number(CHANGE_TAGS[each.type]).bytes(each.key);
+    if (each.type === "put") fields.bytes(each.value);
+  }
+  return fields.written;
 }
 
 /** The bytes that add a record to a file of `fileBytes`. */
@@ -168,10 +169,21 @@ export function encodeRecord(data: Uint8Array, fileBytes = 0): Uint8Array {
   return concatBytes(parts);
 }
 
-/** The fragments of each record before the first bad byte. */
-function recordsOf(file: Buffer): { records: Uint8Array[][]; intactBytes: number } {
+interface Records {
+  /** The fragments of each record before the first bad byte. */
+  readonly records: readonly Uint8Array[][];
+  /** The end of the last of them. */
+  readonly intactBytes: number;
+  /** The intact fragments of the next record. */
+  readonly begun: Uint8Array[];
+  /** The bytes from the first bad fragment on. */
+  readonly rest: Buffer;
+}
+
+/** `file` may also be some of a file's blocks, with `begun` from the blocks before them. */
+export function recordsOf(file: Buffer, begun: Uint8Array[] = []): Records {
   const records: Uint8Array[][] = [];
-  let fragments: Uint8Array[] = [];
+  let fragments = begun;
   let intactBytes = 0;
   for (let at = 0; ; ) {
     // Zeros fill the end of a block that has no space for a header.
@@ -179,7 +191,9 @@ function recordsOf(file: Buffer): { records: Uint8Array[][]; intactBytes: number
     const data = fragmentAt(file, at);
     const type = file[at + 6];
     const continues = type === MIDDLE || type === LAST;
-    if (data === undefined || continues !== fragments.length > 0) return { records, intactBytes };
+    if (data === undefined || continues !== fragments.length > 0) {
+      return { records, intactBytes, begun: fragments, rest: file.subarray(at) };
+    }
     fragments.push(data);
     at += HEADER_BYTES + data.length;
     if (type === FIRST || type === MIDDLE) continue;
@@ -187,6 +201,12 @@ function recordsOf(file: Buffer): { records: Uint8Array[][]; intactBytes: number
     fragments = [];
     intactBytes = at;
   }
+}
+
+/** Whether `rest`, the end of a file of `fileBytes`, is the start of a fragment in its last block. */
+export function isCutShort(rest: Buffer, fileBytes: number): boolean {
+  if (rest.length > fileBytes % BLOCK_BYTES) return false;
+  return rest.length < HEADER_BYTES || rest.length < HEADER_BYTES + rest.readUInt16LE(4);
 }
 
 /** The fragment's data. Undefined unless an intact fragment begins at `at`. */
@@ -206,7 +226,7 @@ function sequenceAt(bytes: Buffer, at: number): number {
   return bytes.readUInt32LE(at) + bytes.readUInt32LE(at + 4) * 2 ** 32;
 }
 
-function maskedCrc(bytes: Uint8Array): number {
+export function maskedCrc(bytes: Uint8Array): number {
   const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }

@@ -14,18 +14,17 @@
 import { readFile as readFileWithCallback } from "node:fs";
 import { link, readdir, unlink, writeFile } from "node:fs/promises";
 import { promisify } from "node:util";
-import { OttlaError } from "../../core/model/errors.ts";
 import type { WriteOperation } from "../../ports/key-value-store.ts";
 import { rename } from "../disk/busy-files.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
+import { damagedError } from "./level-errors.ts";
 import {
   decodeChanges,
-  decodeManifest,
   decodeWriteAheadLog,
   fileName,
-  type Manifest,
   type WriteAheadLog,
 } from "./level-format.ts";
+import { Manifest } from "./level-manifest.ts";
 
 /** It costs less CPU per call than the one in `fs/promises`. */
 const readFile = promisify(readFileWithCallback);
@@ -46,6 +45,8 @@ interface OpenDatabase {
 export class LevelRecovery {
   /** The directory holds no database. */
   readonly isNew: boolean;
+  /** A write-ahead log is missing or has bad bytes, even if only at its end. */
+  hasBadLog = false;
   readonly #path: string;
   /** The logs with writes that LevelDB is to read, oldest first. */
   #logs: readonly FoundLog[] = [];
@@ -58,12 +59,24 @@ export class LevelRecovery {
     this.#damaged = new Set(numbersOf(names, DAMAGED));
   }
 
-  /** Call it before LevelDB opens `path`. Rejects with DIRECTORY_DAMAGED or the system's error. */
-  static async prepare(path: string): Promise<LevelRecovery> {
+  /**
+   * Call it before LevelDB opens `path`. `onChecked` runs for an existing database that may be opened.
+   * Rejects with DIRECTORY_DAMAGED or the system's error.
+   */
+  static async prepare(
+    path: string,
+    onChecked: (manifest: Manifest) => Promise<void>,
+  ): Promise<LevelRecovery> {
     const names = await namesIn(path);
     const recovery = new LevelRecovery(path, names);
-    if (!recovery.isNew) await recovery.#prepare(names);
-    else if (names.some((name) => DATA_NAME.test(name))) throw damaged(path, "CURRENT is missing");
+    if (!recovery.isNew) {
+      const manifest = await Manifest.read(path, names);
+      await recovery.#checkLogIsThere(names, manifest);
+      await onChecked(manifest);
+      await recovery.#saveLogs(names, manifest);
+    } else if (names.some((name) => DATA_NAME.test(name))) {
+      throw damagedError(path, "CURRENT is missing");
+    }
     return recovery;
   }
 
@@ -143,14 +156,12 @@ export class LevelRecovery {
     this.#damaged.clear();
   }
 
-  async #prepare(names: readonly string[]): Promise<void> {
-    const manifest = await readManifest(this.#path, names);
-    const { logNumber } = manifest;
+  async #checkLogIsThere(names: readonly string[], { logNumber }: Manifest): Promise<void> {
     const numbers = numbersOf(names, LOG);
     // A log is created before the manifest names it, and deleted only after it names a later one.
     const isLogMissing = logNumber > 0 && !numbers.some((number) => number <= logNumber);
     if (isLogMissing && numbers.length > 0) {
-      throw damaged(
+      throw damagedError(
         this.#path,
         `${fileName(logNumber, LOG)} or the end of the manifest is missing`,
       );
@@ -158,14 +169,19 @@ export class LevelRecovery {
     if (isLogMissing) {
       await writeFile(this.#file(logNumber, DAMAGED), "", { flag: "a" });
       this.#damaged.add(logNumber);
+      this.hasBadLog = true;
     }
+  }
+
+  async #saveLogs(names: readonly string[], manifest: Manifest): Promise<void> {
     const live = await this.#read(
-      numbers.filter((number) => number >= logNumber),
+      numbersOf(names).filter((number) => number >= manifest.logNumber),
       LOG,
     );
     this.#logs = [...live, ...(await this.#restore(names, manifest, live))];
     for (const log of this.#logs) {
       await this.#link(log, SAVED);
+      this.hasBadLog ||= log.state !== "whole";
       if (log.state === "whole" || (log.state === "torn" && log === this.#logs.at(-1))) continue;
       await this.#link(log, DAMAGED);
       this.#damaged.add(log.number);
@@ -227,12 +243,6 @@ export class LevelRecovery {
   }
 }
 
-export async function readManifest(path: string, names: readonly string[]): Promise<Manifest> {
-  const name = (await readFile(`${path}/CURRENT`, "utf8")).trimEnd();
-  if (!names.includes(name)) throw damaged(path, "CURRENT names no manifest");
-  return decodeManifest(await readFile(`${path}/${name}`));
-}
-
 /** Whether an opening has a log to read again, or a loss to report. */
 export function needsRecovery(names: readonly string[]): boolean {
   return names.some((name) => name.endsWith(SAVED) || name.endsWith(DAMAGED));
@@ -253,8 +263,4 @@ async function namesIn(path: string): Promise<readonly string[]> {
     if (isMissing(thrown)) return [];
     throw thrown;
   }
-}
-
-function damaged(path: string, reason: string): OttlaError {
-  return new OttlaError("DIRECTORY_DAMAGED", `cannot open ${path}: ${reason}`);
 }

@@ -10,11 +10,12 @@
  *   here.
  * - Opening ignores I/O errors and deletes what it could not read, which `level-recovery.ts` prevents.
  * - An iterator skips the blocks that it cannot read, so closing it reports them.
+ * - Files grow with uptime and with each opening, which `rotating-store.ts` and `table-merge.ts` bound.
  *
  * An append-only store keeps its large values in a separate file (`value-file.ts`).
  */
-import { readdir } from "node:fs/promises";
-import { ClassicLevel } from "classic-level";
+import { readdir, unlink } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { EMPTY_BYTES, plainBytes } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type {
@@ -34,8 +35,12 @@ import { IdleWriteBuffer } from "./idle-write-buffer.ts";
 import { openAppender } from "./level-appender.ts";
 import { levelError } from "./level-errors.ts";
 import { fileName } from "./level-format.ts";
+import { Level } from "./level-package.ts";
 import { levelPath, WINDOWS_PATH_CHARACTERS } from "./level-path.ts";
 import { LevelRecovery, numbersOf } from "./level-recovery.ts";
+import { keepUp } from "./level-upkeep.ts";
+import { type Opening, RotatingStore } from "./rotating-store.ts";
+import { mergeTables } from "./table-merge.ts";
 import { EXTERNAL_VALUE_BYTES, isPointer, pointedBytes, ValueFile } from "./value-file.ts";
 import { indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
 
@@ -52,12 +57,13 @@ const ITERATOR_BYTES = 256 * 1024;
 const INDEX_ENTRIES_COUNT = 255;
 const RECOVERY_ATTEMPTS_COUNT = 2;
 
-type LevelDatabase = ClassicLevel<Uint8Array, Uint8Array>;
+type LevelDatabase = Level<Uint8Array, Uint8Array>;
 type LevelIterator = ReturnType<typeof iterate>;
 type ProtectedIterator = { _nextv(size: number): Promise<unknown> };
 
 export const levelStores: KeyValueStores = {
-  open: (path, options = {}) => openStore(path, options, LevelRecovery.prepare),
+  open: openRotatingStore,
+  mergeTables,
   openAppender,
   pathCharactersMax: process.platform === "win32" ? WINDOWS_PATH_CHARACTERS : undefined,
 };
@@ -70,11 +76,28 @@ export function openEmptyStore(path: string, options: StoreOptions): Promise<Key
   return openStore(path, options, LevelRecovery.skip);
 }
 
+async function openRotatingStore(path: string, options: StoreOptions = {}): Promise<KeyValueStore> {
+  const prepare = () => LevelRecovery.prepare(path, (manifest) => keepUp(path, manifest, options));
+  const prepareAgain = async (): Promise<LevelRecovery> => {
+    const recovery = await prepare();
+    // No crash explains the loss, and the store's user still relies on those writes.
+    if (recovery.hasBadLog) throw new Error("its write-ahead log was damaged while it was open");
+    return recovery;
+  };
+  const reopen = () => openStore(path, { ...options, createIfMissing: false }, prepareAgain);
+  return new RotatingStore(
+    path,
+    await openStore(path, options, prepare),
+    reopen,
+    options.rotationBytes,
+  );
+}
+
 async function openStore(
   path: string,
   options: StoreOptions,
   prepare: (path: string) => Promise<LevelRecovery>,
-): Promise<KeyValueStore> {
+): Promise<LevelStore> {
   try {
     for (let attempt = 1; ; attempt++) {
       const store = await openOnce(path, options, await prepare(path));
@@ -92,12 +115,12 @@ async function openOnce(
   path: string,
   options: StoreOptions,
   recovery: LevelRecovery,
-): Promise<KeyValueStore | string> {
+): Promise<LevelStore | string> {
   // LevelDB takes any error on `CURRENT` for its absence, and would replace the database.
   const isNew = recovery.isNew && (options.createIfMissing ?? true);
   if (isNew) await makeDurableDirectory(path);
   const { location, release } = await levelPath(path);
-  const level = new ClassicLevel<Uint8Array, Uint8Array>(location, {
+  const level = new Level<Uint8Array, Uint8Array>(location, {
     keyEncoding: "view",
     valueEncoding: "view",
     compression: false,
@@ -107,13 +130,15 @@ async function openOnce(
     writeBufferSize: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
     createIfMissing: isNew,
   });
-  let store: KeyValueStore | undefined;
+  let store: LevelStore | undefined;
   try {
     await level.open();
     const ignored = await recovery.confirm(level);
     if (ignored !== undefined) return ignored;
     // LevelDB syncs its files, but syncs the directory only with each new manifest.
     if (isNew) await syncDirectory(path);
+    // Nothing reads the previous opening's info log, which takes an inode and may be large.
+    else await unlink(`${path}/LOG.old`).catch(() => undefined);
     const appendOnly = options.appendOnly ?? false;
     store = new LevelStore(level, await ValueFile.open(path), { path, appendOnly, recovery });
     return store;
@@ -162,7 +187,8 @@ interface OpenedStore {
   readonly recovery: LevelRecovery;
 }
 
-class LevelStore implements KeyValueStore {
+class LevelStore implements Opening {
+  writtenBytes = 0;
   readonly #level: LevelDatabase;
   readonly #path: string;
   readonly #appendOnly: boolean;
@@ -243,6 +269,13 @@ class LevelStore implements KeyValueStore {
     }
   }
 
+  async whenUnused(timeoutMs: number): Promise<boolean> {
+    await Promise.allSettled(this.#running);
+    const deadlineMs = performance.now() + timeoutMs;
+    while (this.#iterators.size > 0 && performance.now() < deadlineMs) await sleep(1);
+    return this.#iterators.size === 0 && this.#failure === undefined;
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -281,7 +314,9 @@ class LevelStore implements KeyValueStore {
       if (sync) await flushDriveCache(this.#path);
       if (sync && this.hasLostWrites) await this.#recovery.acknowledge();
       this.#hasUnsynced = !sync;
-      this.#buffer.noteWritten(valueBytes(placed));
+      const bytes = valueBytes(placed);
+      this.#buffer.noteWritten(bytes);
+      this.writtenBytes += placed.reduce((sum, { key }) => sum + key.length, bytes);
     } catch (thrown) {
       this.#failure = levelError(thrown, `cannot write ${this.#path}`);
       throw this.#failure;
@@ -440,13 +475,12 @@ class LevelEntryIterator implements EntryIterator {
 
   async #close(): Promise<void> {
     await this.#running;
-    this.#source.onClose();
     this.#ahead = [];
     this.#from = 0;
     try {
       if (this.#mayHaveSkipped || this.#heldBytes >= HELD_BYTES) await this.#end();
     } finally {
-      await this.#iterator.close();
+      await this.#iterator.close().finally(this.#source.onClose);
     }
   }
 

@@ -25,7 +25,7 @@ export class UntouchedStores implements KeyValueStores {
   async open(path: string, options?: StoreOptions): Promise<KeyValueStore> {
     return this.#openCopy(
       path,
-      () => true,
+      (name) => !name.startsWith("LOG"),
       (place) => levelStores.open(place, options),
     );
   }

@@ -5,7 +5,7 @@
 
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId, ClusterId, DirectoryId } from "../../../core/model/ids.ts";
-import type { FileLock } from "../../../ports/files.ts";
+import type { FileLock, Inodes } from "../../../ports/files.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { Semaphore } from "../../concurrency/semaphore.ts";
 import { Journal } from "../journal/journal.ts";
@@ -15,6 +15,8 @@ import { Serial } from "../serial.ts";
 import { storageError } from "../storage-error.ts";
 import { DriveHealth } from "./drive-health.ts";
 import { DurableMarks } from "./durable-marks.ts";
+import { lacksInodes } from "./inode-limit.ts";
+import { freeInodesToLock, freeInodesToStart } from "./inode-reclaim.ts";
 import { type DirectoryMeta, readOrMakeMeta, writeMeta } from "./meta.ts";
 import { ReplicaStates } from "./replica-states.ts";
 
@@ -62,6 +64,7 @@ export class DataDirectory implements LogDirectory {
   #states: ReplicaStates;
   #full = false;
   #freeBytes = 0;
+  #inodes: Inodes | undefined;
   #unmeasuredBytes = 0;
   #measuring = false;
   #reopening: Promise<void> | undefined;
@@ -96,10 +99,12 @@ export class DataDirectory implements LogDirectory {
   static async open(ports: Ports, options: DataDirectoryOptions): Promise<DataDirectory> {
     const { path } = options;
     await ports.files.makeDirectory(path);
+    await freeInodesToLock(ports.files, path);
     const lock = await takeLock(ports, path);
     let states: ReplicaStates | undefined;
     try {
       const meta = await readOrMakeMeta(ports, options);
+      await freeInodesToStart(ports, path);
       await ports.files.makeDirectory(`${path}/logs`);
       // The broker relies on the marks and replicas that it finds, so their names must be durable.
       await Promise.all([path, `${path}/logs`].map((each) => ports.files.syncDirectory(each)));
@@ -149,18 +154,25 @@ export class DataDirectory implements LogDirectory {
     return this.#full;
   }
 
+  get lacksInodes(): boolean {
+    return lacksInodes(this.#inodes, this.#full ? RESUME_FACTOR : 1);
+  }
+
   /**
    * The space that the log cleaner may use. A cleaned segment exists next to the ones it replaces
    * until it is complete, and it must not fill the disk. On a full disk it may use half of the
    * reserve: appends have stopped, and only the cleaner can free space in compact-only logs.
    */
   get draftBytes(): number {
+    if (lacksInodes(this.#inodes, 0.5)) return 0;
     return this.#freeBytes - this.#options.reserveBytes * (this.#full ? 0.5 : RESUME_FACTOR);
   }
 
   /** Whether the directory is full or nearly full. */
   get isShort(): boolean {
-    return this.#full || this.#freeBytes < 2 * this.#options.reserveBytes;
+    return (
+      this.#full || this.#freeBytes < 2 * this.#options.reserveBytes || lacksInodes(this.#inodes, 2)
+    );
   }
 
   async adoptCluster(clusterId: ClusterId): Promise<void> {
@@ -185,16 +197,19 @@ export class DataDirectory implements LogDirectory {
     this.measure().catch((error: unknown) => this.#unmeasurable(error));
   }
 
-  /** Compares the free space with the reserve. */
+  /** Compares the free space and inodes with their limits. */
   async measure(): Promise<void> {
     this.#unmeasuredBytes = 0;
     this.#measuring = true;
     try {
       const freeBytes = await this.#ports.files.freeBytes(this.path);
+      this.#inodes = await this.#ports.files.inodes?.(this.path);
       const { reserveBytes } = this.#options;
-      const full = freeBytes < (this.#full ? reserveBytes * RESUME_FACTOR : reserveBytes);
+      const full =
+        this.lacksInodes || freeBytes < (this.#full ? reserveBytes * RESUME_FACTOR : reserveBytes);
       if (full !== this.#full) {
-        const report = { directory: this.path, freeBytes, reserveBytes };
+        const inodes = this.#inodes && { freeInodes: this.#inodes.freeCount };
+        const report = { directory: this.path, freeBytes, reserveBytes, ...inodes };
         if (full) this.#ports.logger.warn("disk is full: appends are refused", report);
         else this.#ports.logger.info("disk has free space again", report);
       }

@@ -2,11 +2,12 @@
  * Disk space that a directory holds in a file, so that no other program can take it. Deleting a
  * topic needs a few writes, and so does starting a broker. The file shrinks only when such a write
  * needs the space, and in small steps, because the program that filled the disk may take whatever
- * is left over.
+ * is left over. Inodes are held and released along with it.
  */
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { Serial } from "../serial.ts";
+import { InodeReserve } from "./inode-reserve.ts";
 
 export const RESERVE_NAME = "reserve";
 
@@ -31,6 +32,7 @@ export class DiskReserve {
   readonly #ports: Pick<Ports, "files" | "logger">;
   readonly #path: string;
   readonly #serial = new Serial();
+  readonly #inodes: InodeReserve;
   #heldBytes = 0;
   #peakBytes = 0;
   #hasWarned = false;
@@ -39,6 +41,7 @@ export class DiskReserve {
     this.#ports = ports;
     this.directory = directory;
     this.#path = `${directory}/${RESERVE_NAME}`;
+    this.#inodes = new InodeReserve(ports.files, directory);
   }
 
   /** The file's size when it was last measured. */
@@ -63,7 +66,7 @@ export class DiskReserve {
       this.#hasWarned = false;
     });
     // A failing drive is reported by the writes that matter.
-    await growing.catch(() => undefined);
+    await Promise.allSettled([growing, this.#serial.run(() => this.#inodes.grow())]);
   }
 
   /**
@@ -77,6 +80,10 @@ export class DiskReserve {
       } catch (error) {
         if (toOttlaError(error).code !== "DISK_FULL") throw error;
         const released = this.#serial.run(async () => {
+          if (await this.#inodes.release({ forMetadata: use === "metadata" })) {
+            this.#warn("inodes");
+            return true;
+          }
           const bytes = Math.min(stepBytes, await this.#shareOf(use));
           if (bytes > 0) await this.#release(bytes);
           return bytes > 0;
@@ -108,9 +115,13 @@ export class DiskReserve {
 
   async #release(bytes: number): Promise<void> {
     await this.#resize(this.heldBytes - bytes);
+    this.#warn("space");
+  }
+
+  #warn(lacking: "space" | "inodes"): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    this.#ports.logger.warn("the disk has no free space: the broker is using its reserve", {
+    this.#ports.logger.warn(`the disk has no free ${lacking}: the broker is using its reserve`, {
       directory: this.directory,
       reserveBytes: this.heldBytes,
       action: "Delete topics or records, or free space otherwise, before the reserve runs out.",

@@ -25,9 +25,11 @@ export class DiskReserves {
 
   constructor(ports: Ports) {
     this.#plain = ports;
+    const { mergeTables } = ports.stores;
     const stores: Required<KeyValueStores> = {
       open: this.#openStore.bind(this),
       openAppender: async (path) => ports.stores.openAppender?.(path),
+      mergeTables: mergeTables && ((path) => this.#spend(path, "logs", () => mergeTables(path))),
       openCountMax: ports.stores.openCountMax,
       pathCharactersMax: ports.stores.pathCharactersMax,
     };
@@ -116,6 +118,7 @@ export class DiskReserves {
       syncDirectory: (path) => files.syncDirectory(path),
       sizeBytes: (path) => files.sizeBytes(path),
       totalBytes: (path) => files.totalBytes(path),
+      inodes: async (path) => files.inodes?.(path),
       holdSpace: (path, sizeBytes) => files.holdSpace(path, sizeBytes),
       openSlotFile: (path) => files.openSlotFile(path),
       createJournalFile: (...given) => files.createJournalFile(...given),

@@ -12,6 +12,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type {
   KeyValueStore,
   KeyValueStores,
+  MergedTables,
   StoreAppender,
   WriteOperation,
 } from "../../../ports/key-value-store.ts";
@@ -73,6 +74,8 @@ export class StorePool {
   readonly #stores = new Map<string, PooledStore>();
   /** Paths that may not be used until their promise settles. */
   readonly #gates = new Map<string, Promise<void>>();
+  /** Paths whose tables are being merged. Both using and closing wait for that. */
+  readonly #merges = new Map<string, Promise<unknown>>();
   readonly #openings = new Semaphore(OPENING_AT_ONCE_COUNT);
   /** How many of `#stores` are appenders, or have not begun to open. */
   #unopenedCount = 0;
@@ -128,7 +131,7 @@ export class StorePool {
       if (pooled?.appender !== undefined && (!onlyWrites || pooled.appender.isFull === true)) {
         pooled.closing ??= this.#finish(path, pooled);
       }
-      const busy = this.#gates.get(path) ?? pooled?.closing;
+      const busy = this.#gates.get(path) ?? this.#merges.get(path) ?? pooled?.closing;
       if (busy === undefined) break;
       await busy;
       pooled = this.#stores.get(path);
@@ -164,6 +167,8 @@ export class StorePool {
 
   /** Closes the database if it is open, once its users are done. Never rejects. */
   async close(path: string): Promise<void> {
+    const merge = this.#merges.get(path);
+    if (merge !== undefined) await merge;
     const pooled = this.#stores.get(path);
     if (pooled === undefined) return;
     pooled.closing ??= this.#finish(path, pooled);
@@ -187,6 +192,20 @@ export class StorePool {
       for (const path of paths) this.#gates.delete(path);
       open();
     }
+  }
+
+  /** Closes the database for one step of merging. Undefined if the segment is leaving its log. */
+  async mergeTables(path: string, isGone: () => boolean): Promise<MergedTables | undefined> {
+    assert(!this.#merges.has(path), `${path} is merged by one caller at a time`);
+    if (isGone() || this.#gates.has(path)) return undefined;
+    const merge = this.close(path)
+      .then(() => (isGone() ? undefined : this.#ports.stores.mergeTables?.(path)))
+      .finally(() => this.#merges.delete(path));
+    this.#merges.set(
+      path,
+      merge.catch(() => undefined),
+    );
+    return await merge;
   }
 
   /** Closes the databases that have not been used recently. */

@@ -364,6 +364,7 @@ export class LevelLogs implements Logs {
     this.#maintenance.stop();
     await this.#maintenance.ticking;
     await this.#maintenance.relieving;
+    await this.#maintenance.sweeper.running;
     await this.reserves.settled();
     await this.#cleaner.close();
     await this.#maintenance.drainJournals();

@@ -1,6 +1,6 @@
 /**
  * The periodic work on all logs: probes the drives, writes marks and high watermarks, keeps space
- * free in the journals, and closes idle databases.
+ * free in the journals, closes idle databases, and merges small tables.
  */
 
 import type { Timer } from "../../../ports/clock.ts";
@@ -15,6 +15,7 @@ import type { PendingOperations } from "../pending-operations.ts";
 import type { StorePool } from "../segments/store-pool.ts";
 import type { LogManagerParts } from "./manager-parts.ts";
 import type { ReplicaSlots } from "./replica-slots.ts";
+import { TableSweeper } from "./table-sweeper.ts";
 
 const TICK_MS = 1_000;
 /** Idle logs and databases are checked once in this many ticks. */
@@ -44,6 +45,7 @@ export class LogMaintenance {
   readonly #slots: ReplicaSlots;
   readonly #shared: SharedResources;
   readonly #leaving = new Semaphore(LEAVING_JOURNAL_AT_ONCE_COUNT);
+  readonly sweeper: TableSweeper;
   #tickTimer: Timer | undefined;
   #ticksCount = 0;
   #isTicking = false;
@@ -62,6 +64,7 @@ export class LogMaintenance {
     this.#quarantine = parts.quarantine;
     this.#slots = parts.slots;
     this.#shared = parts.shared;
+    this.sweeper = new TableSweeper(parts);
   }
 
   start(): void {
@@ -69,10 +72,11 @@ export class LogMaintenance {
     for (const { journal } of this.#directories) journal.onCrowded = () => this.#relieve();
   }
 
-  /** Starts no more work. `ticking` and `relieving` may still be in progress. */
+  /** Starts no more work. `ticking`, `relieving` and the sweeper may still be in progress. */
   stop(): void {
     this.#closed = true;
     this.#tickTimer?.cancel();
+    this.sweeper.stop();
   }
 
   async drainJournals(): Promise<void> {
@@ -117,6 +121,7 @@ export class LogMaintenance {
     this.#relieve();
     if (!slow) return;
     this.#reserves.grow();
+    this.sweeper.wake();
     await inParallel([...this.#slots.values()], SETTLING_AT_ONCE_COUNT, async ({ log }) => {
       // A failure has already taken the log offline.
       await log?.settleIfIdle().catch(() => undefined);

@@ -65,6 +65,8 @@ export interface BrokerConfig {
   readonly fetchMaxBytes: number;
   /** `replica.selector.class` is RackAwareReplicaSelector. */
   readonly rackAwareReads: boolean;
+  /** `internal.leveldb.rotation.bytes`. */
+  readonly rotationBytes?: number;
   /** `log.journal.max.bytes`; 0 turns the journal off. If undefined, it grows with the replicas. */
   readonly journalMaxBytes: number | undefined;
   readonly metadataMaxRecordBytesBetweenSnapshots: number;

@@ -125,6 +125,7 @@ export function parseBrokerConfig(
       ? number("controlled.shutdown.max.ms")
       : 0,
     retentionCheckIntervalMs: number("log.retention.check.interval.ms"),
+    rotationBytes: number("internal.leveldb.rotation.bytes"),
     journalMaxBytes: properties.has("log.journal.max.bytes")
       ? number("log.journal.max.bytes")
       : undefined,

@@ -357,6 +357,50 @@ tests:
       - eval_time: 2m30s
         alertname: OttlaDiskFilling
         exp_alerts: []
+  - name: "inodes that run out, and a file system without a limit"
+    interval: 15s
+    input_series:
+      - series: 'ottla_storage_total_inodes{instance="broker-1:9292",job="ottla",cluster="ottla",directory="/data"}'
+        values: '100000x10'
+      - series: 'ottla_storage_free_inodes{instance="broker-1:9292",job="ottla",cluster="ottla",directory="/data"}'
+        values: '50000x1 10000x4 4000x3'
+      - series: 'ottla_storage_total_inodes{instance="broker-1:9292",job="ottla",cluster="ottla",directory="/btrfs"}'
+        values: '0x10'
+      - series: 'ottla_storage_free_inodes{instance="broker-1:9292",job="ottla",cluster="ottla",directory="/btrfs"}'
+        values: '0x10'
+    alert_rule_test:
+      - eval_time: 15s
+        alertname: OttlaInodesLow
+        exp_alerts: []
+      - eval_time: 1m30s
+        alertname: OttlaInodesLow
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              directory: /data
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "10% of the inodes of /data on broker-1:9292 are free"
+              description: "A lack of inodes stops appends, as a full disk does."
+              runbook: "docs/runbook.md#ottlainodeslow"
+      - eval_time: 1m30s
+        alertname: OttlaOutOfInodes
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: OttlaOutOfInodes
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              directory: /data
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "4000 inodes of /data on broker-1:9292 are free"
+              description: "Below 4,096 free inodes, the broker stops appending and its replicas drop out of the ISR."
+              runbook: "docs/runbook.md#ottlaoutofinodes"
   - name: "damage that the scrubber finds, and cannot repair for a while"
     interval: 1m
     input_series:

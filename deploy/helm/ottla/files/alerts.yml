@@ -142,6 +142,24 @@ groups:
           summary: "{{ $value | humanize1024 }}B of {{ $labels.directory }} on {{ $labels.instance }} are free"
           description: Below 256 MiB free, the broker stops appending and its replicas drop out of the ISR.
           runbook: docs/runbook.md#ottladiskfull
+      - alert: OttlaInodesLow
+        expr: ottla_storage_free_inodes / (ottla_storage_total_inodes > 0) < 0.15
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the inodes of {{ $labels.directory }} on {{ $labels.instance }} are free"
+          description: A lack of inodes stops appends, as a full disk does.
+          runbook: docs/runbook.md#ottlainodeslow
+      - alert: OttlaOutOfInodes
+        expr: ottla_storage_free_inodes < clamp_max(ottla_storage_total_inodes / 8, 5120)
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} inodes of {{ $labels.directory }} on {{ $labels.instance }} are free"
+          description: Below 4,096 free inodes, the broker stops appending and its replicas drop out of the ISR.
+          runbook: docs/runbook.md#ottlaoutofinodes
       - alert: OttlaReplicaOffline
         expr: kafka_server_replicamanager_offlinereplicacount > 0
         for: 15s

@@ -14,6 +14,7 @@ import { awaitsQueues, JobHolds } from "../../../core/queue/holds.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
+import { lacksInodes } from "../../storage/directory/inode-limit.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
 import type { QueueLinks } from "./queue-links.ts";
 
@@ -22,6 +23,8 @@ const LONGEST_POLL_MS = 5_000;
 /** Holds end before a disk is full: below this share of free space, or these bytes if that is less. */
 const LOW_SHARE = 0.05;
 const LOW_BYTES = 10 * 1024 ** 3;
+/** They also end below this multiple of the free inodes that appends need. */
+const LOW_INODES_FACTOR = 2;
 
 export class RetentionHolds {
   readonly #ports: Ports;
@@ -97,12 +100,13 @@ export class RetentionHolds {
     const low = new Set<string>();
     // A directory that cannot be measured goes offline by itself.
     const spaces = await this.#lifecycle.logs.spaces().catch(() => []);
-    for (const { directory, freeBytes, totalBytes } of spaces) {
-      if (freeBytes >= Math.min(LOW_BYTES, LOW_SHARE * totalBytes)) continue;
+    for (const { directory, freeBytes, inodes, totalBytes } of spaces) {
+      const lacksBytes = freeBytes < Math.min(LOW_BYTES, LOW_SHARE * totalBytes);
+      if (!lacksBytes && !lacksInodes(inodes, LOW_INODES_FACTOR)) continue;
       low.add(directory);
       if (this.#lowDirectories.has(directory)) continue;
       const message = "disk space is low, so retention no longer waits for unfinished jobs";
-      this.#ports.logger.warn(message, { directory, freeBytes });
+      this.#ports.logger.warn(message, { directory, freeBytes, freeInodes: inodes?.freeCount });
     }
     this.#lowDirectories = low;
   }

@@ -92,6 +92,8 @@ export interface DirectorySpace {
   /** The space that the directory holds for metadata. */
   readonly reserveBytes: number;
   readonly totalBytes: number;
+  /** Undefined if the file system has no limit. */
+  readonly inodes?: { readonly freeCount: number; readonly totalCount: number } | undefined;
 }
 
 export interface ReplicaName extends TopicPartition {

@@ -41,9 +41,11 @@ export function registerBrokerMetrics(ports: Ports, options: BrokerMetricsOption
     quorum.show(set);
     set("ottla_storage_open_databases", {}, logs.openDatabasesCount());
     set("ottla_storage_oldest_operation_seconds", {}, logs.oldestPendingMs() / 1_000);
-    for (const { directory, freeBytes, totalBytes } of spaces) {
+    for (const { directory, freeBytes, inodes, totalBytes } of spaces) {
       set("ottla_storage_free_bytes", { directory }, freeBytes);
       set("ottla_storage_total_bytes", { directory }, totalBytes);
+      set("ottla_storage_free_inodes", { directory }, inodes?.freeCount ?? 0);
+      set("ottla_storage_total_inodes", { directory }, inodes?.totalCount ?? 0);
     }
     // Measured now and reported at the next scrape, so that a hung disk cannot block the metrics.
     logs.spaces().then(

@@ -38,6 +38,8 @@ export interface LogDirectory {
   isStoringJournal: boolean;
   /** Free space is below the reserve: nothing may be appended. */
   readonly full: boolean;
+  /** It is full because it has too few free inodes. */
+  readonly lacksInodes?: boolean;
   /** How many bytes the log cleaner may write, as of the last measurement. */
   readonly draftBytes: number;
   /** The version in `meta.json`. */

@@ -353,7 +353,8 @@ export class LevelLogs implements Logs {
       const freeBytes = await files.freeBytes(directory);
       const reserveBytes = this.reserves.of(directory).heldBytes;
       const totalBytes = await files.totalBytes(directory);
-      out.push({ directory, freeBytes, reserveBytes, totalBytes });
+      const inodes = await files.inodes?.(directory);
+      out.push({ directory, freeBytes, reserveBytes, totalBytes, inodes });
     }
     return out;
   }

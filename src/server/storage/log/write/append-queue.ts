@@ -90,9 +90,10 @@ export class AppendQueue {
 /** The error for an append while the log's directory is full. */
 export function diskFullError({ directory }: LogContext): OttlaError | undefined {
   if (!directory.full) return undefined;
+  const advice = directory.lacksInodes ? "it is out of inodes, so free inodes" : "free space";
   return new OttlaError(
     "DISK_FULL",
-    `the disk of ${directory.path} is full; free space there, or delete topics or records`,
+    `the disk of ${directory.path} is full; ${advice} there, or delete topics or records`,
   );
 }
 

@@ -15,6 +15,9 @@ export function registerTransactionMetrics(
   { clock, meter }: Ports,
   shards: () => Iterable<TransactionShard>,
 ): void {
+  for (const cause of ["expired", "evicted"]) {
+    meter.count("ottla_transactional_ids_forgotten_total", { cause }, 0);
+  }
   meter.onCollect((set) => {
     const wallMs = clock.wallMs();
     let idsCount = 0;

@@ -31,6 +31,7 @@ import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
 import { type Authenticator, loginOf } from "../server/access/login/authenticator.ts";
 import { Broker } from "../server/broker/broker.ts";
+import { withClusterClock } from "../server/quorum/cluster-clock.ts";
 import { storedFormatVersion } from "../server/storage/directory/meta.ts";
 import type { BrokerMessage } from "./broker-process.ts";
 import { openCheckedStore } from "./check-store.ts";
@@ -128,7 +129,9 @@ class RunningBroker {
     this.#listeners = opened;
   }
 
-  static async start(ports: NodePorts, config: BrokerConfig): Promise<RunningBroker> {
+  static async start(machine: NodePorts, config: BrokerConfig): Promise<RunningBroker> {
+    // The listeners need the cluster time too, because the gateway gives records their timestamps.
+    const ports = withClusterClock(machine, config.nodeId);
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
     const acceptors = await loadTls(config, ports);
     const objects =

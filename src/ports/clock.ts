@@ -2,7 +2,7 @@
 export interface Clock {
   /** Milliseconds since an arbitrary point. Never decreases. */
   monotonicMs(): number;
-  /** Milliseconds since 1970. It may jump, so use it only for record timestamps and display. */
+  /** Milliseconds since 1970. It may jump, so it measures no timeouts. In a broker, the cluster time. */
   wallMs(): number;
 }
 

@@ -77,6 +77,7 @@ const SECTIONS: readonly Section[] = [
       "ottla_replica_",
       "ottla_partition_",
       "ottla_produce_",
+      "ottla_producer_",
     ),
   },
   {
@@ -90,6 +91,7 @@ const SECTIONS: readonly Section[] = [
       "kafka_server_broker_metadata_",
       "kafka_server_metadataloader_",
       "ottla_raft_",
+      "ottla_clock_",
     ),
   },
   {

@@ -932,6 +932,27 @@ tests:
               summary: "A certificate of broker-1 expires within 14 days"
               description: "Clients and other brokers cannot connect once it has expired."
               runbook: "docs/runbook.md#ottlacertificateexpiring"
+  - name: "a machine's clock falls an hour behind"
+    interval: 15s
+    input_series:
+      - series: 'ottla_clock_offset_seconds{instance="broker-1",job="ottla",cluster="ottla"}'
+        values: '0x20 -3600x100'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: OttlaClockWrong
+        exp_alerts: []
+      - eval_time: 12m
+        alertname: OttlaClockWrong
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "The clock of broker-1 differs from the other nodes' clocks"
+              description: "The broker uses the cluster time instead, but may not start again."
+              runbook: "docs/runbook.md#ottlaclockwrong"
   - name: "a broker cannot load its changed TLS files"
     interval: 15s
     input_series:

@@ -7,6 +7,7 @@ import type { Buffer } from "node:buffer";
 import { text, utf8 } from "../../core/base/bytes.ts";
 import type { ControllerRequestName, ItemError } from "../../core/metadata/commands.ts";
 import type {
+  ClockStamp,
   ControllerDown,
   ControllerUp,
   DiskReport,
@@ -163,6 +164,10 @@ function decodeReplicationUp(bytes: Buffer): ReplicationUp {
   throw malformed("kind");
 }
 
+function encodeClockStamp(stamp: ClockStamp): Record<keyof ClockStamp, number> {
+  return { wallMs: stamp.wallMs ?? 0, sentMs: stamp.sentMs ?? 0, echoMs: stamp.echoMs ?? 0 };
+}
+
 function encodeControllerUp(message: ControllerUp): Buffer {
   if (message.type === "heartbeat") {
     const { disk, logEnds = [], ...rest } = message;
@@ -170,6 +175,7 @@ function encodeControllerUp(message: ControllerUp): Buffer {
       disk: disk === undefined ? null : { ...disk, slowestMs: disk.slowestMs ?? null },
       logEnds: [...logEnds],
       ...rest,
+      ...encodeClockStamp(message),
     };
     return encodeMessage(v1.ControllerUp, new v1.ControllerUp({ heartbeat }));
   }
@@ -189,6 +195,9 @@ function decodeControllerUp(bytes: Buffer): ControllerUp {
       appliedIndex: heartbeat.appliedIndex ?? 0,
       wantFence: heartbeat.wantFence ?? false,
       wantShutdown: heartbeat.wantShutdown ?? false,
+      ...(heartbeat.wallMs
+        ? { wallMs: heartbeat.wallMs, sentMs: heartbeat.sentMs ?? 0, echoMs: heartbeat.echoMs ?? 0 }
+        : {}),
       ...(heartbeat.disk ? { disk: decodeDiskReport(heartbeat.disk) } : {}),
       ...(heartbeat.logEnds?.length ? { logEnds: heartbeat.logEnds.map(decodeLogEnd) } : {}),
     };
@@ -226,7 +235,8 @@ function decodeLogEnd(end: ottla.internal.v1.ILogEnd): LogEnd {
 
 function encodeControllerDown(message: ControllerDown): Buffer {
   if (message.type === "status") {
-    return encodeMessage(v1.ControllerDown, new v1.ControllerDown({ status: message }));
+    const status = { ...message, ...encodeClockStamp(message) };
+    return encodeMessage(v1.ControllerDown, new v1.ControllerDown({ status }));
   }
   const { id, error } = message;
   const body = json(message.body);
@@ -254,6 +264,7 @@ function decodeControllerDown(bytes: Buffer): ControllerDown {
       registered: status.registered ?? false,
       mayShutDown: status.mayShutDown ?? false,
       wallMs: status.wallMs ?? 0,
+      ...(status.sentMs ? { sentMs: status.sentMs, echoMs: status.echoMs ?? 0 } : {}),
       ...(status.probeDisk ? { probeDisk: true } : {}),
     };
   }

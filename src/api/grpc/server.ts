@@ -10,6 +10,7 @@ import {
 import { type Acceptor, closeServer, listenOn } from "../../adapters/grpc/listener.ts";
 import { encodeWithin, type MessageType } from "../../adapters/grpc/messages.ts";
 import { RequestMemory, readOneAhead } from "../../adapters/grpc/request-memory.ts";
+import { systemClock } from "../../adapters/system/system-clock.ts";
 import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
 import { configNumber } from "../../core/config/values.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -251,7 +252,8 @@ class GrpcServices {
         callback(serviceError(statusOf(new OttlaError(ended.code, ended.message), ports.logger)));
         return;
       }
-      const leftMs = Number(call.getDeadline()) - ports.clock.wallMs();
+      // grpc-js computes the deadline from the machine's clock.
+      const leftMs = Number(call.getDeadline()) - systemClock.wallMs();
       const aborter = new AbortController();
       call.once("cancelled", () => aborter.abort(CANCELLED));
       const onTaken = this.#requestMemory.countMessages(call);

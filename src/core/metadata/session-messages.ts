@@ -17,7 +17,7 @@ import type {
 import type { ControllerRequestName, ItemError } from "./commands.ts";
 
 /** Sent every `broker.heartbeat.interval.ms` (250 ms), and at once when something changed. */
-export interface Heartbeat {
+export interface Heartbeat extends ClockStamp {
   readonly type: "heartbeat";
   readonly brokerId: BrokerId;
   readonly incarnationId: IncarnationId;
@@ -42,6 +42,16 @@ export interface Heartbeat {
    * may be elected although it is not in the ISR.
    */
   readonly logEnds?: readonly LogEnd[] | undefined;
+}
+
+/** A reading of the sender's clocks. A field is absent or 0 if the sender's release lacks it. */
+export interface ClockStamp {
+  /** The wall clock of the sender's machine. */
+  readonly wallMs?: number | undefined;
+  /** The sender's monotonic clock. */
+  readonly sentMs?: number | undefined;
+  /** The last `sentMs` that the sender has received on this stream, or 0. */
+  readonly echoMs?: number | undefined;
 }
 
 export interface DiskReport {
@@ -73,7 +83,7 @@ export type ControllerUp =
     };
 
 export type ControllerDown =
-  | {
+  | (ClockStamp & {
       /** Answers each heartbeat; also sent at once when this voter becomes or ceases to be active. */
       readonly type: "status";
       /** Whether this voter is the active controller and has caught up with its term. */
@@ -85,11 +95,9 @@ export type ControllerDown =
       readonly fenced: boolean;
       readonly registered: boolean;
       readonly mayShutDown: boolean;
-      /** The voter's wall clock at the time of sending, or 0 if it sent none. */
-      readonly wallMs: number;
       /** Some broker's disk is slow, so each broker should time a test write for comparison. */
       readonly probeDisk?: boolean;
-    }
+    })
   | {
       readonly type: "reply";
       readonly id: number;

@@ -577,6 +577,10 @@ export const GAUGES = {
     help: "Partition series omitted because of the series limit.",
     labels: [],
   },
+  ottla_clock_offset_seconds: {
+    help: "The machine's clock minus the cluster time; 0 while they are within a second.",
+    labels: [],
+  },
   ottla_produce_in_flight_bytes: {
     help: "Bytes of in-flight batches awaiting acknowledgement.",
     labels: [],

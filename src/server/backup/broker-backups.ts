@@ -66,7 +66,8 @@ export class BrokerBackups implements BackupApi {
     this.#job = new BackupJob(ports, {
       settings: () => this.#settings(),
       image,
-      isActive: () => lifecycle.controller?.active === true,
+      // Until it registers, no other node has confirmed this node's clock.
+      isActive: () => lifecycle.controller?.active === true && lifecycle.hasCurrentMetadata,
       catchUp: () => barrier.pass(),
       request: (name, body) => session.request(name, body, config.requestTimeoutMs),
       connect: () => {

@@ -45,7 +45,7 @@ import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
 import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
-import { Lifecycle } from "../lifecycle/lifecycle.ts";
+import { type BrokerPorts, Lifecycle } from "../lifecycle/lifecycle.ts";
 import type {
   DeleteRecordsOne,
   DeleteRecordsResult,
@@ -101,6 +101,7 @@ import { brokerShares } from "../queues/share/broker-shares.ts";
 import type { ShareApi } from "../queues/share/share-api.ts";
 import { ShareCoordination } from "../queues/share/share-coordination.ts";
 import type { ShareService } from "../queues/share/share-service.ts";
+import { withClusterClock } from "../quorum/cluster-clock.ts";
 import type { MetadataLogStatus } from "../quorum/metadata-log.ts";
 import type { CancelSchedule, ListSchedules, ScheduleList } from "../schedules/schedule-api.ts";
 import { Schedules } from "../schedules/schedules.ts";
@@ -146,7 +147,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   #stopping = false;
   #stopped = false;
 
-  private constructor(ports: Ports, lifecycle: Lifecycle) {
+  private constructor(ports: BrokerPorts, lifecycle: Lifecycle) {
     const { config, loader, replicas, session } = lifecycle;
     const { nodeId: self, requestTimeoutMs } = config;
     this.brokerId = self;
@@ -179,6 +180,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     const { links, permissions, permits } = this.#partitionTransactions;
     this.#produceService = new ProduceService(ports, {
       permits,
+      clockJumpMs: () => ports.clock.unconfirmedJumpMs,
       partitions: this.#partitions,
       traffic: this.#traffic,
     });
@@ -306,6 +308,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       image,
       health: () => this.health(),
       isStopping: () => this.#stopping,
+      clockOffsetMs: () => ports.clock.offsetMs,
       produceInFlightBytes: () => this.#produceService.inFlightBytes,
       openFetchesCount: () => this.#fetches.size,
       replicas,
@@ -320,7 +323,8 @@ export class Broker implements ListenerApi, BrokerAccess {
    * DIRECTORY_DAMAGED, DISK_FULL, INVALID_CONFIG, INCONSISTENT_CLUSTER_ID or KAFKA_STORAGE_ERROR;
    * then nothing is left running.
    */
-  static async start(ports: Ports, config: BrokerConfig): Promise<Broker> {
+  static async start(given: Ports, config: BrokerConfig): Promise<Broker> {
+    const ports = withClusterClock(given, config.nodeId);
     const gate = ports.objects && new StoreGate(ports, ports.objects, config.nodeId);
     const gated = gate === undefined ? ports : { ...ports, objects: gate };
     const broker = new Broker(gated, await Lifecycle.start(gated, config));

@@ -23,6 +23,7 @@ import {
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { ClockExchange, ClusterClock } from "../quorum/cluster-clock.ts";
 import type { LeadershipListener, MetadataLoader } from "../quorum/metadata-loader.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
 import { ActiveTerm } from "./active-term.ts";
@@ -39,6 +40,7 @@ import { HEARTBEAT, REQUEST_ENVELOPE } from "./request-shapes.ts";
 export interface ControllerOptions {
   readonly ports: Ports;
   readonly config: BrokerConfig;
+  readonly clock: ClusterClock;
   /** The controller registers itself as the loader's leadership listener. */
   readonly loader: MetadataLoader;
   /** Not called before the first activation or session. */
@@ -49,6 +51,7 @@ type Stream = PeerStream<ControllerDown, ControllerUp>;
 
 interface Session {
   readonly stream: Stream;
+  readonly clocks: ClockExchange;
   /** The last heartbeat, which identifies the broker. */
   heartbeat: Heartbeat | undefined;
 }
@@ -63,6 +66,7 @@ const SESSIONS_MAX = 4_096;
 export class Controller implements LeadershipListener {
   readonly #ports: Ports;
   readonly #config: BrokerConfig;
+  readonly #clock: ClusterClock;
   readonly #loader: MetadataLoader;
   readonly #log: () => MetadataLog;
   readonly #liveness: BrokerLiveness;
@@ -86,6 +90,7 @@ export class Controller implements LeadershipListener {
     const { ports, config, loader } = options;
     this.#ports = ports;
     this.#config = config;
+    this.#clock = options.clock;
     this.#loader = loader;
     this.#log = options.log;
     this.#liveness = new BrokerLiveness({
@@ -145,7 +150,7 @@ export class Controller implements LeadershipListener {
       stream.close();
       return;
     }
-    const session: Session = { stream, heartbeat: undefined };
+    const session: Session = { stream, clocks: this.#clock.exchange(), heartbeat: undefined };
     this.#sessions.add(session);
     stream.onMessage = (message) => this.#onMessage(session, message);
     stream.onDrain = () => undefined;
@@ -235,6 +240,7 @@ export class Controller implements LeadershipListener {
 
   #onEnd(session: Session): void {
     if (!this.#sessions.delete(session)) return;
+    session.clocks.close();
     const { clock, timers } = this.#ports;
     this.#liveness.ended(session, clock.monotonicMs());
     if (session.heartbeat === undefined) return;
@@ -250,6 +256,7 @@ export class Controller implements LeadershipListener {
       });
     }
     session.heartbeat = heartbeat;
+    session.clocks.receive(brokerId, heartbeat);
     const nowMs = this.#ports.clock.monotonicMs();
     this.#liveness.heard(session, brokerId, incarnationId, nowMs);
     if ((heartbeat.disk?.pendingMs ?? 0) > PROBE_FROM_MS && this.#sessions.size > 1) {
@@ -332,7 +339,7 @@ export class Controller implements LeadershipListener {
     }
   }
 
-  #sendStatus({ stream, heartbeat }: Session): void {
+  #sendStatus({ stream, clocks, heartbeat }: Session): void {
     if (heartbeat === undefined) return;
     const active = this.#active;
     const { clock } = this.#ports;
@@ -340,7 +347,7 @@ export class Controller implements LeadershipListener {
       type: "status",
       leaderId: this.#leaderId,
       term: this.#term,
-      wallMs: clock.wallMs(),
+      ...clocks.stamp(),
       ...(clock.monotonicMs() < this.#probeUntilMs ? { probeDisk: true } : {}),
     } as const;
     if (active === undefined) {

@@ -44,6 +44,9 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
   appliedIndex: integer(0),
   wantFence: boolean,
   wantShutdown: boolean,
+  wallMs: optional(integer(0)),
+  sentMs: optional(integer(0)),
+  echoMs: optional(integer(0)),
   disk: optional(object({ pendingMs: integer(0), stuck: name, slowestMs: optional(integer(0)) })),
   logEnds: optional(
     partitions(

@@ -25,6 +25,7 @@ import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
 import { serveOffsets } from "../coordinator/groups/answer-offsets.ts";
 import { Configs } from "../operations/admin/configs.ts";
 import { ReplicaMoves } from "../operations/admin/replica-moves.ts";
+import type { ClusterClock } from "../quorum/cluster-clock.ts";
 import { ControllerSession, type ControllerSessionOptions } from "../quorum/controller-session.ts";
 import { MetadataLoader } from "../quorum/metadata-loader.ts";
 import { RaftDriver } from "../quorum/raft-driver.ts";
@@ -52,6 +53,8 @@ import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discove
 /** How long a stopping Raft leader waits for a successor. */
 const TRANSFER_MS = 500;
 const TRANSFER_POLL_MS = 20;
+
+export type BrokerPorts = Ports & { readonly clock: ClusterClock };
 
 interface Opened {
   readonly config: BrokerConfig;
@@ -101,7 +104,7 @@ export class Lifecycle {
   #formatVersion = LOWEST_FORMAT_VERSION;
   #stopping: Promise<void> | undefined;
 
-  private constructor(ports: Ports, opened: Opened) {
+  private constructor(ports: BrokerPorts, opened: Opened) {
     const { config, incarnationId, logs, loader } = opened;
     this.#ports = ports;
     this.config = config;
@@ -121,6 +124,8 @@ export class Lifecycle {
         "the metadata log": this.metadataLog.pendingWriteMs(),
       }),
     });
+    ports.clock.isOnlyNode = () =>
+      [...loader.image.brokers.keys()].every((id) => id === config.nodeId);
     this.session = new ControllerSession(ports, {
       brokerId: config.nodeId,
       incarnationId,
@@ -128,6 +133,7 @@ export class Lifecycle {
       heartbeatIntervalMs: config.heartbeatIntervalMs,
       sessionTimeoutMs: config.sessionTimeoutMs,
       requestTimeoutMs: config.requestTimeoutMs,
+      clock: ports.clock,
       clockOffsetMaxMs: config.clockOffsetMaxMs,
       registration: () => this.#registration(),
       condition: () => this.#condition(),
@@ -193,7 +199,7 @@ export class Lifecycle {
    * Opens the directories, joins the metadata quorum, and begins to register. Settles before the
    * broker is registered: a cluster's first brokers wait for each other.
    */
-  static async start(ports: Ports, given: BrokerConfig): Promise<Lifecycle> {
+  static async start(ports: BrokerPorts, given: BrokerConfig): Promise<Lifecycle> {
     const config = withOnlyVoter(given);
     let configs: Configs | undefined;
     const logs = await LevelLogs.open(ports, {
@@ -261,7 +267,8 @@ export class Lifecycle {
     if (this.#waitsForUpgrade()) {
       return `process.roles=controller needs metadata.version ${OPERATIONS_METADATA_VERSION}: run ottla cluster upgrade`;
     }
-    if (own?.incarnationId !== this.incarnationId) return "the broker is not registered yet";
+    if (own?.incarnationId !== this.incarnationId)
+      return this.session.clockProblem || "the broker is not registered yet";
     if (!this.#replicasStarted) return "replicas are being opened";
     if (this.#waitsForItsVote())
       return "the broker is not a voter of the metadata quorum again yet";
@@ -454,7 +461,7 @@ export class Lifecycle {
 }
 
 async function openMetadata(
-  ports: Ports,
+  ports: BrokerPorts,
   config: BrokerConfig,
   logs: LevelLogs,
 ): Promise<Pick<Opened, "loader" | "metadataLog" | "controller">> {
@@ -470,7 +477,9 @@ async function openMetadata(
     return metadataLog;
   };
   // Before the log opens: a sole voter leads as soon as it has.
-  const controller = votes ? new Controller({ ports, config, loader, log }) : undefined;
+  const controller = votes
+    ? new Controller({ ports, config, clock: ports.clock, loader, log })
+    : undefined;
   try {
     logs.reserves.keep(dataDirectory);
     metadataLog = await RaftDriver.open(logs.reserves.ports, {

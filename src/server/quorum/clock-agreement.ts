@@ -1,13 +1,28 @@
-/**
- * Detects whether this machine's wall clock disagrees with the other voters' clocks. No guarantee
- * depends on wall clocks, but record timestamps, retention and offset expiry do. A clock that is
- * hours off is a configuration error, and startup is the cheapest time to report it.
- */
+/** Decides what time it is, and whose clock is wrong, from the clocks of several nodes. */
 import type { BrokerId } from "../../core/model/ids.ts";
 
+/** What a clock shows, as far as the network's delay allows to tell. */
+export interface TimeRange {
+  readonly earliestMs: number;
+  readonly latestMs: number;
+}
+
+/**
+ * Moves `timeMs` forward while most of the clocks are certainly ahead of it, or back while most are
+ * behind. Three exact clocks give their median. Of two, neither can move the time alone.
+ */
+export function agreedTime(timeMs: number, clocks: readonly TimeRange[]): number {
+  const most = Math.floor(clocks.length / 2) + 1;
+  const ahead = clocks.map(({ earliestMs }) => earliestMs).filter((ms) => ms > timeMs);
+  const behind = clocks.map(({ latestMs }) => latestMs).filter((ms) => ms < timeMs);
+  ahead.sort((left, right) => right - left);
+  behind.sort((left, right) => left - right);
+  return ahead[most - 1] ?? behind[most - 1] ?? timeMs;
+}
+
 export interface ClockReading {
-  readonly voterId: BrokerId;
-  /** The voter's wall clock minus the local one. */
+  readonly id: BrokerId;
+  /** The node's wall clock minus the local one. */
   readonly aheadMs: number;
 }
 
@@ -35,7 +50,7 @@ export function outOfStep(
     const greatest = (group.at(-1) as ClockReading).aheadMs;
     if (greatest - least > toleranceMs) continue;
     if (group.some(({ aheadMs }) => Math.abs(aheadMs) <= toleranceMs)) continue;
-    const voterIds = group.map(({ voterId }) => voterId).sort((left, right) => left - right);
+    const voterIds = group.map(({ id }) => id).sort((left, right) => left - right);
     return { aheadMs: (group[Math.floor(most / 2)] as ClockReading).aheadMs, voterIds };
   }
   return undefined;

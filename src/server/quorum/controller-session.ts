@@ -18,7 +18,8 @@ import type { BrokerEpoch, BrokerId, IncarnationId, LogIndex, Term } from "../..
 import { NONE } from "../../core/model/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { outOfStep } from "./clock-agreement.ts";
+import { ClockCheck } from "./clock-check.ts";
+import type { ClusterClock } from "./cluster-clock.ts";
 import { readIndex } from "./read-index.ts";
 import { type Heartbeat, VoterLink } from "./voter-link.ts";
 
@@ -31,6 +32,7 @@ export interface ControllerSessionOptions {
   readonly heartbeatIntervalMs: number;
   readonly sessionTimeoutMs: number;
   readonly requestTimeoutMs: number;
+  readonly clock: ClusterClock;
   /** `broker.clock.offset.max.ms`. 0 disables the clock check. */
   readonly clockOffsetMaxMs: number;
   /** Returns the registration request. Called for each attempt. */
@@ -75,8 +77,6 @@ const TRANSIENT_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ]);
 /** A stopping broker gives up after this many session timeouts without an active controller. */
 const CONTROLLER_ABSENT_SESSIONS = 2;
-/** Clocks are compared only during startup. A later clock change is assumed to be deliberate. */
-const CLOCKS_COMPARED_MS = 10_000;
 
 export class ControllerSession {
   readonly #ports: Ports;
@@ -84,6 +84,7 @@ export class ControllerSession {
   readonly #links: VoterLink[] = [];
   /** Majorities are computed over all voters, including those that have no link yet. */
   readonly #votersCount: number;
+  readonly #clockCheck: ClockCheck;
   readonly #activeWaiters = new Set<() => void>();
   #brokerEpoch: BrokerEpoch = NONE;
   #registering = false;
@@ -93,7 +94,6 @@ export class ControllerSession {
   #wantShutdown = false;
   #onMayShutDown: (() => void) | undefined;
   #ticker: Timer | undefined;
-  #startedMs = 0;
   #lastTickMs = 0;
   #closed = false;
 
@@ -101,12 +101,19 @@ export class ControllerSession {
     this.#ports = ports;
     this.#options = options;
     this.#votersCount = options.voters.length + (options.undiscoveredCount ?? 0);
+    this.#clockCheck = new ClockCheck(ports.logger, {
+      clock: options.clock,
+      toleranceMs: options.clockOffsetMaxMs,
+      votersCount: this.#votersCount,
+      isVoter: (id) => this.#links.some(({ voter }) => voter.id === id),
+    });
     for (const voter of options.voters) this.addVoter(voter);
   }
 
   addVoter(voter: VoterAddress): void {
     const link = new VoterLink(this.#ports, {
       voter,
+      clocks: this.#options.clock.exchange(),
       heartbeat: () => this.#heartbeat(),
       onStatus: (changed) => this.#onStatus(changed),
     });
@@ -129,9 +136,13 @@ export class ControllerSession {
     return this.#active()?.status?.fenced === true;
   }
 
+  /** How this machine's clock keeps the broker from registering, or "". */
+  get clockProblem(): string {
+    return this.#clockCheck.problem;
+  }
+
   start(): void {
-    this.#startedMs = this.#ports.clock.monotonicMs();
-    this.#lastTickMs = this.#startedMs;
+    this.#lastTickMs = this.#ports.clock.monotonicMs();
     for (const link of this.#links) link.open();
     this.#ticker = this.#ports.timers.every(this.#options.heartbeatIntervalMs, () => this.#tick());
   }
@@ -308,7 +319,12 @@ export class ControllerSession {
 
   #onStatus(link: VoterLink): void {
     if (this.#closed) return;
-    this.#compareClocks();
+    const isStarting = this.#brokerEpoch === NONE;
+    const refusal = isStarting ? this.#clockCheck.refusal() : undefined;
+    if (refusal !== undefined) {
+      this.#fatal(refusal);
+      return;
+    }
     if (link.status?.probeDisk === true) this.#options.onProbeWanted?.();
     const active = this.#active();
     if (active === undefined) return;
@@ -319,33 +335,11 @@ export class ControllerSession {
     // cases the broker registers again.
     if (!active.status.registered) this.#isRegistered = false;
     if (!this.#isRegistered) {
-      if (!this.#registering) this.#register().catch((error: unknown) => this.#fatal(error));
+      if (this.#registering || (isStarting && !this.#clockCheck.passes())) return;
+      this.#register().catch((error: unknown) => this.#fatal(error));
       return;
     }
     if (active.status.mayShutDown) this.#onMayShutDown?.();
-  }
-
-  #compareClocks(): void {
-    const { brokerId, clockOffsetMaxMs: toleranceMs } = this.#options;
-    const forMs = this.#ports.clock.monotonicMs() - this.#startedMs;
-    if (toleranceMs === 0 || forMs > CLOCKS_COMPARED_MS) return;
-    const readings = this.#links.flatMap(({ clockAheadMs, voter }) =>
-      clockAheadMs === undefined || voter.id === brokerId
-        ? []
-        : [{ voterId: voter.id, aheadMs: clockAheadMs }],
-    );
-    const verdict = outOfStep(readings, { votersCount: this.#votersCount, toleranceMs });
-    if (verdict === undefined) return;
-    const seconds = Math.round(Math.abs(verdict.aheadMs) / 1_000);
-    const where = verdict.aheadMs > 0 ? "behind" : "ahead of";
-    const whose = `voters ${verdict.voterIds.join(", ")}`;
-    this.#fatal(
-      new OttlaError(
-        "CLOCK_OUT_OF_STEP",
-        `this clock is ${seconds} s ${where} that of ${whose}; broker.clock.offset.max.ms is ${toleranceMs}`,
-        { field: "broker.clock.offset.max.ms" },
-      ),
-    );
   }
 
   #wakeWaiters(): void {

@@ -8,6 +8,7 @@ import type { ControllerRequestName, ItemError } from "../../core/metadata/comma
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerChannels, PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { ClockExchange } from "./cluster-clock.ts";
 
 type ControllerUp = PeerChannels["controller"]["up"];
 type ControllerDown = PeerChannels["controller"]["down"];
@@ -28,6 +29,7 @@ interface PendingRequest {
 
 export interface VoterLinkOptions {
   readonly voter: VoterAddress;
+  readonly clocks: ClockExchange;
   readonly heartbeat: () => Heartbeat;
   /** Called when a status arrives, or when the stream ends and the status is cleared. */
   readonly onStatus: (link: VoterLink) => void;
@@ -44,7 +46,6 @@ export class VoterLink {
   readonly #pending = new Map<number, PendingRequest>();
   #stream: PeerStream<ControllerUp, ControllerDown> | undefined;
   #status: VoterStatus | undefined;
-  #clockAheadMs: number | undefined;
   #lastHeardMs = 0;
   #lastRequestId = 0;
   #backOffMs = RECONNECT_FIRST_MS;
@@ -62,14 +63,6 @@ export class VoterLink {
     return this.#status;
   }
 
-  /**
-   * The voter's wall clock minus the local one, or undefined before the first reading. Network
-   * delay can only lower a reading, so the largest one is the most accurate.
-   */
-  get clockAheadMs(): number | undefined {
-    return this.#clockAheadMs;
-  }
-
   open(): void {
     if (this.#closed || this.#stream !== undefined) return;
     const stream = this.#ports.network.open(this.voter, "controller");
@@ -81,11 +74,11 @@ export class VoterLink {
     stream.onEnd = () => {
       if (this.#stream === stream) this.#onEnd();
     };
-    stream.send(this.#options.heartbeat());
+    this.sendHeartbeat();
   }
 
   sendHeartbeat(): void {
-    this.#stream?.send(this.#options.heartbeat());
+    this.#stream?.send({ ...this.#options.clocks.stamp(), ...this.#options.heartbeat() });
   }
 
   /**
@@ -138,10 +131,7 @@ export class VoterLink {
     this.#backOffMs = RECONNECT_FIRST_MS;
     if (message.type === "status") {
       this.#status = message;
-      if (message.wallMs > 0) {
-        const aheadMs = message.wallMs - this.#ports.clock.wallMs();
-        this.#clockAheadMs = Math.max(aheadMs, this.#clockAheadMs ?? aheadMs);
-      }
+      this.#options.clocks.receive(this.voter.id, message);
       this.#options.onStatus(this);
       return;
     }
@@ -157,6 +147,7 @@ export class VoterLink {
   }
 
   #onEnd(): void {
+    this.#options.clocks.close();
     this.#stream = undefined;
     this.#status = undefined;
     this.#failPending();

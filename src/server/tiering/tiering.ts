@@ -86,7 +86,8 @@ export function startTiering(
     bucket,
     watch,
     isBackupRunning,
-    isActive: () => host.controller?.active === true,
+    // Tokens carry the time, and no other node has confirmed this node's clock until it registers.
+    isActive: () => host.controller?.active === true && session.brokerEpoch >= 0,
     addToken: (token, stored) =>
       session.request("add-remote-token", { token, stored }, requestTimeoutMs),
   });

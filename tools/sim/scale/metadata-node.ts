@@ -6,6 +6,7 @@
  * its broker is unfenced. A node that builds no image receives the whole metadata log, but stores
  * one byte of each entry and decodes none.
  */
+
 import type { BrokerConfig } from "../../../src/core/config/broker-config.ts";
 import type { AlterPartitionItem, NewTopic } from "../../../src/core/metadata/commands.ts";
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
@@ -22,6 +23,8 @@ import { SUPPORTED_METADATA_VERSIONS } from "../../../src/core/model/metadata-ve
 import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
 import { Controller } from "../../../src/server/controller/controller.ts";
+import type { BrokerPorts } from "../../../src/server/lifecycle/lifecycle.ts";
+import { withClusterClock } from "../../../src/server/quorum/cluster-clock.ts";
 import { ControllerSession } from "../../../src/server/quorum/controller-session.ts";
 import { MetadataLoader } from "../../../src/server/quorum/metadata-loader.ts";
 import type {
@@ -66,16 +69,17 @@ class IndexOnly implements MetadataStateMachine {
 }
 
 export async function startMetadataNode(
-  ports: Ports,
+  machine: Ports,
   options: MetadataNodeOptions,
 ): Promise<ScaleNode> {
   const { config } = options;
+  const ports = withClusterClock(machine, config.nodeId);
   const loader = options.buildsImage ? new MetadataLoader({ ports }) : undefined;
   const indexOnly = new IndexOnly();
   const appliedIndex = (): LogIndex => loader?.image.index ?? indexOnly.index;
   const controller =
     loader !== undefined && config.voters.some(({ id }) => id === config.nodeId)
-      ? new Controller({ ports, config, loader, log: () => log })
+      ? new Controller({ ports, config, clock: ports.clock, loader, log: () => log })
       : undefined;
   const dataDirectory = config.logDirs[0] as string;
   await ports.files.makeDirectory(dataDirectory);
@@ -149,7 +153,7 @@ export function dropPayloads(message: RaftStreamMessage): void {
 }
 
 function openSession(
-  ports: Ports,
+  ports: BrokerPorts,
   { config, cleanShutdownEpoch }: MetadataNodeOptions,
   appliedIndex: () => LogIndex,
 ): ControllerSession {
@@ -157,6 +161,7 @@ function openSession(
   const incarnationId = uuidFrom(ports.random.bytes(16));
   const session = new ControllerSession(ports, {
     ...config,
+    clock: ports.clock,
     brokerId,
     incarnationId,
     registration: () => ({

@@ -46,6 +46,7 @@ import { unopenedTerm } from "./quorum/unopened-term.ts";
 import { voteAndPowerLoss } from "./quorum/vote-and-power-loss.ts";
 import { voterReplacement } from "./quorum/voter-replacement.ts";
 import { wipedVoter } from "./quorum/wiped-voter.ts";
+import { wrongClockScenarios } from "./quorum/wrong-clock.ts";
 import { divergentAfterPowerLoss } from "./replication/divergent-after-power-loss.ts";
 import { failedBesideLost } from "./replication/failed-beside-lost.ts";
 import { fallenLeader } from "./replication/fallen-leader.ts";
@@ -152,6 +153,7 @@ export const SCENARIOS: readonly Scenario[] = [
   stalls,
   stalledController,
   clockJump,
+  ...wrongClockScenarios,
   rebornBroker,
   impersonation,
   zombieMember,

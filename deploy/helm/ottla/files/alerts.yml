@@ -222,6 +222,15 @@ groups:
           summary: "The p99 fsync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: This delays acks=all writes to every partition that the broker replicates.
           runbook: docs/runbook.md#ottlaslowdisk
+      - alert: OttlaClockWrong
+        expr: max by (cluster, job, instance) (abs(ottla_clock_offset_seconds)) > 5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the other nodes' clocks"
+          description: The broker uses the cluster time instead, but may not start again.
+          runbook: docs/runbook.md#ottlaclockwrong
 
   - name: ottla-uploads
     rules:

@@ -2,7 +2,7 @@
 export const BROKER_CONFIGS_OTTLA = `
 backup.interval.ms | long | 0 | 0.. | cluster-wide | yes | Time between scheduled backups; 0 turns the schedule off. Needs remote.log.storage.url.
 backup.retention.ms | long | 604800000 | -1.. | cluster-wide | yes | How long a restore point is kept, and with it the deleted records and topics that it holds; -1 means unlimited.
-broker.clock.offset.max.ms | long | 300000 | 0.. | read-only | yes | A broker does not start if its clock differs from most voters' clocks by more than this; 0 disables the check.
+broker.clock.offset.max.ms | long | 300000 | 0.. | read-only | yes | A starting broker waits until another node's clock is this close to its own, and exits if most voters' clocks are not; 0 disables the check.
 broker.session.reconnect.ms | int | 150 | 1.. | read-only | yes | A broker is fenced if its session stream breaks and does not reconnect within this time.
 cluster.id | string | ~ | non-empty | read-only | yes | The broker creates or joins only a cluster with this id. Random if not set.
 compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whether the leader decompresses each produced batch to validate its records. Set to false only for trusted producers: a malformed batch then blocks the partition's consumers.

@@ -22,6 +22,7 @@ export interface BrokerMetricsOptions {
   readonly logs: Logs;
   readonly health: () => BrokerHealth;
   readonly isStopping: () => boolean;
+  readonly clockOffsetMs: () => number;
   readonly produceInFlightBytes: () => number;
   readonly openFetchesCount: () => number;
 }
@@ -97,6 +98,7 @@ function broker(set: SetGauge, options: BrokerMetricsOptions): void {
   }
   const state = isStopping() ? STOPPING : health().ready ? RUNNING : STARTING;
   set("kafka_server_kafkaserver_brokerstate", {}, state);
+  set("ottla_clock_offset_seconds", {}, options.clockOffsetMs() / 1_000);
   set("ottla_produce_in_flight_bytes", {}, produceInFlightBytes());
   set(
     "kafka_server_delayedoperationpurgatory_purgatorysize",

@@ -27,6 +27,8 @@ import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./
 
 export interface ProduceServiceOptions {
   readonly partitions: Partitions;
+  /** A jump of the clock that is not confirmed yet. Timestamps may follow either side of it. */
+  readonly clockJumpMs?: () => number;
   readonly traffic: Traffic;
   /** Without it, transactional batches are refused. */
   readonly permits?: AppendPermits;
@@ -85,6 +87,7 @@ export class ProduceService {
   readonly #ports: Ports;
   readonly #partitions: Partitions;
   readonly #traffic: Traffic;
+  readonly #clockJumpMs: (() => number) | undefined;
   readonly #permits: AppendPermits | undefined;
   readonly #validator: BatchValidator;
   /**
@@ -103,6 +106,7 @@ export class ProduceService {
     this.#ports = ports;
     this.#partitions = options.partitions;
     this.#traffic = options.traffic;
+    this.#clockJumpMs = options.clockJumpMs;
     this.#permits = options.permits;
     this.#validator = new BatchValidator(ports);
   }
@@ -231,6 +235,7 @@ export class ProduceService {
     // be written as duplicates.
     const allowedBytes = Math.max(config.maxMessageBytes, writtenBytes(leader, one));
     const nowMs = this.#ports.clock.wallMs();
+    const jumpMs = this.#clockJumpMs?.() ?? 0;
     const limit = (ms: number): number =>
       // The configuration caps a long at 2^53 - 1, which stands for "no limit".
       config.messageTimestampType === "CreateTime" && ms < Number.MAX_SAFE_INTEGER ? ms : Infinity;
@@ -244,8 +249,8 @@ export class ProduceService {
       maxDecompressedBytes:
         one.isLetters || one.admit !== undefined ? undefined : config.maxDecompressedMessageBytes,
       refusesDeduplication: one.caller !== undefined && one.admit === undefined,
-      minTimestamp: nowMs - limit(config.messageTimestampBeforeMaxMs),
-      maxTimestamp: nowMs + limit(config.messageTimestampAfterMaxMs),
+      minTimestamp: nowMs + Math.min(0, jumpMs) - limit(config.messageTimestampBeforeMaxMs),
+      maxTimestamp: nowMs + Math.max(0, jumpMs) + limit(config.messageTimestampAfterMaxMs),
     };
   }
 

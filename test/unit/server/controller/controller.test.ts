@@ -23,6 +23,7 @@ import {
 } from "../../../../src/core/model/metadata-version.ts";
 import type { PeerStream } from "../../../../src/ports/peer-network.ts";
 import { Controller } from "../../../../src/server/controller/controller.ts";
+import { ClusterClock } from "../../../../src/server/quorum/cluster-clock.ts";
 import { MetadataLoader } from "../../../../src/server/quorum/metadata-loader.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 import { FakeMetadataLog } from "../../../support/fake-metadata-log.ts";
@@ -44,6 +45,7 @@ function start(properties: Record<string, string>): void {
   loader = new MetadataLoader({ ports: memory.ports });
   controller = new Controller({
     ports: memory.ports,
+    clock: new ClusterClock(memory.ports, 1),
     config: parseBrokerConfig(
       new Map(Object.entries({ "node.id": "1", "log.dirs": "/data", ...properties })),
     ),

@@ -5,7 +5,7 @@ const MINUTE = 60_000;
 
 function judge(votersCount: number, ...aheadMinutes: readonly number[]) {
   const readings = aheadMinutes.map((minutes, index) => ({
-    voterId: index + 1,
+    id: index + 1,
     aheadMs: minutes * MINUTE,
   }));
   return outOfStep(readings, { votersCount, toleranceMs: 5 * MINUTE });

@@ -5,6 +5,7 @@ import type {
 } from "../../../../src/core/metadata/session-messages.ts";
 import type { ErrorCode } from "../../../../src/core/model/errors.ts";
 import type { PeerStream } from "../../../../src/ports/peer-network.ts";
+import { ClusterClock } from "../../../../src/server/quorum/cluster-clock.ts";
 import { ControllerSession } from "../../../../src/server/quorum/controller-session.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
@@ -124,6 +125,7 @@ beforeEach(async () => {
     heartbeatIntervalMs: 250,
     sessionTimeoutMs: 2_000,
     requestTimeoutMs: 10_000,
+    clock: new ClusterClock(broker.ports, 9),
     clockOffsetMaxMs: 300_000,
     registration: () => ({
       brokerId: 9,
@@ -521,6 +523,7 @@ describe("clocks", () => {
   });
 
   test("one voter of three is no majority, and a clock that is set later is nobody's mistake", async () => {
+    for (const id of [1, 3]) voter(id).wallMs = broker.ports.clock.wallMs();
     voter(2).wallMs = broker.ports.clock.wallMs() - hour;
     await registered();
     await broker.world.runFor(12_000);

@@ -236,17 +236,18 @@ const skewed = appScenario(
   "schedule-recreated-on-a-slow-clock",
   "after a run, a leader whose clock has not reached its time takes the same and a changed schedule",
   async (script, app) => {
-    await script.stop(SUCCESSOR);
-    script.broker(SUCCESSOR).node.wallOffsetMs = -4_000;
-    script.start(SUCCESSOR);
-    await script.untilAtRest();
     const due = new Date(app.process.ports.clock.wallMs() + 2_000);
     await app.done(app.boot(`${due.getUTCSeconds()} * * * * *`));
     await expectValues(script, ["tick"]);
+    // After a restart, the successor does not remember the time before the jump.
+    script.setClocks(-8_000);
+    await script.stop(SUCCESSOR);
+    script.start(SUCCESSOR);
+    await script.untilAtRest();
     await script.stop(SCHEDULER);
     await app.done(app.boot(`${due.getUTCSeconds()} * * * * *`));
     await app.done(app.boot(`${due.getUTCSeconds()} ${due.getUTCMinutes()} * * * *`));
-    await script.wait(3_000);
+    await script.wait(9_000);
     await expectValues(script, ["tick"]);
   },
 );

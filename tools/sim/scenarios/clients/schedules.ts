@@ -197,16 +197,16 @@ const deposed = scheduleScenario(
 
 const clockJumps = scheduleScenario(
   "schedule-clock-jumps",
-  "the scheduler's clock jumps an hour ahead and an hour back, and no record is early",
+  "all clocks jump an hour ahead and an hour back, and no record is early",
   async (script, stage) => {
-    const { node } = script.broker(SCHEDULER);
     await stage.schedule("before the jump ahead", 8_000);
-    node.wallOffsetMs = HOUR_MS;
+    script.setClocks(HOUR_MS);
     await script.wait(4_000);
-    node.wallOffsetMs = -HOUR_MS;
+    script.setClocks(-HOUR_MS);
+    await script.wait(600);
     await stage.schedule("during the jump back", 6_000);
     await script.wait(1_000);
-    node.wallOffsetMs = 0;
+    script.setClocks(0);
   },
 );
 

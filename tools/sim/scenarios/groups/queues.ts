@@ -282,13 +282,15 @@ const retryClocks = scenario(
     await first.expectFetch("the record is locked", [0]);
     const releasedMs = script.world.nowMs;
     await first.acknowledge("release", 0);
-    script.broker(script.leader).node.wallOffsetMs = jumpMs;
+    script.setClocks(jumpMs);
     script.expectEqual("the retry comes", await awaitRetry(script, first, delayMs), [0]);
     const earlyMs = releasedMs + delayMs - script.world.nowMs;
     script.expect("the retry is not early", earlyMs <= 0, `${earlyMs} ms early`);
 
     // This due time is stored by the fast clock, and the next leader reads it by a correct one.
     await first.acknowledge("release", 0);
+    script.setClocks(0);
+    await script.wait(600);
     await queue.failOver();
     const next = queue.member();
     await next.expectFetch("the second delay holds", []);

@@ -5,7 +5,7 @@ const HOUR_MS = 3_600_000;
 
 export const clockJump = scenario(
   "clock-jump",
-  "the controller's clock jumps an hour ahead, another broker's an hour back, and both return",
+  "the controller's clock jumps an hour ahead, another broker's an hour back, and then all clocks jump",
   {
     configs: { "retention.ms": String(2 * HOUR_MS) },
     overrides: { retentionCheckIntervalMs: 1_000 },
@@ -24,6 +24,10 @@ export const clockJump = scenario(
       script.world.note(`broker ${id}: clock is off by ${offsetMs} ms`);
       await script.wait(5_000);
       await script.produce(`broker ${id} at ${offsetMs}`);
+    }
+    for (const offsetMs of [HOUR_MS, 0]) {
+      script.setClocks(offsetMs);
+      await script.wait(5_000);
     }
     script.expectEqual("no election, nobody fenced", [script.image.term, script.partition], before);
     const { values } = await script.read();

@@ -284,6 +284,11 @@ export class Script {
     this.#step(() => this.cluster.wipe(this.broker(id)));
   }
 
+  /** Sets every broker's clock, because one clock alone does not move the cluster time. */
+  setClocks(offsetMs: number): void {
+    for (const { node } of this.cluster.brokers) node.wallOffsetMs = offsetMs;
+  }
+
   pause(id: BrokerId): void {
     this.#step(() => this.cluster.pause(this.broker(id)));
   }

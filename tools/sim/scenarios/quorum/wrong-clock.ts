@@ -1,0 +1,83 @@
+/** One machine's clock is wrong by a year. Nothing may expire early, there or on the others. */
+import { type Script, scenario } from "../script/script.ts";
+import { GROUP_OVERRIDES, ScriptedGroup } from "../script/scripted-members.ts";
+
+const DAY_MS = 86_400_000;
+const YEAR_MS = 365 * DAY_MS;
+const SHAPE = {
+  configs: { "retention.ms": String(DAY_MS) },
+  overrides: { ...GROUP_OVERRIDES, retentionCheckIntervalMs: 100, clockOffsetMaxMs: 300_000 },
+};
+
+async function expectRecords(script: Script, count: number): Promise<void> {
+  script.expectEqual("nothing was deleted", (await script.read()).values.length, count);
+}
+
+const whileRunning = scenario(
+  "wrong-clock-while-running",
+  "each broker's clock in turn is a year off, also with only two brokers up, and nothing expires",
+  SHAPE,
+  async (script) => {
+    await script.produce("first");
+    const group = new ScriptedGroup(script, "readers");
+    await group.found();
+    const member = group.add("member");
+    await group.untilStable();
+    await group.commit(member, 1);
+    for (const { id, node } of script.cluster.brokers) {
+      for (const offsetMs of [YEAR_MS, -YEAR_MS]) {
+        node.wallOffsetMs = offsetMs;
+        await script.wait(3_000);
+        await script.produce(`broker ${id} at ${offsetMs}`);
+      }
+      node.wallOffsetMs = 0;
+      await script.wait(500);
+    }
+    script.expectEqual("each broker warns once", script.said(/clock differs/).length, 3);
+    script.expectEqual("the offset is there", await group.committed(), 1);
+
+    const { leader } = script;
+    script.kill(...script.replicas.filter((id) => id !== leader).slice(-1));
+    script.broker(leader).node.wallOffsetMs = YEAR_MS;
+    await script.wait(3_000);
+    await expectRecords(script, 7);
+  },
+);
+
+const atStart = scenario(
+  "wrong-clock-at-start",
+  "two of three brokers start with clocks a year apart, and wait until the wrong one is set",
+  SHAPE,
+  async (script) => {
+    await script.produce("m1", "m2");
+    const { leader } = script;
+    script.kill(...script.replicas);
+    script.broker(leader).node.wallOffsetMs = YEAR_MS;
+    script.start(leader, ...script.replicas.filter((id) => id !== leader).slice(-1));
+    await script.wait(15_000);
+    script.expectEqual("both say why they wait", script.said(/waits until.*clock/).length, 2);
+    script.broker(leader).node.wallOffsetMs = 0;
+    await script.until("a leader is elected", () => script.leader > 0, 30_000);
+    await script.produce("m3");
+    await expectRecords(script, 3);
+  },
+);
+
+const afterSuspend = scenario(
+  "all-clocks-jump",
+  "all clocks jump by hours, as after a suspend, and the very next write is accepted",
+  SHAPE,
+  async (script) => {
+    await script.produce("before");
+    script.setClocks(DAY_MS / 2);
+    script.clients.wallOffsetMs = DAY_MS / 2;
+    const outcome = await script.answer(script.send("after"));
+    script.expect("its timestamp is valid", !outcome.includes("INVALID_TIMESTAMP"), outcome);
+    await script.wait(6_000);
+    script.expectEqual("no broker warns", script.said(/clock differs/), []);
+    await expectRecords(script, 2);
+    script.clients.wallOffsetMs = 0;
+  },
+);
+
+export const wrongClockScenarios = [whileRunning, atStart, afterSuspend];

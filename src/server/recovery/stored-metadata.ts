@@ -120,7 +120,7 @@ function withoutMarkedEnd(files: Files, mark: RaftMark): Files {
   };
   return new Proxy(files, {
     get: (target, name: keyof Files) =>
-      name === "openSlotFile" ? () => Promise.resolve(slot) : target[name].bind(target),
+      name === "openSlotFile" ? () => Promise.resolve(slot) : target[name]?.bind(target),
   });
 }
 

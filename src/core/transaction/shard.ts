@@ -338,8 +338,8 @@ export class TransactionShard implements StateMachine {
   #put(transactionalId: string, transaction: Transaction): Entry {
     const known = this.#entries.get(transactionalId);
     if (known !== undefined) return Object.assign(known, transaction);
+    // With the spread first, V8 needs much more memory for each entry.
     const entry: Entry = {
-      ...transaction,
       transactionalId,
       key: encodeKey(transactionalId),
       sequence: 0,
@@ -347,6 +347,7 @@ export class TransactionShard implements StateMachine {
       askedToRetry: undefined,
       deadlineMs: NEVER,
       queuedMs: NEVER,
+      ...transaction,
     };
     this.#entries.set(transactionalId, entry);
     return entry;

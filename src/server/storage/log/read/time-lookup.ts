@@ -63,10 +63,11 @@ export class TimeLookup {
   async max(upTo: Offset): Promise<TimestampedOffset | undefined> {
     const start = this.#source.logStartOffset();
     let maxTimestamp = -1;
-    for (const segment of [...this.#source.segments()]) {
+    // Newest first, so that the segment in which the log starts rarely has to be scanned.
+    for (const segment of [...this.#source.segments()].reverse()) {
       segment.assertPresent();
-      if (segment.isEmpty) continue;
-      if (segment.baseOffset >= upTo) break;
+      if (segment.isEmpty || segment.baseOffset >= upTo) continue;
+      if (segment.maxTimestamp <= maxTimestamp) continue;
       const whole = segment.baseOffset >= start && segment.endOffset <= upTo;
       const own = whole
         ? segment.maxTimestamp

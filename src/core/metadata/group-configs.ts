@@ -35,9 +35,14 @@ export function configuredGroups({ configs }: MetadataImage): string[] {
 /** A cache that is cheap enough to ask on every request. */
 export class GroupConfigs {
   readonly #broker: ConfiguredBroker;
-  /** Keyed by a group's overrides, so that all groups without any share one entry. */
-  readonly #effective = new Map<ConfigSources["group"], GroupConfig>();
-  #configs: MetadataImage["configs"] | undefined;
+  /**
+   * Weak, so that a cache that is rarely asked keeps no old image's settings alive. The inner key is a
+   * group's overrides, so that all groups without any share one entry.
+   */
+  readonly #effective = new WeakMap<
+    MetadataImage["configs"],
+    Map<ConfigSources["group"], GroupConfig>
+  >();
 
   constructor(broker: ConfiguredBroker) {
     this.#broker = broker;
@@ -45,15 +50,16 @@ export class GroupConfigs {
 
   /** Returns the same object until a configuration changes. */
   of(image: MetadataImage, groupId: string): GroupConfig {
-    if (this.#configs !== image.configs) {
-      this.#effective.clear();
-      this.#configs = image.configs;
+    let effective = this.#effective.get(image.configs);
+    if (effective === undefined) {
+      effective = new Map();
+      this.#effective.set(image.configs, effective);
     }
     const overrides = image.configs.get(configResource("group", groupId));
-    let config = this.#effective.get(overrides);
+    let config = effective.get(overrides);
     if (config === undefined) {
       config = effectiveGroupConfig(groupSources(image, groupId, this.#broker));
-      this.#effective.set(overrides, config);
+      effective.set(overrides, config);
     }
     return config;
   }

@@ -3,6 +3,7 @@
  * look-up for each batch would cost more than the count is worth.
  */
 
+import type { MetadataDelta } from "../../core/metadata/delta.ts";
 import type { CounterName } from "../../core/model/metrics.ts";
 import type { TrafficTotals } from "../../ports/gateway-messages.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -68,6 +69,7 @@ export class Traffic {
   of(topic: string): TopicTraffic {
     const known = this.#topics.get(topic);
     if (known !== undefined) return known;
+    if (!this.#options.isTopic(topic)) return this.unknown;
     const fresh = zero();
     this.#topics.set(topic, fresh);
     return fresh;
@@ -75,6 +77,17 @@ export class Traffic {
 
   get unknown(): TopicTraffic {
     return this.of(ALL_TOPICS);
+  }
+
+  /** Moves the counts of deleted topics to the sum, because a scrape may never come. */
+  onMetadata({ base, deletedTopics }: Pick<MetadataDelta, "base" | "deletedTopics">): void {
+    for (const topicId of deletedTopics) {
+      const topic = base.topics.get(topicId)?.name;
+      if (topic === undefined) continue;
+      const traffic = this.#topics.get(topic) ?? zero();
+      this.#topics.delete(topic);
+      for (const field of FIELDS) this.unknown[field] += traffic[field];
+    }
   }
 
   /** The totals of all topics since the broker started. */

@@ -8,6 +8,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import { CoordinatorClock } from "../../coordinator/clock.ts";
 import type { Partitions, Refusal } from "../../operations/partitions.ts";
 import { BatchSlicer } from "./batch-slicer.ts";
+import { QueueSeries } from "./queue-series.ts";
 import { HANDOVER_MS } from "./read-state.ts";
 import { type ShareContext, type ShareLeader, SharePartition } from "./share-partition.ts";
 
@@ -24,7 +25,6 @@ export type TopicCheck = ((topic: string) => ItemError | undefined) | undefined;
 const SWEEP_MS = 1_000;
 const HANDOVER_POLL_MS = 10;
 const IDLE_SWEEPS = 60;
-const NAMED_GROUPS = 1_000;
 const EVENTS = [
   "acquired",
   "accepted",
@@ -47,8 +47,7 @@ export class SharePartitions {
   readonly #context: ShareContext;
   readonly #clock: CoordinatorClock;
   readonly #open = new Map<string, { readonly partition: SharePartition; idleSweeps: number }>();
-  /** The groups that have their own series. */
-  readonly #named = new Set<string>();
+  readonly #series: QueueSeries;
   #sweeper: Timer | undefined;
   #sequence = 0;
   #isClosed = false;
@@ -56,6 +55,7 @@ export class SharePartitions {
   constructor(ports: Ports, options: SharePartitionsOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.#series = new QueueSeries(ports.meter);
     this.slicer = new BatchSlicer(ports);
     this.#clock = new CoordinatorClock(ports, ({ monotonicMs }, stallMs) => {
       for (const { partition } of this.#open.values()) partition.tick(monotonicMs, stallMs);
@@ -69,11 +69,13 @@ export class SharePartitions {
       requestTick: (atMs) => this.#clock.requestTick(atMs),
       count: (groupId, event, amount) => {
         ports.meter.count("ottla_share_records_total", { event }, amount);
-        if (event === "exhausted") this.#countExhausted(groupId, amount);
+        if (event === "exhausted") this.#series.countExhausted(groupId, amount);
       },
     };
     for (const event of EVENTS) ports.meter.count("ottla_share_records_total", { event }, 0);
     ports.meter.onCollect((set) => {
+      this.#dropUnusedSeries();
+      this.#series.onScrape();
       let locked = 0;
       let archiving = 0;
       const groups = new Map<string, { active: number; delayed: number }>();
@@ -81,7 +83,7 @@ export class SharePartitions {
         if (partition.ended !== undefined) continue;
         locked += partition.lockedCount;
         archiving += partition.archivingCount;
-        const group = this.#labelOf(partition.groupId);
+        const group = this.#series.labelOf(partition.groupId);
         const sum = groups.get(group) ?? { active: 0, delayed: 0 };
         groups.set(group, sum);
         sum.active += partition.lockedCount;
@@ -155,7 +157,7 @@ export class SharePartitions {
     known?.partition.end(UNUSED);
     const partition = new SharePartition(this.#context, groupId, leader, ifStarted);
     // Prometheus sees no increase in a series that begins above 0.
-    this.#countExhausted(groupId, 0);
+    this.#series.countExhausted(groupId, 0);
     this.#open.set(key, { partition, idleSweeps: 0 });
     this.#sweeper ??= this.#ports.timers.every(SWEEP_MS, () => this.#sweep());
     return partition;
@@ -189,14 +191,9 @@ export class SharePartitions {
     this.#open.clear();
   }
 
-  #countExhausted(groupId: string, amount: number): void {
-    const group = this.#labelOf(groupId);
-    this.#ports.meter.count("ottla_share_queue_exhausted_total", { group }, amount);
-  }
-
-  #labelOf(groupId: string): string {
-    if (this.#named.size < NAMED_GROUPS) this.#named.add(groupId);
-    return this.#named.has(groupId) ? groupId : "";
+  /** Inspections keep the partitions of a queue open for as long as it exists. */
+  #dropUnusedSeries(): void {
+    this.#series.retain(new Set(Array.from(this.#open.values(), (one) => one.partition.groupId)));
   }
 
   #sweep(): void {
@@ -208,6 +205,7 @@ export class SharePartitions {
       if (partition.isIdle && ++entry.idleSweeps >= IDLE_SWEEPS) partition.end(UNUSED);
       if (partition.ended !== undefined) this.#open.delete(key);
     }
+    this.#dropUnusedSeries();
     this.slicer.sweep();
     if (this.#open.size > 0) return;
     this.slicer.clear();

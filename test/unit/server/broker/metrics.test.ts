@@ -8,7 +8,7 @@ import { TimeSlices } from "../../../../src/server/concurrency/time-slices.ts";
 import { Traffic } from "../../../../src/server/operations/traffic.ts";
 import { SimMeter } from "../../../../src/simulation/world/sim-meter.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
-import { image, partition, TOPIC_CONFIG } from "../replication/cluster-image.ts";
+import { image, partition, TOPIC, TOPIC_CONFIG, TOPIC_ID } from "../replication/cluster-image.ts";
 import { MemoryLogs } from "../replication/memory-logs.ts";
 import { ReplicaCluster } from "../replication/replica-cluster.ts";
 
@@ -131,6 +131,16 @@ describe("traffic", () => {
     expect(["a", "b", ""].map((topic) => meter.counter(bytesIn, { topic }))).toEqual([6, 7, 13]);
     const failed = "kafka_server_brokertopicmetrics_failedproducerequests_total";
     expect(meter.counter(failed, { topic: "" })).toBe(1);
+  });
+
+  test("of a deleted topic is not kept for a scrape that may never come", () => {
+    const { topics, traffic } = open();
+    topics.add(TOPIC);
+    traffic.of(TOPIC).bytesIn += 5;
+    topics.delete(TOPIC);
+    traffic.onMetadata({ base: image([partition()]), deletedTopics: new Set([TOPIC_ID]) });
+    expect(traffic.of(TOPIC)).toBe(traffic.unknown);
+    expect(traffic.totals().bytesIn).toBe(5);
   });
 
   test("of a deleted topic goes, and stays in the sum", async () => {

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { SCHEDULES_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
 import { readBatchHeader, writeBatchHeader } from "../../../../src/core/record/batch.ts";
 import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
+import type { SimMeter } from "../../../../src/simulation/world/sim-meter.ts";
 import { makeBatch } from "../../../support/storage.ts";
 import { batchesOf } from "../../../support/transaction-batches.ts";
 import { image, partition, TOPIC, TOPIC_ID } from "../replication/cluster-image.ts";
@@ -32,6 +33,21 @@ test("a fetch for 0 bytes acquires nothing", async () => {
   await share.produce(2);
   expect(await a.fetch({ maxBytes: 0 })).toBe("");
   expect(await b.fetch({ maxBytes: 1 })).toBe("0-1#1");
+});
+
+test("a queue's series ends with its last partition, after a scrape has shown it", async () => {
+  const meter = share.broker.ports.meter as SimMeter;
+  const scrape = async () => {
+    await share.settle(meter.collectAll());
+    return meter.series('ottla_share_queue_exhausted_total{group="g"}');
+  };
+  set({ deliveryCountLimit: 1 });
+  await share.produce(1);
+  await a.fetch();
+  expect([await scrape(), await scrape()]).toEqual([0, 0]);
+  await a.acknowledge(0, 0, release);
+  await share.run(65_000);
+  expect([await scrape(), await scrape()]).toEqual([1, undefined]);
 });
 
 describe("a waiting fetch", () => {

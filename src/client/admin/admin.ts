@@ -44,6 +44,7 @@ import {
   resourceMessage,
 } from "./config-admin.ts";
 import { planDecommission, planRebalance } from "./core/planner.ts";
+import { deleteGroups } from "./delete-groups.ts";
 import { CONFIG_RESOURCE_TYPE, ELECTION_TYPE } from "./enums.ts";
 import type { GroupDescription, GroupOffset, GroupOffsetChange } from "./group-admin.ts";
 import * as groups from "./group-admin.ts";
@@ -641,12 +642,13 @@ export class Admin implements AsyncDisposable {
     return await this.#run(checked, (call) => groups.describeGroups(this.#cluster, ids, call));
   }
 
-  /** Deletes groups and their offsets. Rejects with NON_EMPTY_GROUP if a group has members. */
+  /**
+   * Deletes groups and their offsets, and a queue's settings if the caller may change them. Rejects
+   * with NON_EMPTY_GROUP if a group has members.
+   */
   async deleteGroups(groupIds: readonly string[], options: CallOptions = {}): Promise<void> {
     const ids = parse.names(groupIds, "groupIds");
-    await this.#run(parse.callOptions(options), (call) =>
-      groups.deleteGroups(this.#cluster, ids, call),
-    );
+    await this.#run(parse.callOptions(options), (call) => deleteGroups(this.#cluster, ids, call));
   }
 
   /** Returns all of a group's committed offsets, or those of `partitions` in the given order. */

@@ -145,25 +145,6 @@ async function describedBy(
   }
 }
 
-/** Deletes the empty groups, and rejects if a group has members. */
-export async function deleteGroups(
-  cluster: ClusterClient,
-  groupIds: readonly string[],
-  options: CallOptions,
-): Promise<void> {
-  await callCoordinators<GroupResult>(
-    cluster,
-    {
-      groupIds,
-      attemptMs: COMMIT_ATTEMPT_MS,
-      send: async (connection, some, call) =>
-        (await connection.call("DeleteGroups", { groupIds: some }, call)).groups,
-      settle: goneAlready,
-    },
-    options,
-  );
-}
-
 export async function listGroupOffsets(
   cluster: ClusterClient,
   groupId: string,
@@ -280,7 +261,7 @@ interface DeletedOffsets extends GroupResult {
  * Treats a missing group as success if an earlier attempt may have deleted it and lost its
  * response.
  */
-function goneAlready(
+export function goneAlready(
   groupId: string,
   { code }: OttlaError,
   { unknown }: { readonly unknown: boolean },

@@ -25,9 +25,12 @@ const FOLLOWED_COUNT = 250;
 /** A call fails if it has not succeeded after `timeoutMs`. */
 export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): MirrorTarget {
   const { call } = retryingCalls(cluster, timeoutMs);
+  let mirrored: ReadonlySet<string> | undefined;
+  cluster.keepTopics((topic) => mirrored?.has(topic) ?? true);
   const asks: Asks<MirrorRequests> = {
     async "describe-mirrors"() {
       const { clusterId, mirrors, nowMs } = await call("DescribeMirrors", {});
+      mirrored = new Set(mirrors.map(({ name }) => name));
       // A spread would lose the fields at their defaults, which a message keeps on its prototype.
       const described = mirrors.map((one) => ({
         name: one.name,

@@ -23,6 +23,7 @@ import { parseBootstrapServers } from "./addresses.ts";
 import { Contacts } from "./contacts.ts";
 import { type BrokerAddress, MetadataCache, type TopicMetadata } from "./core/metadata-cache.ts";
 import { type RetryLimits, retryDelayMs } from "./core/retry-delay.ts";
+import { TopicUses } from "./core/topic-uses.ts";
 import type { LeaderHintMessage, MetadataResponse, UnaryCalls, UnaryName } from "./messages.ts";
 import type { CallOptions, Connection } from "./transport.ts";
 
@@ -59,6 +60,7 @@ export class ClusterClient {
   readonly options: SharedOptions;
   readonly observer: Observer;
   readonly #contacts: Contacts;
+  readonly #topicUses = new TopicUses();
   readonly #closing = new AbortController();
   readonly #bootstrap: readonly BrokerAddress[];
   readonly #connections = new Map<string, Connection>();
@@ -196,7 +198,16 @@ export class ClusterClient {
     return { ...rest, topics: [...response.topics, ...rest.topics] };
   }
 
+  /**
+   * Keeps the metadata and metric series of a topic for as long as `uses` is true for it. Other
+   * topics are dropped as new metadata arrives.
+   */
+  keepTopics(uses: (topic: string) => boolean): void {
+    this.#topicUses.addUser(uses);
+  }
+
   remember(response: MetadataResponse): void {
+    const nowMs = this.nowMs();
     this.cache.updateBrokers(response.brokers.map(({ id, host, port }) => ({ id, host, port })));
     this.#known = true;
     for (const { error, id, name, partitions } of response.topics) {
@@ -209,6 +220,11 @@ export class ClusterClient {
           .sort((left, right) => left.partition - right.partition),
       };
       this.cache.updateTopic(fresh);
+      this.#topicUses.see(name, nowMs);
+    }
+    for (const name of this.#topicUses.takeUnused(nowMs)) {
+      this.cache.removeTopic(name);
+      this.observer.metrics?.forgetTopic(name);
     }
     this.#closeUnusedConnections();
     this.#wakeAddressWaiters();

@@ -130,8 +130,8 @@ async function refreshLeaders(
     if (error !== null) return errorFrom(error, `${name}: `);
   }
   for (const { partition, topic } of items) {
-    const count = cluster.cache.topic(topic)?.partitions.length ?? 0;
-    if (partition < count) continue;
+    const count = cluster.cache.topic(topic)?.partitions.length;
+    if (count === undefined || partition < count) continue;
     const message = `topic ${topic} has no partition ${partition}; expected 0 to ${count - 1}`;
     return new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", message, { field: "partition" });
   }

@@ -67,7 +67,10 @@ export class ConsumerDriver {
     });
     this.#health = new ConsumerHealth(cluster, this.#closing.signal, options.readCommitted);
     this.#events = events;
+    cluster.keepTopics(this.#reads);
   }
+
+  readonly #reads = (topic: string): boolean => this.core.reads(topic);
 
   /** Schedules a drain for this turn. */
   touch(): void {
@@ -265,6 +268,10 @@ export class ConsumerDriver {
       const isFinal = this.#unknownTopics.isFinal(name, refusal, nowMs);
       if (isDenied(refusal)) this.core.failTopic(name, refusal);
       else if (isFinal && !this.#events.onTopicGone()) this.core.failTopic(name, refusal);
+    }
+    this.#unknownTopics.retain(this.#reads);
+    for (const name of this.#shortSinceMs.keys()) {
+      if (!this.#reads(name)) this.#shortSinceMs.delete(name);
     }
     this.touch();
   }

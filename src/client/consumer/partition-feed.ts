@@ -36,6 +36,8 @@ export class PartitionFeed {
   constructor(options: ConsumerOptions) {
     this.cluster = new ClusterClient(options);
     const { change, cluster } = this;
+    // A feed serves a fixed set of topics, and its owner reads their leader epochs from the cache.
+    cluster.keepTopics(() => true);
     this.options = consumerOptions(
       {
         ...options,

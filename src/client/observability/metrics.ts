@@ -148,6 +148,11 @@ interface Metric {
   reset(): void;
 }
 
+interface Series {
+  readonly metric: Metric;
+  readonly labels: Labels;
+}
+
 function registryOf({ promClient, registry }: MetricsOptions): MetricsRegistry {
   return registry ?? promClient.register;
 }
@@ -202,8 +207,8 @@ export class ClientMetrics {
   readonly #registry: MetricsRegistry;
   readonly #member: Member;
   readonly #metrics = new Map<MetricName, Metric>();
-  /** The counter and histogram series that this client has written, to remove on close. */
-  readonly #series = new Map<string, { readonly metric: Metric; readonly labels: Labels }>();
+  /** The counter and histogram series that this client has written, by their topic or "". */
+  readonly #series = new Map<string, Map<string, Series>>();
 
   constructor(options: MetricsOptions, identity: ClientIdentity, status: () => Status) {
     const registry = registryOf(options);
@@ -245,16 +250,20 @@ export class ClientMetrics {
     this.#record("ottla_client_acknowledged_records_total", { topic, outcome }, 1);
   }
 
+  forgetTopic(topic: string): void {
+    for (const { labels, metric } of this.#series.get(topic)?.values() ?? []) metric.remove(labels);
+    this.#series.delete(topic);
+  }
+
   /** Removes this client's series, and unregisters the metrics that no other client has. */
   close(): void {
-    for (const { labels, metric } of this.#series.values()) metric.remove(labels);
+    for (const topic of this.#series.keys()) this.forgetTopic(topic);
     for (const [name, metric] of this.#metrics) {
       metric[CLIENTS].delete(this.#member);
       // The application may have cleared the registry, and a newer client may own the name.
       if (metric[CLIENTS].size > 0 || this.#registry.getSingleMetric(name) !== metric) continue;
       this.#registry.removeSingleMetric(name);
     }
-    this.#series.clear();
     this.#metrics.clear();
   }
 
@@ -262,8 +271,10 @@ export class ClientMetrics {
     const metric = this.#metrics.get(name);
     if (metric === undefined) return;
     const key = `${name}\n${Object.values(own).join("\n")}`;
-    const series = this.#series.get(key) ?? { metric, labels: { ...this.#member.labels, ...own } };
-    this.#series.set(key, series);
+    const { topic = "" } = own;
+    const ofTopic = this.#series.get(`${topic}`) ?? new Map<string, Series>();
+    const series = ofTopic.get(key) ?? { metric, labels: { ...this.#member.labels, ...own } };
+    this.#series.set(`${topic}`, ofTopic.set(key, series));
     if (CLIENT_METRICS[name].type === "Histogram") metric.observe(series.labels, value);
     else metric.inc(series.labels, value);
   }

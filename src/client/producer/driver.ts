@@ -56,6 +56,7 @@ export class ProducerDriver {
     const { codecs, random, timers } = cluster.environment;
     const { crc32c } = codecs;
     this.core = new ProducerCore({ ...options.core, crc32c, seed: random.below(0x1_0000_0000) });
+    cluster.keepTopics((name) => this.core.topic(name) !== undefined);
     this.#ageTimer = timers.every(options.metadataMaxAgeMs, () => {
       if (this.#topics.size > 0) this.#wantMetadata();
     });
@@ -367,7 +368,9 @@ export class ProducerDriver {
       if (!this.#unknownTopics.isFinal(name, refusal, nowMs)) continue;
       this.jobs.failTopic(name, refusal);
       this.#forgetMissing(name);
-      this.#topics.delete(name);
+      // A send that waits for memory relies on the topic's queues.
+      const isUnused = error !== null && !this.jobs.has(name);
+      if (isUnused && this.core.forgetTopic(name)) this.#topics.delete(name);
     }
     this.touch();
   }

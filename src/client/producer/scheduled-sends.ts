@@ -193,8 +193,12 @@ export class ScheduledSends {
   #targetCount(topic: string): Promise<number> {
     const { cluster, maxBlockMs } = this.#options;
     const askedMs = cluster.nowMs();
+    for (const [name, oldest] of this.#targets) {
+      if (askedMs - oldest.askedMs < COUNT_MAX_AGE_MS) break;
+      this.#targets.delete(name);
+    }
     const known = this.#targets.get(topic);
-    if (known !== undefined && askedMs - known.askedMs < COUNT_MAX_AGE_MS) return known.count;
+    if (known !== undefined) return known.count;
     const count = cluster
       .refresh([topic], { timeoutMs: maxBlockMs, allowAutoTopicCreation: false })
       .then(({ topics: [found] }) => {

@@ -63,6 +63,7 @@ export class QueueDriver<Key, Value> {
   ) {
     this.#cluster = cluster;
     this.#options = options;
+    cluster.keepTopics((topic) => options.topics.includes(topic));
     this.#wake = new WakeTimer(cluster.environment.timers, () => this.#step());
     this.membership = new Membership(cluster, options);
     const { requestTimeoutMs } = cluster.options;

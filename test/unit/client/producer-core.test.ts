@@ -101,6 +101,32 @@ function sequence(batch: Batch): number {
   return readBatchHeader(batch.bytes as Uint8Array).baseSequence;
 }
 
+describe("a topic that seems deleted", () => {
+  it("is kept while it has a batch, and never repeats a sequence if it returns", () => {
+    const bench = new Bench();
+    const first = bench.send("first");
+    expect(bench.core.forgetTopic("t")).toBe(false);
+    bench.answer(first, 0);
+    expect(bench.core.forgetTopic("t")).toBe(true);
+    expect(bench.core.topic("t")).toBeUndefined();
+    bench.leaders(1);
+    const second = bench.send("second");
+    expect(bench.last).toMatchObject({ identityWanted: true, sends: [] });
+    bench.core.setIdentity({ producerId: 8, producerEpoch: 0 });
+    bench.drain(0, true);
+    expect([second.identity?.producerId, sequence(second)]).toEqual([8, 0]);
+  });
+
+  it("is kept until the transaction after the one that wrote to it", () => {
+    const bench = new Bench({ transactional: true });
+    bench.answer(bench.send("first"), 0);
+    expect(bench.core.forgetTopic("t")).toBe(false);
+    bench.core.setIdentity({ producerId: 7, producerEpoch: 1 });
+    expect(bench.core.forgetTopic("t")).toBe(true);
+    expect(bench.core.lacksIdentity).toBe(false);
+  });
+});
+
 describe("a topic that was deleted and created again with fewer partitions", () => {
   it("gets records for those that it has, and what waits for the others goes nowhere", () => {
     const bench = new Bench();

@@ -109,6 +109,24 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
 
 const endOf = ({ error, state }: HeldRecord) => error?.code ?? state;
 
+it("forgets the partitions of a recreated topic once it holds none of their records", () => {
+  const { answer, core, step } = setUp([1]);
+  step(1);
+  const [held] = answer("1 fetch 1", { count: 1 });
+  const knownAfter = (topicId: string): string[] => {
+    const known: string[] = [];
+    const leaderOf = (place: { readonly topicId: string }): number => {
+      known.push(place.topicId);
+      return 1;
+    };
+    core.assign([{ topic: "t", topicId, partition: 1 }], leaderOf, 0);
+    return known;
+  };
+  expect(knownAfter("second")).toEqual(["id", "second"]);
+  core.locks.end(held!, undefined);
+  expect(knownAfter("third")).toEqual(["third"]);
+});
+
 describe("credit, with brokers of 0.3.0", () => {
   it("is shared among leaders with a backlog, which take turns", () => {
     const { answer, step } = setUp([1, 2, 3]);

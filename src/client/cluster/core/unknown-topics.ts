@@ -23,6 +23,11 @@ export class UnknownTopics {
     return nowMs - sinceMs >= UNKNOWN_TOPIC_MS;
   }
 
+  /** Forgets the topics that the client no longer asks for. */
+  retain(isWanted: (topic: string) => boolean): void {
+    for (const topic of this.#sinceMs.keys()) if (!isWanted(topic)) this.#sinceMs.delete(topic);
+  }
+
   /** Resets the timer, because the topic exists or may have been created since. */
   forget(topic: string): void {
     this.#sinceMs.delete(topic);

@@ -13,6 +13,10 @@ export class AssignedPartitions {
     return [...this.#topics.keys()];
   }
 
+  hasTopic(topic: string): boolean {
+    return this.#topics.has(topic);
+  }
+
   ofTopic(topic: string): Iterable<PartitionState> {
     return this.#topics.get(topic)?.values() ?? [];
   }

@@ -88,6 +88,10 @@ export class FetchCore {
     return this.#partitions.topics();
   }
 
+  reads(topic: string): boolean {
+    return this.#partitions.hasTopic(topic);
+  }
+
   state(topic: string, partition: number): PartitionState | undefined {
     return this.#partitions.get(topic, partition);
   }

@@ -54,7 +54,10 @@ export class TopicWatch {
     this.#cluster = cluster;
     this.#options = options;
     options.signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
+    cluster.keepTopics(this.#watches);
   }
+
+  readonly #watches = (topic: string): boolean => this.#names.includes(topic);
 
   get pattern(): RegExp | undefined {
     return this.#pattern;
@@ -123,7 +126,7 @@ export class TopicWatch {
     const pattern = this.#pattern;
     const names = this.#names;
     const request = this.#request;
-    const found = new Set<string>();
+    const counts = new Map<string, number>();
     const refusals = new Map<string, OttlaError>();
     const ask = async (topics: readonly string[], all: boolean): Promise<void> => {
       const response = await this.#cluster.find(
@@ -133,19 +136,18 @@ export class TopicWatch {
       );
       this.#cluster.remember(response);
       for (const { error, name } of response.topics) {
-        if (error === null) found.add(name);
+        if (error === null) this.#see(name, counts);
         else refusals.set(name, errorFrom(error));
       }
     };
     if (pattern !== undefined) await ask([], true);
     // Ask for unlisted topics by name, because a broker that is starting may return an incomplete
     // list.
-    const others = names.filter((name) => !found.has(name));
+    const others = names.filter((name) => !counts.has(name));
     const most = LIMITS.topicsPerRequestCount;
     for (let at = 0; at < others.length; at += most) await ask(others.slice(at, at + most), false);
     const nowMs = this.#cluster.nowMs();
-    const counts = new Map<string, number>();
-    for (const name of found) this.#see(name, counts);
+    this.#unknownTopics.retain(this.#watches);
     let missing = false;
     for (const name of names) {
       if (counts.has(name)) continue;

@@ -268,6 +268,30 @@ export class ProducerCore<Attachment> {
     }
   }
 
+  /**
+   * Drops the queues of a topic that no longer exists. Returns false if they are still needed.
+   *
+   * The topic may only seem deleted, and a new queue starts at sequence 0. It must therefore get an
+   * identity that the old queue never had, or the broker would take its batches for duplicates.
+   */
+  forgetTopic(name: string): boolean {
+    const topic = this.#topics.get(name);
+    if (topic === undefined) return true;
+    const queues = [...topic.queues, ...topic.gone.values()];
+    if (queues.some(({ isEmpty }) => !isEmpty)) return false;
+    const current = this.#identity;
+    const hasUsedCurrent =
+      current !== undefined &&
+      queues.some((queue) => queue.identity === current || queue.retiredIdentity === current);
+    if (hasUsedCurrent) {
+      // Only the next transaction brings a new identity.
+      if (this.#options.transactional === true) return false;
+      this.#identity = undefined;
+    }
+    this.#topics.delete(name);
+    return true;
+  }
+
   /** Sets the identity for partitions that have none, or for all partitions of a new transaction. */
   setIdentity(identity: ProducerIdentity): void {
     this.#identity = identity;

@@ -88,6 +88,11 @@ export class SendQueue<Job extends SendJob> {
     return [...this.#forTopic.keys()];
   }
 
+  /** Whether any send to the topic waits. */
+  has(topic: string): boolean {
+    return this.#forTopic.has(topic) || this.#forMemory.items().some((job) => job.topic === topic);
+  }
+
   waitsForTopic(topic: string): boolean {
     return this.#forTopic.has(topic);
   }

@@ -250,6 +250,10 @@ export class Locks {
     this.end(record, redeliveryError(record));
   }
 
+  holdsAnyOf(place: QueuePartition): boolean {
+    return this.#held.has(place);
+  }
+
   /** The records without an outcome. */
   open(): HeldRecord[] {
     return [...this.#held.values()].flatMap((records) => [...records.values()].filter(isOpen));

@@ -96,8 +96,14 @@ export class QueueCore {
     });
     const awaited = new Set(this.#isStopped ? [] : this.#assigned);
     const moved = new Set<QueuePartition>();
-    for (const state of this.#partitions.values()) {
+    const topicIds = new Map(partitions.map(({ topic, topicId }) => [topic, topicId]));
+    for (const [key, state] of this.#partitions) {
       state.isAwaited = awaited.has(state);
+      const isRecreated = (topicIds.get(state.topic) ?? state.topicId) !== state.topicId;
+      if (isRecreated && !state.isAwaited && !this.locks.holdsAnyOf(state)) {
+        this.#partitions.delete(key);
+        continue;
+      }
       const leader = leaderOf(state);
       if (leader === state.leader) continue;
       state.leader = leader;

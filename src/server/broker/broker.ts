@@ -300,6 +300,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       if (image().nextProducerId - delta.base.nextProducerId >= RESTORE_PRODUCER_ID_STEP) {
         this.#producerIds.discard();
       }
+      this.#traffic.onMetadata(delta);
       this.#groups.onMetadata(delta);
       this.#transactions.onMetadata();
     });

@@ -19,6 +19,7 @@ import { groups } from "./workloads/groups.ts";
 import { http } from "./workloads/http.ts";
 import { jobs, orderPerKey } from "./workloads/jobs/jobs.ts";
 import { bytesPerJob, mixedLengths, rollingRestarts } from "./workloads/jobs/real-jobs.ts";
+import { large } from "./workloads/large.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { mirror } from "./workloads/mirror/mirror.ts";
@@ -52,7 +53,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -88,7 +89,7 @@ const program = new Command("bench")
   .option("--ottla <host:port>", "with --peers: use a running Ottla cluster")
   .option(
     "--scale <share>",
-    "with rows or remote: fraction of the full load; below 1 is a trial run",
+    "with rows, remote or large: fraction of the full load; below 1 is a trial run",
     "1",
   )
   .option("--svg <file>", "with --peers: also write a chart to this file")
@@ -140,10 +141,12 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "streams-loop": () => streamsBacklog(Number(options.scale), "loop"),
   "streams-restart": () => streamsRestart(Number(options.scale)),
   "streams-keys": () => streamsKeys(Number(options.scale)),
+  large: () => large(runs, 40 * Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),
 };
 
-const chosen = options.only ?? Object.keys(workloads);
+// `large` needs 50 GB of disk, so it runs only when it is named.
+const chosen = options.only ?? Object.keys(workloads).filter((name) => name !== "large");
 const figures: Figure[] = [];
 for (const name of chosen) {
   const workload = workloads[name];

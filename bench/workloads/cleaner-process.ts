@@ -5,83 +5,31 @@
  *
  *     node cleaner-process.js RECORDS
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { nativeCodecs } from "../../src/adapters/codecs/native-codecs.ts";
-import { createNodePorts } from "../../src/adapters/node-ports.ts";
-import type { TopicConfig } from "../../src/core/config/topic-config.ts";
-import { effectiveTopicConfig } from "../../src/core/config/values.ts";
-import { type Batch, placeBatch, splitBatches } from "../../src/core/record/batch.ts";
+import { setTimeout as sleep } from "node:timers/promises";
 import { BatchBuilder } from "../../src/core/record/records.ts";
-import type { Ports } from "../../src/ports/ports.ts";
-import { DEFAULT_LOG_CLEANER_CONFIG } from "../../src/server/storage/cleaner/log-cleaner.ts";
 import type { PartitionLog } from "../../src/server/storage/log-api.ts";
-import { LevelLogs } from "../../src/server/storage/manager/level-logs.ts";
+import { append, type BenchLog, withCompactedLog } from "./cleaner-log.ts";
 import { type CleanerRun, KEYS_COUNT, VALUE_BYTES } from "./cleaner-run.ts";
 
 const RECORDS_PER_BATCH = 1_000;
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 
-const CONFIG: TopicConfig = {
-  ...effectiveTopicConfig({ properties: new Map() }),
-  cleanupPolicy: ["compact"],
-  minCleanableDirtyRatio: 0.01,
-  segmentBytes: SEGMENT_BYTES,
-};
-
-async function once(recordsCount: number): Promise<CleanerRun> {
-  const directory = await mkdtemp(join(tmpdir(), "ottla-bench-cleaner-"));
-  const nodePorts = createNodePorts({ brokerId: 1, log: { level: "error" } });
-  let cleaned = (): void => undefined;
-  const isCleaned = new Promise<void>((resolve) => {
-    cleaned = resolve;
-  });
-  const { logger } = nodePorts;
-  const info = (message: string): void => {
-    if (message === "log cleaned") cleaned();
+async function once({ log, cleanings, startCleaner }: BenchLog): Promise<CleanerRun> {
+  const active = await fill(log, Number(process.argv[2]));
+  const before = log.sizeBytes;
+  const began = performance.now();
+  const cpu = process.cpuUsage();
+  startCleaner();
+  while (cleanings.length === 0) await sleep(10);
+  const size = log.sizeBytes;
+  const seconds = (performance.now() - began) / 1_000;
+  const { user, system } = process.cpuUsage(cpu);
+  const megabytes = (before - active.bytes) / 1e6;
+  return {
+    megabytesPerSecond: megabytes / seconds,
+    megabytesPerCpuSecond: megabytes / ((user + system) / 1e6),
+    sizeRatio: (size - active.bytes) / active.liveBytes,
   };
-  const ports: Ports = {
-    ...nodePorts,
-    logger: {
-      debug: () => undefined,
-      info,
-      warn: (message, fields) => logger.warn(message, fields),
-      error: (message, fields) => logger.error(message, fields),
-      child: () => logger,
-    },
-  };
-  let enabled = false;
-  const logs = await LevelLogs.open(ports, {
-    brokerId: 1,
-    logDirs: [directory],
-    cleanerConfig: () => ({ ...DEFAULT_LOG_CLEANER_CONFIG, enabled, backoffMs: 100 }),
-  });
-  try {
-    await logs.recover();
-    const name = { topic: "bench", topicId: "AAAAAAAAAAAAAAAAAAAAAA", partition: 0 };
-    const log = await logs.open(name, CONFIG);
-    const active = await fill(log, recordsCount);
-    const before = log.sizeBytes;
-    log.saveHighWatermark(log.logEndOffset);
-    const began = performance.now();
-    const cpu = process.cpuUsage();
-    enabled = true;
-    log.configure(CONFIG);
-    await isCleaned;
-    const size = log.sizeBytes;
-    const seconds = (performance.now() - began) / 1_000;
-    const { user, system } = process.cpuUsage(cpu);
-    const megabytes = (before - active.bytes) / 1e6;
-    return {
-      megabytesPerSecond: megabytes / seconds,
-      megabytesPerCpuSecond: megabytes / ((user + system) / 1e6),
-      sizeRatio: (size - active.bytes) / active.liveBytes,
-    };
-  } finally {
-    await logs.close({ cleanShutdownEpoch: undefined });
-    await rm(directory, { recursive: true, force: true });
-  }
 }
 
 /** Returns what lies in the active segment, and the bytes of each key's last record before it. */
@@ -103,24 +51,16 @@ async function fill(
       builder.appendFields(1_700_000_000_000 + at + index, `key-${key}`, value, []);
       keys.add(key);
     }
-    const bytes = builder.seal({
-      codec: "none",
-      producerId: -1,
-      producerEpoch: -1,
-      baseSequence: -1,
-      crc32c: nativeCodecs.crc32c,
-    });
-    const [batch] = splitBatches(bytes) as [Batch];
-    log.append([placeBatch(batch, { baseOffset: at, leaderEpoch: 0 })]);
-    segmentBytes += bytes.length;
+    const bytes = await append(log, builder);
+    segmentBytes += bytes;
     if (segmentBytes > SEGMENT_BYTES) {
-      segmentBytes = bytes.length;
+      segmentBytes = bytes;
       sealedKeysCount = keysBeforeCount;
     }
-    if (log.queuedBytes > 8 * 1024 * 1024) await log.flush();
   }
   await log.flush();
   return { bytes: segmentBytes, liveBytes: (sealedKeysCount * log.sizeBytes) / recordsCount };
 }
 
-process.stdout.write(JSON.stringify(await once(Number(process.argv[2]))));
+const config = { minCleanableDirtyRatio: 0.01, segmentBytes: SEGMENT_BYTES };
+process.stdout.write(JSON.stringify(await withCompactedLog(config, once)));

@@ -12,7 +12,7 @@ import { type Figure, quantile } from "../report.ts";
 import { type CleanerRun, KEYS_COUNT, VALUE_BYTES } from "./cleaner-run.ts";
 import { until } from "./members.ts";
 
-const PROCESS = fileURLToPath(new URL("cleaner-process.js", import.meta.url));
+const MANY_KEYS_COUNT = 20_000_000;
 const RECORDS_PER_SECOND = 1_000;
 const WARM_UP_SECONDS = 15;
 const ALONE_SECONDS = 10;
@@ -31,7 +31,8 @@ interface Beside {
 
 export async function cleaner(runs: number, recordsCount: number): Promise<Figure[]> {
   const results: CleanerRun[] = [];
-  for (let run = 0; run < runs; run++) results.push(await alone(recordsCount));
+  for (let run = 0; run < runs; run++)
+    results.push(await alone("cleaner-process.js", recordsCount));
   const beside: Beside[] = [];
   const besideCount = recordsCount * BESIDE_SHARE;
   for (let run = 0; run < runs; run++) beside.push(await besideProduce(besideCount));
@@ -76,13 +77,20 @@ export async function cleaner(runs: number, recordsCount: number): Promise<Figur
   ];
 }
 
-async function alone(recordsCount: number): Promise<CleanerRun> {
+/** Compacts a tenth of the keys too, to show how the cost grows. */
+export async function cleanerKeys(scale: number): Promise<Figure[]> {
+  const run = (share: number): Promise<Figure[]> =>
+    alone("cleaner-keys-process.js", MANY_KEYS_COUNT * share);
+  return [...(await run(scale / 10)), ...(await run(scale))];
+}
+
+async function alone<Result>(file: string, count: number): Promise<Result> {
   const { stdout } = await promisify(execFile)(process.execPath, [
     ...NODE_FLAGS,
-    PROCESS,
-    String(recordsCount),
+    fileURLToPath(new URL(file, import.meta.url)),
+    String(count),
   ]);
-  return JSON.parse(stdout) as CleanerRun;
+  return JSON.parse(stdout) as Result;
 }
 
 async function besideProduce(recordsCount: number): Promise<Beside> {

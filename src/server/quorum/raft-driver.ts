@@ -598,7 +598,7 @@ export class RaftDriver implements MetadataLog {
     this.#options.stateMachine.load({ index: head.index, term: head.term, bytes });
     this.#peers.sayHelloAgain();
     this.#appliedVoters = head.voters;
-    this.#snapshots.onLoaded();
+    this.#snapshots.onLoaded(bytes.length);
   }
 
   #apply(entries: readonly RaftEntry[]): void {

@@ -7,10 +7,13 @@ import type { RaftLog } from "../storage/raft/raft-log.ts";
 import type { MetadataStateMachine } from "./metadata-log.ts";
 import { compactionIndex } from "./trailing-entries.ts";
 
+/** A start replays this much in a few tens of milliseconds. */
+const REPLAYED_BYTES_MIN = 512 * 1024;
+
 export interface SnapshotSettings {
   /** Holds `raft/`, `snapshots/` and `raft-mark`. */
   readonly dataDirectory: string;
-  /** Bytes of committed entries after which a snapshot is taken. */
+  /** Bytes of committed entries after which a snapshot is taken at the latest. */
   readonly snapshotBytes: number;
   /** Entries kept in the log before a snapshot, for slightly lagging followers. Default 1,000. */
   readonly trailingEntriesCount?: number;
@@ -29,6 +32,7 @@ export class SnapshotWriter {
   readonly #options: SnapshotWriterOptions;
   readonly #raft: () => Raft;
   #bytesSinceSnapshot = 0;
+  #snapshotSizeBytes = 0;
   #savingSnapshot = false;
 
   constructor(ports: Ports, log: RaftLog, options: SnapshotWriterOptions) {
@@ -43,12 +47,15 @@ export class SnapshotWriter {
   }
 
   /** The state machine was replaced by a snapshot. */
-  onLoaded(): void {
+  onLoaded(sizeBytes: number): void {
+    this.#snapshotSizeBytes = sizeBytes;
     this.#bytesSinceSnapshot = 0;
   }
 
+  /** A snapshot is due once the log outgrows the last one, so a start costs what the metadata does. */
   maybeTake(): void {
-    if (this.#bytesSinceSnapshot >= this.#options.snapshotBytes) this.take();
+    const dueBytes = Math.max(REPLAYED_BYTES_MIN, this.#snapshotSizeBytes);
+    if (this.#bytesSinceSnapshot >= Math.min(dueBytes, this.#options.snapshotBytes)) this.take();
   }
 
   take(): void {
@@ -67,6 +74,7 @@ export class SnapshotWriter {
   async #save(of: Omit<SnapshotHead, "sizeBytes">): Promise<void> {
     const bytes = await this.#options.stateMachine.save();
     const head = { ...of, sizeBytes: bytes.length };
+    this.#snapshotSizeBytes = bytes.length;
     try {
       await this.#log.saveSnapshot({ head, bytes });
     } catch (thrown) {

@@ -333,6 +333,21 @@ test("a leader whose snapshot was damaged makes another for who needs one", asyn
   await cluster.untilAllSaid(words, 10_000);
 });
 
+test("a snapshot is taken whenever the log has outgrown the last one", async () => {
+  const cluster = new RaftCluster([1]);
+  await cluster.start(1);
+  const snapshotAfter = async (count: number): Promise<string | undefined> => {
+    for (let index = 0; index < count; index++) await cluster.say("x".repeat(100_000));
+    await cluster.time.pass(100);
+    return [...cluster.disk(1).files.keys()].findLast((path) => path.includes("snapshots/"));
+  };
+  expect(await snapshotAfter(4)).toBeUndefined();
+  const large = await snapshotAfter(10);
+  expect(large).toBeDefined();
+  expect(await snapshotAfter(7)).toBe(large);
+  expect(await snapshotAfter(8)).not.toBe(large);
+});
+
 test("where no snapshot fits on the disk the log grows until one does, also after a restart", async () => {
   const cluster = new RaftCluster([1], { snapshotBytes: 1_000, trailingEntriesCount: 1 });
   const disk = cluster.disk(1);

@@ -19,9 +19,11 @@ export interface TopicConfig {
   /** The broker's `compressed.batch.validation.enable`. */
   readonly validateCompressedBatches: boolean;
   readonly deleteRetentionMs: number;
-  /** 1 (Ottla's default) fsyncs before acknowledging. Any other value acknowledges before the fsync. */
-  /** A tombstone stays until every replica has cleaned past it. Only `__scheduled` has this. */
+  /** Brokers replay the topic to rebuild their state; see `state-topics.ts`. */
+  readonly isStateTopic?: boolean;
+  /** A tombstone stays until every replica has cleaned past it. The internal topics have this. */
   readonly keepsTombstonesForReplicas?: boolean;
+  /** 1 (Ottla's default) fsyncs before acknowledging. Any other value acknowledges before the fsync. */
   readonly flushMessages: number;
   readonly flushMs: number;
   readonly maxMessageBytes: number;

@@ -13,6 +13,8 @@ export interface CleanedOffsets {
    * it. It is not stored, so it is 0 until they have reported.
    */
   othersCleanedOffset: Offset;
+  /** Called after a cleaning. The replica's role sets it, to tell the others without an append. */
+  onCleaned?: (() => void) | undefined;
 }
 
 /** The leader's record of what its followers have reported in this leader epoch. */
@@ -38,10 +40,12 @@ export class FollowersCleaned {
     this.#publish();
   }
 
-  onReport(id: BrokerId, cleanedOffset: Offset): void {
-    if ((this.#offsets.get(id) ?? cleanedOffset) === cleanedOffset) return;
+  /** True if the follower's offset has changed. */
+  onReport(id: BrokerId, cleanedOffset: Offset): boolean {
+    if ((this.#offsets.get(id) ?? cleanedOffset) === cleanedOffset) return false;
     this.#offsets.set(id, cleanedOffset);
     this.#publish();
+    return true;
   }
 
   /** The next leader may have other followers. */

@@ -35,6 +35,5 @@ export function scheduledTopicConfig(config: TopicConfig): TopicConfig {
     validateCompressedBatches: true,
     messageTimestampType: "LogAppendTime",
     maxMessageBytes: LIMITS.batchBytes,
-    keepsTombstonesForReplicas: true,
   };
 }

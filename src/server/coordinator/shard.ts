@@ -99,10 +99,11 @@ export abstract class CoordinatorShard<Machine extends StateMachine> implements 
 
   /** Starts the load. This is separate from the constructor because the load calls the subclass. */
   start(): void {
-    this.#context.leader.addReader(this);
-    this.#load().catch((error: unknown) =>
-      this.#ports.fatal(`could not load ${this.#name}`, error),
-    );
+    const { leader } = this.#context;
+    leader.addReader(this);
+    leader.log.compaction
+      .pausedDuring(() => this.#load())
+      .catch((error: unknown) => this.#ports.fatal(`could not load ${this.#name}`, error));
   }
 
   get active(): boolean {

@@ -107,6 +107,7 @@ export class ReplicationFetcher {
       owed: [],
     };
     this.#fetches.set(replica, fetch);
+    replica.log.compaction.onCleaned = () => this.onDurable(replica);
     this.#start(fetch);
   }
 
@@ -118,7 +119,7 @@ export class ReplicationFetcher {
     this.#halt(fetch);
   }
 
-  /** Called when the replica's durable end offset has advanced. */
+  /** Called when the replica's durable end offset or cleaned offset has advanced. */
   onDurable(replica: FollowerReplica): void {
     const fetch = this.#fetches.get(replica);
     if (fetch === undefined) return;

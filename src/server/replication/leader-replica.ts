@@ -104,6 +104,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#onDeleted = options.onDeleted;
     this.diskMovedMs = ports.clock.monotonicMs();
     this.#cleaned = new FollowersCleaned(options.self, state.replicas, log.compaction);
+    log.compaction.onCleaned = () => this.#announceCleaned();
     this.#core = new PartitionLeader({
       self: options.self,
       leaderEpoch: state.leaderEpoch,
@@ -280,7 +281,7 @@ export class LeaderReplica implements ReadableReplica {
   ): void {
     if (this.#closed || this.#feeds.get(id) !== feed) return;
     this.tap?.onReached("replicated", progress.durableEnd, id);
-    this.#cleaned.onReport(id, cleanedOffset);
+    if (this.#cleaned.onReport(id, cleanedOffset)) this.#announceCleaned();
     if (this.#core.onProgress(id, progress, this.#ports.clock.monotonicMs())) {
       this.#onHighWatermark();
     }
@@ -288,6 +289,10 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#core.isr.includes(id)) return;
     this.#onIsrDue(this);
     this.#armJoining();
+  }
+
+  #announceCleaned(): void {
+    for (const feed of this.#feeds.values()) feed.onWatermark();
   }
 
   addReader(reader: LeaderListener): void {

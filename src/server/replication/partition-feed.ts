@@ -38,6 +38,7 @@ export class PartitionFeed implements FollowerListener {
   readonly #owner: FeedOwner;
   #nextOffset: Offset;
   #sentHighWatermark: Offset = -1;
+  #sentAllCleaned: Offset = 0;
   #sentLogStart: Offset = -1;
   #reading = false;
   /** The last read went to disk, so the next one waits for a disk read slot. */
@@ -128,23 +129,24 @@ export class PartitionFeed implements FollowerListener {
       this.#nextOffset = lastOffset(last.header) + 1;
       if (this.#nextOffset < log.logEndOffset) next = "more";
     }
-    const { highWatermark } = this.leader;
+    const { allCleanedOffset, highWatermark } = this.leader;
     const { logStartOffset } = log;
     const hasUpdate =
       last !== undefined ||
       highWatermark !== this.#sentHighWatermark ||
+      allCleanedOffset !== this.#sentAllCleaned ||
       logStartOffset !== this.#sentLogStart;
     if (!hasUpdate) return { fetched: undefined, next };
     this.#sentHighWatermark = highWatermark;
     this.#sentLogStart = logStartOffset;
+    this.#sentAllCleaned = allCleanedOffset;
     return {
       fetched: {
         handle: this.handle,
         highWatermark,
         logStartOffset,
         batches: bytesOf(batches),
-        // It needs no update of its own: a follower cleans only after it has received more batches.
-        allCleanedOffset: this.leader.allCleanedOffset || undefined,
+        allCleanedOffset: allCleanedOffset || undefined,
       },
       next,
     };

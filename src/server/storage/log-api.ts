@@ -226,6 +226,11 @@ export interface CleaningControl {
   readonly reachedOffset: Offset;
   /** Rises whenever segments are replaced. */
   readonly swapsCount: number;
+  /**
+   * Begins no cleaning until `read` settles. It takes two cleanings to remove a record and then its
+   * tombstone or marker, so a reader that sees the record also sees what ends it.
+   */
+  pausedDuring(read: () => Promise<void>): Promise<void>;
   /** Aborts the running cleaning, if any, and waits for it to end. */
   stop(): Promise<void>;
 }

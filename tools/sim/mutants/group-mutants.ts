@@ -107,6 +107,22 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "coordinator-tombstones-wait-for-no-replica",
+    file: "src/core/config/state-topics.ts",
+    find: "keepsTombstonesForReplicas: true",
+    replace: "keepsTombstonesForReplicas: false",
+    scenario: "groups-deleted-while-a-replica-is-moved",
+    seeds: "cluster",
+  },
+  {
+    name: "returning-replica-keeps-deleted-keys",
+    file: "src/server/replication/follower-replica.ts",
+    find: "if (hasOldKeys && hasCompactedBelow(committedEnd)) return true;",
+    replace: "",
+    scenario: "groups-deleted-while-a-replica-is-moved",
+    seeds: "cluster",
+  },
+  {
     name: "followers-ignore-a-replica-that-is-away",
     file: "src/core/replica/cleaned-offsets.ts",
     find: "return Math.min(this.#log.cleanedOffset, this.#log.othersCleanedOffset);",

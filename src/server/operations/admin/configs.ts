@@ -3,6 +3,7 @@
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { ConfigScope } from "../../../core/config/definitions.ts";
 import { levelOfKey } from "../../../core/config/keys/levels.ts";
+import { stateTopicRules, withCoordinatorDefaults } from "../../../core/config/state-topics.ts";
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import {
   type ConfigSources,
@@ -52,15 +53,20 @@ export class Configs {
       this.#reportUnsupported(image);
     }
     if (isScheduledTopic(name, image.metadataVersion)) {
-      return scheduledTopicConfig(effectiveTopicConfig(this.#topicSources(image, name)));
+      return scheduledTopicConfig(this.#resolve(image, name));
     }
     const known = this.#effective.get(name);
     if (known !== undefined) return known;
     const tiering = tieringOf(image, name, this.#config);
-    const effective = { tiering, ...effectiveTopicConfig(this.#topicSources(image, name)) };
+    const effective = { tiering, ...this.#resolve(image, name) };
     this.#forgetDeletedTopics(image);
     this.#effective.set(name, effective);
     return effective;
+  }
+
+  #resolve(image: MetadataImage, name: string): TopicConfig {
+    const config = effectiveTopicConfig(this.#topicSources(image, name));
+    return { ...config, ...stateTopicRules(name, image.metadataVersion) };
   }
 
   /** Deleting a topic without overrides leaves `image.configs` as it is, and so the cache. */
@@ -183,11 +189,11 @@ export class Configs {
   }
 
   #topicSources(image: MetadataImage, name: string): ConfigSources {
-    return {
+    return withCoordinatorDefaults(name, image.metadataVersion, {
       topic: image.configs.get(`topic:${name}`),
       broker: image.configs.get(`broker:${this.#config.nodeId}`),
       allBrokers: image.configs.get("broker:"),
       properties: this.#config.properties,
-    };
+    });
   }
 }

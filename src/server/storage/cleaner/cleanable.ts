@@ -9,6 +9,11 @@ import type { Offset } from "../../../core/model/ids.ts";
 import type { JobHold } from "../../../core/queue/holds.ts";
 import type { Segment } from "../segments/segment.ts";
 
+/** Replaying this much takes a few milliseconds, which is less than a cleaning costs. */
+const WASTE_BYTES_MIN = 128 * 1024;
+/** A roll delays appends, so it waits for a pause in them, up to this age or size of the segment. */
+const BUSY = { pauseMs: 1_000, ageMs: 30_000, bytes: 4 * 1024 * 1024 } as const;
+
 export interface CleanableView {
   readonly config: TopicConfig;
   readonly segments: readonly Segment[];
@@ -18,6 +23,8 @@ export interface CleanableView {
   /** Where the last cleaning ended. Undefined if the log was never cleaned. */
   readonly cleanedOffset: Offset | undefined;
   readonly hold?: JobHold;
+  /** The size of the tombstones and markers in the clean part that a cleaning would remove now. */
+  readonly expiredBytes: number;
 }
 
 export interface Cleanable {
@@ -26,7 +33,9 @@ export interface Cleanable {
   /** The clean and dirty segments that are sealed, stable and old enough, oldest first. */
   readonly segments: readonly Segment[];
   readonly dirty: readonly Segment[];
-  /** The dirty fraction of the bytes in `segments`, or 0 if they are empty. */
+  /** The size of `segments`. */
+  readonly bytes: number;
+  /** The fraction of `bytes` that is dirty or expired, or 0 if there are none. */
   readonly dirtyRatio: number;
 }
 
@@ -49,7 +58,27 @@ export function cleanableOf(view: CleanableView, nowMs: number): Cleanable {
     segments.push(segment);
     bytes += segment.sizeBytes;
   }
-  return { firstDirtyOffset, segments, dirty, dirtyRatio: bytes === 0 ? 0 : dirtyBytes / bytes };
+  const hasCleanPart = (segments.at(-1)?.endOffset ?? 0) >= firstDirtyOffset;
+  if (hasCleanPart && view.expiredBytes >= WASTE_BYTES_MIN) dirtyBytes += view.expiredBytes;
+  const dirtyRatio = bytes === 0 ? 0 : Math.min(1, dirtyBytes / bytes);
+  return { firstDirtyOffset, segments, dirty, bytes, dirtyRatio };
+}
+
+/**
+ * Whether a state topic's log should roll, because it would then be dirty enough to clean. It does not
+ * roll while a sealed segment waits for the cleaner, so small segments never pile up.
+ */
+export function isOvergrown(view: CleanableView, cleanable: Cleanable, nowMs: number): boolean {
+  const { isStateTopic, minCleanableDirtyRatio } = view.config;
+  const { bytes, dirtyRatio, segments } = cleanable;
+  if (!isStateTopic || dirtyRatio > minCleanableDirtyRatio) return false;
+  if (segments.length < view.segments.length - 1) return false;
+  const { createdMs, lastAppendMs = 0, sizeBytes } = view.segments.at(-1) as Segment;
+  // The wall clock may have been set back.
+  const isBusy =
+    Math.abs(nowMs - lastAppendMs) < BUSY.pauseMs && Math.abs(nowMs - createdMs) < BUSY.ageMs;
+  if (sizeBytes < (isBusy ? BUSY.bytes : WASTE_BYTES_MIN)) return false;
+  return (dirtyRatio * bytes + sizeBytes) / (bytes + sizeBytes) > minCleanableDirtyRatio;
 }
 
 /** `max.compaction.lag.ms` is a deadline for erasing old values, so it ends a queue's hold. */

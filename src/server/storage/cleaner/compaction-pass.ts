@@ -17,6 +17,7 @@ import {
   type Batch,
   type BatchHeader,
   compressionOf,
+  deleteHorizonOf,
   hasDeleteHorizon,
   isControl,
   isTransactional,
@@ -37,6 +38,8 @@ import { CleanedWriter } from "../segments/cleaned-writer.ts";
 import { Segment } from "../segments/segment.ts";
 import { cleanedPath } from "../segments/swap.ts";
 import type { Cleanable } from "./cleanable.ts";
+import { ExpiringBytes, isExpired } from "./expiring-bytes.ts";
+import { inlineCleaner } from "./inline-cleaner.ts";
 import type { CleanerPace } from "./pace.ts";
 
 /** The operations that a log offers to the cleaner. */
@@ -53,7 +56,7 @@ export interface CompactableLog {
   /** As `SegmentLayout.swap`. */
   swapIn(replaced: readonly Segment[], cleaned: Segment, signal: AbortSignal): Promise<boolean>;
   cleanedState(): Promise<CleanedState | undefined>;
-  saveCleaned(cleaned: CleanedState): Promise<void>;
+  saveCleaned(cleaned: CleanedState, expiring: ExpiringBytes): Promise<void>;
 }
 
 export interface CleaningOptions {
@@ -91,6 +94,10 @@ export class NoSpaceToClean extends OttlaError {
 const READ_BYTES = 1024 * 1024;
 /** The amount that is processed in one call, about one millisecond of CPU time. */
 const OPEN_BYTES = 256 * 1024;
+/** Markers and tiny batches cost time without adding to that amount. */
+const OPEN_BATCHES_COUNT = 512;
+/** State topics are cleaned often. Up to this size, starting a thread costs more than its work. */
+const INLINE_BYTES = 8 * 1024 * 1024;
 const WRITE_BYTES = 1024 * 1024;
 /** The most segments that one swap replaces. They cannot be read while their directories move. */
 const SEGMENTS_AT_ONCE_COUNT = 32;
@@ -110,6 +117,7 @@ export class CompactionPass {
   readonly #cleaner: BackgroundCleaner;
   /** The producer states as of the end of the map. */
   readonly #producers = new ProducerStates();
+  readonly #expiring = new ExpiringBytes();
   #mappedEnd: Offset;
   #bytesRead = 0;
   #bytesWritten = 0;
@@ -126,7 +134,11 @@ export class CompactionPass {
     const { bufferBytes: bytes, hashKey, loadFactor, signal } = options;
     const entriesCountMax = end - firstDirtyOffset;
     const map = { bytes, loadFactor, entriesCountMax, hashKey };
-    this.#cleaner = log.context.ports.cleaners.open(map, signal, () => options.pace.isBehind);
+    const { cleaners, timers } = log.context.ports;
+    this.#cleaner =
+      log.config.isStateTopic && cleanable.bytes <= INLINE_BYTES
+        ? inlineCleaner(map, timers)
+        : cleaners.open(map, signal, () => options.pace.isBehind);
   }
 
   /**
@@ -135,11 +147,11 @@ export class CompactionPass {
    * error.
    */
   async run(): Promise<CleaningReport> {
-    const { firstDirtyOffset, segments } = this.#cleanable;
+    const { firstDirtyOffset, segments, dirty } = this.#cleanable;
     const { clock } = this.#log.context.ports;
     const { deleteRetentionMs, keepsTombstonesForReplicas } = this.#log.config;
     await this.#map();
-    let completed = this.#mappedEnd > firstDirtyOffset && !this.#isOver;
+    let completed = (dirty.length === 0 || this.#mappedEnd > firstDirtyOffset) && !this.#isOver;
     const rules: CleaningRules = {
       mappedEnd: this.#mappedEnd,
       nowMs: clock.wallMs(),
@@ -157,7 +169,7 @@ export class CompactionPass {
     }
     if (completed) {
       const producers = this.#producers.entries();
-      await this.#log.saveCleaned({ offset: this.#mappedEnd, producers });
+      await this.#log.saveCleaned({ offset: this.#mappedEnd, producers }, this.#expiring);
     }
     return {
       completed,
@@ -241,8 +253,20 @@ export class CompactionPass {
       if (read.some(({ batch }) => this.#hasTransactionWork(batch.header, rules))) return false;
       const { batches } = await this.#cleaner.clean(openOf(read), rules);
       if (batches.some((cleaned) => cleaned !== "unchanged")) return false;
+      for (const { batch } of read) this.#noteKept(batch.header, batch.header, rules);
     }
     return !this.#isOver;
+  }
+
+  /** A batch that has outlived its horizon stays for another reason, and is not counted again. */
+  #noteKept(before: BatchHeader, kept: BatchHeader, { nowMs }: CleaningRules): void {
+    const horizonMs = deleteHorizonOf(kept);
+    if (horizonMs === undefined) return;
+    // An empty batch usually stands between two markers, and goes with them.
+    const bytes = kept.sizeBytes + (isControl(kept) ? BATCH_HEADER_BYTES : 0);
+    const range = { endOffset: lastOffset(kept) + 1, horizonMs, bytes };
+    if (hasDeleteHorizon(before) && isExpired(range, nowMs, this.#log.allCleanedOffset)) return;
+    this.#expiring.add(range);
   }
 
   #hasTransactionWork(header: BatchHeader, rules: CleaningRules): boolean {
@@ -278,6 +302,7 @@ export class CompactionPass {
         for await (const batches of this.#batches(segment, segment.baseOffset, rules.mappedEnd)) {
           for (const [index, left] of (await this.#clean(batches, rules)).entries()) {
             const { header } = (batches[index] as ReadBatch).batch;
+            if (left !== undefined) this.#noteKept(header, left.header, rules);
             const done = left === undefined ? dense.remove(header) : dense.keep(left);
             if (done !== undefined) writer.add(done);
           }
@@ -394,7 +419,8 @@ export class CompactionPass {
         openBytes += section?.length ?? 0;
         at = lastOffset(header) + 1;
         this.#bytesRead += batch.bytes.length;
-        if (openBytes < OPEN_BYTES && batch !== stored.at(-1)) continue;
+        const isFull = openBytes >= OPEN_BYTES || read.length >= OPEN_BATCHES_COUNT;
+        if (!isFull && batch !== stored.at(-1)) continue;
         yield read;
         read = [];
         openBytes = 0;

@@ -3,6 +3,8 @@
  * and runs `compaction-pass.ts` on it, a few logs at a time. A log that cannot be cleaned is
  * skipped until it is reopened or reconfigured, and the others continue.
  *
+ * The state topics have a loop of their own, so that they never wait for a large user topic.
+ *
  * Each broker cleans its own replicas, up to the offset that it knows to be committed. Replicas may
  * therefore hold different records, but they always agree on the latest value of each key.
  */
@@ -65,12 +67,27 @@ interface Candidate {
   readonly delaySeconds: number;
 }
 
+/** The cleaning of either the state topics or all others. */
+interface Loop {
+  readonly isForState: boolean;
+  readonly pace: CleanerPace;
+  /** The running cleanings, by `slotOf`. */
+  readonly running: Map<string, Promise<void>>;
+  /** Log directories for which the out-of-space warning has been logged. */
+  full: ReadonlySet<string>;
+  lastRunMs: number;
+  maxDirtyRatio: number;
+  maxDelaySeconds: number;
+}
+
 interface Uncleanable {
   readonly entry: CleanerLog;
   readonly config: TopicConfig;
 }
 
 const HASH_KEY_BYTES = 16;
+/** The longest backoff for state topics. */
+const STATE_BACKOFF_MS = 1_000;
 /** After a cleaning that made no progress, the log is skipped for this long. */
 const PAUSE_MS = 1_000;
 /** After running out of space, a log is retried once this multiple of the written bytes is free. */
@@ -81,34 +98,37 @@ const BUFFER_BYTES_MIN = 64 * 1024;
 export class LogCleaner {
   readonly #ports: Ports;
   readonly #options: LogCleanerOptions;
-  readonly #pace: CleanerPace;
+  readonly #loops: readonly Loop[];
   readonly #abort = new AbortController();
-  readonly #running = new Map<string, Promise<void>>();
   readonly #uncleanable = new Map<string, Uncleanable>();
   /** Logs that are skipped until the given time. */
   readonly #notBeforeMs = new Map<string, number>();
   /** Logs whose cleaning ran out of space, and the free space that a retry needs. */
   readonly #neededBytes = new Map<string, number>();
-  /** Log directories for which the out-of-space warning has been logged. */
-  #full: ReadonlySet<string> = new Set();
-  #loop: Promise<void> | undefined;
-  #lastRunMs: number;
-  #maxDirtyRatio = 0;
-  #maxDelaySeconds = 0;
+  #turning: Promise<unknown> | undefined;
   #last = { seconds: 0, recopied: 0, utilization: 0 };
 
   constructor(ports: Ports, options: LogCleanerOptions) {
     this.#ports = ports;
     this.#options = options;
-    this.#lastRunMs = ports.clock.monotonicMs();
-    this.#pace = new CleanerPace({
-      clock: ports.clock,
-      timers: ports.timers,
-      bytesPerSecond: () => this.#options.config().bytesPerSecond,
-    });
+    this.#loops = [false, true].map((isForState) => ({
+      isForState,
+      running: new Map(),
+      full: new Set(),
+      lastRunMs: ports.clock.monotonicMs(),
+      maxDirtyRatio: 0,
+      maxDelaySeconds: 0,
+      pace: new CleanerPace({
+        clock: ports.clock,
+        timers: ports.timers,
+        bytesPerSecond: () => this.#options.config().bytesPerSecond,
+      }),
+    }));
+    const most = (of: (loop: Loop) => number): number => Math.max(...this.#loops.map(of));
     ports.meter.onCollect((set) => {
-      set("kafka_log_logcleanermanager_max_dirty_percent", {}, this.#maxDirtyRatio * 100);
-      const idleMs = ports.clock.monotonicMs() - this.#lastRunMs;
+      const dirtyRatio = most(({ maxDirtyRatio }) => maxDirtyRatio);
+      set("kafka_log_logcleanermanager_max_dirty_percent", {}, dirtyRatio * 100);
+      const idleMs = most(({ lastRunMs }) => ports.clock.monotonicMs() - lastRunMs);
       set("kafka_log_logcleanermanager_time_since_last_run_ms", {}, idleMs);
       for (const [logDirectory, { count, bytes }] of this.#uncleanableByDirectory()) {
         const labels = { logDirectory };
@@ -118,33 +138,36 @@ export class LogCleaner {
       set("kafka_log_logcleaner_cleaner_recopy_percent", {}, this.#last.recopied * 100);
       set("kafka_log_logcleaner_max_clean_time_secs", {}, this.#last.seconds);
       set("kafka_log_logcleaner_max_buffer_utilization_percent", {}, this.#last.utilization * 100);
-      set("kafka_log_logcleaner_max_compaction_delay_secs", {}, this.#maxDelaySeconds);
+      const delaySeconds = most(({ maxDelaySeconds }) => maxDelaySeconds);
+      set("kafka_log_logcleaner_max_compaction_delay_secs", {}, delaySeconds);
     });
   }
 
   /** Starts the cleaner when the first compacted log appears. Other brokers never run it. */
   begin(): void {
-    if (this.#loop !== undefined || this.#abort.signal.aborted) return;
+    if (this.#turning !== undefined || this.#abort.signal.aborted) return;
     if (!this.#options.config().enabled) return;
-    this.#loop = this.#turn().catch((error: unknown) => {
+    const turns = this.#loops.map((loop) => this.#turn(loop));
+    this.#turning = Promise.all(turns).catch((error: unknown) => {
       this.#ports.fatal("the log cleaner failed", error);
     });
   }
 
   /** A compacted log has grown. */
   onDirtied(bytes: number): void {
-    this.#pace.appended(bytes);
+    for (const { pace } of this.#loops) pace.appended(bytes);
   }
 
   /** The logs, which are closed next, abort the running cleanings themselves. */
   async close(): Promise<void> {
     this.#abort.abort();
     for (const { log } of this.#options.logs()) log.compaction.abort();
-    await this.#loop;
-    await Promise.all(this.#running.values());
+    await this.#turning;
+    for (const { running } of this.#loops) await Promise.all(running.values());
   }
 
-  async #turn(): Promise<void> {
+  async #turn(loop: Loop): Promise<void> {
+    const { isForState, pace, running } = loop;
     const { signal } = this.#abort;
     // Keep one backoff sleep at a time. A sleep continues when a finished cleaning ends the wait,
     // so they would pile up.
@@ -152,54 +175,58 @@ export class LogCleaner {
     let hasRested = true;
     while (!signal.aborted) {
       const { cleaningsAtOnceCount, backoffMs } = this.#options.config();
-      if (this.#running.size < cleaningsAtOnceCount) {
-        const candidate = await this.#pick();
+      if (isForState ? cleaningsAtOnceCount > 0 : running.size < cleaningsAtOnceCount) {
+        const candidate = await this.#pick(loop);
         if (signal.aborted) return;
         if (candidate !== undefined) {
-          if (hasRested) this.#pace.begin();
+          if (hasRested) pace.begin();
           hasRested = false;
-          this.#start(candidate);
+          this.#start(loop, candidate);
           continue;
         }
       }
-      hasRested = this.#running.size === 0;
-      idle ??= sleep(this.#ports.timers, Math.max(1, backoffMs), signal).then(() => {
+      hasRested = running.size === 0;
+      const restMs = isForState ? Math.min(backoffMs, STATE_BACKOFF_MS) : backoffMs;
+      idle ??= sleep(this.#ports.timers, Math.max(1, restMs), signal).then(() => {
         idle = undefined;
       });
-      await Promise.race([idle, ...this.#running.values()]);
+      await Promise.race([idle, ...running.values()]);
     }
   }
 
-  #start(candidate: Candidate): void {
-    const { key } = candidate.entry;
-    const cleaning = this.#clean(candidate)
+  #start({ pace, running }: Loop, candidate: Candidate): void {
+    const slot = slotOf(candidate.entry);
+    const cleaning = this.#clean(candidate, pace)
       .catch((error: unknown) => this.#ports.fatal("a log could not be cleaned", error))
       .then(() => {
-        this.#running.delete(key);
+        running.delete(slot);
       });
-    this.#running.set(key, cleaning);
+    running.set(slot, cleaning);
   }
 
   /**
    * Picks the dirtiest of the logs that exceed the maximum compaction lag or the minimum dirty
    * ratio.
    */
-  async #pick(): Promise<Candidate | undefined> {
+  async #pick(loop: Loop): Promise<Candidate | undefined> {
     const nowMs = this.#ports.clock.wallMs();
-    this.#lastRunMs = this.#ports.clock.monotonicMs();
+    loop.lastRunMs = this.#ports.clock.monotonicMs();
     let best: Candidate | undefined;
     let maxDirtyRatio = 0;
     let maxDelaySeconds = 0;
     const full = new Set<string>();
-    for (const entry of [...this.#options.logs()]) {
-      const { log, key } = entry;
+    const entries = [...this.#options.logs()];
+    this.#forgetDeleted(entries);
+    for (const entry of entries) {
+      const { log } = entry;
+      if ((log.config.isStateTopic ?? false) !== loop.isForState) continue;
       if (log.isCompacted && !this.#hasSpace(entry)) {
-        if (!this.#full.has(entry.directory) && !full.has(entry.directory)) this.#warnFull(entry);
+        if (!loop.full.has(entry.directory) && !full.has(entry.directory)) this.#warnFull(entry);
         full.add(entry.directory);
       }
-      if (!this.#mayClean(entry)) continue;
+      if (loop.running.has(slotOf(entry)) || !this.#mayClean(entry)) continue;
       const cleanable = log.compaction.cleanable(nowMs);
-      if (cleanable === undefined || cleanable.dirty.length === 0) continue;
+      if (cleanable === undefined || cleanable.dirtyRatio === 0) continue;
       const { minCleanableDirtyRatio, maxCompactionLagMs } = log.config;
       maxDirtyRatio = Math.max(maxDirtyRatio, cleanable.dirtyRatio);
       let delaySeconds = 0;
@@ -214,15 +241,23 @@ export class LogCleaner {
         maxDelaySeconds = Math.max(maxDelaySeconds, delaySeconds);
       }
       if (delaySeconds === 0 && cleanable.dirtyRatio <= minCleanableDirtyRatio) continue;
-      if (this.#running.has(key) || this.#abort.signal.aborted) continue;
+      if (this.#abort.signal.aborted) continue;
       if (best === undefined || cleanable.dirtyRatio > best.cleanable.dirtyRatio) {
         best = { entry, cleanable, delaySeconds };
       }
     }
-    this.#maxDirtyRatio = maxDirtyRatio;
-    this.#maxDelaySeconds = maxDelaySeconds;
-    this.#full = full;
+    loop.maxDirtyRatio = maxDirtyRatio;
+    loop.maxDelaySeconds = maxDelaySeconds;
+    loop.full = full;
     return best;
+  }
+
+  #forgetDeleted(entries: readonly CleanerLog[]): void {
+    for (const notes of [this.#uncleanable, this.#notBeforeMs, this.#neededBytes]) {
+      if (notes.size === 0) continue;
+      const keys = new Set(entries.map(({ key }) => key));
+      for (const key of notes.keys()) if (!keys.has(key)) notes.delete(key);
+    }
   }
 
   /**
@@ -239,7 +274,7 @@ export class LogCleaner {
 
   #mayClean(entry: CleanerLog): boolean {
     const { key, log } = entry;
-    if (this.#running.has(key) || !this.#hasSpace(entry)) return false;
+    if (!this.#hasSpace(entry)) return false;
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs < (this.#notBeforeMs.get(key) ?? nowMs)) return false;
     this.#notBeforeMs.delete(key);
@@ -268,7 +303,7 @@ export class LogCleaner {
   }
 
   /** Rejects only if there is a bug. */
-  async #clean({ entry, cleanable }: Candidate): Promise<void> {
+  async #clean({ entry, cleanable }: Candidate, pace: CleanerPace): Promise<void> {
     const { clock, logger, random } = this.#ports;
     const { log, topic, partition } = entry;
     const { bufferBytes, loadFactor, cleaningsAtOnceCount } = this.#options.config();
@@ -276,7 +311,7 @@ export class LogCleaner {
     try {
       const report = await log.compaction.clean((compactable, signal) =>
         new CompactionPass(compactable, cleanable, {
-          pace: this.#pace,
+          pace,
           signal,
           hashKey: random.bytes(HASH_KEY_BYTES),
           bufferBytes: Math.max(BUFFER_BYTES_MIN, bufferBytes / Math.max(1, cleaningsAtOnceCount)),
@@ -346,4 +381,9 @@ export class LogCleaner {
     }
     return sums;
   }
+}
+
+/** One log of each state topic is cleaned at a time, so a large `__scheduled` delays no other topic. */
+function slotOf({ key, log, topic }: CleanerLog): string {
+  return log.config.isStateTopic ? topic : key;
 }

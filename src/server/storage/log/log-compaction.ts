@@ -6,8 +6,9 @@
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { CleanedOffsets } from "../../../core/replica/cleaned-offsets.ts";
-import { type Cleanable, cleanableOf } from "../cleaner/cleanable.ts";
+import { type Cleanable, cleanableOf, isOvergrown } from "../cleaner/cleanable.ts";
 import type { CompactableLog } from "../cleaner/compaction-pass.ts";
+import { ExpiringBytes } from "../cleaner/expiring-bytes.ts";
 import type { CleaningControl } from "../log-api.ts";
 import type { LogParts, LogWriter } from "./write/log-writer.ts";
 
@@ -15,12 +16,15 @@ export type CleaningWork<Result> = (log: CompactableLog, signal: AbortSignal) =>
 
 export class LogCompaction implements CleanedOffsets, CleaningControl {
   othersCleanedOffset: Offset = 0;
+  onCleaned: (() => void) | undefined;
   limit: () => Offset = () => Number.POSITIVE_INFINITY;
   reachedOffset: Offset = 0;
   swapsCount = 0;
   readonly #parts: LogParts;
   readonly #writer: LogWriter;
   readonly #isTruncating: () => boolean;
+  #pausesCount = 0;
+  #expiring: ExpiringBytes | undefined;
   #running: { readonly abort: AbortController; readonly ended: Promise<void> } | undefined;
 
   constructor(parts: LogParts, writer: LogWriter, isTruncating: () => boolean) {
@@ -34,22 +38,33 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
     return directory.states.get(key).cleanedOffset ?? 0;
   }
 
-  /** Returns the segments that may be cleaned, after rolling an active segment that is old enough. */
+  /** Returns the segments that may be cleaned, after rolling an active segment that is due. */
   cleanable(nowMs: number): Cleanable | undefined {
     const { context, health, state } = this.#parts;
     if (!health.isUsable || this.#isTruncating() || !state.isCompacted) return undefined;
     this.#writer.rollIfDue(nowMs, false);
-    return cleanableOf(
-      {
-        hold: state.jobHold,
-        config: state.config,
-        segments: state.layout.segments,
-        logStartOffset: state.logStartOffset,
-        lastStableOffset: Math.min(state.lastStableOffset(state.savedHighWatermark), this.limit()),
-        cleanedOffset: context.directory.states.get(context.key).cleanedOffset,
-      },
-      nowMs,
-    );
+    if (this.#pausesCount > 0) return undefined;
+    const view = {
+      expiredBytes: state.config.isStateTopic ? this.#expiredBytes(nowMs) : 0,
+      hold: state.jobHold,
+      config: state.config,
+      segments: state.layout.segments,
+      logStartOffset: state.logStartOffset,
+      lastStableOffset: Math.min(state.lastStableOffset(state.savedHighWatermark), this.limit()),
+      cleanedOffset: context.directory.states.get(context.key).cleanedOffset,
+    };
+    const cleanable = cleanableOf(view, nowMs);
+    if (isOvergrown(view, cleanable, nowMs)) this.#writer.rollIfDue(nowMs, true);
+    return cleanable;
+  }
+
+  async pausedDuring(read: () => Promise<void>): Promise<void> {
+    this.#pausesCount++;
+    try {
+      await read();
+    } finally {
+      this.#pausesCount--;
+    }
   }
 
   /**
@@ -82,6 +97,22 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
     await this.#running?.ended;
   }
 
+  get #allCleanedOffset(): Offset {
+    return Math.min(this.cleanedOffset, this.othersCleanedOffset);
+  }
+
+  #expiredBytes(nowMs: number): number {
+    if (this.#expiring === undefined) {
+      // The estimate is not stored. Until the next cleaning, the whole clean part counts as expiring.
+      const { config, layout } = this.#parts.state;
+      const clean = layout.segments.filter(({ endOffset }) => endOffset <= this.cleanedOffset);
+      const bytes = clean.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+      this.#expiring = new ExpiringBytes();
+      this.#expiring.add({ endOffset: 0, horizonMs: nowMs + config.deleteRetentionMs, bytes });
+    }
+    return this.#expiring.expiredBytes(nowMs, this.#allCleanedOffset);
+  }
+
   #compactable(): CompactableLog {
     const { context, health, state, reads } = this.#parts;
     const { directory, key } = context;
@@ -89,7 +120,7 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
       context,
       config: state.config,
       producers: state.producers,
-      allCleanedOffset: Math.min(this.cleanedOffset, this.othersCleanedOffset),
+      allCleanedOffset: this.#allCleanedOffset,
       aborted: () => state.transactions.aborted,
       logStartOffset: () => state.keptStartOffset,
       storedBatches: (segment, from, maxBytes) => reads.batches(segment, from, maxBytes),
@@ -109,8 +140,11 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
         return await health.guarded(swapped);
       },
       cleanedState: () => health.guarded(directory.states.cleaned(key)),
-      saveCleaned: (cleaned) =>
-        health.guarded(directory.states.commit([{ type: "cleaned", replica: key, cleaned }])),
+      saveCleaned: async (cleaned, expiring) => {
+        await health.guarded(directory.states.commit([{ type: "cleaned", replica: key, cleaned }]));
+        if (state.config.isStateTopic) this.#expiring = expiring;
+        this.onCleaned?.();
+      },
     };
   }
 }

@@ -41,6 +41,7 @@ export class MemoryLog implements PartitionLog {
     limit: (): number => Number.POSITIVE_INFINITY,
     reachedOffset: 0,
     swapsCount: 0,
+    pausedDuring: (read: () => Promise<void>) => read(),
     stop: (): Promise<void> => Promise.resolve(),
   };
   readonly jobHold = (): number => 0;

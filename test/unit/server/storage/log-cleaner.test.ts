@@ -1,13 +1,16 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { utf8, writeInt32 } from "../../../../src/core/base/bytes.ts";
+import { stateTopicRules } from "../../../../src/core/config/state-topics.ts";
 import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import {
   BATCH_HEADER_BYTES,
   deleteHorizonOf,
   isCompacted,
   lastOffset,
+  placeBatch,
   splitBatches,
 } from "../../../../src/core/record/batch.ts";
+import { buildMarker } from "../../../../src/core/record/markers.ts";
 import { DEFAULT_LOG_CLEANER_CONFIG } from "../../../../src/server/storage/cleaner/log-cleaner.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
@@ -92,6 +95,132 @@ function usableBytes(): number {
   const { disk } = memory.node;
   return disk.freeBytes + disk.sizeBytes("/data/reserve");
 }
+
+describe("a state topic", () => {
+  const STATE = {
+    ...stateTopicRules("__consumer_offsets", 1),
+    deleteRetentionMs: 0,
+    minCleanableDirtyRatio: 0.5,
+    segmentBytes: 100 * 1024 * 1024,
+  };
+  const cleaningsCount = (): number =>
+    memory.logs.filter(({ message }) => message === "log cleaned").length;
+
+  function write(kilobytes: number, keyOf: (index: number) => string = () => "k"): void {
+    for (let index = 0; index < kilobytes; index++)
+      append([{ key: keyOf(index), value: "x".repeat(1_000) }]);
+  }
+
+  function writeTombstones(): void {
+    for (let index = 0; index < 200; index++)
+      append([{ key: `${index}`.padEnd(1_000), value: null }]);
+  }
+
+  function writeMarkers(): void {
+    const marker = { producerId: 7, producerEpoch: 0, coordinatorEpoch: 0, committed: true };
+    for (let index = 0; index < 2_000; index++) {
+      const batch = buildMarker(marker, memory.ports.clock.wallMs(), memory.ports.codecs.crc32c);
+      log.append([placeBatch(batch, { baseOffset: log.logEndOffset, leaderEpoch: 0 })]);
+    }
+  }
+
+  test("shrinks to its live records long before its segment is full, unlike other topics", async () => {
+    await start({ ...STATE, isStateTopic: false });
+    write(200);
+    await cleaned();
+    expect(log.segmentsCount).toBe(1);
+    log.configure({ ...COMPACTED, ...STATE });
+    for (let round = 0; round < 3; round++) {
+      await cleaned();
+      expect(await readDense(log)).toHaveLength(2);
+      expect(log.segmentsCount).toBe(2);
+      write(200);
+    }
+  });
+
+  test("is rewritten only after it has doubled", async () => {
+    await start(STATE);
+    write(400, String);
+    await cleaned();
+    write(300);
+    await cleaned();
+    expect(cleaningsCount()).toBe(1);
+    write(150);
+    await cleaned();
+    expect(cleaningsCount()).toBe(2);
+  });
+
+  test("is cleaned under appends that never pause, but not at every chance", async () => {
+    await start(STATE);
+    for (let step = 0; step < 70; step++) {
+      write(10);
+      await memory.ports.timers.sleep(500);
+      log.saveHighWatermark(log.logEndOffset);
+    }
+    expect(cleaningsCount()).toBe(1);
+  });
+
+  test("rolls only once while it cannot be cleaned", async () => {
+    await start(STATE);
+    log.compaction.limit = () => 0;
+    for (let round = 0; round < 3; round++) {
+      write(200);
+      await cleaned();
+    }
+    expect(log.segmentsCount).toBe(2);
+  });
+
+  test("does not wait for the cleaning of another topic", async () => {
+    await start({ segmentBytes: 100_000 }, { bytesPerSecond: 10_000 });
+    write(2_000);
+    await cleaned();
+    const other = log;
+    log = await logs.open({ ...REPLICA, partition: 1 }, { ...COMPACTED, ...STATE });
+    write(150);
+    await cleaned();
+    expect([other, log].map(({ compaction }) => compaction.cleanedOffset)).toEqual([0, 150]);
+  });
+
+  test("is not cleaned while it is replayed", async () => {
+    await start(STATE);
+    write(200);
+    await log.compaction.pausedDuring(cleaned);
+    expect(cleaningsCount()).toBe(0);
+    await cleaned();
+    expect(cleaningsCount()).toBe(1);
+  });
+
+  test.each([
+    ["tombstones", writeTombstones],
+    ["markers", writeMarkers],
+  ])(
+    "loses its %s without another append, once all replicas have cleaned",
+    async (_, writeThem) => {
+      await start(STATE);
+      writeThem();
+      await cleaned();
+      expect(recordsOf(await readDense(log))).toHaveLength(log.logEndOffset);
+      log.compaction.othersCleanedOffset = log.logEndOffset;
+      await cleaned();
+      expect(log.sizeBytes).toBeLessThan(200);
+      expect(cleaningsCount()).toBe(2);
+    },
+  );
+
+  test("loses tombstones from before a restart when delete.retention.ms has passed", async () => {
+    const config = { ...STATE, deleteRetentionMs: 6 * BACKOFF_MS };
+    await start(config);
+    writeTombstones();
+    await cleaned();
+    memory.restart();
+    await start(config);
+    log.compaction.othersCleanedOffset = log.logEndOffset;
+    await cleaned();
+    expect(recordsOf(await readDense(log))).toHaveLength(200);
+    await cleaned();
+    expect(recordsOf(await readDense(log))).toEqual([]);
+  });
+});
 
 describe("cleaning", () => {
   test("leaves the last value of each key, every offset in its place", async () => {

@@ -21,6 +21,7 @@
  * committed records are cleaned.
  */
 
+import { withCoordinatorDefaults } from "../../../../src/core/config/state-topics.ts";
 import { configNumber } from "../../../../src/core/config/values.ts";
 import { minIsrOf, topicSources } from "../../../../src/core/metadata/image-configs.ts";
 import type { Offset } from "../../../../src/core/model/ids.ts";
@@ -266,7 +267,7 @@ export function compaction(context: RunContext): Invariant {
     const retentionMs = configNumber(
       "topic",
       "delete.retention.ms",
-      topicSources(image, topic, new Map()),
+      withCoordinatorDefaults(topic, image.metadataVersion, topicSources(image, topic, new Map())),
     );
     const ageMs = context.world.nowMs - (sinceMs.get(placeOf(key, batch)) ?? 0);
     return ageMs + clocks.mostMs - clocks.leastMs >= retentionMs;

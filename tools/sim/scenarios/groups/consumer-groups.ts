@@ -20,6 +20,7 @@ import {
   ScriptedConsumers,
   SESSION_MS,
 } from "../script/scripted-consumers.ts";
+import { DELETED_GROUP_SCENARIOS } from "./deleted-groups.ts";
 
 async function foundGroup(script: Script): Promise<ScriptedConsumers> {
   const group = new ScriptedConsumers(script);
@@ -245,4 +246,5 @@ export const CONSUMER_GROUP_SCENARIOS: readonly Scenario[] = [
   recreatedTopic,
   migration,
   closedConnection,
+  ...DELETED_GROUP_SCENARIOS,
 ];

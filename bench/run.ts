@@ -9,7 +9,8 @@ import { type ComparisonFlags, isComparison, runComparison } from "./peers/comma
 import { PEERS } from "./peers/compare.ts";
 import { PAIRED_ROWS } from "./peers/rows.ts";
 import { type Figure, jsonOf, tableOf } from "./report.ts";
-import { cleaner } from "./workloads/cleaner.ts";
+import { aged } from "./workloads/aged.ts";
+import { cleaner, cleanerKeys } from "./workloads/cleaner.ts";
 import { clients } from "./workloads/clients.ts";
 import { commits } from "./workloads/commits.ts";
 import { coordinator } from "./workloads/coordinator.ts";
@@ -53,7 +54,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large cleaner simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -128,6 +129,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   keys: () => orderPerKey(runs, Number(options.scale)),
   commits: () => commits(runs),
   coordinator: () => coordinator(runs),
+  aged: () => aged(Number(options.scale)),
+  "cleaner-keys": () => cleanerKeys(Number(options.scale)),
   cleaner: () => cleaner(runs, Number(options.records)),
   simulation: () => simulation(runs),
   lateness: () => scheduleLateness(runs),

@@ -131,7 +131,7 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
   ],
   [
     "metadata.log.max.snapshot.interval.ms metadata.max.retention.*",
-    "The metadata log is snapshotted and trimmed by metadata.log.max.record.bytes.between.snapshots alone.",
+    "The metadata log is snapshotted and trimmed by size alone: see metadata.log.max.record.bytes.between.snapshots.",
   ],
   [
     "metric.reporters kafka.metrics.reporters metrics.recording.level telemetry.max.bytes",

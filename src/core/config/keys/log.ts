@@ -25,7 +25,7 @@ log.cleaner.io.max.bytes.per.second | double | 1.7976931348623157e308 | * | clus
 log.cleaner.max.compaction.lag.ms | long | 9223372036854775807 | 1.. | cluster-wide | yes | Maximum time that a record of a compacted topic stays uncompacted.
 log.cleaner.min.cleanable.ratio | double | 0.5 | 0..1 | cluster-wide | yes | Fraction of a log that must be uncompacted before it is compacted.
 log.cleaner.min.compaction.lag.ms | long | 0 | 0.. | cluster-wide | yes | Minimum time that a record of a compacted topic stays uncompacted.
-log.cleaner.threads | int | 1 | 0.. | cluster-wide | yes | Number of logs that are compacted concurrently.
+log.cleaner.threads | int | 1 | 0.. | cluster-wide | yes | Number of logs that are compacted concurrently, besides those of the internal topics.
 log.cleanup.policy | list | delete | compact,delete | cluster-wide | yes | What happens to old segments: delete, compact, both, or nothing.
 log.dir | list | /tmp/kafka-logs | * | read-only | yes | Directory of the logs; used if log.dirs is not set.
 log.dir.failure.timeout.ms | long | 30000 | 1.. | read-only | yes | How long a log directory may fail before its replicas are rebuilt in the broker's other directories.

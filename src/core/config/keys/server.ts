@@ -53,7 +53,7 @@ max.connections.per.ip.overrides | string |  | * | read-only | yes | Exceptions 
 max.incremental.fetch.session.cache.slots | int | 1000 | 0.. | read-only | yes | Maximum incremental fetch sessions per broker.
 max.request.partition.size.limit | int | 2000 | 1.. | read-only | yes | Maximum partitions that one describe request returns.
 metadata.log.dir | string | ~ | * | read-only | yes | Directory of the metadata log; by default the first of log.dirs. An existing log in log.dirs stays there.
-metadata.log.max.record.bytes.between.snapshots | long | 20971520 | 1.. | read-only | yes | Bytes of the metadata log after which a snapshot is written.
+metadata.log.max.record.bytes.between.snapshots | long | 20971520 | 1.. | read-only | yes | Bytes of the metadata log after which a snapshot is written at the latest.
 metadata.log.max.snapshot.interval.ms | long | 3600000 | 0.. | read-only | no | Maximum interval between snapshots while the metadata changes.
 metadata.log.segment.bytes | int | 1073741824 | 8388608.. | read-only | no | Size of a segment of the metadata log.
 metadata.log.segment.ms | long | 604800000 | * | read-only | no | Age at which a segment of the metadata log is rolled.

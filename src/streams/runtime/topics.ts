@@ -42,7 +42,8 @@ import type { Settings } from "./options.ts";
 import { Ledger } from "./state/ledger.ts";
 import { findMissingOffsets } from "./state/missing-offsets.ts";
 
-export const CHANGELOG = { "cleanup.policy": "compact" };
+/** A restoration reads the whole active segment, which is never compacted. */
+export const CHANGELOG = { "cleanup.policy": "compact", "segment.bytes": 32 * 1024 * 1024 };
 /** Records keep their event time, so retention could delete them before they are processed. */
 const REPARTITION = {
   "cleanup.policy": "delete",

@@ -29,7 +29,12 @@ export async function syncDirectory(path: string): Promise<void> {
  * Creates a directory and its missing parents. Each is durable in its parent once this resolves.
  */
 export async function makeDurableDirectory(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true });
+  const first = await mkdir(path, { recursive: true }).catch(async (thrown: unknown) => {
+    if (!isMissing(thrown)) throw thrown;
+    // Node's recursive form reports a full disk as ENOENT. The plain form gives the real error.
+    await mkdir(path);
+    return path;
+  });
   if (first === undefined) return;
   const above = dirname(first);
   for (let directory = dirname(path); ; directory = dirname(directory)) {

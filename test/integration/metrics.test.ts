@@ -23,6 +23,7 @@ const QUIET: Readonly<Record<string, string>> = {
   ottla_tls_handshake_failures_total: "only with TLS; see tls.test.ts",
   ottla_tls_reload_failing: "only with TLS; see tls.test.ts",
   ottla_tls_reload_failures_total: "only with TLS; see tls.test.ts",
+  ottla_storage_merged_tables_total: "only for a segment with many small tables",
   ottla_storage_recoveries_total: "only after an unclean stop, by what was found",
 };
 /** This cluster has no object store; see uploads.test.ts. */

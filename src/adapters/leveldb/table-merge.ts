@@ -18,6 +18,7 @@ import { planMerges } from "./merge-plan.ts";
 import { type DataBlock, decodeTable, encodeTable } from "./table-format.ts";
 
 const STEP_TABLES_COUNT = 512;
+const UNREADABLE_COUNT_MAX = 16;
 
 const readFile = promisify(fs.readFile);
 
@@ -53,6 +54,8 @@ export async function mergeTablesOf(
         if (file.length !== table.sizeBytes) throw new Error("it has the wrong size");
         blocks.set(table, decodeTable(file, table.largest));
       } catch (thrown) {
+        // So many errors mean that the drive or the process is in trouble.
+        if (unreadable.size >= UNREADABLE_COUNT_MAX) throw thrown;
         unreadable.set(table, levelError(thrown, fileOf(table.number)).message);
       }
     }

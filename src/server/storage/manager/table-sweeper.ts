@@ -1,9 +1,8 @@
 /**
  * Merges the tables of segments that were loaded with many files. An opening merges only a few, and
- * a segment may never be opened again. Each loaded log is visited once, one segment at a time.
+ * a segment may never be opened again. Each segment is visited once, one at a time.
  */
 import { toOttlaError } from "../../../core/model/errors.ts";
-import type { LevelPartitionLog } from "../log/level-partition-log.ts";
 import type { Segment } from "../segments/segment.ts";
 import type { LogManagerParts } from "./manager-parts.ts";
 
@@ -15,7 +14,7 @@ const RETRY_MS = 60_000;
 
 export class TableSweeper {
   readonly #parts: LogManagerParts;
-  readonly #swept = new WeakSet<LevelPartitionLog>();
+  readonly #swept = new WeakSet<Segment>();
   readonly #abort = new AbortController();
   /** Defined during a pass. */
   running: Promise<void> | undefined;
@@ -24,7 +23,7 @@ export class TableSweeper {
     this.#parts = parts;
   }
 
-  /** Starts a pass over the logs that have not been visited, unless one is in progress. */
+  /** Starts a pass over the segments that have not been visited, unless one is in progress. */
   wake(): void {
     const { ports } = this.#parts;
     if (ports.stores.mergeTables === undefined || this.#abort.signal.aborted) return;
@@ -45,15 +44,16 @@ export class TableSweeper {
     const { ports, slots } = this.#parts;
     const errors: string[] = [];
     for (const { log } of slots.values()) {
-      if (log === undefined || log.failure !== undefined || this.#swept.has(log)) continue;
-      const errorsCount = errors.length;
-      for (const segment of log.segments.filter(({ onDisk }) => onDisk)) {
-        await this.#sweep(segment).catch((error: unknown) =>
-          errors.push(toOttlaError(error).message),
+      for (const segment of log?.segments ?? []) {
+        if (!segment.onDisk || this.#swept.has(segment)) continue;
+        // An offline log may be about to be quarantined.
+        const isGone = (): boolean => segment.isGone || log?.failure !== undefined;
+        await this.#sweep(segment.path, isGone).then(
+          () => this.#swept.add(segment),
+          (error: unknown) => errors.push(toOttlaError(error).message),
         );
         if (this.#abort.signal.aborted) return;
       }
-      if (errors.length === errorsCount) this.#swept.add(log);
     }
     if (errors.length === 0) return;
     const report = { segmentsCount: errors.length, error: errors[0], retryMs: RETRY_MS };
@@ -61,13 +61,13 @@ export class TableSweeper {
     await ports.timers.sleep(RETRY_MS, this.#abort.signal);
   }
 
-  async #sweep(segment: Segment): Promise<void> {
+  async #sweep(path: string, isGone: () => boolean): Promise<void> {
     const { pool, ports } = this.#parts;
-    const { path } = segment;
+    if (isGone()) return;
     if ((await this.#paced(() => ports.files.list(path))).length < FILES_COUNT_MIN) return;
     let freedCount = 0;
     for (;;) {
-      const merged = await this.#paced(() => pool.mergeTables(path, () => segment.isGone));
+      const merged = await this.#paced(() => pool.mergeTables(path, isGone));
       if (merged === undefined) return;
       ports.meter.count("ottla_storage_merged_tables_total", {}, merged.freedCount);
       freedCount += merged.freedCount;

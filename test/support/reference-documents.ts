@@ -66,7 +66,7 @@ first of the listed broker keys that is set.
 ${tableOf(["Key", "Default", "Broker keys", "Description"], topics.filter(isUsed).map(inheritingRow))}
 ## Group settings
 
-A group need not exist, and its settings stay when it is deleted, except [a queue's](queue-operations.md#delete-a-queue).
+A group need not exist, and its settings stay when it is deleted, unless you [remove them too](queue-operations.md#delete-a-queue).
 A group without its own value uses the listed broker
 key. Naming a dead-letter topic needs Write on that topic.
 

@@ -14,22 +14,37 @@ export function containsId(ranges: readonly ProducerIdRange[], id: ProducerId): 
   return ranges.some(([first, last]) => first <= id && id <= last);
 }
 
-/** Returns sorted, disjoint ranges. Past the limit, the two closest ranges are merged. */
 export function withRange(
   ranges: readonly ProducerIdRange[],
   added: ProducerIdRange,
 ): readonly ProducerIdRange[] {
-  if (added[1] < added[0]) return ranges;
-  const merged: [ProducerId, ProducerId][] = [];
-  for (const [first, last] of [...ranges, added].sort((left, right) => left[0] - right[0])) {
-    const previous = merged.at(-1);
-    if (previous === undefined || first > previous[1] + 1) merged.push([first, last]);
-    else previous[1] = Math.max(previous[1], last);
+  return added[1] < added[0] ? ranges : merge([...ranges, added]);
+}
+
+export function withIds(
+  ranges: readonly ProducerIdRange[],
+  ids: readonly ProducerId[],
+): readonly ProducerIdRange[] {
+  return ids.length === 0 ? ranges : merge([...ranges, ...ids.map((id) => [id, id] as const)]);
+}
+
+/** Returns sorted, disjoint ranges. Past the limit, only the widest gaps between them stay. */
+function merge(ranges: ProducerIdRange[]): ProducerIdRange[] {
+  ranges.sort((left, right) => left[0] - right[0]);
+  let [start, end] = ranges[0] as ProducerIdRange;
+  const gaps: { after: ProducerId; before: ProducerId }[] = [];
+  for (const [first, last] of ranges) {
+    if (first > end + 1) gaps.push({ after: end, before: first });
+    end = Math.max(end, last);
   }
-  if (merged.length <= MAX_RANGES) return merged;
-  const gaps = merged
-    .slice(1)
-    .map(([first], index): ProducerIdRange => [(merged[index] as ProducerIdRange)[1], first]);
-  const narrowest = gaps.reduce((best, gap) => (gap[1] - gap[0] < best[1] - best[0] ? gap : best));
-  return withRange(merged, narrowest);
+  const widest = gaps
+    .sort((a, b) => b.before - b.after - (a.before - a.after) || b.after - a.after)
+    .slice(0, MAX_RANGES - 1)
+    .sort((a, b) => a.after - b.after);
+  const merged: ProducerIdRange[] = [];
+  for (const { after, before } of widest) {
+    merged.push([start, after]);
+    start = before;
+  }
+  return [...merged, [start, end]];
 }

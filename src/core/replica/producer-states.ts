@@ -1,11 +1,16 @@
 /**
  * The producer state of one log (KIP-98): the epoch, the last five batches, the open transaction and
  * the last marker of each producer id. It is derived from the log, so it is the same on every
- * replica, and the leader validates new batches and markers against it. It also tracks which
- * producers the log may have forgotten, to tell them from new ones.
+ * replica, and the leader validates new batches and markers against it. `ProducerTable` decides
+ * which producers the log remembers.
  */
 import { OttlaError } from "../model/errors.ts";
-import type { Offset, ProducerEpoch, ProducerId } from "../model/ids.ts";
+import {
+  type Offset,
+  type ProducerEpoch,
+  type ProducerId,
+  RETIRED_PRODUCER_IDS,
+} from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
 import {
   type Batch,
@@ -16,7 +21,9 @@ import {
   lastSequence,
 } from "../record/batch.ts";
 import { type Marker, readMarker } from "../record/markers.ts";
-import { containsId, type ProducerIdRange, withRange } from "./producer-id-ranges.ts";
+import type { ProducerBudget } from "./producer-budget.ts";
+import { containsId, withRange } from "./producer-id-ranges.ts";
+import { type ProducerCoverage, ProducerTable } from "./producer-table.ts";
 
 export interface ProducerBatch {
   readonly baseSequence: number;
@@ -62,14 +69,6 @@ export type TransactionVersion = 1 | 2;
 export const MAX_OPEN_TRANSACTIONS: number = LIMITS.producersPerPartitionCount / 2;
 
 const MAX_PRODUCER_EPOCH = 0x7fff;
-
-/** How complete a snapshot of producer states is. It may differ between replicas. */
-export interface ProducerCoverage {
-  /** Ids that may have written although they have no state. Absent: any id. */
-  readonly lostIds?: readonly ProducerIdRange[] | undefined;
-  /** Per producer, the sequence from which the log has seen every batch. */
-  readonly firstSequences: readonly (readonly [ProducerId, number])[];
-}
 
 /** A retry of a batch that the log holds: answered with its offsets, not appended again. */
 export interface DuplicateBatch {
@@ -128,20 +127,39 @@ interface OpenTransaction {
 }
 
 export class ProducerStates {
-  /** Ordered by last use, least recent first. */
-  readonly #states = new Map<ProducerId, ProducerState>();
-  /**
-   * When each producer last wrote. Producers recovered from the log have only record timestamps.
-   */
-  readonly #lastAppendMs = new Map<ProducerId, number>();
-  /** Producers that are kept past their expiration. */
-  readonly #expired = new Set<ProducerId>();
-  readonly #firstSequences = new Map<ProducerId, number>();
+  /** Batches below this offset were committed before this follower got them, at an unknown time. */
+  catchesUpTo: Offset = 0;
+  readonly #states = new ProducerTable();
+  readonly #budget: ProducerBudget | undefined;
+  /** The batches and snapshots that are replayed were written before this time. */
+  #loadedMs = 0;
   /** Ordered by first offset. */
   #open = new Map<ProducerId, OpenTransaction>();
-  #lostIds: readonly ProducerIdRange[] | undefined = [];
   #inheritedBelow: ProducerId | undefined;
   #hasTransactions = false;
+
+  /** Without a budget, the caller must limit the producers whose batches it applies. */
+  constructor(budget?: ProducerBudget) {
+    this.#budget = budget;
+  }
+
+  /** Counts the states against the budget, until `close`. */
+  open(nowMs: number): void {
+    this.#budget?.add(this.#states, nowMs);
+  }
+
+  close(): void {
+    this.#budget?.remove(this.#states);
+  }
+
+  /**
+   * Throws THROTTLING_QUOTA_EXCEEDED if the log does not know the producer and cannot take it now.
+   * Call it before the sequence is checked, so that the producer's later batches wait too.
+   */
+  admit(producerId: ProducerId, nowMs: number): void {
+    if (producerId < 0 || this.#states.get(producerId) !== undefined) return;
+    this.#budget?.admit(this.#states, producerId, nowMs);
+  }
 
   get size(): number {
     return this.#states.size;
@@ -185,7 +203,7 @@ export class ProducerStates {
 
   /** For a snapshot, together with `entries`. */
   coverage(): ProducerCoverage {
-    return { lostIds: this.#lostIds, firstSequences: [...this.#firstSequences] };
+    return this.#states.coverage();
   }
 
   /** See `inherit`. Undefined until that is called. */
@@ -240,7 +258,7 @@ export class ProducerStates {
     if (header.baseSequence === expected) return undefined;
     const oldest = state.batches[0] ?? last;
     const behind = distance(header.baseSequence, oldest.baseSequence);
-    const first = this.#firstSequences.get(header.producerId) ?? oldest.baseSequence;
+    const first = this.#states.firstSequence(header.producerId) ?? oldest.baseSequence;
     const seen = distance(first, oldest.baseSequence);
     if (behind < SEQUENCE_MODULUS / 2 && behind >= header.recordsCount && behind <= seen) {
       return { baseOffset: -1, lastOffset: oldest.baseOffset - 1 };
@@ -323,8 +341,8 @@ export class ProducerStates {
   }
 
   #mayHaveLost(id: ProducerId): boolean {
-    if (this.#lostIds === undefined || id < (this.#inheritedBelow ?? 0)) return true;
-    return containsId(this.#lostIds, id);
+    if (this.#states.lostIds === undefined || id < (this.#inheritedBelow ?? 0)) return true;
+    return containsId(this.#states.lostIds, id);
   }
 
   /**
@@ -332,7 +350,7 @@ export class ProducerStates {
    * reads such a log gets an outdated state, which must not block the producer.
    */
   #mayBeStale({ producerId }: ProducerState): boolean {
-    return this.#expired.has(producerId) && this.#mayHaveLost(producerId);
+    return this.#states.isExpired(producerId) && this.#mayHaveLost(producerId);
   }
 
   /**
@@ -348,8 +366,8 @@ export class ProducerStates {
    * acknowledged batches. Ids from `nextProducerId` on were not handed out yet, so they cannot be lost.
    */
   boundLostIds(lostBelow: ProducerId, nextProducerId: ProducerId): void {
-    const bound = this.#lostIds === undefined ? nextProducerId : lostBelow;
-    this.#lostIds = withRange(this.#lostIds ?? [], [0, bound - 1]);
+    const bound = this.#states.lostIds === undefined ? nextProducerId : lostBelow;
+    this.#states.lostIds = withRange(this.#states.lostIds ?? [], [0, bound - 1]);
   }
 
   /** Finds the batch that `header` repeats among the producer's last five. */
@@ -383,7 +401,7 @@ export class ProducerStates {
   update(header: BatchHeader, nowMs?: number): void {
     if (header.producerId < 0) {
       // An empty batch stands for batches that compaction removed, whose producers are unknown.
-      if (header.recordsCount === 0) this.#lostIds = undefined;
+      if (header.recordsCount === 0) this.#states.lostIds = undefined;
       return;
     }
     if (isControl(header)) return;
@@ -396,7 +414,7 @@ export class ProducerStates {
     }
     const state = { producerId, epoch, batches: this.#batchesAfter(old, header) };
     const isPlain = start === undefined && old?.lastMarker === undefined;
-    this.#put(isPlain ? state : withTransaction(state, start, old?.lastMarker), nowMs);
+    this.#put(isPlain ? state : withTransaction(state, start, old?.lastMarker), header, nowMs);
   }
 
   #batchesAfter(old: ProducerState | undefined, header: BatchHeader): readonly ProducerBatch[] {
@@ -404,9 +422,6 @@ export class ProducerStates {
     if (header.baseSequence < 0) return old?.epoch === header.producerEpoch ? old.batches : [];
     // After a gap, the earlier batches say nothing about the sequences in between.
     const kept = continues(old, header) ? old.batches : [];
-    if (kept.length === 0 || !this.#firstSequences.has(header.producerId)) {
-      this.#firstSequences.set(header.producerId, (kept[0] ?? header).baseSequence);
-    }
     const batch: ProducerBatch = {
       baseSequence: header.baseSequence,
       lastSequence: lastSequence(header),
@@ -415,7 +430,8 @@ export class ProducerStates {
       timestamp: header.maxTimestamp,
     };
     const keptCount = LIMITS.producerBatchesCount - 1;
-    return [...kept.slice(-keptCount), batch];
+    // A spread would leave spare capacity in every state.
+    return kept.slice(-keptCount).concat([batch]);
   }
 
   #end(marker: Marker, header: BatchHeader, nowMs?: number): EndedTransaction | undefined {
@@ -428,6 +444,7 @@ export class ProducerStates {
     this.#open.delete(producerId);
     this.#put(
       { producerId, epoch, batches, lastMarker: { offset, timestamp, coordinatorEpoch } },
+      header,
       nowMs,
     );
     const firstOffset = old?.transactionStart;
@@ -436,57 +453,32 @@ export class ProducerStates {
     return { producerId, committed, firstOffset, markerOffset: offset, stableOffset };
   }
 
-  /** Stores the state as the most recent one, and evicts the least recent one at the limit. */
-  #put(state: ProducerState, nowMs: number | undefined): void {
-    const { producerId } = state;
-    this.#expired.delete(producerId);
-    if (nowMs !== undefined) this.#lastAppendMs.set(producerId, nowMs);
-    this.#states.delete(producerId);
-    this.#states.set(producerId, state);
+  #put(state: ProducerState, header: BatchHeader, nowMs: number | undefined): void {
+    const { producerId, batches } = state;
+    const startsAnew = header.baseSequence >= 0 && batches.length === 1;
+    const first = startsAnew ? header.baseSequence : this.#states.firstSequence(producerId);
+    const isCopy = header.baseOffset < this.catchesUpTo || producerId >= RETIRED_PRODUCER_IDS;
+    const writtenMs = nowMs ?? this.#loadedMs;
+    const isReplayed = nowMs === undefined || isCopy;
     this.#hasTransactions ||= isOfTransactions(state);
-    if (this.#states.size <= LIMITS.producersPerPartitionCount) return;
-    for (const id of this.#states.keys()) {
-      if (this.#open.has(id)) continue;
-      this.#forget(id);
-      return;
-    }
+    const isNew = this.#states.put(state, first, { writtenMs, isReplayed });
+    if (isNew) this.#budget?.onGrown(this.#states, 1, writtenMs);
   }
 
   /**
    * Expires producers that have not written since `beforeMs` (`producer.id.expiration.ms`,
-   * KIP-854). The append time counts as well as the record timestamp, because a producer that
-   * copies old records is not idle.
+   * KIP-854). Only the broker's clock counts, because a client may send any timestamp.
    *
    * The most recent producers are kept regardless, so that their retries and their order are still
    * checked after a long pause. A producer with an open transaction never expires.
    */
   expire(beforeMs: number): void {
-    for (const [id, state] of this.#states) {
-      if (state.transactionStart !== undefined) continue;
-      const batchMs = state.batches.at(-1)?.timestamp ?? 0;
-      const timestamp = Math.max(batchMs, state.lastMarker?.timestamp ?? 0);
-      if (Math.max(timestamp, this.#lastAppendMs.get(id) ?? 0) >= beforeMs) continue;
-      this.#expired.add(id);
-      if (this.#states.size > LIMITS.producersKeptCount) this.#forget(id);
-      // The last batch is enough to continue, and keeping only that saves memory in every
-      // partition.
-      else if (state.batches.length > 1) {
-        this.#states.set(id, { ...state, batches: state.batches.slice(-1) });
-      }
-    }
-  }
-
-  #forget(id: ProducerId): void {
-    this.#states.delete(id);
-    this.#lastAppendMs.delete(id);
-    this.#expired.delete(id);
-    this.#firstSequences.delete(id);
-    if (this.#lostIds !== undefined) this.#lostIds = withRange(this.#lostIds, [id, id]);
+    this.#states.expire(beforeMs);
   }
 
   /** Returns the states in order of last use, for a snapshot. */
   entries(): ProducerState[] {
-    return [...this.#states.values()];
+    return this.#states.states();
   }
 
   /**
@@ -515,16 +507,12 @@ export class ProducerStates {
   /**
    * Restores a snapshot that is not ahead of the log. Later batches are replayed with `apply`.
    * Without `coverage`, any producer may be missing, and only the listed batches are known to be
-   * written.
+   * written. Writes of unknown age count as made at `nowMs`.
    */
-  restore(states: readonly ProducerState[], coverage?: ProducerCoverage): void {
-    this.#lostIds = coverage?.lostIds;
-    this.#firstSequences.clear();
-    for (const [id, first] of coverage?.firstSequences ?? []) this.#firstSequences.set(id, first);
-    this.#expired.clear();
-    this.#states.clear();
-    this.#lastAppendMs.clear();
-    for (const state of states) this.#states.set(state.producerId, state);
+  restore(states: readonly ProducerState[], coverage?: ProducerCoverage, nowMs = 0): void {
+    this.#states.restore(states, coverage, nowMs);
+    this.#loadedMs = nowMs;
+    this.catchesUpTo = 0;
     this.#hasTransactions ||= states.some(isOfTransactions);
     const open = states.flatMap(({ producerId, transactionStart: firstOffset }) => {
       if (firstOffset === undefined) return [];

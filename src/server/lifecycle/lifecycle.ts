@@ -206,6 +206,10 @@ export class Lifecycle {
       brokerId: config.nodeId,
       logDirs: config.logDirs,
       journalMaxBytes: config.journalMaxBytes,
+      producerStatesMaxCount: config.properties.has("max.producer.states")
+        ? configNumber("broker", "max.producer.states", config)
+        : undefined,
+      producerActiveMs: configNumber("broker", "producer.id.active.ms", config),
       directoryFailureTimeoutMs: configNumber("broker", "log.dir.failure.timeout.ms", config),
       // `configs` is set before the metadata can ask for any compaction.
       cleanerConfig: () => configs?.logCleaner() ?? DEFAULT_LOG_CLEANER_CONFIG,

@@ -194,6 +194,7 @@ export class FollowerReplica implements ReadableReplica {
       end = lastOffset(header) + 1;
       epoch = header.leaderEpoch;
     }
+    log.producers.catchesUpTo = fetched.highWatermark;
     try {
       if (batches.length > 0) log.append(batches);
     } catch (thrown) {

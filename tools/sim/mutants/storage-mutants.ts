@@ -37,7 +37,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "producers-outlive-truncation",
     file: "src/server/storage/log/log-state.ts",
-    find: "    this.producers.restore(loaded.producers.entries(), loaded.producers.coverage());\n",
+    find: "    this.producers.restore(loaded.producers.entries(), loaded.producers.coverage(), nowMs);\n",
     replace: "",
     scenario: "retry-after-truncation",
     seeds: "log",
@@ -45,7 +45,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "producers-not-restored",
     file: "src/server/storage/log/log-loading.ts",
-    find: "    this.producers.restore(from.producers, from.producerCoverage);\n",
+    find: "    this.producers.restore(from.producers, from.producerCoverage, nowMs);\n",
     replace: "",
     scenario: "idempotence",
     seeds: "log",

@@ -20,7 +20,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "open-transaction-expires",
-    file: "src/core/replica/producer-states.ts",
+    file: "src/core/replica/producer-table.ts",
     find: "      if (state.transactionStart !== undefined) continue;\n",
     replace: "",
     scenario: "open-transaction-outlives-expiry",

@@ -10,6 +10,7 @@ import {
   producerOfDeletedTopic,
 } from "./clients/idle-producer.ts";
 import { kafkaListener } from "./clients/kafka-listener.ts";
+import { producerFlood } from "./clients/producer-flood.ts";
 import { producerIdBlocks } from "./clients/producer-id-blocks.ts";
 import { retryAfterTruncation } from "./clients/retry-after-truncation.ts";
 import { SCHEDULE_ROUTING_SCENARIOS } from "./clients/schedule-routing.ts";
@@ -145,6 +146,7 @@ export const SCENARIOS: readonly Scenario[] = [
   kafkaListener,
   idleProducer,
   producerOfDeletedTopic,
+  producerFlood,
   producerOfDeletedRecords,
   producerIdBlocks,
   recreatedTopic,

@@ -362,6 +362,7 @@ export class ProduceService {
     const { config } = leader;
     const { acks, topic } = one;
     const short = acks === -1 && leader.underMinIsr;
+    if (!short) leader.log.producers.admit(batch.header.producerId, this.#ports.clock.wallMs());
     const duplicate = short ? repeatedBatch(leader, one, batch) : checkSequence(leader, one, batch);
     if (duplicate !== undefined) return this.#repeated(leader, one, batch, duplicate, startedMs);
     // If the brokers' disks fill together, that is why the followers have left the ISR.

@@ -26,6 +26,7 @@ import type {
   KeyValueStores,
   WriteOperation,
 } from "../../../ports/key-value-store.ts";
+import { Semaphore } from "../../concurrency/semaphore.ts";
 import type { Checkpoint, SegmentSummary } from "../log/checkpoint.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import { segmentName } from "../segments/keys.ts";
@@ -39,6 +40,7 @@ const AFTER_SLASH = "0";
 const CLEAN_SHUTDOWN_KEY = "clean-shutdown";
 const WRITE_BUFFER_BYTES = 1024 * 1024;
 const LOAD_ENTRIES_COUNT = 1_000;
+const LOADS_AT_ONCE_COUNT = 4;
 const LOAD_BYTES = 1024 * 1024;
 
 export interface LogCut {
@@ -154,6 +156,8 @@ export interface ReplicaStatesOptions {
 }
 
 export class ReplicaStates {
+  /** Limits the logs that load at once, because no budget counts their checkpoints until then. */
+  readonly loads = new Semaphore(LOADS_AT_ONCE_COUNT);
   readonly #options: ReplicaStatesOptions;
   readonly #store: KeyValueStore;
   readonly #serial = new Serial();

@@ -17,6 +17,10 @@ const INTERIM_BATCHES_COUNT = 4_096;
 const INTERIM_BATCHES_PER_PRODUCER = 16;
 /** A truncation may remove the newest. They are counted apart, so that they displace no others. */
 const INTERIM_KEPT_COUNT = 2;
+/** With more producers, a checkpoint is large, and a log keeps only those that it is likely to need. */
+const MANY_PRODUCERS_COUNT = 256;
+/** Keeps checkpoints below about a tenth of the bytes that a log writes. */
+const INTERVAL_BYTES_PER_PRODUCER = 2_048;
 
 export class CheckpointSchedule {
   readonly #replica: string;
@@ -40,7 +44,8 @@ export class CheckpointSchedule {
 
   isDue(active: Segment, producersCount: number): boolean {
     const limit = Math.max(INTERIM_BATCHES_COUNT, INTERIM_BATCHES_PER_PRODUCER * producersCount);
-    return this.#batchesCount >= limit || this.#isIntervalOver(active);
+    if (this.#batchesCount >= limit) return true;
+    return this.#isIntervalOver(active, INTERVAL_BYTES_PER_PRODUCER * producersCount);
   }
 
   /** Records that a checkpoint covers the whole active segment. */
@@ -71,8 +76,18 @@ export class CheckpointSchedule {
     ];
   }
 
-  #isIntervalOver(active: Segment): boolean {
-    return active.sizeBytes - this.#coveredBytes >= INTERVAL_BYTES;
+  /**
+   * Returns the changes that drop all but `keptCount` of the checkpoints up to the high watermark, if
+   * they are large. Only a truncation of committed records could use them.
+   */
+  thinning(producersCount: number, highWatermark: Offset, keptCount: number): StateChange[] {
+    if (producersCount <= MANY_PRODUCERS_COUNT) return [];
+    const committed = this.#offsets.filter((offset) => offset <= highWatermark);
+    return this.#dropping(committed.slice(0, -keptCount));
+  }
+
+  #isIntervalOver(active: Segment, atLeastBytes = 0): boolean {
+    return active.sizeBytes - this.#coveredBytes >= Math.max(INTERVAL_BYTES, atLeastBytes);
   }
 
   #dropping(gone: readonly Offset[]): StateChange[] {

@@ -6,7 +6,8 @@
  */
 import type { Offset } from "../../../core/model/ids.ts";
 import type { EpochStart } from "../../../core/replica/leader-epochs.ts";
-import type { ProducerCoverage, ProducerState } from "../../../core/replica/producer-states.ts";
+import type { ProducerState } from "../../../core/replica/producer-states.ts";
+import type { ProducerCoverage } from "../../../core/replica/producer-table.ts";
 import type { RecentMarker } from "../../../core/replica/transaction-index.ts";
 
 export interface Checkpoint {

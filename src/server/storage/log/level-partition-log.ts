@@ -277,9 +277,23 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#writer.flush();
   }
 
-  settleIfIdle(): Promise<void> {
+  async settleIfIdle(): Promise<void> {
     // A write that fails for lack of space would take the log offline.
-    return this.#context.directory.full ? Promise.resolve() : this.#writer.settleIfIdle();
+    if (this.#context.directory.full) return;
+    await this.#writer.settleIfIdle();
+    await this.#renewCheckpoint();
+  }
+
+  /** A log without writes takes no checkpoints, so its last one would keep expired producers. */
+  async #renewCheckpoint(): Promise<void> {
+    const state = this.#state;
+    const isDue = (): boolean =>
+      state.hasOutdatedCheckpoint && state.head.cleanEnd === state.logEndOffset;
+    if (!isDue()) return;
+    await this.#writer.exclusively(async () => {
+      const { states } = this.#context.directory;
+      if (isDue()) await states.commit(state.storing(state.takeCheckpoint()));
+    });
   }
 
   /** Moves the log's batches from the journal to its segment. A failure takes the log offline. */
@@ -307,6 +321,7 @@ export class LevelPartitionLog implements PartitionLog {
   async abandon(): Promise<void> {
     const { layout, cache } = this.#state;
     this.#health.markClosed();
+    this.producers.close();
     cache.clear();
     this.#writer.stop(new OttlaError("CLOSED", `${this.#context.key}: the log was closed`));
     await this.compaction.stop();

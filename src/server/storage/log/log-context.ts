@@ -1,4 +1,5 @@
 /** The dependencies of one replica's log. */
+import type { ProducerBudget } from "../../../core/replica/producer-budget.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Semaphore } from "../../concurrency/semaphore.ts";
 import type { DiskReserve } from "../directory/disk-reserve.ts";
@@ -53,6 +54,7 @@ export interface LogDirectory {
 export interface LogContext {
   readonly ports: LogPorts;
   readonly pool: StorePool;
+  readonly producerBudget: ProducerBudget;
   readonly pending: PendingOperations;
   readonly directory: LogDirectory;
   readonly reserve: Pick<DiskReserve, "makeRoom">;
@@ -66,6 +68,7 @@ export interface LogContext {
 /** The resources that all logs of a broker share. */
 export interface SharedResources {
   readonly tailBudget: TailBudget;
+  readonly producerBudget: ProducerBudget;
   readonly readAhead: ReadAhead;
   readonly indexes: SegmentIndexes;
   /** Called when a log is configured for compaction. */

@@ -66,6 +66,8 @@ export interface LoadedLog {
   readonly producers: ProducerStates;
   readonly transactions: TransactionIndex;
   readonly checkpointOffsets: readonly Offset[];
+  /** The producers in the last checkpoint. Undefined if it lacks the times of their writes. */
+  readonly storedProducersCount: number | undefined;
 }
 
 export type LoadResult =
@@ -120,8 +122,10 @@ interface FoldStart extends Checkpoint {
 /** The state that is rebuilt by replaying batches in order from a checkpoint. */
 class Fold {
   readonly epochs: LeaderEpochs;
-  readonly producers = new ProducerStates();
+  readonly producers: ProducerStates;
   readonly transactions = new TransactionIndex();
+  /** See `LoadedLog`. */
+  storedProducersCount: number | undefined;
   /** The offset at which the replay began. */
   readonly start: Offset;
   /** Summaries of segments that were read to their end. */
@@ -131,11 +135,13 @@ class Fold {
   readonly #highWatermark: Offset;
   segment: Segment;
 
-  constructor(path: string, from: FoldStart, nowMs: number) {
+  constructor({ path, producerBudget }: LogContext, from: FoldStart, nowMs: number) {
     this.#path = path;
     this.#nowMs = nowMs;
     this.epochs = new LeaderEpochs(from.epochs);
-    this.producers.restore(from.producers, from.producerCoverage);
+    this.producers = new ProducerStates(producerBudget);
+    this.producers.restore(from.producers, from.producerCoverage, nowMs);
+    this.storedProducersCount = from.producerCoverage?.writes && from.producers.length;
     this.transactions.restore(from.aborted ?? [], from.transactions?.recentMarkers ?? []);
     this.start = from.offset;
     this.#highWatermark = from.highWatermark ?? 0;
@@ -232,7 +238,7 @@ class LogLoader {
     }
     await this.#finishRetention();
     if (mode === "trust") {
-      const log = await this.#loadClean();
+      const log = await directory.states.loads.run(() => this.#loadClean());
       if (log !== undefined) {
         return { type: "loaded", log, verified: false, truncated: undefined, lost: false };
       }
@@ -309,7 +315,7 @@ class LogLoader {
   async #loadClean(): Promise<LoadedLog | undefined> {
     const { cleanEnd, cut } = this.#head;
     if (cleanEnd === null || cut !== null) return undefined;
-    const { directory, key, path, ports } = this.#context;
+    const { directory, key, ports } = this.#context;
     const { states, journal } = directory;
     const journaled = continuation(journal.batchesOf(key), cleanEnd);
     if (journaled.hasGap || journaled.end < this.#mark) return undefined;
@@ -320,7 +326,7 @@ class LogLoader {
     const start = await this.#withAborts(checkpoint);
     if (start === undefined) return undefined;
     const { highWatermark } = this.#state;
-    const fold = new Fold(path, { ...start, highWatermark }, ports.clock.wallMs());
+    const fold = new Fold(this.#context, { ...start, highWatermark }, ports.clock.wallMs());
     const timeIndexes = journaled.entries.map(({ batch }) => fold.add(batch));
     journal.release(key, cleanEnd);
     journal.heldBy(key)?.setTimeIndexes(timeIndexes);
@@ -416,7 +422,7 @@ class LogLoader {
     const nowMs = this.#context.ports.clock.wallMs();
     const start = await this.#startingPoint(whole);
     const { highWatermark } = this.#state;
-    let fold = new Fold(this.#context.path, { ...start, highWatermark }, nowMs);
+    let fold = new Fold(this.#context, { ...start, highWatermark }, nowMs);
     const defect = await this.#scan(fold);
     const storedEnd = fold.end;
     const journaled = this.#foldJournaled(fold);
@@ -462,7 +468,7 @@ class LogLoader {
       // restore them.
       await this.#deleteFrom(logStartOffset, true);
       this.#emptied = true;
-      fold = new Fold(this.#context.path, emptyCheckpoint(logStartOffset), nowMs);
+      fold = new Fold(this.#context, emptyCheckpoint(logStartOffset), nowMs);
     } else if (journaled.length > 0) await this.#store(fold.segment, journaled);
     const log = await this.#settle(fold);
     return { type: "loaded", log, verified: true, truncated, lost };
@@ -640,6 +646,7 @@ class LogLoader {
       }
     }
     await states.commit(changes);
+    fold.storedProducersCount = checkpoint.producers.length;
     directory.journal.release(key);
     return this.#loaded(fold, head, end);
   }
@@ -669,6 +676,7 @@ class LogLoader {
       epochs: fold.epochs,
       producers: fold.producers,
       transactions: fold.transactions,
+      storedProducersCount: fold.storedProducersCount,
       checkpointOffsets: await directory.states.checkpointOffsets(key),
     };
   }

@@ -5,6 +5,7 @@
 
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
 import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
 import type { Batch } from "../../../core/record/batch.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
@@ -20,6 +21,15 @@ import type { LoadedLog } from "./log-loading.ts";
 import { type TailBudget, TailCache } from "./read/tail-cache.ts";
 import { SegmentLayout } from "./segment-layout.ts";
 import { abortedFloor, checkpointOf, storingAborts } from "./stored-aborts.ts";
+
+/**
+ * The producers in the last checkpoint. One without the times of their writes counts as outdated,
+ * because its producers would start a new expiration period after every restart.
+ */
+function storedCountOf({ storedProducersCount, producers }: LoadedLog): number {
+  const mayExpire = producers.size > LIMITS.producersKeptCount;
+  return storedProducersCount ?? (mayExpire ? Number.POSITIVE_INFINITY : producers.size);
+}
 
 export class LogState {
   readonly epochs: LeaderEpochs;
@@ -39,6 +49,8 @@ export class LogState {
   #checkpoints: CheckpointSchedule;
   #logEndOffset: Offset;
   #savedHighWatermark: Offset;
+  /** See `storedCountOf`. */
+  #storedProducersCount: number;
   /** The aborts with markers below this offset are stored. */
   #abortsStoredUpTo: Offset;
 
@@ -46,6 +58,8 @@ export class LogState {
     this.#context = context;
     this.epochs = loaded.epochs;
     this.producers = loaded.producers;
+    this.#storedProducersCount = storedCountOf(loaded);
+    this.producers.open(context.ports.clock.wallMs());
     this.transactions = loaded.transactions;
     this.#abortsStoredUpTo = loaded.storedEnd;
     const { inheritedProducersBelow } = loaded.head;
@@ -79,6 +93,11 @@ export class LogState {
 
   get checkpoints(): CheckpointSchedule {
     return this.#checkpoints;
+  }
+
+  /** Whether the last checkpoint is worth replacing even if the log has no new batches. */
+  get hasOutdatedCheckpoint(): boolean {
+    return this.#storedProducersCount > 2 * this.producers.size;
   }
 
   get isCompacted(): boolean {
@@ -138,7 +157,14 @@ export class LogState {
     const from = this.#abortsStoredUpTo;
     this.#abortsStoredUpTo = checkpoint.offset;
     const aborts = storingAborts(this.#context.key, this.transactions, from, checkpoint.offset);
-    return [...dropped, ...aborts, ...this.#checkpoints.storing(checkpoint)];
+    const stored = this.#checkpoints.storing(checkpoint);
+    const [before, count] = [this.#storedProducersCount, checkpoint.producers.length];
+    this.#storedProducersCount = count;
+    // A spare checkpoint is not worth its space if most of its producers are gone.
+    const keptCount = before > 2 * count ? 1 : 2;
+    const largest = Math.max(before, count);
+    const thinned = this.#checkpoints.thinning(largest, this.#savedHighWatermark, keptCount);
+    return [...dropped, ...aborts, ...stored, ...thinned];
   }
 
   /** Forgets the aborts that have no records left, and returns the changes that delete them. */
@@ -167,7 +193,9 @@ export class LogState {
     for (const { epoch, startOffset } of loaded.epochs.starts) {
       this.epochs.assign(epoch, startOffset);
     }
-    this.producers.restore(loaded.producers.entries(), loaded.producers.coverage());
+    const nowMs = this.#context.ports.clock.wallMs();
+    this.producers.restore(loaded.producers.entries(), loaded.producers.coverage(), nowMs);
+    this.#storedProducersCount = storedCountOf(loaded);
     const { aborted, recentMarkers } = loaded.transactions;
     this.transactions.restore(aborted.entries, recentMarkers);
     this.#abortsStoredUpTo = loaded.logEndOffset;

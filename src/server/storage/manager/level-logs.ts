@@ -11,6 +11,10 @@ import {
   partitionKey,
   type TopicPartition,
 } from "../../../core/model/ids.ts";
+import {
+  defaultProducerStatesCount,
+  ProducerBudget,
+} from "../../../core/replica/producer-budget.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import {
@@ -50,6 +54,7 @@ import { ReplicaRemover } from "./replica-remover.ts";
 import { type ReplicaSlot, ReplicaSlots } from "./replica-slots.ts";
 
 const CLOSES_AT_ONCE_COUNT = 32;
+const PRODUCER_ACTIVE_MS = 300_000;
 const DIRECTORY_FAILURE_TIMEOUT_MS = 30_000;
 
 export interface LevelLogsOptions {
@@ -62,6 +67,10 @@ export interface LevelLogsOptions {
   readonly journalMaxBytes?: number | undefined;
   /** `log.dir.failure.timeout.ms`: how long replicas wait for a failing drive. Default 30 s. */
   readonly directoryFailureTimeoutMs?: number;
+  /** `max.producer.states`. Default: `defaultProducerStatesCount`. */
+  readonly producerStatesMaxCount?: number | undefined;
+  /** `producer.id.active.ms`. Default 5 minutes. */
+  readonly producerActiveMs?: number;
   /** Called on each use, because the settings may change. Default: Kafka's defaults. */
   readonly cleanerConfig?: () => LogCleanerConfig;
 }
@@ -109,6 +118,11 @@ export class LevelLogs implements Logs {
     });
     const shared: SharedResources = {
       tailBudget: new TailBudget(),
+      producerBudget: new ProducerBudget({
+        maxCount:
+          options.producerStatesMaxCount ?? defaultProducerStatesCount(ports.heapLimitBytes),
+        activeMs: options.producerActiveMs ?? PRODUCER_ACTIVE_MS,
+      }),
       readAhead: new ReadAhead(),
       indexes: new SegmentIndexes(),
       jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
@@ -403,6 +417,9 @@ export class LevelLogs implements Logs {
   }
 
   #collect(set: SetGauge): void {
+    const { count, limits } = this.#parts.shared.producerBudget;
+    set("ottla_producer_states", {}, count);
+    set("ottla_producer_states_max", {}, limits.maxCount);
     for (const { path: directory, journal } of this.#directories) {
       set("ottla_storage_journal_size_bytes", { directory }, journal.sizeBytes);
       set("ottla_storage_journal_memory_bytes", { directory }, journal.memoryBytes);

@@ -14,6 +14,7 @@ import type { SharedResources } from "../log/log-context.ts";
 import type { PendingOperations } from "../pending-operations.ts";
 import type { StorePool } from "../segments/store-pool.ts";
 import type { LogManagerParts } from "./manager-parts.ts";
+import { ProducerTrimmer } from "./producer-trimmer.ts";
 import type { ReplicaSlots } from "./replica-slots.ts";
 import { TableSweeper } from "./table-sweeper.ts";
 
@@ -44,6 +45,7 @@ export class LogMaintenance {
   readonly #quarantine: Quarantine;
   readonly #slots: ReplicaSlots;
   readonly #shared: SharedResources;
+  readonly #producers: ProducerTrimmer;
   readonly #leaving = new Semaphore(LEAVING_JOURNAL_AT_ONCE_COUNT);
   readonly sweeper: TableSweeper;
   #tickTimer: Timer | undefined;
@@ -65,6 +67,7 @@ export class LogMaintenance {
     this.#slots = parts.slots;
     this.#shared = parts.shared;
     this.sweeper = new TableSweeper(parts);
+    this.#producers = new ProducerTrimmer(parts.ports, parts.shared.producerBudget);
   }
 
   start(): void {
@@ -89,6 +92,7 @@ export class LogMaintenance {
   }
 
   #tick(): void {
+    this.#producers.tick();
     if (this.#isTicking || this.#closed) return;
     this.#isTicking = true;
     this.ticking = this.#work().finally(() => {

@@ -160,6 +160,7 @@ export class ReplicaLoader {
     return {
       ports: this.#ports,
       pool: this.#pool,
+      producerBudget: this.#shared.producerBudget,
       pending: this.#pending,
       directory,
       reserve: this.#reserves.of(directory.path),

@@ -6,6 +6,7 @@ import { type Batch, isCompacted, lastOffset } from "../../../core/record/batch.
 import { restOfBatch } from "../../../core/record/dense-batches.ts";
 import type { Marker } from "../../../core/record/markers.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
+import { ProducerBudget } from "../../../core/replica/producer-budget.ts";
 import { type ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
 import type { AbortedTransaction } from "../../../core/replica/transaction-index.ts";
 import { lostMarkers, openTransactionsOf } from "../../../core/tier/joining.ts";
@@ -73,7 +74,10 @@ export class LogCopy {
   markers: readonly Marker[] = [];
   readonly #shared: CopyResources;
   readonly #options: LogCopyOptions;
-  readonly #producers = new ProducerStates();
+  /** Every footer holds these states, so they have a limit of their own. */
+  readonly #producers = new ProducerStates(
+    new ProducerBudget({ maxCount: LIMITS.producersPerPartitionCount, activeMs: 0 }),
+  );
   readonly #slices: TimeSlices;
   #offset: Offset;
   #isAtBoundary: boolean;

@@ -4,6 +4,7 @@ import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/core/metadata/i
 import { toOttlaError } from "../../../../src/core/model/errors.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
 import type { Batch, BatchHeader } from "../../../../src/core/record/batch.ts";
+import { ProducerBudget } from "../../../../src/core/replica/producer-budget.ts";
 import { ProducerHistory } from "../../../../src/core/replica/producer-history.ts";
 import {
   containsId,
@@ -56,9 +57,9 @@ describe("a forgotten producer", () => {
   });
 
   it("continues after it was evicted at the limit of producers", () => {
-    const states = new ProducerStates();
+    const states = new ProducerStates(new ProducerBudget({ maxCount: 100, activeMs: 0 }));
     const first = header(0, 0);
-    for (let producerId = 0; producerId <= LIMITS.producersPerPartitionCount; producerId++) {
+    for (let producerId = 0; producerId <= 100; producerId++) {
       states.update({ ...first, producerId });
     }
     expect(states.get(0)).toBeUndefined();

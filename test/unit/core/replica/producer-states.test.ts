@@ -24,7 +24,7 @@ function header(sequence: number, count: number, offset: number, epoch = 0): Bat
 
 function statesOf(...headers: BatchHeader[]): ProducerStates {
   const states = new ProducerStates();
-  for (const each of headers) states.update(each);
+  for (const each of headers) states.update(each, 1_000);
   return states;
 }
 
@@ -88,7 +88,7 @@ describe("ProducerStates", () => {
   /** As many others as are always remembered write after the producer. */
   function writeOthers(states: ProducerStates): void {
     for (let producerId = 100; producerId < 100 + kept; producerId++) {
-      states.update({ ...header(0, 1, 1), producerId });
+      states.update({ ...header(0, 1, 1), producerId }, 1_001);
     }
   }
 

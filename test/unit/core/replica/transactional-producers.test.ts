@@ -4,13 +4,13 @@ import {
   encodeReplicationDown,
 } from "../../../../src/adapters/peers/replication-frames.ts";
 import { toOttlaError } from "../../../../src/core/model/errors.ts";
-import { LIMITS } from "../../../../src/core/model/limits.ts";
 import {
   type BatchHeader,
   hasValidCrc,
   recordsSection,
 } from "../../../../src/core/record/batch.ts";
 import { readMarker } from "../../../../src/core/record/markers.ts";
+import { ProducerBudget } from "../../../../src/core/replica/producer-budget.ts";
 import {
   MAX_OPEN_TRANSACTIONS,
   ProducerStates,
@@ -71,9 +71,9 @@ describe("markers", () => {
     expect(states.hasOpenTransaction(1, 0)).toBe(false);
   });
 
-  test("a marker with a higher epoch fences the old one, and expires by its own timestamp", () => {
+  test("a marker with a higher epoch fences the old one, and expires by the time of its append", () => {
     const states = statesOf("1");
-    states.apply(markerBatch({ ...MARKER, baseOffset: 1, producerEpoch: 1, timestamp: 500 }));
+    states.apply(markerBatch({ ...MARKER, baseOffset: 1, producerEpoch: 1 }), 500);
     for (let id = 2; id < 100; id++) states.update(header({ producerId: id, attributes: 0 }));
     states.expire(400);
     const check = (change: Partial<BatchHeader>) =>
@@ -133,11 +133,12 @@ describe("transactional batches", () => {
 
 describe("open transactions", () => {
   test("neither eviction nor expiry forgets one", () => {
-    const states = statesOf("1");
-    for (let id = 2; id < LIMITS.producersPerPartitionCount + 10; id++) {
+    const states = new ProducerStates(new ProducerBudget({ maxCount: 100, activeMs: 0 }));
+    states.update(header({ producerId: 1 }));
+    for (let id = 2; id < 200; id++) {
       states.update(header({ producerId: id, attributes: 0, baseOffset: id }));
     }
-    expect(states.size).toBe(LIMITS.producersPerPartitionCount);
+    expect(states.size).toBeLessThanOrEqual(100);
     expect(states.idleSince(1_000_000)[0]).toMatchObject({ producerId: 1, transactionStart: 0 });
     states.expire(Number.MAX_SAFE_INTEGER);
     expect(states.hasOpenTransaction(1, 0)).toBe(true);

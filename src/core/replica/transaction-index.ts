@@ -2,7 +2,7 @@
  * What `read_committed` needs to know of one log's ended transactions: which were aborted, and
  * which have a marker that may not be replicated yet. `ProducerStates` has the open ones.
  */
-import type { Offset, ProducerId } from "../model/ids.ts";
+import { NONE, type Offset, type ProducerId } from "../model/ids.ts";
 import { type BatchHeader, isControl, isTransactional, lastOffset } from "../record/batch.ts";
 import type { EndedTransaction } from "./producer-states.ts";
 
@@ -18,43 +18,101 @@ export interface AbortedTransaction {
 export type RecentMarker = readonly [markerOffset: Offset, firstUnstableOffset: Offset];
 
 /** The index of the first item that is not `isBelow`, in a list where those come first. */
-function lowerBound<Item>(items: readonly Item[], isBelow: (item: Item) => boolean): number {
+function lowerBound(count: number, isBelow: (at: number) => boolean): number {
   let low = 0;
-  let high = items.length;
+  let high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (isBelow(items[middle] as Item)) low = middle + 1;
+    if (isBelow(middle)) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-/** A log's aborted transactions. It keeps those that retention or compaction remove later. */
-export class AbortedIndex {
-  /** Ordered by marker offset. */
-  readonly entries: readonly AbortedTransaction[];
+/** The numbers of one aborted transaction, in the order in which they are also stored. */
+const [PRODUCER, FIRST, MARKER, STABLE, WIDTH] = [0, 1, 2, 3, 4];
+const NO_NUMBERS = new Float64Array(0);
 
-  constructor(entries: readonly AbortedTransaction[]) {
-    this.entries = entries;
+/**
+ * A log's aborted transactions, ordered by marker offset. It keeps those that retention or compaction
+ * remove later. A log may have millions, so they are packed outside the JavaScript heap.
+ */
+export class AbortedIndex {
+  #numbers = NO_NUMBERS;
+  #size = 0;
+
+  constructor(entries: readonly AbortedTransaction[] = []) {
+    for (const entry of entries) this.push(entry);
+  }
+
+  /** The reverse of `numbers`. */
+  static ofNumbers(numbers: ArrayLike<number>): AbortedIndex {
+    const index = new AbortedIndex();
+    index.#numbers = new Float64Array(numbers);
+    index.#size = numbers.length / WIDTH;
+    return index;
+  }
+
+  static join(parts: readonly AbortedIndex[]): AbortedIndex {
+    const index = new AbortedIndex();
+    index.#resize(parts.reduce((sum, { size }) => sum + size, 0));
+    for (const part of parts) {
+      index.#numbers.set(part.#view(0, part.size), index.#size * WIDTH);
+      index.#size += part.size;
+    }
+    return index;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Unpacks every transaction. */
+  get entries(): AbortedTransaction[] {
+    return Array.from({ length: this.#size }, (_, at) => this.at(at));
+  }
+
+  at(at: number): AbortedTransaction {
+    return {
+      producerId: this.#field(at, PRODUCER),
+      firstOffset: this.#field(at, FIRST),
+      markerOffset: this.#field(at, MARKER),
+      stableOffset: this.#field(at, STABLE),
+    };
+  }
+
+  /** -1 before the first transaction. */
+  markerAt(at: number): Offset {
+    return at < 0 ? NONE : this.#field(at, MARKER);
+  }
+
+  /** The transactions at the positions `[from, upTo)`, packed. */
+  numbers(from: number, upTo: number): number[] {
+    return Array.from(this.#view(from, upTo));
+  }
+
+  push({ producerId, firstOffset, markerOffset, stableOffset }: AbortedTransaction): void {
+    if (this.#size * WIDTH === this.#numbers.length) this.#resize(Math.ceil(1.5 * this.#size) + 1);
+    this.#numbers.set([producerId, firstOffset, markerOffset, stableOffset], this.#size++ * WIDTH);
+  }
+
+  /** How many transactions have their markers below `offset`. */
+  countBelow(offset: Offset): number {
+    return lowerBound(this.#size, (at) => this.markerAt(at) < offset);
   }
 
   /** Returns the transactions whose markers are at or above `offset`. */
-  endedFrom(offset: Offset): AbortedTransaction[] {
-    return this.entries.slice(this.#indexOf(offset));
-  }
-
-  /** Returns the transactions whose markers are below `offset`. */
-  endedBelow(offset: Offset): AbortedTransaction[] {
-    return this.entries.slice(0, this.#indexOf(offset));
+  endedFrom(offset: Offset): AbortedIndex {
+    const from = this.countBelow(offset);
+    return from === 0 ? this : AbortedIndex.ofNumbers(this.#view(from, this.#size));
   }
 
   /** Returns the transactions that overlap the offsets `[from, upTo)`, ordered by marker offset. */
   overlapping(from: Offset, upTo: Offset): AbortedTransaction[] {
     const found: AbortedTransaction[] = [];
-    for (let at = this.#indexOf(from); at < this.entries.length; at++) {
-      const entry = this.entries[at] as AbortedTransaction;
-      if (entry.firstOffset < upTo) found.push(entry);
-      if (entry.stableOffset >= upTo) break;
+    for (let at = this.countBelow(from); at < this.#size; at++) {
+      if (this.#field(at, FIRST) < upTo) found.push(this.at(at));
+      if (this.#field(at, STABLE) >= upTo) break;
     }
     return found;
   }
@@ -84,14 +142,23 @@ export class AbortedIndex {
     return matches;
   }
 
-  #indexOf(offset: Offset): number {
-    return lowerBound(this.entries, ({ markerOffset }) => markerOffset < offset);
+  #field(at: number, field: number): number {
+    return this.#numbers[at * WIDTH + field] as number;
+  }
+
+  #view(from: number, upTo: number): Float64Array {
+    return this.#numbers.subarray(from * WIDTH, upTo * WIDTH);
+  }
+
+  #resize(count: number): void {
+    const numbers = new Float64Array(count * WIDTH);
+    numbers.set(this.#numbers);
+    this.#numbers = numbers;
   }
 }
 
 export class TransactionIndex {
-  #entries: AbortedTransaction[] = [];
-  #aborted = new AbortedIndex(this.#entries);
+  #aborted = new AbortedIndex();
   #recent: RecentMarker[] = [];
 
   /** Take this before an asynchronous read, so that it covers the batches that the read returns. */
@@ -105,11 +172,9 @@ export class TransactionIndex {
   }
 
   add(ended: EndedTransaction): void {
-    const { producerId, firstOffset, markerOffset, stableOffset } = ended;
+    const { firstOffset, markerOffset, stableOffset } = ended;
     this.#recent.push([markerOffset, Math.min(firstOffset, stableOffset)]);
-    if (!ended.committed) {
-      this.#entries.push({ producerId, firstOffset, markerOffset, stableOffset });
-    }
+    if (!ended.committed) this.#aborted.push(ended);
   }
 
   /**
@@ -127,20 +192,20 @@ export class TransactionIndex {
     if (this.#recent.length > 0) this.#recent.splice(0, this.#below(highWatermark));
   }
 
-  /** Removes and returns the aborted transactions whose markers are below `offset`. */
-  dropBelow(offset: Offset): AbortedTransaction[] {
-    const dropped = this.#aborted.endedBelow(offset);
-    if (dropped.length > 0) this.restore(this.#entries.slice(dropped.length), this.#recent);
-    return dropped;
+  /** Removes the aborted transactions whose markers are below `offset`, and returns the markers. */
+  dropBelow(offset: Offset): Offset[] {
+    const before = this.#aborted;
+    this.#aborted = before.endedFrom(offset);
+    return Array.from({ length: before.size - this.#aborted.size }, (_, at) => before.markerAt(at));
   }
 
-  restore(aborted: readonly AbortedTransaction[], recent: readonly RecentMarker[]): void {
-    this.#entries = [...aborted];
-    this.#aborted = new AbortedIndex(this.#entries);
+  /** Takes over `aborted`, and adds to it. */
+  restore(aborted: AbortedIndex, recent: readonly RecentMarker[]): void {
+    this.#aborted = aborted;
     this.#recent = [...recent];
   }
 
   #below(offset: Offset): number {
-    return lowerBound(this.#recent, ([markerOffset]) => markerOffset < offset);
+    return lowerBound(this.#recent.length, (at) => (this.#recent[at] as RecentMarker)[0] < offset);
   }
 }

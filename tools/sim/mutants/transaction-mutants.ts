@@ -109,15 +109,15 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
   {
     name: "aborts-are-not-looked-for-beyond-the-read",
     file: "src/core/replica/transaction-index.ts",
-    find: "if (entry.stableOffset >= upTo) break;",
-    replace: "if (entry.markerOffset >= upTo) break;",
+    find: "if (this.#field(at, STABLE) >= upTo) break;",
+    replace: "if (this.#field(at, MARKER) >= upTo) break;",
     scenario: "aborted-index-survives-restarts",
     seeds: "cluster",
   },
   {
     name: "checkpoint-forgets-its-aborts",
     file: "src/server/storage/log/stored-aborts.ts",
-    find: "const lastAbortOffset = index.aborted.entries.at(-1)?.markerOffset ?? NONE;",
+    find: "const lastAbortOffset = aborted.markerAt(aborted.size - 1);",
     replace: "const lastAbortOffset = NONE;",
     scenario: "aborted-index-survives-restarts",
     seeds: "cluster",

@@ -95,7 +95,7 @@ export class PartitionReader {
    */
   abortedIn({ aborted }: LogPart): AbortedIndex | undefined {
     if (this.#target.isolationLevel !== "read_committed") return undefined;
-    return aborted.entries.length === 0 ? undefined : aborted;
+    return aborted.size === 0 ? undefined : aborted;
   }
 
   get watermarks(): Watermarks {

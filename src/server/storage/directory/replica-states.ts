@@ -41,6 +41,7 @@ const CLEAN_SHUTDOWN_KEY = "clean-shutdown";
 const WRITE_BUFFER_BYTES = 1024 * 1024;
 const LOAD_ENTRIES_COUNT = 1_000;
 const LOADS_AT_ONCE_COUNT = 4;
+const FORGOTTEN_AT_ONCE_COUNT = 8_192;
 const LOAD_BYTES = 1024 * 1024;
 
 export interface LogCut {
@@ -99,6 +100,27 @@ export interface StoredAbort {
   readonly transaction: AbortedTransaction;
   /** The marker of the aborted transaction before this one, or -1. */
   readonly previousOffset: Offset;
+  /** `AbortedIndex.numbers` of the aborts up to this one, and the marker before the first of them. */
+  readonly page?: { readonly numbers: readonly number[]; readonly previousOffset: Offset };
+}
+
+/** The aborts with markers in `[from, upTo)`, or only the last ones of them. */
+export interface AbortRange {
+  readonly from?: Offset;
+  readonly upTo?: Offset;
+  readonly lastCount?: number;
+}
+
+function abortKey(replica: string, offset: Offset): string {
+  return `a/${replica}/${segmentName(offset)}`;
+}
+
+function abortKeys(replica: string, { from = 0, upTo, lastCount }: AbortRange): KeyRange {
+  return {
+    gte: utf8(abortKey(replica, from)),
+    ...(upTo !== undefined && { lt: utf8(abortKey(replica, upTo)) }),
+    ...(lastCount !== undefined && { reverse: true, limit: lastCount }),
+  };
 }
 
 export interface ReplicaState {
@@ -254,11 +276,19 @@ export class ReplicaStates {
   async forget(replica: string, remove: () => Promise<void>): Promise<void> {
     // A high watermark write may be in flight. The other keys are read from disk, even if damaged.
     const keys = new Set([`s/${replica}/hw`, `p/${replica}`]);
-    for (const prefix of [`s/${replica}/`, `c/${replica}/`, `a/${replica}/`]) {
+    for (const prefix of [`s/${replica}/`, `c/${replica}/`]) {
       await this.#visit(prefix, (key) => keys.add(key));
     }
+    const aborts = await this.abortOffsets(replica);
     this.#unsavedHighWatermarks.delete(replica);
     await remove();
+    // A log may have too many aborts for one write. Missing ones are noticed, so they can go first.
+    while (aborts.length > 0) {
+      for (const offset of aborts.splice(-FORGOTTEN_AT_ONCE_COUNT)) {
+        this.#queue({ type: "drop-abort", replica, offset });
+      }
+      if (aborts.length > 0) await this.#schedule();
+    }
     for (const key of keys) this.#queued.push({ type: "delete", key: utf8(key) });
     this.#whenWritten.push(() => {
       this.#states.delete(replica);
@@ -306,14 +336,40 @@ export class ReplicaStates {
     return decodeChecked(value, this.#options.crc32c) as Checkpoint | undefined;
   }
 
+  /** Undefined if it is missing or damaged. */
+  async abort(replica: string, offset: Offset): Promise<StoredAbort | undefined> {
+    const value = await this.#watched(this.#store.get(utf8(abortKey(replica, offset))));
+    return value && (decodeChecked(value, this.#options.crc32c) as StoredAbort | undefined);
+  }
+
+  /** The marker offsets of the stored aborts, including damaged ones. */
+  async abortOffsets(replica: string, range: AbortRange = {}): Promise<Offset[]> {
+    const prefix = `a/${replica}/`;
+    const offsets: Offset[] = [];
+    const visit = (key: string): void => {
+      const offset = Number(key.slice(prefix.length));
+      // LevelDB may return a damaged key.
+      if (Number.isSafeInteger(offset)) offsets.push(offset);
+    };
+    await this.#visit(prefix, visit, abortKeys(replica, range));
+    return offsets;
+  }
+
   /** The stored aborts by marker offset. A damaged one is undefined. */
-  async aborts(replica: string): Promise<Map<Offset, StoredAbort | undefined>> {
+  async aborts(
+    replica: string,
+    range: AbortRange = {},
+  ): Promise<Map<Offset, StoredAbort | undefined>> {
     const prefix = `a/${replica}/`;
     const aborts = new Map<Offset, StoredAbort | undefined>();
-    await this.#visit(prefix, (key, value) => {
-      const abort = decodeChecked(value, this.#options.crc32c) as StoredAbort | undefined;
-      aborts.set(Number(key.slice(prefix.length)), abort);
-    });
+    await this.#visit(
+      prefix,
+      (key, value) => {
+        const abort = decodeChecked(value, this.#options.crc32c) as StoredAbort | undefined;
+        aborts.set(Number(key.slice(prefix.length)), abort);
+      },
+      abortKeys(replica, range),
+    );
     return aborts;
   }
 
@@ -438,10 +494,10 @@ export class ReplicaStates {
         return [remove(`${state}cleaned`), remove(`p/${replica}`)];
       case "abort": {
         const { abort } = change;
-        return [this.#put(`a/${replica}/${segmentName(abort.transaction.markerOffset)}`, abort)];
+        return [this.#put(abortKey(replica, abort.transaction.markerOffset), abort)];
       }
       case "drop-abort":
-        return [remove(`a/${replica}/${segmentName(change.offset)}`)];
+        return [remove(abortKey(replica, change.offset))];
       case "checkpoint": {
         const { checkpoint } = change;
         return [this.#put(`c/${replica}/${segmentName(checkpoint.offset)}`, checkpoint)];
@@ -529,9 +585,13 @@ export class ReplicaStates {
     return index;
   }
 
-  async #visit(prefix: string, visit: (key: string, value: Uint8Array) => void): Promise<void> {
+  async #visit(
+    prefix: string,
+    visit: (key: string, value: Uint8Array) => void,
+    range: KeyRange = {},
+  ): Promise<void> {
     const end = utf8(prefix.slice(0, -1) + AFTER_SLASH);
-    const iterator = this.#iterate({ gte: utf8(prefix), lt: end });
+    const iterator = this.#iterate({ gte: utf8(prefix), lt: end, ...range });
     try {
       for (;;) {
         const entries = await this.#watched(iterator.next(LOAD_ENTRIES_COUNT, LOAD_BYTES));

@@ -282,6 +282,9 @@ export class LevelPartitionLog implements PartitionLog {
     if (this.#context.directory.full) return;
     await this.#writer.settleIfIdle();
     await this.#renewCheckpoint();
+    if (this.#state.hasObsoleteAborts && this.#health.isUsable && !this.#truncation.isRunning) {
+      await this.#context.directory.states.commit(this.#state.droppingAborts());
+    }
   }
 
   /** A log without writes takes no checkpoints, so its last one would keep expired producers. */

@@ -19,18 +19,10 @@ import { TRANSACTIONS_METADATA_VERSION } from "../../../core/model/metadata-vers
 import type { Batch } from "../../../core/record/batch.ts";
 import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { ProducerStates } from "../../../core/replica/producer-states.ts";
-import {
-  type AbortedTransaction,
-  TransactionIndex,
-} from "../../../core/replica/transaction-index.ts";
+import { AbortedIndex, TransactionIndex } from "../../../core/replica/transaction-index.ts";
 import type { KeyValueStore } from "../../../ports/key-value-store.ts";
 import { DELETED_SUFFIX } from "../directory/replica-names.ts";
-import type {
-  ReplicaHead,
-  ReplicaState,
-  StateChange,
-  StoredAbort,
-} from "../directory/replica-states.ts";
+import type { ReplicaHead, ReplicaState, StateChange } from "../directory/replica-states.ts";
 import { continuation } from "../journal/replay.ts";
 import { type BatchToStore, parseStoredBatches, writeOf } from "../segments/entries.ts";
 import { isBatchKey, segmentBase, segmentName } from "../segments/keys.ts";
@@ -45,7 +37,7 @@ import {
 import { recoverSwap } from "../segments/swap.ts";
 import { type Checkpoint, emptySegmentSummary, type SegmentSummary } from "./checkpoint.ts";
 import type { LogContext } from "./log-context.ts";
-import { abortedFloor, checkpointOf, linkedAborts, storingAborts } from "./stored-aborts.ts";
+import { abortedFloor, type LinkedAborts, linkedAborts, StoredAborts } from "./stored-aborts.ts";
 
 /**
  * - `trust`: do not read a log that was closed cleanly.
@@ -65,6 +57,7 @@ export interface LoadedLog {
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
   readonly transactions: TransactionIndex;
+  readonly storedAborts: StoredAborts;
   readonly checkpointOffsets: readonly Offset[];
   /** The producers in the last checkpoint. Undefined if it lacks the times of their writes. */
   readonly storedProducersCount: number | undefined;
@@ -114,7 +107,7 @@ function emptyCheckpoint(offset: Offset): Checkpoint {
 
 /** A checkpoint with the aborted transactions below it. */
 interface FoldStart extends Checkpoint {
-  readonly aborted?: readonly AbortedTransaction[];
+  readonly aborted?: LinkedAborts;
   /** The stored high watermark. */
   readonly highWatermark?: Offset;
 }
@@ -124,6 +117,7 @@ class Fold {
   readonly epochs: LeaderEpochs;
   readonly producers: ProducerStates;
   readonly transactions = new TransactionIndex();
+  readonly storedAborts: StoredAborts;
   /** See `LoadedLog`. */
   storedProducersCount: number | undefined;
   /** The offset at which the replay began. */
@@ -135,14 +129,18 @@ class Fold {
   readonly #highWatermark: Offset;
   segment: Segment;
 
-  constructor({ path, producerBudget }: LogContext, from: FoldStart, nowMs: number) {
+  constructor({ key, path, producerBudget }: LogContext, from: FoldStart, nowMs: number) {
     this.#path = path;
     this.#nowMs = nowMs;
     this.epochs = new LeaderEpochs(from.epochs);
     this.producers = new ProducerStates(producerBudget);
     this.producers.restore(from.producers, from.producerCoverage, nowMs);
     this.storedProducersCount = from.producerCoverage?.writes && from.producers.length;
-    this.transactions.restore(from.aborted ?? [], from.transactions?.recentMarkers ?? []);
+    this.transactions.restore(
+      from.aborted?.index ?? new AbortedIndex(),
+      from.transactions?.recentMarkers ?? [],
+    );
+    this.storedAborts = new StoredAborts(key, from.offset, from.aborted?.pagedUpTo ?? 0);
     this.start = from.offset;
     this.#highWatermark = from.highWatermark ?? 0;
     this.segment = new Segment(path, from.segment, true);
@@ -198,7 +196,6 @@ class LogLoader {
   #emptied = false;
   /** The scan has found damage that no torn write explains. */
   #hasLostSynced = false;
-  #storedAborts: ReadonlyMap<Offset, StoredAbort | undefined> | undefined;
 
   constructor(context: LogContext) {
     const { directory, key, replica } = context;
@@ -325,8 +322,10 @@ class LogLoader {
     if (last !== undefined && last > checkpoint.segment.baseOffset) return undefined;
     const start = await this.#withAborts(checkpoint);
     if (start === undefined) return undefined;
+    const obsolete = checkpoint.transactions ? await this.#obsoleteAborts(cleanEnd) : [];
     const { highWatermark } = this.#state;
     const fold = new Fold(this.#context, { ...start, highWatermark }, ports.clock.wallMs());
+    fold.storedAborts.obsolete = obsolete;
     const timeIndexes = journaled.entries.map(({ batch }) => fold.add(batch));
     journal.release(key, cleanEnd);
     journal.heldBy(key)?.setTimeIndexes(timeIndexes);
@@ -338,27 +337,31 @@ class LogLoader {
     const lastOffset = checkpoint.transactions?.lastAbortOffset ?? -1;
     const floor = abortedFloor(this.#head.logStartOffset, this.#state);
     if (lastOffset < floor) return checkpoint;
-    const aborted = linkedAborts(await this.#aborts(), lastOffset, floor);
+    const { directory, key } = this.#context;
+    const aborted = await linkedAborts(directory.states, key, lastOffset, floor);
     return aborted === undefined ? undefined : { ...checkpoint, aborted };
   }
 
-  async #aborts(): Promise<ReadonlyMap<Offset, StoredAbort | undefined>> {
+  /** The stored aborts below `end` that have no records left. */
+  async #obsoleteAborts(end: Offset): Promise<Offset[]> {
     const { directory, key } = this.#context;
-    const mayHaveAborts =
-      directory.formatVersion >= TRANSACTIONS_METADATA_VERSION && this.#state.head !== undefined;
-    this.#storedAborts ??= mayHaveAborts ? await directory.states.aborts(key) : new Map();
-    return this.#storedAborts;
+    const upTo = Math.min(end, abortedFloor(this.#head.logStartOffset, this.#state));
+    return upTo > 0 ? await directory.states.abortOffsets(key, { upTo }) : [];
   }
 
-  /** Returns the changes that make the stored aborts equal to those of the verified log. */
-  async #settlingAborts({ transactions, start, end }: Fold): Promise<StateChange[]> {
-    const { key: replica } = this.#context;
-    transactions.dropBelow(abortedFloor(this.#head.logStartOffset, this.#state));
-    const kept = new Set(transactions.aborted.entries.map(({ markerOffset }) => markerOffset));
-    const dropped = [...(await this.#aborts()).keys()].filter((offset) => !kept.has(offset));
+  /** Returns the changes that replace the stored aborts of the replayed part of the log. */
+  async #settlingAborts({ transactions, storedAborts, start, end }: Fold): Promise<StateChange[]> {
+    const { directory, key: replica } = this.#context;
+    const floor = abortedFloor(this.#head.logStartOffset, this.#state);
+    let replaced: Offset[] = [];
+    if (directory.formatVersion >= TRANSACTIONS_METADATA_VERSION && this.#state.head) {
+      replaced = await directory.states.abortOffsets(replica, { from: start });
+      storedAborts.obsolete = await this.#obsoleteAborts(start);
+    }
     return [
-      ...dropped.map((offset) => ({ type: "drop-abort", replica, offset }) as const),
-      ...storingAborts(replica, transactions, start, end),
+      ...replaced.map((offset) => ({ type: "drop-abort", replica, offset }) as const),
+      ...storedAborts.dropping(transactions, floor),
+      ...storedAborts.storing(transactions, end),
     ];
   }
 
@@ -622,7 +625,7 @@ class LogLoader {
       epochs: fold.epochs.starts,
       producers: fold.producers.entries(),
       producerCoverage: fold.producers.coverage(),
-      ...checkpointOf(fold.transactions),
+      ...fold.storedAborts.checkpointOf(fold.transactions),
     };
     changes.push({ type: "checkpoint", replica: key, checkpoint });
     if (states.get(key).highWatermark > end) {
@@ -676,6 +679,7 @@ class LogLoader {
       epochs: fold.epochs,
       producers: fold.producers,
       transactions: fold.transactions,
+      storedAborts: fold.storedAborts,
       storedProducersCount: fold.storedProducersCount,
       checkpointOffsets: await directory.states.checkpointOffsets(key),
     };

@@ -20,7 +20,7 @@ import type { LogContext } from "./log-context.ts";
 import type { LoadedLog } from "./log-loading.ts";
 import { type TailBudget, TailCache } from "./read/tail-cache.ts";
 import { SegmentLayout } from "./segment-layout.ts";
-import { abortedFloor, checkpointOf, storingAborts } from "./stored-aborts.ts";
+import { abortedFloor, type StoredAborts } from "./stored-aborts.ts";
 
 /**
  * The producers in the last checkpoint. One without the times of their writes counts as outdated,
@@ -51,8 +51,7 @@ export class LogState {
   #savedHighWatermark: Offset;
   /** See `storedCountOf`. */
   #storedProducersCount: number;
-  /** The aborts with markers below this offset are stored. */
-  #abortsStoredUpTo: Offset;
+  #storedAborts: StoredAborts;
 
   constructor(context: LogContext, loaded: LoadedLog, config: TopicConfig, budget: TailBudget) {
     this.#context = context;
@@ -61,7 +60,7 @@ export class LogState {
     this.#storedProducersCount = storedCountOf(loaded);
     this.producers.open(context.ports.clock.wallMs());
     this.transactions = loaded.transactions;
-    this.#abortsStoredUpTo = loaded.storedEnd;
+    this.#storedAborts = loaded.storedAborts;
     const { inheritedProducersBelow } = loaded.head;
     if (inheritedProducersBelow !== undefined) this.producers.inherit(inheritedProducersBelow);
     this.layout = new SegmentLayout(context, loaded.segments);
@@ -97,7 +96,14 @@ export class LogState {
 
   /** Whether the last checkpoint is worth replacing even if the log has no new batches. */
   get hasOutdatedCheckpoint(): boolean {
-    return this.#storedProducersCount > 2 * this.producers.size;
+    return (
+      this.#storedProducersCount > 2 * this.producers.size ||
+      this.#storedAborts.lacksPages(this.transactions)
+    );
+  }
+
+  get hasObsoleteAborts(): boolean {
+    return this.#storedAborts.obsolete.length > 0;
   }
 
   get isCompacted(): boolean {
@@ -147,16 +153,14 @@ export class LogState {
       epochs: [...this.epochs.starts],
       producers: this.producers.entries(),
       producerCoverage: this.producers.coverage(),
-      ...checkpointOf(this.transactions),
+      ...this.#storedAborts.checkpointOf(this.transactions),
     };
   }
 
   /** Returns the changes that store a checkpoint and the aborts below it. */
   storing(checkpoint: Checkpoint): StateChange[] {
     const dropped = this.droppingAborts();
-    const from = this.#abortsStoredUpTo;
-    this.#abortsStoredUpTo = checkpoint.offset;
-    const aborts = storingAborts(this.#context.key, this.transactions, from, checkpoint.offset);
+    const aborts = this.#storedAborts.storing(this.transactions, checkpoint.offset);
     const stored = this.#checkpoints.storing(checkpoint);
     const [before, count] = [this.#storedProducersCount, checkpoint.producers.length];
     this.#storedProducersCount = count;
@@ -167,12 +171,11 @@ export class LogState {
     return [...dropped, ...aborts, ...stored, ...thinned];
   }
 
-  /** Forgets the aborts that have no records left, and returns the changes that delete them. */
+  /** Forgets the aborts that have no records left, and returns the next changes that delete them. */
   droppingAborts(): StateChange[] {
     const { directory, key: replica } = this.#context;
-    return this.transactions
-      .dropBelow(abortedFloor(this.keptStartOffset, directory.states.get(replica)))
-      .map(({ markerOffset }) => ({ type: "drop-abort", replica, offset: markerOffset }));
+    const floor = abortedFloor(this.keptStartOffset, directory.states.get(replica));
+    return this.#storedAborts.dropping(this.transactions, floor);
   }
 
   saveHighWatermark(highWatermark: Offset): void {
@@ -197,8 +200,8 @@ export class LogState {
     this.producers.restore(loaded.producers.entries(), loaded.producers.coverage(), nowMs);
     this.#storedProducersCount = storedCountOf(loaded);
     const { aborted, recentMarkers } = loaded.transactions;
-    this.transactions.restore(aborted.entries, recentMarkers);
-    this.#abortsStoredUpTo = loaded.logEndOffset;
+    this.transactions.restore(aborted, recentMarkers);
+    this.#storedAborts = loaded.storedAborts;
     this.cache.truncateTo(loaded.logEndOffset);
     this.cache.writtenUpTo(loaded.logEndOffset);
     this.#logEndOffset = loaded.logEndOffset;

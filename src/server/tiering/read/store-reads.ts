@@ -80,7 +80,7 @@ export class StoreReads {
         const { blocks, aborted } = await this.call((bucket) => bucket.readFooter(at, object));
         return { blocks, aborted: new AbortedIndex(aborted) };
       },
-      ({ blocks, aborted }) => blocks.length + aborted.entries.length,
+      ({ blocks, aborted }) => blocks.length + aborted.size,
     );
   }
 

@@ -1,5 +1,6 @@
 /** A replica that returns with an open transaction, after the leader has compacted its log. */
 import { expect, test } from "vitest";
+import { AbortedIndex } from "../../../../src/core/replica/transaction-index.ts";
 import { type Batch, isTransactional } from "../../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../../src/core/record/dense-batches.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
@@ -33,7 +34,7 @@ async function returning(adding: number[], keepsMarker: boolean) {
   const log = cluster.log(3);
   await log.truncateTo(2);
   log.producers.restore([]);
-  log.transactions.restore([], []);
+  log.transactions.restore(new AbortedIndex(), []);
   for (const batch of log.batches) log.producers.apply(batch);
   expect(log.producers.firstUnstableOffset).toBe(1);
   cluster.publish(image([partition({ isr: [1, 2], adding, leaderEpoch: 2, partitionEpoch: 2 })]));

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { text, utf8 } from "../../../../src/core/base/bytes.ts";
 import type { WriteOperation } from "../../../../src/ports/key-value-store.ts";
+import type { LevelPartitionLog } from "../../../../src/server/storage/log/level-partition-log.ts";
 import type { PartitionLog, ReplicaName } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../../tools/support/memory-ports.ts";
@@ -136,6 +137,21 @@ describe("the aborted index", () => {
     expect(aborted()).toEqual([[2, 2, 5]]);
     await logs.delete(REPLICA);
     expect(await editAborts(() => [])).toBe(0);
+  });
+
+  test("many entries load from pages, and are deleted in steps across a restart", async () => {
+    log.configure({ ...CONFIG, segmentBytes: 2 ** 30 });
+    await append("1 a1 ".repeat(18_000).trim());
+    const expected = aborted().slice(0, 17_000).join();
+    await log.truncateTo(34_000);
+    // A page covers this value, so nothing reads or rebuilds it.
+    await editAborts((keys) => [{ type: "delete", key: keys[5] as Uint8Array }]);
+    expect(await editAborts(() => [])).toBe(16_999);
+    expect(aborted().join()).toBe(expected);
+    await log.raiseLogStart(33_998);
+    expect(await editAborts(() => [])).toBeGreaterThan(1);
+    for (let step = 0; step < 2; step++) await (log as LevelPartitionLog).settleIfIdle();
+    expect([await editAborts(() => []), aborted()]).toEqual([1, [[1, 33_998, 33_999]]]);
   });
 
   test("agrees with the batches through appends, truncations and restarts", async () => {

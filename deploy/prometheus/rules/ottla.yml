@@ -186,6 +186,14 @@ groups:
           summary: "{{ $value }} damaged replicas on {{ $labels.instance }} cannot be repaired"
           description: Too few other replicas are in sync. A read of the damaged records takes the replica offline.
           runbook: docs/runbook.md#ottladamageunrepaired
+      - alert: OttlaTooManyProducers
+        expr: increase(ottla_producer_state_refusals_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} refuses new producers"
+          description: New producers wait, because short-lived producers have filled the limit on producer states.
+          runbook: docs/runbook.md#ottlatoomanyproducers
       - alert: OttlaRemoteObjectDamaged
         expr: increase(ottla_remote_damaged_reads_total[1h]) > 0
         labels:

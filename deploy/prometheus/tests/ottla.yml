@@ -1060,6 +1060,27 @@ tests:
               summary: "Acknowledged probe records were lost"
               description: "Other topics may have lost acknowledged records too."
               runbook: "docs/runbook.md#ottlaprobeslost"
+  - name: "new producers are refused"
+    interval: 1m
+    input_series:
+      - series: 'ottla_producer_state_refusals_total{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 0 0 3x8'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: OttlaTooManyProducers
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaTooManyProducers
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "broker-1:9292 refuses new producers"
+              description: "New producers wait, because short-lived producers have filled the limit on producer states."
+              runbook: "docs/runbook.md#ottlatoomanyproducers"
   - name: "an object of a tiered topic is damaged"
     interval: 1m
     input_series:

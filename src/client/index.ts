@@ -22,6 +22,7 @@ export {
   type CreatedTopic,
   type CreateTopicsOptions,
   type DeletedRecords,
+  type DeleteGroupsOptions,
   type DeleteTopicsOptions,
   type ElectedLeader,
   type LeaderElection,

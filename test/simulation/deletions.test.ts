@@ -64,7 +64,7 @@ test("clients drop a deleted topic's series, and use the topic again when it ret
   });
 });
 
-test("a queue's settings are deleted with it, even if the group has expired", async () => {
+test("a queue's settings are deleted on request, even if the group has expired", async () => {
   await simulate(small, async (sim) => {
     const admin = new Admin(sim.clientOptions);
     const queue = new QueueConsumer({ ...sim.clientOptions, ...worker });
@@ -74,14 +74,20 @@ test("a queue's settings are deleted with it, even if the group has expired", as
       "share.paused": true,
       "consumer.session.timeout.ms": 50_000,
     });
-    await expect(admin.deleteGroups(["q", "expired"])).rejects.toMatchObject({
+    await expect(
+      admin.deleteGroups(["q", "expired"], { deleteConfigs: true }),
+    ).rejects.toMatchObject({
       code: "NON_EMPTY_GROUP",
     });
     expect(await settingsOf(admin, "q")).toEqual(["3", "dead"]);
-    expect(await settingsOf(admin, "expired")).toEqual(["50000"]);
+    expect(await settingsOf(admin, "expired")).toEqual([]);
     await queue.close();
     await admin.deleteGroups(["q"]);
+    expect(await settingsOf(admin, "q")).toEqual(["3", "dead"]);
+    await admin.deleteGroups(["q"], { deleteConfigs: true });
     expect(await settingsOf(admin, "q")).toEqual([]);
-    await expect(admin.deleteGroups(["q"])).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
+    await expect(admin.deleteGroups(["q"], { deleteConfigs: true })).rejects.toMatchObject({
+      code: "GROUP_ID_NOT_FOUND",
+    });
   });
 });

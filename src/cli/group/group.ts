@@ -283,6 +283,13 @@ Examples:
           }
           if (options.output === "json") await writeJson({ groupId, deleted: true });
           else await writeLine(`group ${shownGroup(groupId)} deleted`);
+          // Deleting a group needs no right to read its settings.
+          const settings = await admin.describeGroupConfigs(groupId).catch(() => []);
+          if (settings.some(({ source }) => source === "DYNAMIC_GROUP_CONFIG")) {
+            note(
+              `Its settings remain. To remove them, run: ottla queue delete ${shownGroup(groupId)}`,
+            );
+          }
         }
       });
     });

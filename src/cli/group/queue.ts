@@ -10,7 +10,13 @@ import type {
   QueueAdmin,
   QueueDescription,
 } from "../../client/index.ts";
-import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
+import {
+  type ClusterOptions,
+  type OutputOptions,
+  withAdmin,
+  withCluster,
+  withOutput,
+} from "../common.ts";
 import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
 import { adaptAdvice } from "../suggestions.ts";
 
@@ -82,6 +88,22 @@ export function registerQueue(program: Command): void {
       if (result.skipped > 0)
         note(`Skipped, because their jobs no longer exist: ${result.skipped}.`);
     });
+
+  command("delete", "delete a queue's group and settings, but not its topics", "mail").action(
+    async (groupId: string, options: Options) => {
+      await withAdmin(options, async (admin) => {
+        const found = (await admin.listGroups()).find((each) => each.groupId === groupId);
+        if (found !== undefined && found.type !== "share") {
+          throw new UsageError(
+            `group ${shownGroup(groupId)} is not a queue; use \`ottla group delete\``,
+          );
+        }
+        await admin.deleteGroups([groupId], { deleteConfigs: true });
+      });
+      if (options.output === "json") await writeJson({ groupId, deleted: true });
+      else await writeLine(`queue ${shownGroup(groupId)} deleted`);
+    },
+  );
 }
 
 function parseLimit(text: string): number {

@@ -112,6 +112,7 @@ import type {
   CreatedTopic,
   CreateTopicsOptions,
   DeletedRecords,
+  DeleteGroupsOptions,
   DeleteTopicsOptions,
   ElectedLeader,
   LeaderElection,
@@ -643,12 +644,16 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Deletes groups and their offsets, and a queue's settings if the caller may change them. Rejects
+   * Deletes groups and their offsets, and with `deleteConfigs` their settings. Rejects
    * with NON_EMPTY_GROUP if a group has members.
    */
-  async deleteGroups(groupIds: readonly string[], options: CallOptions = {}): Promise<void> {
+  async deleteGroups(
+    groupIds: readonly string[],
+    options: DeleteGroupsOptions = {},
+  ): Promise<void> {
     const ids = parse.names(groupIds, "groupIds");
-    await this.#run(parse.callOptions(options), (call) => deleteGroups(this.#cluster, ids, call));
+    const { deleteConfigs = false, ...checked } = parse.deleteGroupsOptions(options);
+    await this.#run(checked, (call) => deleteGroups(this.#cluster, ids, deleteConfigs, call));
   }
 
   /** Returns all of a group's committed offsets, or those of `partitions` in the given order. */

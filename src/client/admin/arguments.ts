@@ -29,6 +29,7 @@ import type {
   ConfigChange,
   ConfigResource,
   CreateTopicsOptions,
+  DeleteGroupsOptions,
   DeleteTopicsOptions,
   LeaderElection,
   ListGroupOffsetsOptions,
@@ -75,6 +76,10 @@ export const createTopicsOptions = options<CreateTopicsOptions>("createTopics()"
 export const deleteTopicsOptions = options<DeleteTopicsOptions>("deleteTopics()", {
   ...CALL,
   ifExists: optional(boolean),
+});
+export const deleteGroupsOptions = options<DeleteGroupsOptions>("deleteGroups()", {
+  ...CALL,
+  deleteConfigs: optional(boolean),
 });
 export const upgradeOptions = options<UpgradeClusterOptions>("upgradeCluster()", {
   ...CHANGE,

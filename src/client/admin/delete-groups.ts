@@ -1,8 +1,5 @@
-/**
- * Deletes groups. As in Kafka, brokers keep a deleted group's settings. A queue consumer stores its
- * options there, so every queue would stay in the metadata unless the SDK also removed them.
- */
-import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
+/** Deletes groups. As in Kafka, brokers keep their settings, so removing those takes further calls. */
+import type { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { CallOptions } from "../cluster/transport.ts";
 import { callCoordinators, type GroupResult } from "./coordinator-calls.ts";
@@ -12,12 +9,12 @@ import { throwItem } from "./item-errors.ts";
 
 /** A description lists every setting of a group, and a response has a size limit. */
 const DESCRIBED_COUNT = 100;
-const QUEUE_KEY = /^(share|errors\.deadletterqueue)\./;
 
-/** Deletes what it can, and then rejects if a group has members, or nothing of it was found. */
+/** Rejects if a group has members, or if there was nothing of it to delete. */
 export async function deleteGroups(
   cluster: ClusterClient,
   groupIds: readonly string[],
+  deleteConfigs: boolean,
   options: CallOptions,
 ): Promise<void> {
   const deadlineMs = cluster.nowMs() + options.timeoutMs;
@@ -31,54 +28,50 @@ export async function deleteGroups(
       send: async (connection, some, call) =>
         (await connection.call("DeleteGroups", { groupIds: some }, call)).groups,
       settle: (groupId, error, earlier) => {
-        if (goneAlready(groupId, error, earlier) === undefined) refusals.set(groupId, error);
+        const settled = goneAlready(groupId, error, earlier);
+        if (settled !== undefined || !deleteConfigs) return settled;
+        // The other groups' settings are removed before the call rejects.
+        refusals.set(groupId, error);
         return { groupId, error: null };
       },
     },
     options,
   );
+  if (!deleteConfigs) return;
   const gone = [...new Set(groupIds)].filter(
     (id) => !refusals.has(id) || refusals.get(id)?.code === "GROUP_ID_NOT_FOUND",
   );
   for (let at = 0; at < gone.length; at += DESCRIBED_COUNT) {
     const some = gone.slice(at, at + DESCRIBED_COUNT);
-    for (const id of await removeQueueSettings(cluster, some, rest)) refusals.delete(id);
+    for (const id of await removeSettings(cluster, some, rest)) refusals.delete(id);
   }
   const [refusal] = refusals.values();
   if (refusal !== undefined) throw refusal;
 }
 
-/** Returns the groups whose settings it removed. A caller without the rights leaves them in place. */
-async function removeQueueSettings(
+/** Returns the groups that had settings. */
+async function removeSettings(
   cluster: ClusterClient,
   groupIds: readonly string[],
   options: () => CallOptions,
 ): Promise<string[]> {
-  const asked = { resources: groupIds.map((name) => ({ type: CONFIG_RESOURCE_TYPE.group, name })) };
-  const described = await cluster
-    .find("DescribeConfigs", asked, { ...options(), hedge: true })
-    .catch((thrown: unknown) => {
-      // A broker of release 0.1.0 has no group settings, and refuses the resource type.
-      if (toOttlaError(thrown).code !== "INVALID_REQUEST") throw thrown;
-      return { resources: [] };
-    });
-  const resources = described.resources
-    .map(({ entries, resource }) => ({
-      resource: { type: CONFIG_RESOURCE_TYPE.group, name: resource?.name ?? "" },
-      operations: entries
-        .filter(({ key, source }) => source === "DYNAMIC_GROUP_CONFIG" && QUEUE_KEY.test(key))
-        .map(({ key }) => ({ key, operation: CONFIG_OPERATION.delete, value: "" })),
-    }))
-    .filter(({ operations }) => operations.length > 0);
+  const type = CONFIG_RESOURCE_TYPE.group;
+  const asked = { resources: groupIds.map((name) => ({ type, name })) };
+  const described = await cluster.find("DescribeConfigs", asked, { ...options(), hedge: true });
+  const resources = described.resources.flatMap(({ entries, error, resource }) => {
+    const name = resource?.name ?? "";
+    throwItem(error, name);
+    const operations = entries
+      .filter(({ source }) => source === "DYNAMIC_GROUP_CONFIG")
+      .map(({ key }) => ({ key, operation: CONFIG_OPERATION.delete, value: "" }));
+    return operations.length === 0 ? [] : [{ resource: { type, name }, operations }];
+  });
   if (resources.length === 0) return [];
   const request = { resources, validateOnly: false };
   const altered = await cluster.find("IncrementalAlterConfigs", request, {
     ...options(),
     hedge: false,
   });
-  return altered.resources.flatMap(({ error, resource }) => {
-    if (resource === null || error?.code === "GROUP_AUTHORIZATION_FAILED") return [];
-    throwItem(error, resource.name);
-    return [resource.name];
-  });
+  for (const { error, resource } of altered.resources) throwItem(error, resource?.name ?? "");
+  return resources.map(({ resource }) => resource.name);
 }

@@ -26,6 +26,11 @@ export interface CreateTopicsOptions extends ChangeOptions {
   readonly ifNotExists?: boolean | undefined;
 }
 
+export interface DeleteGroupsOptions extends CallOptions {
+  /** Also removes the groups' settings, even those of a group that no longer exists. Default false. */
+  readonly deleteConfigs?: boolean | undefined;
+}
+
 export interface DeleteTopicsOptions extends CallOptions {
   /** Skips topics that do not exist. Default false. */
   readonly ifExists?: boolean | undefined;

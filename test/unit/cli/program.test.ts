@@ -33,6 +33,7 @@ const PATHS = [
   "queue pause",
   "queue resume",
   "queue redrive",
+  "queue delete",
   "cluster describe",
   "monitor",
   "log verify",

@@ -27,8 +27,6 @@ class Script implements Transport {
     ): Promise<UnaryCalls[Name]["response"]> => {
       if (name === "Metadata") return this.#metadata() as never;
       if (name === "FindCoordinator") return this.#found(request as never) as never;
-      // Like a broker of release 0.1.0, this one has no group settings.
-      if (name === "DescribeConfigs") throw new OttlaError("INVALID_REQUEST", "unknown resource");
       this.asked.push(`${port} ${name}`);
       const answer = this.answers.get(`${port} ${name}`) ?? this.answers.get(name);
       if (answer === undefined) throw new Error(`nobody expects ${name} at broker ${port}`);

@@ -44,6 +44,9 @@ const id = z
   .optional()
   .describe('Replaces the id in the path, which cannot be "", . or ..');
 export const IdQuery = z.strictObject({ id });
+export const DeleteGroupQuery = IdQuery.extend({
+  deleteConfigs: flag.optional().describe("Also remove the group's settings"),
+});
 export const IdPageQuery = z.strictObject({ id, ...paging });
 
 // ---------------------------------------------------------------- Cluster

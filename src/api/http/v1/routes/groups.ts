@@ -13,6 +13,7 @@ import {
 } from "../../../services/inspect/group-facts.ts";
 import { resetOffsets } from "../../../services/inspect/reset-offsets.ts";
 import {
+  DeleteGroupQuery,
   Group,
   GroupPage,
   GroupsQuery,
@@ -122,9 +123,11 @@ export const GROUP_ROUTES: readonly Route[] = [
     api: "admin",
     name: "deleteGroup",
     summary: "Delete a group that has no members, and its offsets",
-    query: IdQuery,
+    query: DeleteGroupQuery,
     handle: ({ exchange, gateway, params, query }) =>
-      gateway.withAdmin(exchange.caller, (admin) => admin.deleteGroups([query.id ?? params.group])),
+      gateway.withAdmin(exchange.caller, (admin) =>
+        admin.deleteGroups([query.id ?? params.group], { deleteConfigs: query.deleteConfigs }),
+      ),
   }),
   route({
     method: "POST",

@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Admin, Producer, QueueConsumer } from "../../src/client/index.ts";
+import { toOttlaError } from "../../src/core/model/errors.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { type Figure, summarize } from "../report.ts";
 import { until } from "./members.ts";
@@ -17,6 +18,8 @@ const LEDGERS = Array.from({ length: 9 }, (_, index) => `ledger-${index}`);
 const HISTORY = { commitsCount: 600, jobsCount: 2_000, transactionsCount: 600 } as const;
 /** The pause between a load and the first kill. */
 const REST_MS = 8_000;
+/** The most jobs that wait in a queue. */
+const BACKLOG_COUNT = 200;
 const OFFSETS = Array.from({ length: PARTITIONS_COUNT }, (_, partition) => {
   return { topic: "orders", partition, offset: 0 };
 });
@@ -118,15 +121,19 @@ class Clients implements AsyncDisposable {
   async work(count: number): Promise<void> {
     for (let job = 0; job < count; job++) {
       await this.#producer.send({ topic: "jobs", value: "job" });
-      this.#jobsCount++;
+      if (++this.#jobsCount % BACKLOG_COUNT === 0) await this.#untilEmpty();
     }
+    await this.#untilEmpty();
+  }
+
+  async #untilEmpty(): Promise<void> {
     await Promise.all(
       QUEUES.map((groupId) =>
         until(`${groupId} is empty`, async () => {
           const [stored] = await this.#admin.listShareGroupOffsets(groupId);
           const leftCount = this.#jobsCount - (stored?.startOffset ?? 0);
           // Polling a long backlog would slow the workers down.
-          await sleep(Math.min(leftCount, 500));
+          await sleep(leftCount);
           return leftCount === 0;
         }),
       ),
@@ -145,7 +152,16 @@ class Clients implements AsyncDisposable {
 
   async restoreLeaders(): Promise<void> {
     await until("the preferred replicas lead", async () => {
-      await this.#admin.electLeaders({ type: "preferred" });
+      await sleep(500);
+      try {
+        await this.#admin.electLeaders({ type: "preferred" });
+        return true;
+      } catch (error) {
+        if (toOttlaError(error).code !== "PREFERRED_LEADER_NOT_AVAILABLE") throw error;
+        return false;
+      }
+    });
+    await until("all replicas are in sync", async () => {
       await sleep(500);
       const topics = await this.#admin.describeTopics([
         "__consumer_offsets",
@@ -154,9 +170,7 @@ class Clients implements AsyncDisposable {
       ]);
       return topics
         .flatMap(({ partitions }) => partitions)
-        .every(
-          ({ isr, leader, replicas }) => leader === replicas[0] && isr.length === replicas.length,
-        );
+        .every(({ isr, replicas }) => isr.length === replicas.length);
     });
     await this.useAll();
   }

@@ -4,6 +4,9 @@ import {
   decodeReplicationDown,
   encodeReplicationDown,
 } from "../../../../src/adapters/peers/replication-frames.ts";
+import type { Batch } from "../../../../src/core/record/batch.ts";
+import { restOfBatch } from "../../../../src/core/record/dense-batches.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { image, partition } from "./cluster-image.ts";
 import { ReplicaCluster } from "./replica-cluster.ts";
 
@@ -40,6 +43,26 @@ test("each replica learns the smallest cleaned offset, also of replicas that are
   for (const id of [1, 2]) cluster.publish(removed, id);
   await exchange();
   expect(known()).toEqual([30, 20]);
+});
+
+test("a replica that needs every tombstone discards its log once, and never while in sync", async () => {
+  const cluster = await ReplicaCluster.start();
+  cluster.config = { ...cluster.config, deleteRetentionMs: 0, keepsTombstonesForReplicas: true };
+  await cluster.begin(image([partition()]));
+  cluster.append(1, "a");
+  await cluster.run(31_000);
+  // A restore or a mirror appends batches that are compacted already.
+  const { header } = cluster.log(1).batches[0] as Batch;
+  cluster.leader(1)?.append(restOfBatch(header, 0, crc32c));
+  await cluster.until(() => cluster.leader(1)?.highWatermark === 2);
+  const log = cluster.log(3);
+  expect(log.operations).toEqual([]);
+
+  await log.truncateTo(1);
+  const movedBack = { isr: [1, 2], adding: [3], leaderEpoch: 2, partitionEpoch: 2 };
+  cluster.publish(image([partition(movedBack)]));
+  await cluster.until(() => log.logEndOffset === 2);
+  expect(log.operations).toEqual(["truncate 1", "reset 0"]);
 });
 
 test.each([undefined, 2 ** 40])("a frame carries the cleaned offset %s", (allCleanedOffset) => {

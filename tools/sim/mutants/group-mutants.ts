@@ -115,6 +115,14 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "idle-follower-does-not-report-its-cleaning",
+    file: "src/server/replication/fetcher.ts",
+    find: "replica.log.compaction.onCleaned = () => this.onDurable(replica);",
+    replace: "",
+    scenario: "groups-deleted-while-a-replica-is-away",
+    seeds: "cluster",
+  },
+  {
     name: "returning-replica-keeps-deleted-keys",
     file: "src/server/replication/follower-replica.ts",
     find: "if (hasOldKeys && hasCompactedBelow(committedEnd)) return true;",

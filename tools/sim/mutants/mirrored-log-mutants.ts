@@ -37,8 +37,8 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
   {
     name: "mirror-follower-discards-log",
     file: "src/server/replication/follower-replica.ts",
-    find: " && header.baseOffset < cleanableEnd",
-    replace: "",
+    find: "hasCompactedBelow(cleanableEnd)",
+    replace: "hasCompactedBelow(Infinity)",
     scenario: "mirror-promotion",
     seeds: "mirror",
   },

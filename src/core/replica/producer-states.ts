@@ -23,31 +23,15 @@ import {
 import { type Marker, readMarker } from "../record/markers.ts";
 import type { ProducerBudget } from "./producer-budget.ts";
 import { containsId, withRange } from "./producer-id-ranges.ts";
-import { type ProducerCoverage, ProducerTable } from "./producer-table.ts";
+import {
+  type ProducerBatch,
+  type ProducerCoverage,
+  type ProducerMarker,
+  type ProducerState,
+  ProducerTable,
+} from "./producer-table.ts";
 
-export interface ProducerBatch {
-  readonly baseSequence: number;
-  readonly lastSequence: number;
-  readonly baseOffset: Offset;
-  readonly lastOffset: Offset;
-  readonly timestamp: number;
-}
-
-export interface ProducerState {
-  readonly producerId: ProducerId;
-  readonly epoch: ProducerEpoch;
-  /** Oldest first, at most `producerBatchesCount`. Empty after a marker that raised the epoch. */
-  readonly batches: readonly ProducerBatch[];
-  /** The first offset of the producer's open transaction. */
-  readonly transactionStart?: Offset | undefined;
-  readonly lastMarker?: ProducerMarker | undefined;
-}
-
-export interface ProducerMarker {
-  readonly offset: Offset;
-  readonly timestamp: number;
-  readonly coordinatorEpoch: number;
-}
+export type { ProducerBatch, ProducerMarker, ProducerState };
 
 /** A transaction that had batches in the log, and whose marker was applied. */
 export interface EndedTransaction {

@@ -3,13 +3,36 @@
  * still retry its last batch. That is decided by the broker's clock, because clients choose the
  * timestamps of their records.
  */
-import type { ProducerId } from "../model/ids.ts";
+import type { Offset, ProducerEpoch, ProducerId } from "../model/ids.ts";
 import { LIMITS } from "../model/limits.ts";
 import { containsId, type ProducerIdRange, withIds } from "./producer-id-ranges.ts";
-import type { ProducerState } from "./producer-states.ts";
 
 /** A producer whose writes span this much time is likely to write again. */
 const LONG_LIVED_MS = 10_000;
+
+export interface ProducerBatch {
+  readonly baseSequence: number;
+  readonly lastSequence: number;
+  readonly baseOffset: Offset;
+  readonly lastOffset: Offset;
+  readonly timestamp: number;
+}
+
+export interface ProducerState {
+  readonly producerId: ProducerId;
+  readonly epoch: ProducerEpoch;
+  /** Oldest first, at most `producerBatchesCount`. Empty after a marker that raised the epoch. */
+  readonly batches: readonly ProducerBatch[];
+  /** The first offset of the producer's open transaction. */
+  readonly transactionStart?: Offset | undefined;
+  readonly lastMarker?: ProducerMarker | undefined;
+}
+
+export interface ProducerMarker {
+  readonly offset: Offset;
+  readonly timestamp: number;
+  readonly coordinatorEpoch: number;
+}
 
 export interface ProducerWrite {
   /** The producer's last write was at this time or before. */

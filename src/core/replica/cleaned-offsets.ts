@@ -5,6 +5,12 @@
  */
 import type { BrokerId, Offset } from "../model/ids.ts";
 
+/**
+ * A follower that has heard nothing for this long, and for `delete.retention.ms`, suspects that it was
+ * moved off and back. Shorter pauses happen in a working fetch, so a removed replica counts this long.
+ */
+export const SHORTEST_ABSENCE_MS = 30_000;
+
 export interface CleanedOffsets {
   /** 0 if the log was never cleaned. */
   readonly cleanedOffset: Offset;
@@ -38,6 +44,11 @@ export class FollowersCleaned {
     const followers = replicas.filter((id) => id !== this.#self);
     this.#offsets = new Map(followers.map((id) => [id, this.#offsets.get(id) ?? 0]));
     this.#publish();
+  }
+
+  /** Counts these replicas too. */
+  add(replicas: readonly BrokerId[]): void {
+    this.onReplicas([...this.#offsets.keys(), ...replicas]);
   }
 
   /** True if the follower's offset has changed. */

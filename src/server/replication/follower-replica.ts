@@ -2,6 +2,7 @@
  * A replica that follows one leader in one leader epoch. It builds the fetch request, appends the
  * fetched batches and finds the point where the two logs diverge. The fetcher owns the stream.
  */
+import { SHORTEST_ABSENCE_MS } from "../../core/replica/cleaned-offsets.ts";
 import { concatBytes, partsOf } from "../../core/base/bytes.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -57,9 +58,6 @@ export type LogChange =
       readonly producers: readonly ProducerState[];
     }
   | { readonly action: "wait" };
-
-/** With a tiny `delete.retention.ms`, the pauses of a working fetch must not count as an absence. */
-const SHORTEST_ABSENCE_MS = 30_000;
 
 export class FollowerReplica implements ReadableReplica {
   readonly name: ReplicaName;

@@ -11,7 +11,7 @@ import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import { type Batch, placeBatch } from "../../core/record/batch.ts";
-import { FollowersCleaned } from "../../core/replica/cleaned-offsets.ts";
+import { FollowersCleaned, SHORTEST_ABSENCE_MS } from "../../core/replica/cleaned-offsets.ts";
 import {
   type FollowerProgress,
   type IsrMember,
@@ -79,6 +79,7 @@ export class LeaderReplica implements ReadableReplica {
   #state: PartitionState;
   #expiry: { readonly timer: Timer; readonly atMs: number } | undefined;
   /** Runs while the high watermark waits for a follower that is about to join the ISR. */
+  #removal: Timer | undefined;
   #joining: Timer | undefined;
   #closed = false;
   /** When the local disk last made progress. Initially, when this replica became leader. */
@@ -227,8 +228,8 @@ export class LeaderReplica implements ReadableReplica {
     );
     this.#countIsrChange(before, state.isr);
     this.#dropOutdated(this.#state, state);
+    if (!this.#closed) this.#onReplicas(this.#state.replicas, state.replicas);
     this.#state = state;
-    if (!this.#closed) this.#cleaned.onReplicas(state.replicas);
     if (rose) this.#onHighWatermark();
     this.#onLowWatermark();
   }
@@ -289,6 +290,16 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#core.isr.includes(id)) return;
     this.#onIsrDue(this);
     this.#armJoining();
+  }
+
+  #onReplicas(before: readonly BrokerId[], replicas: readonly BrokerId[]): void {
+    this.#cleaned.add(replicas);
+    if (before.every((id) => replicas.includes(id))) return;
+    this.#removal?.cancel();
+    this.#removal = this.#ports.timers.after(SHORTEST_ABSENCE_MS, () => {
+      this.#cleaned.onReplicas(this.#state.replicas);
+      this.#announceCleaned();
+    });
   }
 
   #announceCleaned(): void {
@@ -376,6 +387,7 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#closed) return;
     this.#closed = true;
     this.#cleaned.close();
+    this.#removal?.cancel();
     this.#expiry?.timer.cancel();
     this.#joining?.cancel();
     this.#replicated.failAll(error);

@@ -42,6 +42,9 @@ test("each replica learns the smallest cleaned offset, also of replicas that are
   const removed = image([partition({ ...away, replicas: [1, 2], partitionEpoch: 3 })]);
   for (const id of [1, 2]) cluster.publish(removed, id);
   await exchange();
+  // If it were moved back now, it would not notice that it had been away.
+  expect(known()).toEqual([0, 0]);
+  await cluster.run(31_000);
   expect(known()).toEqual([30, 20]);
 });
 

@@ -334,3 +334,29 @@ it.concurrent("describes, pauses and resumes a queue, and sends each dead letter
   expect(again).toEqual(["b", "a", "c"]);
   await expect(queues.pause("nobody")).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
 });
+
+it("removes a deleted group's settings only on request, from the command and over HTTP", async () => {
+  const environment = { OTTLA_BOOTSTRAP_SERVERS: cluster.bootstrapServers.join(",") };
+  const remove = (kind: string) => ottla([kind, "delete", "retired"], { environment });
+  const hasSettings = async (groupId: string) => {
+    await metadataApplied(cluster);
+    const settings = await admin.describeGroupConfigs(groupId);
+    return settings.some(({ source }) => source === "DYNAMIC_GROUP_CONFIG");
+  };
+  await queueOf("retired", ["a"]);
+  for (const id of ["retired", "unused"])
+    await admin.alterGroupConfigs(id, { "share.paused": true });
+  await metadataApplied(cluster);
+  await admin.alterGroupOffsets("retired", [{ topic: "retired", partition: 0, offset: 0 }]);
+
+  expect((await remove("queue")).stderr).toContain("is not a queue");
+  expect((await remove("group")).stderr).toContain("Its settings remain");
+  expect(await hasSettings("retired")).toBe(true);
+  expect(await remove("queue")).toMatchObject({ code: 0, stdout: "queue retired deleted\n" });
+  expect(await hasSettings("retired")).toBe(false);
+
+  const url = `${cluster.httpUrl}/api/v1/groups/unused`;
+  expect((await fetch(url, { method: "DELETE" })).status).toBe(404);
+  expect((await fetch(`${url}?deleteConfigs=true`, { method: "DELETE" })).ok).toBe(true);
+  expect(await hasSettings("unused")).toBe(false);
+});

@@ -17,12 +17,12 @@ import { ERRORS } from "../../src/core/model/errors.ts";
 const SUBJECTS: Readonly<Record<string, RegExp>> = {
   "Nodes and the quorum": /^(?:broker|cluster|controlled|controller|metadata|node|process)\./,
   "Listeners and requests":
-    /^(?:advertised|connections\.max\.idle|fetch|http|inter\.broker\.listener|listener|max(?!\.decompressed)|queued|request|socket)/,
+    /^(?:advertised|connections\.max\.idle|fetch|http|inter\.broker\.listener|listener|max(?!\.decompressed|\.producer)|queued|request|socket)/,
   "Topics and records":
-    /^(?:auto\.create|compress|default|delete|log\.message|max\.decompressed|message|num|producer)/,
+    /^(?:auto\.create|compress|default|delete|log\.message|max\.(?:decompressed|producer)|message|num|producer)/,
   "Backups and tiered storage": /^(?:backup|remote|log\.local|follower\.fetch\.last)\./,
   Compaction: /^log\.clean/,
-  "Storage and retention": /^log\.|\.log\.dirs\./,
+  "Storage and retention": /^log\.|\.leveldb\.|\.log\.dirs\./,
   Replication: /^(?:auto\.leader|follower|leader|min\.insync|replica|unclean)\./,
   "Groups and offsets": /^(?:errors|group|offsets?)\./,
   Transactions: /^(?:internal\.)?transaction/,

@@ -9,8 +9,8 @@ import { type ComparisonFlags, isComparison, runComparison } from "./peers/comma
 import { PEERS } from "./peers/compare.ts";
 import { PAIRED_ROWS } from "./peers/rows.ts";
 import { type Figure, jsonOf, tableOf } from "./report.ts";
-import { aged } from "./workloads/aged.ts";
 import { aborts } from "./workloads/aborts.ts";
+import { aged } from "./workloads/aged.ts";
 import { cleaner, cleanerKeys } from "./workloads/cleaner.ts";
 import { clients } from "./workloads/clients.ts";
 import { commits } from "./workloads/commits.ts";

@@ -2,7 +2,7 @@
  * A replica that follows one leader in one leader epoch. It builds the fetch request, appends the
  * fetched batches and finds the point where the two logs diverge. The fetcher owns the stream.
  */
-import { SHORTEST_ABSENCE_MS } from "../../core/replica/cleaned-offsets.ts";
+
 import { concatBytes, partsOf } from "../../core/base/bytes.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -14,6 +14,7 @@ import {
   lastOffset,
   splitBatches,
 } from "../../core/record/batch.ts";
+import { SHORTEST_ABSENCE_MS } from "../../core/replica/cleaned-offsets.ts";
 import type { FetchedPartition, FetchRefusal, FetchStart } from "../../core/replica/messages.ts";
 import type { ProducerState } from "../../core/replica/producer-states.ts";
 import type { Ports } from "../../ports/ports.ts";

@@ -1,8 +1,8 @@
 /** A replica that returns with an open transaction, after the leader has compacted its log. */
 import { expect, test } from "vitest";
-import { AbortedIndex } from "../../../../src/core/replica/transaction-index.ts";
 import { type Batch, isTransactional } from "../../../../src/core/record/batch.ts";
 import { DenseBatches } from "../../../../src/core/record/dense-batches.ts";
+import { AbortedIndex } from "../../../../src/core/replica/transaction-index.ts";
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { batchesOf } from "../../../support/transaction-batches.ts";
 import { image, partition } from "./cluster-image.ts";

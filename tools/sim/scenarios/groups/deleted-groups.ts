@@ -1,6 +1,7 @@
 /** Groups are deleted while a replica of the offsets topic is away. It must never bring them back. */
 import { type BrokerId, NONE } from "../../../../src/core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { SHORTEST_ABSENCE_MS } from "../../../../src/core/replica/cleaned-offsets.ts";
 import type { Scenario } from "../scenario.ts";
 import { type Script, scenario } from "../script/script.ts";
 import { ScriptedGroup, ScriptedMember } from "../script/scripted-members.ts";
@@ -68,7 +69,7 @@ const replicaMovedBack = scenario(
   async (script) => {
     const group = await deleteWhileAway(script);
     await moveLeader(script, OFFSETS_TOPIC, [2, 3]);
-    await script.wait(CLEANING_MS);
+    await script.wait(SHORTEST_ABSENCE_MS + CLEANING_MS);
     script.expectEqual("the tombstones are gone", recordsCount(script, 2), 0);
     await moveLeader(script, OFFSETS_TOPIC, [2, 3, AWAY]);
     await expectDeleted(script, group);

@@ -4,6 +4,8 @@ export interface Clock {
   monotonicMs(): number;
   /** Milliseconds since 1970. It may jump, so it measures no timeouts. In a broker, the cluster time. */
   wallMs(): number;
+  /** True while the cluster's other nodes have yet to confirm `wallMs`. Retention by age waits. */
+  readonly isUnconfirmed?: boolean;
 }
 
 export interface Timer {

@@ -95,6 +95,7 @@ export class BackupJob {
     if (isDue && backupRefusal(image) === undefined) {
       this.#warnIfFails("a scheduled backup could not be started", () => this.#start());
     }
+    if (clock.isUnconfirmed) return;
     const hasPoints = backups.firstStartedMs !== null;
     if (hasPoints && !this.#isExpiring && clock.monotonicMs() >= this.#expiryDueMs) {
       this.#warnIfFails("restore points could not be expired", () => this.#expire(retentionMs));

@@ -57,6 +57,7 @@ export class ClockCheck {
     if (agrees || toleranceMs === 0 || (!other && (hasListened || clock.isOnlyNode()))) {
       this.#problem = "";
       clock.reset();
+      if (!agrees && toleranceMs > 0 && !clock.isOnlyNode()) clock.awaitConfirmation(toleranceMs);
       return true;
     }
     if (other !== undefined && hasListened && this.#problem === "") {

@@ -44,6 +44,8 @@ export class ClusterClock implements Clock {
   #offsetMs = 0;
   #offSinceMs = 0;
   #hasWarned = false;
+  /** Defined until another node's clock is this close to the cluster time. */
+  #confirmWithinMs: number | undefined;
 
   constructor({ clock, logger }: Pick<Ports, "clock" | "logger">, self: BrokerId) {
     this.#machine = clock;
@@ -73,6 +75,18 @@ export class ClusterClock implements Clock {
     return this.#hasWarned ? 0 : this.#offsetMs;
   }
 
+  get isUnconfirmed(): boolean {
+    return this.#confirmWithinMs !== undefined && !this.isOnlyNode();
+  }
+
+  /** For a node that starts without having heard another one's clock. */
+  awaitConfirmation(toleranceMs: number): void {
+    this.#confirmWithinMs = toleranceMs;
+    this.#logger.warn("retention by age waits until another node confirms this machine's clock", {
+      action: "Start another node, or unregister the nodes that are gone for good.",
+    });
+  }
+
   /** The other nodes' clocks, compared with this machine's. */
   readings(): ClockReading[] {
     const ownMs = this.#machineOriginMs();
@@ -94,7 +108,9 @@ export class ClusterClock implements Clock {
         echoMs: last?.sentMs ?? 0,
       }),
       receive: (from, { wallMs = 0, sentMs = 0, echoMs = 0 }) => {
-        if (wallMs === 0 || from === this.#self) return;
+        if (from === this.#self) return;
+        this.#confirm(wallMs);
+        if (wallMs === 0) return;
         // The node read its clock between the echoed message and now. A delay widens the range, so
         // messages that waited during a pause do not turn the time back.
         const nowMs = this.monotonicMs();
@@ -108,6 +124,14 @@ export class ClusterClock implements Clock {
         last = undefined;
       },
     };
+  }
+
+  /** An older release sends no time, and must not hold up retention during an upgrade. */
+  #confirm(otherMs: number): void {
+    if (this.#confirmWithinMs === undefined) return;
+    if (otherMs !== 0 && Math.abs(otherMs - this.wallMs()) > this.#confirmWithinMs) return;
+    this.#confirmWithinMs = undefined;
+    this.#logger.info("another node has connected, and retention by age resumes");
   }
 
   #machineOriginMs(): number {

@@ -550,7 +550,9 @@ export class ReplicaManager implements ReplicaOwner {
   async #retain(): Promise<void> {
     for (const host of [...this.hosts()]) {
       if (this.#closed) return;
-      const nowMs = this.#ports.clock.wallMs();
+      const { clock } = this.#ports;
+      // At time 0 nothing is old, and retention by size still protects the disk.
+      const nowMs = clock.isUnconfirmed ? 0 : clock.wallMs();
       try {
         await host.applyRetention(nowMs, nowMs - this.#options.producerIdExpirationMs);
       } catch (thrown) {

@@ -259,6 +259,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "retention-by-an-unconfirmed-clock",
+    file: "src/server/replication/replica-manager.ts",
+    find: "clock.isUnconfirmed",
+    replace: "false",
+    scenario: "wrong-clock-of-sole-voter",
+    seeds: "cluster",
+  },
+  {
     name: "write-after-a-suspend-is-refused",
     file: "src/server/operations/produce/produce.ts",
     find: "Math.max(0, jumpMs)",

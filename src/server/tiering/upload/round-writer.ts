@@ -111,7 +111,9 @@ export class RoundWriter {
     if (this.#retentionHold.isHeld(backupId, log.isDiskFull, ports.clock.monotonicMs()))
       return false;
     const logBytes = remoteBytes + untieredBytes(log, kept.endOffset);
-    const nowMs = ports.clock.wallMs() - log.jobHold(object.endOffset);
+    const nowMs = ports.clock.isUnconfirmed
+      ? 0
+      : ports.clock.wallMs() - log.jobHold(object.endOffset);
     return isExpired(object, config, { nowMs, logBytes });
   }
 

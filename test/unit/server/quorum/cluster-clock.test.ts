@@ -90,3 +90,24 @@ it("reports a wrong clock once the others had time to confirm it, and its correc
   beat();
   expect(world.lines).toEqual([expect.stringMatching(/ignored/), expect.stringMatching(/again/)]);
 });
+
+it("stays unconfirmed until another clock agrees with the cluster time", () => {
+  const { world, own, beat } = cluster(2);
+  own.awaitConfirmation(300_000);
+  world.offsets[1] = YEAR;
+  beat();
+  expect(own.isUnconfirmed).toBe(true);
+  world.offsets[1] = 60_000;
+  beat();
+  expect(own.isUnconfirmed).toBe(false);
+});
+
+it("awaits no confirmation from an older release, or from nodes that were removed", () => {
+  const { own, links } = cluster(2);
+  own.awaitConfirmation(300_000);
+  links[0].here.receive(1, {});
+  expect(own.isUnconfirmed).toBe(false);
+  own.awaitConfirmation(300_000);
+  own.isOnlyNode = () => true;
+  expect(own.isUnconfirmed).toBe(false);
+});

@@ -63,6 +63,26 @@ const atStart = scenario(
   },
 );
 
+const soleVoter = scenario(
+  "wrong-clock-of-sole-voter",
+  "the only voter starts first and a year ahead, and retention waits for another node's clock",
+  { ...SHAPE, voters: 1 },
+  async (script) => {
+    await script.produce("m1", "m2");
+    for (const id of [3, 2, 1]) await script.stop(id);
+    script.broker(1).node.wallOffsetMs = YEAR_MS;
+    script.start(1);
+    await script.wait(15_000);
+    script.expectEqual("it serves alone", script.leader, 1);
+    script.broker(1).node.wallOffsetMs = 0;
+    script.start(2, 3);
+    await script.untilIsr(1, 2, 3);
+    await script.wait(1_000);
+    await expectRecords(script, 2);
+    script.expectEqual("it has warned", script.said(/retention by age waits/).length, 1);
+  },
+);
+
 const afterSuspend = scenario(
   "all-clocks-jump",
   "all clocks jump by hours, as after a suspend, and the very next write is accepted",
@@ -80,4 +100,4 @@ const afterSuspend = scenario(
   },
 );
 
-export const wrongClockScenarios = [whileRunning, atStart, afterSuspend];
+export const wrongClockScenarios = [whileRunning, atStart, soleVoter, afterSuspend];

@@ -29,7 +29,10 @@ import { Scheduler } from "./scheduler.ts";
 
 export interface SchedulesOptions
   extends Pick<BrokerServices, "access" | "barrier" | "newProducerId" | "send"> {
-  readonly lifecycle: Pick<Lifecycle, "config" | "configs" | "loader" | "logs" | "replicas">;
+  readonly lifecycle: Pick<
+    Lifecycle,
+    "config" | "configs" | "hasCurrentMetadata" | "loader" | "logs" | "replicas"
+  >;
   readonly partitions: Partitions;
   readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
 }
@@ -172,7 +175,8 @@ export class Schedules implements ScheduleApi {
   }
 
   #tick(): void {
-    this.#broker.now();
+    // Before the registration the clock may be wrong, and setting it would count as a jump.
+    if (this.#options.lifecycle.hasCurrentMetadata) this.#broker.now();
     this.sync();
     for (const replica of this.#replicas.values()) {
       replica.scheduler?.writes.forget(replica.tickOffset);

@@ -267,6 +267,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "delays-count-from-an-unchecked-clock",
+    file: "src/server/schedules/schedules.ts",
+    find: "this.#options.lifecycle.hasCurrentMetadata",
+    replace: "true",
+    scenario: "delay-after-clock-is-set",
+    seeds: "cluster",
+  },
+  {
     name: "write-after-a-suspend-is-refused",
     file: "src/server/operations/produce/produce.ts",
     find: "Math.max(0, jumpMs)",

@@ -1,4 +1,6 @@
 /** One machine's clock is wrong by a year. Nothing may expire early, there or on the others. */
+import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { Stage, TARGET } from "../clients/schedules.ts";
 import { type Script, scenario } from "../script/script.ts";
 import { GROUP_OVERRIDES, ScriptedGroup } from "../script/scripted-members.ts";
 
@@ -63,6 +65,25 @@ const atStart = scenario(
   },
 );
 
+const delayAfterStart = scenario(
+  "delay-after-clock-is-set",
+  "a broker waits with a clock that is a year ahead, and once that is set, a delay ends on time",
+  SHAPE,
+  async (script) => {
+    const stage = new Stage(script);
+    await stage.createTopic(SCHEDULED_TOPIC, [2], { "cleanup.policy": "compact" });
+    await stage.createTopic(TARGET, [1, 2, 3]);
+    for (const id of [3, 2]) await script.stop(id);
+    script.broker(2).node.wallOffsetMs = YEAR_MS;
+    script.start(2);
+    await script.wait(10_000);
+    script.broker(2).node.wallOffsetMs = 0;
+    await stage.schedule("soon", 500);
+    await stage.untilDelivered();
+    await stage.done(Promise.all([stage.admin.close(), stage.producer.close()]));
+  },
+);
+
 const soleVoter = scenario(
   "wrong-clock-of-sole-voter",
   "the only voter starts first and a year ahead, and retention waits for another node's clock",
@@ -100,4 +121,10 @@ const afterSuspend = scenario(
   },
 );
 
-export const wrongClockScenarios = [whileRunning, atStart, soleVoter, afterSuspend];
+export const wrongClockScenarios = [
+  whileRunning,
+  atStart,
+  delayAfterStart,
+  soleVoter,
+  afterSuspend,
+];

@@ -58,6 +58,7 @@ export class ScheduleIndex {
   readonly #expiringCounts = new Map<string, number>();
   readonly #waiters = new Set<() => void>();
   readonly #opening: Promise<void>;
+  readonly #resetsCount: number;
   #store: IndexStore | undefined;
   #position = START;
   #committedOffset: Offset = 0;
@@ -69,12 +70,18 @@ export class ScheduleIndex {
   constructor(ports: Ports, options: IndexOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.#resetsCount = options.log.resetsCount;
     this.#opening = this.#open().catch((thrown: unknown) => this.#onStoreFailure(thrown));
   }
 
   /** Every record below this offset is in the index. -1 until it is open. */
   get offset(): Offset {
     return this.#isOpen ? this.#position.offset : NONE;
+  }
+
+  /** The log has discarded records that the index has read. Opening it again rebuilds it. */
+  get isOutdated(): boolean {
+    return this.#options.log.resetsCount !== this.#resetsCount || !this.#isInLog(this.#position);
   }
 
   /** Whether an open transaction changes any id. */
@@ -219,9 +226,15 @@ export class ScheduleIndex {
   }
 
   /** The log may have been replaced, or have lost tombstones to compaction, while the index was closed. */
-  #continues({ epoch, offset }: Position): boolean {
-    const { compaction, epochs, logEndOffset } = this.#options.log;
-    if (offset < compaction.cleanedOffset || offset > logEndOffset) return false;
+  #continues(position: Position): boolean {
+    const { compaction, resetsCount } = this.#options.log;
+    if (resetsCount > 0 || position.offset < compaction.cleanedOffset) return false;
+    return this.#isInLog(position);
+  }
+
+  #isInLog({ epoch, offset }: Position): boolean {
+    const { epochs, logEndOffset } = this.#options.log;
+    if (offset > logEndOffset) return false;
     return offset === 0 || epochs.epochAt(offset - 1) === epoch;
   }
 

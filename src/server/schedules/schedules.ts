@@ -106,8 +106,8 @@ export class Schedules implements ScheduleApi {
     if (topic === undefined && this.#timer === undefined) return;
     const hostOf = (partition: PartitionIndex): ReplicaHost | undefined =>
       topic && this.#options.lifecycle.replicas.get(topic.id, partition);
-    for (const [partition, { log }] of this.#replicas) {
-      if (hostOf(partition)?.log !== log) this.#closeReplica(partition);
+    for (const [partition, { index, log }] of this.#replicas) {
+      if (hostOf(partition)?.log !== log || index.isOutdated) this.#closeReplica(partition);
     }
     if (topic === undefined) {
       this.#timer?.cancel();

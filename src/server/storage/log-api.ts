@@ -178,6 +178,8 @@ export interface PartitionLog {
    * this replica. `producers` replaces the producer states (default: none).
    */
   resetTo(offset: Offset, producers?: readonly ProducerState[]): Promise<void>;
+  /** Calls of `resetTo` since the log was opened. State that was derived from it is void after one. */
+  readonly resetsCount: number;
   /**
    * Advances the log start, for DeleteRecords or to follow the leader, and drops the segments below
    * it. The part of a segment that is below it is freed in the background, if it is large enough.

@@ -104,6 +104,22 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "schedule-index-outlives-a-reset",
+    file: "src/server/storage/log/level-partition-log.ts",
+    find: "this.resetsCount++;",
+    replace: "",
+    scenario: "schedule-replica-moved-back",
+    seeds: "cluster",
+  },
+  {
+    name: "schedule-index-outlives-a-truncation",
+    file: "src/server/schedules/schedule-index.ts",
+    find: " || !this.#isInLog(this.#position)",
+    replace: "",
+    scenario: "schedule-replica-truncated",
+    seeds: "cluster",
+  },
+  {
     name: "index-with-a-hole-is-trusted",
     file: "src/server/schedules/schedule-index.ts",
     find: "return store.hasLostWrites === true;",

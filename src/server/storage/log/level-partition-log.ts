@@ -35,6 +35,7 @@ export class LevelPartitionLog implements PartitionLog {
   readonly producers: ProducerStates;
   /** The log cleaner's access to this log. */
   readonly compaction: LogCompaction;
+  resetsCount = 0;
   onDurable: () => void = () => undefined;
   onFailure: (error: OttlaError) => void = () => undefined;
 
@@ -229,6 +230,7 @@ export class LevelPartitionLog implements PartitionLog {
   }
 
   resetTo(offset: Offset, producers: readonly ProducerState[] = []): Promise<void> {
+    this.resetsCount++;
     return this.#truncation.resetTo(offset, producers);
   }
 

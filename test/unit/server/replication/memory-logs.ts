@@ -35,6 +35,7 @@ import type {
 } from "../../../../src/server/storage/log-api.ts";
 
 export class MemoryLog implements PartitionLog {
+  resetsCount = 0;
   readonly compaction = {
     cleanedOffset: 0,
     othersCleanedOffset: 0,
@@ -155,6 +156,7 @@ export class MemoryLog implements PartitionLog {
   async resetTo(offset: Offset, producers: readonly ProducerState[] = []): Promise<void> {
     this.producers.restore(producers);
     this.operations.push(`reset ${offset}`);
+    this.resetsCount++;
     this.batches = [];
     this.logStartOffset = offset;
     this.logEndOffset = offset;

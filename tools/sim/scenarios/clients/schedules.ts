@@ -9,6 +9,7 @@ import { createIncarnation } from "../../../../src/simulation/world/sim-ports.ts
 import { type Fate, ScheduleLedger } from "../../invariants/d-schedules.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
+import { moveLeader } from "../script/scripted-transactions.ts";
 
 export const TARGET = "reminders";
 /** Broker 2 leads `__scheduled` and 3 follows it there. Broker 4 leads the target. */
@@ -340,6 +341,55 @@ const staleReplica = scheduleScenario(
   { "segment.ms": "1000", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0.01" },
 );
 
+const movedBack = scheduleScenario(
+  "schedule-replica-moved-back",
+  "a replica is moved off and back while it is away, misses a tombstone, and then leads",
+  async (script, stage) => {
+    await stage.schedule("once", 5_000);
+    await script.wait(1_000);
+    await script.stop(SUCCESSOR);
+    await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, TARGET_LEADER]);
+    await stage.untilDelivered();
+    for (let round = 0; round < 10; round++) {
+      await stage.schedule(`filler ${round}`, 0);
+      await script.wait(1_500);
+    }
+    await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, TARGET_LEADER, SUCCESSOR]);
+    script.start(SUCCESSOR);
+    await script.untilAtRest();
+    await moveLeader(script, SCHEDULED_TOPIC, [SUCCESSOR, SCHEDULER, TARGET_LEADER]);
+    await stage.schedule("last", 1_000);
+  },
+  { "segment.ms": "1000", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0.01" },
+);
+
+const truncated = scheduleScenario(
+  "schedule-replica-truncated",
+  "after an unclean election, a replica gets a new record at an offset that its index has passed",
+  async (script, stage) => {
+    await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, SUCCESSOR]);
+    await stage.createTopic("ticks", [TARGET_LEADER]);
+    const tick = { topic: "ticks", scheduleId: "t", cron: "* * * * * *", value: "tick" };
+    await stage.done(stage.admin.createSchedule(tick));
+    await script.stop(SUCCESSOR);
+    // Each tick adds records that the election will drop.
+    await script.wait(20_000);
+    script.kill(SCHEDULER);
+    script.start(SUCCESSOR);
+    await stage.done(
+      stage.admin.createSchedule({
+        ...stage.record("new", 20_000, "must arrive"),
+        scheduleId: "new",
+      }),
+    );
+    await stage.done(stage.admin.cancelSchedule({ topic: "ticks", scheduleId: "t" }));
+    script.start(SCHEDULER);
+    await script.untilAtRest();
+    await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, SUCCESSOR]);
+  },
+  { "min.insync.replicas": "1", "unclean.leader.election.enable": "true" },
+);
+
 /** The index that a broker keeps for `__scheduled`. */
 function indexOf(script: Script, id: number) {
   for (const [path, node] of script.broker(id).node.disk.all()) {
@@ -429,6 +479,8 @@ export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
   targets,
   outage,
   staleReplica,
+  movedBack,
+  truncated,
   damagedIndex,
   indexWithHole,
   targetLosesData,

@@ -7,7 +7,13 @@ import { text, utf8 } from "../../core/base/bytes.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
 import type { DuePlace } from "../../core/model/schedules.ts";
-import { type Batch, isControl, isTransactional, lastOffset } from "../../core/record/batch.ts";
+import {
+  type Batch,
+  isCompacted,
+  isControl,
+  isTransactional,
+  lastOffset,
+} from "../../core/record/batch.ts";
 import { type Marker, readMarker } from "../../core/record/markers.ts";
 import { decodeRecords } from "../../core/record/records.ts";
 import {
@@ -62,6 +68,8 @@ export class ScheduleIndex {
   #store: IndexStore | undefined;
   #position = START;
   #committedOffset: Offset = 0;
+  /** It continues from a stored position. */
+  #isResumed = false;
   #isOpen = false;
   #isReading = false;
   #isDamaged = false;
@@ -79,8 +87,9 @@ export class ScheduleIndex {
     return this.#isOpen ? this.#position.offset : NONE;
   }
 
-  /** The log has discarded records that the index has read. Opening it again rebuilds it. */
+  /** The index no longer matches the log. Opening it again rebuilds it. */
   get isOutdated(): boolean {
+    if (this.#isDamaged) return true;
     return this.#options.log.resetsCount !== this.#resetsCount || !this.#isInLog(this.#position);
   }
 
@@ -200,6 +209,7 @@ export class ScheduleIndex {
     const position = stored && unpack<Position>(stored).head;
     if (position !== undefined && !hasLostWrites && this.#continues(position)) {
       this.#position = position;
+      this.#isResumed = true;
       await this.#opened.scan({ gte: utf8("n"), lt: utf8("o") }, ({ key, value }) => {
         const lane = text(key).slice(1);
         this.#countsOf(lane).set(lane, unpack<[number]>(value).head[0]);
@@ -244,7 +254,9 @@ export class ScheduleIndex {
     while (!this.#closed && this.#position.offset < this.#committedOffset) {
       const from = Math.max(this.#position.offset, log.logStartOffset);
       const batches = await log.read(from, { maxBytes: PAGE_BYTES, upTo: this.#committedOffset });
-      if (batches.length === 0) break;
+      // The log may have been copied anew before a crash, without the tombstones of indexed records.
+      this.#isDamaged ||= this.#isResumed && batches.some(({ header }) => isCompacted(header));
+      if (batches.length === 0 || this.isOutdated) break;
       let changes: LoggedChange[] = [];
       let last: Batch | undefined;
       for (const batch of batches) {

@@ -112,6 +112,14 @@ export const SCHEDULE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "schedule-index-outlives-a-reset-and-crash",
+    file: "src/server/schedules/schedule-index.ts",
+    find: "this.#isResumed = true;",
+    replace: "",
+    scenario: "schedule-crash-after-reset",
+    seeds: "cluster",
+  },
+  {
     name: "schedule-index-outlives-a-truncation",
     file: "src/server/schedules/schedule-index.ts",
     find: " || !this.#isInLog(this.#position)",

@@ -2,6 +2,7 @@
 import { Admin, Producer, type ProducerRecord } from "../../../../src/client/index.ts";
 import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { SHORTEST_ABSENCE_MS } from "../../../../src/core/replica/cleaned-offsets.ts";
 import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { SimTransport } from "../../../../src/simulation/transport/sim-transport.ts";
 import { SimNode } from "../../../../src/simulation/world/sim-node.ts";
@@ -74,6 +75,11 @@ export class Stage {
       () => created.settled && this.#script.image.topicIds.has(name),
     );
     await this.#script.untilAtRest();
+  }
+
+  log(id: number, topic: string) {
+    const { cluster, image } = this.#script;
+    return cluster.logs.log(cluster.nodeOf(id), `${image.topicIds.get(topic)}-0`);
   }
 
   record(value: string, delayMs: number, fate: Fate, scheduleId?: string): ProducerRecord {
@@ -341,27 +347,42 @@ const staleReplica = scheduleScenario(
   { "segment.ms": "1000", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0.01" },
 );
 
-const movedBack = scheduleScenario(
-  "schedule-replica-moved-back",
-  "a replica is moved off and back while it is away, misses a tombstone, and then leads",
-  async (script, stage) => {
-    await stage.schedule("once", 5_000);
-    await script.wait(1_000);
-    await script.stop(SUCCESSOR);
-    await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, TARGET_LEADER]);
-    await stage.untilDelivered();
-    for (let round = 0; round < 10; round++) {
-      await stage.schedule(`filler ${round}`, 0);
-      await script.wait(1_500);
-    }
-    await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, TARGET_LEADER, SUCCESSOR]);
-    script.start(SUCCESSOR);
-    await script.untilAtRest();
-    await moveLeader(script, SCHEDULED_TOPIC, [SUCCESSOR, SCHEDULER, TARGET_LEADER]);
-    await stage.schedule("last", 1_000);
-  },
-  { "segment.ms": "1000", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0.01" },
-);
+const movedBack = (crashes: boolean): Scenario =>
+  scheduleScenario(
+    crashes ? "schedule-crash-after-reset" : "schedule-replica-moved-back",
+    `a replica is moved off and back while it is away, misses a tombstone, ${crashes ? "crashes, " : ""}and then leads`,
+    async (script, stage) => {
+      await stage.schedule("once", 5_000);
+      await script.wait(1_000);
+      await script.stop(SUCCESSOR);
+      await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, TARGET_LEADER]);
+      await stage.untilDelivered();
+      await script.wait(SHORTEST_ABSENCE_MS);
+      for (let round = 0; round < 10; round++) {
+        await stage.schedule(`filler ${round}`, 0);
+        await script.wait(1_500);
+      }
+      await moveLeader(script, SCHEDULED_TOPIC, [SCHEDULER, TARGET_LEADER, SUCCESSOR]);
+      // The index is open before the log is discarded. Without the crash, it is a new one.
+      if (!crashes) script.broker(SUCCESSOR).node.disk.remove(indexOf(script, SUCCESSOR).path);
+      script.cut([SCHEDULER], [SUCCESSOR]);
+      script.start(SUCCESSOR);
+      await script.wait(2_000);
+      script.join([SCHEDULER], [SUCCESSOR]);
+      if (crashes) {
+        await script.until(
+          "it has copied the log anew",
+          () => (stage.log(SUCCESSOR, SCHEDULED_TOPIC)?.endOffset ?? 0) > 10,
+        );
+        script.kill(SUCCESSOR);
+        script.start(SUCCESSOR);
+      }
+      await script.untilAtRest();
+      await moveLeader(script, SCHEDULED_TOPIC, [SUCCESSOR, SCHEDULER, TARGET_LEADER]);
+      await stage.schedule("last", 1_000);
+    },
+    { "segment.ms": "1000", "delete.retention.ms": "100", "min.cleanable.dirty.ratio": "0.01" },
+  );
 
 const truncated = scheduleScenario(
   "schedule-replica-truncated",
@@ -479,7 +500,8 @@ export const SCHEDULE_SCENARIOS: readonly Scenario[] = [
   targets,
   outage,
   staleReplica,
-  movedBack,
+  movedBack(false),
+  movedBack(true),
   truncated,
   damagedIndex,
   indexWithHole,

@@ -4,7 +4,7 @@ export interface Clock {
   monotonicMs(): number;
   /** Milliseconds since 1970. It may jump, so it measures no timeouts. In a broker, the cluster time. */
   wallMs(): number;
-  /** True while the cluster's other nodes have yet to confirm `wallMs`. Retention by age waits. */
+  /** True while the cluster's other nodes have yet to confirm `wallMs`. Expiry and schedules wait. */
   readonly isUnconfirmed?: boolean;
 }
 

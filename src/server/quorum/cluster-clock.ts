@@ -82,9 +82,13 @@ export class ClusterClock implements Clock {
   /** For a node that starts without having heard another one's clock. */
   awaitConfirmation(toleranceMs: number): void {
     this.#confirmWithinMs = toleranceMs;
-    this.#logger.warn("retention by age waits until another node confirms this machine's clock", {
-      action: "Start another node, or unregister the nodes that are gone for good.",
-    });
+    this.#logger.warn(
+      "expiry and schedules wait until another node confirms this machine's clock",
+      {
+        action:
+          "Start another node, or unregister those that are gone for good. If the clock is right, you can set broker.clock.offset.max.ms=0.",
+      },
+    );
   }
 
   /** The other nodes' clocks, compared with this machine's. */
@@ -131,7 +135,7 @@ export class ClusterClock implements Clock {
     if (this.#confirmWithinMs === undefined) return;
     if (otherMs !== 0 && Math.abs(otherMs - this.wallMs()) > this.#confirmWithinMs) return;
     this.#confirmWithinMs = undefined;
-    this.#logger.info("another node has connected, and retention by age resumes");
+    this.#logger.info("another node has connected, and expiry and schedules resume");
   }
 
   #machineOriginMs(): number {

@@ -95,6 +95,7 @@ export class Intake {
     const deadlineMs = write.arrivedMs + (acks === 0 ? UNACKNOWLEDGED_WAIT_MS : timeoutMs);
     const stored = this.#stored;
     checkAwaited(write);
+    if (this.#ports.clock.isUnconfirmed) throw unconfirmedClock();
     await stored.waitForIndex(write.arrivedMs);
     const now = this.#options.now();
     const admission = new Admission(this.#ports, {
@@ -163,4 +164,11 @@ function timedOut({ partition, topic }: ProduceOne, why: string): ProduceResult 
     logStartOffset: NONE,
     leader: undefined,
   };
+}
+
+export function unconfirmedClock(): OttlaError {
+  return new OttlaError(
+    "LEADER_NOT_AVAILABLE",
+    "scheduled and deduplicated records wait until another node confirms this broker's clock; start one, or set broker.clock.offset.max.ms=0",
+  );
 }

@@ -20,7 +20,7 @@ import type { LeaderReplica } from "../replication/leader-replica.ts";
 import type { ReplicaHost } from "../replication/replica-host.ts";
 import type { PartitionLog } from "../storage/log-api.ts";
 import { Expiry } from "./expiry.ts";
-import { Intake } from "./intake.ts";
+import { Intake, unconfirmedClock } from "./intake.ts";
 import type { BrokerServices } from "./lane.ts";
 import { stoppedLanes } from "./listing.ts";
 import type { CancelSchedule, ListSchedules, ScheduleApi, ScheduleList } from "./schedule-api.ts";
@@ -158,6 +158,7 @@ export class Schedules implements ScheduleApi {
     const leader = this.#options.partitions.require(SCHEDULED_TOPIC, partition);
     const scheduler = this.#replicas.get(partition)?.scheduler;
     if (scheduler?.leader === leader) return scheduler;
+    if (this.#ports.clock.isUnconfirmed) throw unconfirmedClock();
     throw new OttlaError(
       "LEADER_NOT_AVAILABLE",
       `${SCHEDULED_TOPIC}-${partition} is opening its index`,
@@ -175,8 +176,9 @@ export class Schedules implements ScheduleApi {
   }
 
   #tick(): void {
-    // Before the registration the clock may be wrong, and setting it would count as a jump.
-    if (this.#options.lifecycle.hasCurrentMetadata) this.#broker.now();
+    // Until it is confirmed the clock may be wrong, and setting it would count as a jump.
+    if (this.#options.lifecycle.hasCurrentMetadata && !this.#ports.clock.isUnconfirmed)
+      this.#broker.now();
     this.sync();
     for (const replica of this.#replicas.values()) {
       replica.scheduler?.writes.forget(replica.tickOffset);
@@ -189,8 +191,11 @@ export class Schedules implements ScheduleApi {
     const { partition } = host.name;
     const replica = this.#replicas.get(partition) ?? this.#openReplica(host);
     if (replica === undefined) return;
+    const { isUnconfirmed } = this.#ports.clock;
     // A partition that is being restored has no leader here.
-    const leader = this.#options.partitions.leader(SCHEDULED_TOPIC, partition);
+    const leader = isUnconfirmed
+      ? undefined
+      : this.#options.partitions.leader(SCHEDULED_TOPIC, partition);
     if (replica.scheduler?.leader !== leader) {
       replica.scheduler?.close();
       const shared = { index: replica.index, broker: this.#broker };

@@ -393,6 +393,7 @@ export class GroupCoordinator implements GroupApi {
   }
 
   #expireOffsets(): void {
+    if (this.#ports.clock.isUnconfirmed) return;
     for (const shard of this.#runtime.shards()) {
       shard
         .expireOffsets()

@@ -100,7 +100,57 @@ const soleVoter = scenario(
     await script.untilIsr(1, 2, 3);
     await script.wait(1_000);
     await expectRecords(script, 2);
-    script.expectEqual("it has warned", script.said(/retention by age waits/).length, 1);
+    script.expectEqual("it has warned", script.said(/expiry and schedules wait/).length, 1);
+  },
+);
+
+const soleVoterState = scenario(
+  "sole-voter-keeps-state",
+  "the only voter runs alone and a year ahead, and offsets, compaction and schedules wait",
+  {
+    ...SHAPE,
+    voters: 1,
+    properties: { "log.cleaner.backoff.ms": "500" },
+    overrides: {
+      ...SHAPE.overrides,
+      properties: new Map([...(GROUP_OVERRIDES.properties ?? []), ["min.insync.replicas", "1"]]),
+    },
+  },
+  async (script) => {
+    const stage = new Stage(script);
+    const { admin, producer } = stage;
+    const compact = { "cleanup.policy": "compact" };
+    await stage.createTopic(SCHEDULED_TOPIC, [1], compact);
+    await stage.createTopic(TARGET, [1]);
+    await stage.createTopic("table", [1], {
+      ...compact,
+      "segment.ms": "1000",
+      "min.compaction.lag.ms": String(DAY_MS),
+    });
+    for (const value of ["old", null, "new"]) {
+      await stage.done(producer.send({ topic: "table", key: "k", value }));
+      await script.wait(1_500);
+    }
+    await stage.done(
+      admin.alterGroupOffsets("idle", [{ topic: "table", partition: 0, offset: 1 }]),
+    );
+    await stage.schedule("later", 50_000);
+    for (const id of [3, 2, 1]) await script.stop(id);
+    script.broker(1).node.wallOffsetMs = YEAR_MS;
+    script.start(1);
+    await script.wait(10_000);
+    const sent = producer.send(stage.record("meanwhile", 20_000, "must arrive"));
+    await script.wait(5_000);
+    script.expectEqual("nothing is delivered", stage.ledger.missing().length, 2);
+    const first = stage.log(1, "table")?.batches[0];
+    script.expectEqual("nothing is compacted", first && !first.compacted, true);
+    script.broker(1).node.wallOffsetMs = 0;
+    script.start(2, 3);
+    await stage.done(sent);
+    await stage.untilDelivered(60_000);
+    const offsets = await stage.done(admin.listGroupOffsets("idle"));
+    script.expectEqual("the offset is there", offsets.length, 1);
+    await stage.done(Promise.all([admin.close(), producer.close()]));
   },
 );
 
@@ -126,5 +176,6 @@ export const wrongClockScenarios = [
   atStart,
   delayAfterStart,
   soleVoter,
+  soleVoterState,
   afterSuspend,
 ];

@@ -17,6 +17,7 @@ import { configResource, MIN_INSYNC_REPLICAS } from "../../core/metadata/image-c
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
+import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -172,7 +173,10 @@ export class Lifecycle {
         this.session.sendHeartbeats();
       },
       mayLead: (replica) => this.mayLead(replica),
-      onLeaderStarted: (leader) => this.onLeaderStarted(leader),
+      onLeaderStarted: (leader) => {
+        checkClockAgainst(leader, ports);
+        this.onLeaderStarted(leader);
+      },
     });
     const setting = (key: string): number =>
       configNumber("broker", key, {
@@ -507,4 +511,15 @@ function otherCluster(whose: string, clusterId: ClusterId): OttlaError {
   return new OttlaError("INCONSISTENT_CLUSTER_ID", `${whose}, this is cluster ${clusterId}`, {
     field: "cluster.id",
   });
+}
+
+/** Brokers give the records of the offsets topic their timestamps, so those show a clock that is behind. */
+function checkClockAgainst({ log, name }: LeaderReplica, ports: BrokerPorts): void {
+  if (!ports.clock.isUnconfirmed || name.topic !== OFFSETS_TOPIC) return;
+  log
+    .offsetOfMaxTimestamp(log.logEndOffset)
+    // A log that cannot be read goes offline, and takes no commits.
+    .catch(() => undefined)
+    .then((last) => ports.clock.checkNotBefore(last?.timestamp ?? 0, OFFSETS_TOPIC))
+    .catch((error: unknown) => ports.fatal("this machine's clock is behind", error));
 }

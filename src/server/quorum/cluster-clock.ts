@@ -4,6 +4,7 @@
  * as most of the connected nodes' clocks require.
  */
 import type { ClockStamp } from "../../core/metadata/session-messages.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -88,6 +89,20 @@ export class ClusterClock implements Clock {
         action:
           "Start another node, or unregister those that are gone for good. If the clock is right, you can set broker.clock.offset.max.ms=0.",
       },
+    );
+  }
+
+  /**
+   * Throws CLOCK_OUT_OF_STEP if the time is unconfirmed, and earlier than a time that a broker has
+   * stored. Whatever got such an old timestamp would expire as soon as the clock is set.
+   */
+  checkNotBefore(storedMs: number, where: string): void {
+    const behindMs = storedMs - this.wallMs();
+    if (!this.isUnconfirmed || behindMs <= (this.#confirmWithinMs ?? 0)) return;
+    throw new OttlaError(
+      "CLOCK_OUT_OF_STEP",
+      `this clock is ${Math.round(behindMs / 1_000)} s behind the last write to ${where}, and no other node confirms it; broker.clock.offset.max.ms is ${this.#confirmWithinMs}`,
+      { field: "broker.clock.offset.max.ms" },
     );
   }
 

@@ -6,7 +6,7 @@ const TOLERATED_TURN_MS = 4 * TURN_MS;
 
 it("serves or clearly refuses the largest requests, within its memory and in short turns", async () => {
   const match = /^(kafka|grpc) /;
-  const findings = await searchCosts({ seed: 7, listsCount: 3, variationsCount: 0, match });
+  const findings = await searchCosts({ seed: 7, listsCount: 6, variationsCount: 0, match });
   const outcomes = findings.flatMap(({ outcomes }) => outcomes);
   expect(outcomes).toEqual(expect.arrayContaining(["disconnected", "LIMIT_EXCEEDED"]));
   const costly = findings.filter(

@@ -347,6 +347,10 @@ export const GAUGES = {
     help: "When the certificate in use or one of its issuers expires, in Unix time.",
     labels: ["listener"],
   },
+  ottla_tls_handshakes_queued: {
+    help: "Connections that wait for the broker to begin their TLS handshake.",
+    labels: ["listener"],
+  },
   ottla_tls_reload_failing: {
     help: "1 while the TLS files cannot be loaded, so that earlier ones stay in use.",
     labels: ["listener"],

@@ -585,6 +585,10 @@ export const GAUGES = {
     help: "The machine's clock minus the cluster time; 0 while they are within a second.",
     labels: [],
   },
+  ottla_broker_saturated: {
+    help: "1 while the broker holds clients back most of the time. The cause is commits or cpu.",
+    labels: ["cause"],
+  },
   ottla_produce_in_flight_bytes: {
     help: "Bytes of in-flight batches awaiting acknowledgement.",
     labels: [],

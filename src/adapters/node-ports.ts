@@ -84,6 +84,10 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     calendar: cronerCalendar,
     memory: new MemoryBudget(),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
+    cpuMs: () => {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1_000;
+    },
     network: new GrpcPeerNetwork(logger, meter),
     logger,
     meter,

@@ -489,6 +489,10 @@ export const GAUGES = {
     help: "Last metadata index that this controller has applied.",
     labels: [],
   },
+  ottla_controller_broker_set_aside: {
+    help: "1 for each running broker that is set aside as slow or unreachable.",
+    labels: ["broker", "cause"],
+  },
   ottla_controller_pending_requests: {
     help: "Requests queued in the active controller.",
     labels: [],

@@ -38,7 +38,12 @@ export interface ControllerSessionOptions {
   /** Returns the registration request. Called for each attempt. */
   readonly registration: () => RegisterBroker;
   /** Returns the broker state to report. Called for each heartbeat. */
-  readonly condition: () => Pick<Heartbeat, "appliedIndex" | "wantFence" | "disk" | "logEnds">;
+  readonly condition: () => Omit<
+    Heartbeat,
+    "type" | "brokerId" | "incarnationId" | "brokerEpoch" | "wantShutdown"
+  >;
+  /** Called for each status of the active controller. */
+  readonly onActiveStatus?: (status: NonNullable<VoterLink["status"]>) => void;
   /** Called for each status in which a voter asks for a test write. */
   readonly onProbeWanted?: () => void;
   /** Whether the voter keeps another metadata log than this broker. Default: false. */
@@ -330,6 +335,7 @@ export class ControllerSession {
     if (active === undefined) return;
     this.#wakeWaiters();
     if (active !== link || active.status === undefined) return;
+    this.#options.onActiveStatus?.(active.status);
     // Only the registration reply carries the broker epoch. That reply may have timed out, or a
     // deposed controller may have refused a registration that its successor then committed. In both
     // cases the broker registers again.

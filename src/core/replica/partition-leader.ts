@@ -41,6 +41,11 @@ export interface IsrMember {
   readonly brokerEpoch: BrokerEpoch;
 }
 
+export interface Leaving {
+  readonly brokerId: BrokerId;
+  readonly reason: string;
+}
+
 export interface FollowerProgress {
   readonly durableEnd: Offset;
   readonly logStartOffset: Offset;
@@ -73,6 +78,7 @@ interface Follower {
 const JOINING_MS = 200;
 /** The pause before a follower is waited for again, because each wait also delays producers. */
 const JOINING_PAUSE_MS = 5_000;
+const LAGGING = "it has lagged for replica.lag.time.max.ms";
 
 export class PartitionLeader {
   readonly leaderEpoch: LeaderEpoch;
@@ -89,6 +95,7 @@ export class PartitionLeader {
   #durableEndOffset: Offset;
   #highWatermark: Offset;
   #inFlight: readonly BrokerId[] | undefined;
+  #leaving: readonly Leaving[] = [];
   /** Members of proposals whose responses were lost. They count until newer metadata arrives. */
   #uncertain: readonly BrokerId[] = [];
   /**
@@ -292,40 +299,78 @@ export class PartitionLeader {
    * has deleted. It must also have a directory: without one its storage has failed and its reports
    * are stale.
    *
-   * A follower leaves when it has lagged for `replica.lag.time.max.ms`, its stream has been broken
-   * for `brokenStreamMs`, it has lost its tail, or it is not eligible.
+   * A follower leaves when its stream has been broken for `brokenStreamMs`, it has lost its tail, or
+   * it is not eligible. Followers that have lagged for `replica.lag.time.max.ms`, or are set aside
+   * as `slow`, are left out only if the others can commit without them.
    */
   proposeIsr(
     nowMs: number,
     epochOf: (id: BrokerId) => BrokerEpoch | undefined,
+    slow: ReadonlySet<BrokerId> = new Set(),
   ): readonly IsrMember[] | undefined {
     if (this.#inFlight !== undefined) return undefined;
     const ownEpoch = epochOf(this.#self);
     if (ownEpoch === undefined) return undefined;
-    const members: IsrMember[] = [];
+    const isShort = this.#state.isr.length < this.#copiesNeeded;
+    const leaving: Leaving[] = [];
+    const slowOnes: Leaving[] = [];
+    const lagging: Leaving[] = [];
+    let members: IsrMember[] = [];
     for (const [place, id] of this.#state.replicas.entries()) {
-      if (id === this.#self) {
+      const follower = this.#followers.get(id);
+      if (follower === undefined) {
         members.push({ brokerId: id, brokerEpoch: ownEpoch });
         continue;
       }
       const brokerEpoch = epochOf(id);
-      const follower = this.#followers.get(id);
-      if (follower !== undefined) follower.admissible = brokerEpoch === follower.brokerEpoch;
-      if (brokerEpoch === undefined || follower === undefined) continue;
+      follower.admissible = brokerEpoch === follower.brokerEpoch && (isShort || !slow.has(id));
       // A lagging member holds the high watermark back, so it would pass the rule for joining.
       // Members are therefore checked only against the rule for leaving.
-      const belongs = this.#state.isr.includes(id)
-        ? !this.#isLagging(follower, nowMs)
-        : this.#state.directories[place] !== "" && this.#mayJoin(follower, brokerEpoch);
-      if (belongs) members.push({ brokerId: id, brokerEpoch });
+      if (this.#state.isr.includes(id)) {
+        const fault = this.#faultOf(follower, nowMs);
+        if (brokerEpoch === undefined || fault !== undefined) {
+          leaving.push({ brokerId: id, reason: fault ?? "it is fenced or shutting down" });
+          continue;
+        }
+        if (this.#isLagging(follower, nowMs)) lagging.push({ brokerId: id, reason: LAGGING });
+      } else if (
+        brokerEpoch === undefined ||
+        this.#state.directories[place] === "" ||
+        !this.#mayJoin(follower, brokerEpoch)
+      )
+        continue;
+      members.push({ brokerId: id, brokerEpoch });
+      if (slow.has(id)) slowOnes.push({ brokerId: id, reason: "it is set aside as slow" });
     }
+    const dropAll = (group: readonly Leaving[], neededCount: number): void => {
+      if (group.length === 0) return;
+      const rest = members.filter(
+        (one) => !group.some(({ brokerId }) => brokerId === one.brokerId),
+      );
+      if (rest.length < neededCount) return;
+      members = rest;
+      leaving.push(...group);
+    };
+    dropAll(lagging, this.#minIsr);
+    dropAll(slowOnes, this.#copiesNeeded);
     const same =
       members.length === this.#state.isr.length &&
       members.every(({ brokerId }) => this.#state.isr.includes(brokerId));
     if (same && !this.#mustProposeAnyway()) return undefined;
     this.#inFlight = members.map(({ brokerId }) => brokerId);
     this.#updateMaximalIsr();
+    this.#leaving = leaving;
     return members;
+  }
+
+  /** Why the last proposal leaves followers out. */
+  get leaving(): readonly Leaving[] {
+    return this.#leaving;
+  }
+
+  /** Lower latency is never a reason to keep only one copy. */
+  get #copiesNeeded(): number {
+    return Math.max(this.#minIsr, 2);
   }
 
   /** Whether a proposal is needed even though the ISR is unchanged. */
@@ -365,11 +410,14 @@ export class PartitionLeader {
     this.#joining = this.#joining.filter((id) => !this.#maximalIsr.includes(id));
   }
 
+  #faultOf({ lostTail, brokenSinceMs }: Follower, nowMs: number): string | undefined {
+    if (lostTail) return "its replica lost records";
+    const isGone = nowMs - (brokenSinceMs ?? nowMs) > this.#brokenStreamMs;
+    return isGone ? "it is not fetching from the leader" : undefined;
+  }
+
   #isLagging(follower: Follower, nowMs: number): boolean {
-    if (follower.lostTail) return true;
-    if (follower.brokenSinceMs !== undefined) {
-      return nowMs - follower.brokenSinceMs > this.#brokenStreamMs;
-    }
+    if (follower.brokenSinceMs !== undefined) return false;
     if (follower.durableEnd >= this.#logEndOffset) return false;
     return nowMs - follower.caughtUpMs > this.#lagTimeMaxMs;
   }

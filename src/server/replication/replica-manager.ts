@@ -24,6 +24,7 @@ import {
   type TopicId,
   type TopicPartition,
 } from "../../core/model/ids.ts";
+import type { SetAsideBroker, Wait } from "../../core/model/set-aside.ts";
 import type { ReplicationDown, ReplicationUp } from "../../core/replica/messages.ts";
 import { ProducerHistory } from "../../core/replica/producer-history.ts";
 import { runningBackupOf } from "../../core/tier/backup-cut.ts";
@@ -105,6 +106,7 @@ export class ReplicaManager implements ReplicaOwner {
   readonly #throttledLeaders = new Map<BrokerId, number>();
   #throttledOf: MetadataImage | undefined;
   readonly #jobThrottle = new JobThrottle();
+  #slow: ReadonlySet<BrokerId> = new Set();
   #lastCheckMs = 0;
   /** The last retention check fell into a backup, and is repeated when that ends. */
   #isRetentionPostponed = false;
@@ -137,6 +139,7 @@ export class ReplicaManager implements ReplicaOwner {
       self,
       brokerEpoch,
       epochOf: (id) => this.#isrEpochOf(id),
+      slow: () => this.#slow,
       send: (body) => request("alter-partition", body),
       onFenced: (leader) => this.get(leader.name.topicId, leader.name.partition)?.resign(leader),
     });
@@ -165,6 +168,34 @@ export class ReplicaManager implements ReplicaOwner {
   /** Returns the leaders that this broker follows and whose stream has just broken. */
   justLostLeaders(): ReadonlySet<BrokerId> {
     return this.#fetchers.justLost();
+  }
+
+  fetchBrokenSinceMs(leaderId: BrokerId): number | undefined {
+    return this.#fetchers.brokenSinceMs(leaderId);
+  }
+
+  /** The longest wait for each broker since the last call, in the partitions that this one leads. */
+  takeWaits(): readonly Wait[] {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const longest = new Map<BrokerId, Wait>();
+    for (const { leader } of this.hosts()) {
+      for (const wait of leader?.takeWaits(nowMs, this.#slow) ?? []) {
+        const { brokerId, cause, waitMs, usualMs } = longest.get(wait.brokerId) ?? wait;
+        longest.set(brokerId, {
+          brokerId,
+          cause,
+          waitMs: Math.max(waitMs, wait.waitMs),
+          usualMs: Math.max(usualMs, wait.usualMs),
+        });
+      }
+    }
+    return [...longest.values()];
+  }
+
+  /** An unreachable broker that can still fetch delays nothing, so it stays in the ISRs. */
+  onSetAside(brokers: readonly SetAsideBroker[]): void {
+    const slow = brokers.filter(({ cause }) => cause !== "unreachable");
+    this.#slow = new Set(slow.map(({ brokerId }) => brokerId));
   }
 
   /** Accepts a replication stream from a follower. */

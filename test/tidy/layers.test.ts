@@ -61,7 +61,7 @@ const LAYERS = {
     `${DATA} core/registry ${server("quorum replication coordinator tiering links")}`,
   ),
   "server/lifecycle": layer(
-    `${DATA} ${server("quorum replication controller coordinator tiering operations")}`,
+    `${DATA} ${server("quorum replication controller coordinator tiering links operations")}`,
   ),
   "server/queues": layer(NODE),
   "server/schedules": layer(NODE),

@@ -17,7 +17,7 @@ const DOUBLINGS_MAX = 4;
 /** A broker's repeats are forgotten after it has been back for this long. */
 const FORGET_MS = 30 * 60_000;
 /** A link must be reported as failed for this long, while both of its ends send heartbeats. */
-const FAILED_LINK_MS = 3_000;
+const FAILED_LINK_MS = 8_000;
 /** A broker that uses this much CPU, and this much more than its peers, is busy and not faulty. */
 const BUSY = { cpuPercent: 20, times: 1.25 };
 

@@ -297,3 +297,24 @@ describe("deleted records", () => {
     expect(leader.proposeIsr(2, allEligible)?.map((m) => m.brokerId)).toEqual([1, 2, 3]);
   });
 });
+
+describe("followers that are needed", () => {
+  it("keeps lagging followers until dropping one lets a write commit", () => {
+    const leader = leaderOf();
+    for (const id of [2, 3]) connect(leader, id, 100);
+    leader.onAppend(200, 0);
+    expect(leader.proposeIsr(2 * LAG_MS, allEligible)).toBeUndefined();
+    leader.onProgress(2, { durableEnd: 200, logStartOffset: 0 }, 2 * LAG_MS);
+    expect(leader.proposeIsr(2 * LAG_MS, allEligible)?.map((m) => m.brokerId)).toEqual([1, 2]);
+    expect(leader.leaving).toEqual([{ brokerId: 3, reason: expect.stringContaining("lagged") }]);
+  });
+
+  it.each([
+    { minIsr: 3, isr: [1, 2, 3] },
+    { minIsr: 1, isr: [1, 2] },
+  ])("keeps a slow follower in $isr with min.insync.replicas=$minIsr", ({ minIsr, isr }) => {
+    const leader = leaderOf({ minIsr, state: stateOf({ isr }) });
+    for (const id of isr) connect(leader, id, 100);
+    expect(leader.proposeIsr(1, allEligible, new Set([2]))).toBeUndefined();
+  });
+});

@@ -31,6 +31,8 @@ export interface NodePortsOptions {
   readonly log?: Omit<PinoLoggerOptions, "fields">;
   /** See `StoreOptions.rotationBytes`. */
   readonly rotationBytes?: number | undefined;
+  /** `broker.session.timeout.ms`. */
+  readonly sessionTimeoutMs?: number;
   /** Called after a fatal error was logged. Default: the process exits with `FATAL_EXIT_CODE`. */
   readonly onFatal?: (reason: string, cause: unknown) => void;
 }
@@ -88,7 +90,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1_000;
     },
-    network: new GrpcPeerNetwork(logger, meter),
+    network: new GrpcPeerNetwork(logger, meter, options.sessionTimeoutMs),
     logger,
     meter,
     fatal: (reason, cause) => {

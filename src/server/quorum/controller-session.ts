@@ -282,7 +282,7 @@ export class ControllerSession {
     const stalled = lateMs > this.#options.heartbeatIntervalMs;
     this.#lastTickMs = nowMs;
     if (!stalled) {
-      for (const link of this.#links) link.dropIfSilent(this.#options.sessionTimeoutMs);
+      for (const link of this.#links) link.dropIfSilent(this.#allowedSilenceMs(link));
       this.sendHeartbeats();
       return;
     }
@@ -293,6 +293,12 @@ export class ControllerSession {
       () => this.sendHeartbeats(),
       (error: unknown) => this.#ports.fatal("a heartbeat failed", error),
     );
+  }
+
+  /** Requests to a frozen controller must not wait for a long session timeout once it is replaced. */
+  #allowedSilenceMs(link: VoterLink): number {
+    const isReplaced = link.status?.active === true && link !== (this.#active() ?? link);
+    return isReplaced ? 2 * this.#options.heartbeatIntervalMs : this.#options.sessionTimeoutMs;
   }
 
   /**

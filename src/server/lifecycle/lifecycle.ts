@@ -523,6 +523,7 @@ async function openMetadata(
       ...configuredVoters(config),
       electionTimeoutMs: config.electionTimeoutMs,
       reconnectGraceMs: config.sessionReconnectMs,
+      sessionTimeoutMs: config.sessionTimeoutMs,
       snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
       clusterId: logs.clusterId,
       stateMachine: loader,

@@ -10,6 +10,7 @@ import { FENCING_MUTANTS } from "./fencing-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
+import { LINK_MUTANTS } from "./link-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import { MIRROR_COPIER_MUTANTS } from "./mirror-copier-mutants.ts";
 import { MIRRORED_LOG_MUTANTS } from "./mirrored-log-mutants.ts";
@@ -34,6 +35,7 @@ import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
+  ...LINK_MUTANTS,
   ...REPLICA_MUTANTS,
   ...FENCING_MUTANTS,
   ...METADATA_MUTANTS,

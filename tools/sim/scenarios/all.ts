@@ -38,6 +38,7 @@ import { rebalanceStorm } from "./groups/rebalance-storm.ts";
 import { zombieMember } from "./groups/zombie-member.ts";
 import { clockJump } from "./quorum/clock-jump.ts";
 import { corruptedSnapshot } from "./quorum/corrupted-snapshot.ts";
+import { FAILED_LINKS } from "./quorum/failed-links.ts";
 import { GOLDEN } from "./quorum/golden.ts";
 import { hungController } from "./quorum/hung-controller.ts";
 import { lostMetadataTail } from "./quorum/lost-metadata-tail.ts";
@@ -125,6 +126,7 @@ export const SCENARIOS: readonly Scenario[] = [
   wipedVoter,
   oneWayVoter,
   partialPartition,
+  ...FAILED_LINKS,
   voteAndPowerLoss,
   lostMetadataTail,
   corruptedSnapshot,

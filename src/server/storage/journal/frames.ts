@@ -107,14 +107,27 @@ export function findFrame(
 ): number | undefined {
   // Every batch contains its magic byte, so this skips the zeros at the end of the file.
   const limit = bytes.lastIndexOf(MAGIC_V2);
-  for (let start = 0; start < limit; start++) {
-    // A journal id begins with a zero.
-    if (bytes[start + FRAME_HEADER_BYTES] !== 0) continue;
-    const first = entryAt(bytes, start + FRAME_HEADER_BYTES, generation);
+  for (let at = FRAME_HEADER_BYTES; ; at++) {
+    at = nextPossibleEntry(bytes, at, limit);
+    if (at >= limit) return undefined;
+    const first = entryAt(bytes, at, generation);
     if (first === undefined || !accepts(first)) continue;
+    const start = at - FRAME_HEADER_BYTES;
     if (frameEnd(bytes, start, crc32c, generation) !== undefined) return start;
   }
-  return undefined;
+}
+
+/**
+ * A journal id and a key's length begin with a zero, and a batch follows the key. Every start runs
+ * this loop over all stale frames, so it calls nothing. Returns `limit` if nothing fits.
+ */
+function nextPossibleEntry(bytes: Uint8Array, from: number, limit: number): number {
+  for (let at = from; at + ENTRY_HEADER_BYTES < limit; at++) {
+    if (((bytes[at] as number) | (bytes[at + 8] as number)) !== 0) continue;
+    const magicAt = at + ENTRY_HEADER_BYTES + (bytes[at + 9] as number) + MAGIC_AT;
+    if (magicAt <= limit && bytes[magicAt] === MAGIC_V2) return at;
+  }
+  return limit;
 }
 
 /** The entries of one frame, without a check of its CRC. Undefined unless they fill it exactly. */

@@ -139,13 +139,17 @@ export class Journal {
       journal.#spares.nextNumber = number + 1;
       const use = journal.#addFile(path, intact.length);
       if (entries[0] !== undefined) use.image = new Uint8Array(entries[0].batch.bytes.buffer);
-      for (const entry of entries) {
-        journal.#hold({ ...entry, timeIndex: undefined }, use, entry.batch.bytes.byteOffset);
+      for (const { replica, journalId, batch } of entries) {
+        const entry = { replica, journalId, batch, timeIndex: undefined };
+        journal.#hold(entry, use, batch.bytes.byteOffset);
       }
+      const isFull = intact.length >= journal.#fileBytes;
       if (file.damagedBytes > 0 || file.unaccounted !== undefined) suspect.push(file);
-      // After a crash or a failed sync, a frame may be readable although it is not on disk.
-      else if (entries.length > 0) await ports.files.replace(path, intact);
-      else journal.#removeIfUnused(use);
+      else if (entries.length === 0) journal.#removeIfUnused(use);
+      else if (!isFull || !entries.every((entry) => reader.isMarkedDurable(entry))) {
+        // After a crash or a failed sync, a frame may be readable although it is not on disk.
+        await ports.files.replace(path, intact);
+      }
     }
     if (suspect.length === 0) return journal;
     // The marks come first, because the rewritten files no longer show the damage.

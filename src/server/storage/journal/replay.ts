@@ -64,6 +64,15 @@ export class JournalReader {
     }
   }
 
+  /**
+   * Whether the replica's mark shows that the entry was synced. A mark without an epoch is one that
+   * its replica has yet to reach again.
+   */
+  isMarkedDurable({ replica, batch }: JournalEntry): boolean {
+    const mark = this.#known.marks.get(replica);
+    return mark !== undefined && mark.epoch >= 0 && mark.end > lastOffset(batch.header);
+  }
+
   #decode(content: Uint8Array, generation: number): Omit<FoundFile, "path" | "number"> {
     const parts: Uint8Array[] = [];
     const entries: JournalEntry[] = [];
@@ -113,16 +122,14 @@ export class JournalReader {
     return head?.cut === null ? head.journalId : undefined;
   }
 
-  #note({ replica, batch }: JournalEntry): void {
-    const last = lastOffset(batch.header);
-    this.#lastOffsets.set(replica, last);
+  #note(entry: JournalEntry): void {
+    const { replica, batch } = entry;
+    this.#lastOffsets.set(replica, lastOffset(batch.header));
     this.unaccountedEnds.delete(replica);
     if (this.doubted.size === 0) return;
     this.doubted.delete(replica);
-    // All marks are written at once. If one covers this entry, all cover the frames before it. A
-    // mark without an epoch is one that its replica has yet to reach again.
-    const mark = this.#known.marks.get(replica);
-    if (mark !== undefined && mark.epoch >= 0 && mark.end > last) this.doubted.clear();
+    // All marks are written at once. If one covers this entry, all cover the frames before it.
+    if (this.isMarkedDurable(entry)) this.doubted.clear();
   }
 
   /** The replicas that may have had an entry in these damaged bytes. */

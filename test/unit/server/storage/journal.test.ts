@@ -125,6 +125,22 @@ describe("writing", () => {
     expect(segmentsCount()).toBe(0);
   });
 
+  test.each([
+    ["syncs a full file again if the marks are older", 0, true],
+    ["leaves a full file as it is if the marks cover it", TICKS_MS, false],
+  ])("a start %s", async (_name, waitMs, isRewritten) => {
+    const maxBytes = 64 * 1024;
+    await written(await start(maxBytes), 60);
+    const [name] = memory.node.disk.list(JOURNAL);
+    expect(journalFiles()[0]!.content.length).toBeGreaterThan(maxBytes / 16);
+    await memory.ports.timers.sleep(waitMs);
+    memory.restart("power loss");
+    const replace = vi.spyOn(memory.ports.files, "replace");
+    await start(maxBytes);
+    expect(replace.mock.calls.some(([path]) => path === `${JOURNAL}/${name}`)).toBe(isRewritten);
+    expect(await offsetsOf(await restart(maxBytes))).toEqual(upTo(60));
+  });
+
   test("thousands of batches take several rounds", async () => {
     const logs = await start();
     const all = await Promise.all(upTo(6).map((partition) => written(logs, 1, { partition })));

@@ -31,6 +31,7 @@ import { remote } from "./workloads/remote/remote.ts";
 import { smallBackups } from "./workloads/remote/small-backups.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
 import { simulation } from "./workloads/simulation.ts";
+import { slowBroker } from "./workloads/slow-broker.ts";
 import {
   streamsAgainst,
   streamsBacklog,
@@ -55,7 +56,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover slow-broker reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -118,6 +119,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   startup: () => startup(Math.max(runs, 5)),
   memory: () => idleMemory(runs),
   failover: () => failover(kills),
+  "slow-broker": slowBroker,
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
   mirror: () => mirror(Number(options.scale)),

@@ -244,8 +244,8 @@ class GrpcServices {
       call: ServerUnaryCall<Received<object>, object>,
       callback: sendUnaryData<Buffer>,
     ): void => {
-      const { config, ports } = this.#options;
-      const context = { broker: this.#brokerFor(call), config, ports };
+      const { config, gateway, ports } = this.#options;
+      const context = { broker: this.#brokerFor(call), config, gateway, ports };
       // The client may have held its message back since it logged in.
       const ended = context.broker.caller.session?.ended;
       if (ended !== undefined) {

@@ -502,7 +502,13 @@ export class Broker implements ListenerApi, BrokerAccess {
   trafficTotals(): TrafficTotals {
     const { logs, replicas } = this.#lifecycle;
     const divergedCount = [...replicas.hosts()].filter((host) => host.follower?.isDiverged).length;
-    return { fullDirectories: logs.fullDirectories, divergedCount, ...this.#traffic.totals() };
+    return {
+      fullDirectories: logs.fullDirectories,
+      divergedCount,
+      saturation: this.health().saturation,
+      setAside: this.#lifecycle.setAside,
+      ...this.#traffic.totals(),
+    };
   }
 
   /** This broker's local view of the metadata quorum. */

@@ -117,6 +117,24 @@ describe("a log that is read ahead", () => {
     return await logs.open(replica, { ...TOPIC_CONFIG, segmentBytes: 2 ** 30 });
   }
 
+  test("serves followers from memory, or ahead of the consumers' disk reads", async () => {
+    memory = createMemoryPorts();
+    const log = await open();
+    log.keepCachedFrom?.(10);
+    appendRecords(log, 30, { valueBytes: 100_000 });
+    await log.flush();
+    const limits = { maxBytes: 1, upTo: 30 };
+    expect(log.read(10, limits)).toHaveLength(1);
+    let servedCount = 0;
+    const consumers = Array.from({ length: 200 }, async () => {
+      await log.read(0, limits);
+      servedCount++;
+    });
+    await log.read(5, { isForFollower: true, ...limits });
+    expect(servedCount).toBeLessThan(100);
+    await Promise.all(consumers);
+  });
+
   test("never returns batches that a truncation has replaced", async () => {
     memory = createMemoryPorts();
     const log = await open();

@@ -12,7 +12,10 @@ import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import { THROTTLE_CHECK_MS } from "../../../server/access/quota-meter.ts";
-import type { ProduceResult } from "../../../server/operations/produce/produce-api.ts";
+import type {
+  ProduceResult,
+  ProduceSender,
+} from "../../../server/operations/produce/produce-api.ts";
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
 import { errorMessage } from "../calls/status.ts";
@@ -36,12 +39,13 @@ export function serveProduce(options: ProduceStreamOptions): void {
   options.stream.handle(() => new ProduceStream(options));
 }
 
-class ProduceStream {
+class ProduceStream implements ProduceSender {
   readonly #broker: CallerApi;
   readonly #ports: Ports;
   readonly #stream: BidiStream<Request>;
   readonly #inFlight = new Set<Promise<void>>();
   #waitingBytes = 0;
+  #hasBackpressure = false;
   #paused: boolean = false;
   /** Set while the caller is above its quota. */
   #throttle: Timer | undefined;
@@ -70,6 +74,11 @@ class ProduceStream {
       .catch((thrown: unknown) => this.#stream.fail(thrown));
     this.#inFlight.add(answer);
     this.#checkQuota();
+  }
+
+  setBackpressure(isOn: boolean): void {
+    this.#hasBackpressure = isOn;
+    this.#adjustReading();
   }
 
   #checkQuota(): void {
@@ -117,6 +126,7 @@ class ProduceStream {
         acks,
         timeoutMs: request.timeoutMs ?? 0,
         refuseForgotten: true,
+        sender: this,
         ...about,
         ...(transactionalId ? { transaction: { transactionalId, version: 2 } } : undefined),
       });
@@ -158,7 +168,10 @@ class ProduceStream {
 
   #adjustReading(): void {
     const pause =
-      this.#throttle !== undefined || this.#stream.full || this.#waitingBytes > WAITING_BYTES;
+      this.#hasBackpressure ||
+      this.#throttle !== undefined ||
+      this.#stream.full ||
+      this.#waitingBytes > WAITING_BYTES;
     if (pause === this.#paused) return;
     this.#paused = pause;
     if (pause) this.#stream.pause();

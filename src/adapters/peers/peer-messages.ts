@@ -176,7 +176,12 @@ function encodeControllerUp(message: ControllerUp): Buffer {
       disk: disk === undefined ? null : { ...disk, slowestMs: disk.slowestMs ?? null },
       logEnds: [...logEnds],
       peers: peers
-        ? { ...peers, waits: [...peers.waits], unreachable: [...peers.unreachable] }
+        ? {
+            ...peers,
+            waits: [...peers.waits],
+            unreachable: [...peers.unreachable],
+            syncMs: peers.syncMs ?? null,
+          }
         : null,
       setAside: [...setAside],
       ...rest,
@@ -240,6 +245,7 @@ function decodePeerReport(report: ottla.internal.v1.IPeerReport): PeerReport {
     })),
     unreachable: report.unreachable ?? [],
     cpuPercent: report.cpuPercent ?? 0,
+    syncMs: report.syncMs ?? undefined,
   };
 }
 

@@ -5,7 +5,13 @@
  * wrong one loses no committed record.
  */
 import type { BrokerId, IncarnationId } from "../model/ids.ts";
-import type { PeerReport, SetAsideBroker, WaitCause } from "../model/set-aside.ts";
+import {
+  type PeerReport,
+  type SetAsideBroker,
+  usualWaitMs,
+  type Wait,
+  type WaitCause,
+} from "../model/set-aside.ts";
 import { isMuchFaster } from "../model/slow-disk.ts";
 
 /** Waits are averaged over rounds of this length. */
@@ -118,10 +124,12 @@ export class BrokerVerdicts {
     history.incarnationId = broker.incarnationId;
     history.round.cpuPercent += broker.report.cpuPercent;
     history.round.samplesCount++;
-    for (const { brokerId, cause, waitMs, usualMs } of broker.report.waits) {
-      // One long pause is the session timeout's matter, and a slow link has only one end to blame.
-      if (!live.has(brokerId) || (history.aside !== undefined && brokerId !== id)) continue;
-      const { waits } = this.#historyOf(brokerId).round;
+    const tested = history.aside === undefined ? [] : testWriteOf(id, live);
+    for (const { brokerId, cause, waitMs, usualMs } of [...broker.report.waits, ...tested]) {
+      // Only one end of a slow link is blamed.
+      if (history.aside !== undefined && brokerId !== id) continue;
+      const waits = this.#brokers.get(brokerId)?.round.waits;
+      if (waits === undefined) continue;
       const sum = waits.get(cause) ?? { waitMs: 0, usualMs: 0, count: 0 };
       sum.waitMs += waitMs;
       sum.usualMs += usualMs;
@@ -209,6 +217,16 @@ export class BrokerVerdicts {
   }
 }
 
+/** Test writes show that a disk is still slow while its partitions are idle. */
+function testWriteOf(brokerId: BrokerId, live: ReadonlyMap<BrokerId, LiveBroker>): readonly Wait[] {
+  const syncs = new Map<BrokerId, number>();
+  for (const [id, { report }] of live)
+    if (report.syncMs !== undefined) syncs.set(id, report.syncMs);
+  const [waitMs, usualMs] = [syncs.get(brokerId), usualWaitMs(syncs, brokerId)];
+  if (waitMs === undefined || usualMs === undefined) return [];
+  return [{ brokerId, cause: "disk", waitMs, usualMs }];
+}
+
 function linkKey(from: BrokerId, to: BrokerId): string {
   return `${from}>${to}`;
 }
@@ -217,7 +235,9 @@ function goodRoundsNeeded({ timesCount }: SetAsideBroker): number {
   return ROUNDS_COUNT * 2 ** Math.min(timesCount - 1, DOUBLINGS_MAX);
 }
 
-function slownessIn({ waits }: Round, thresholdMs: number): Finding | undefined {
+function slownessIn({ waits, samplesCount }: Round, thresholdMs: number): Finding | undefined {
+  // One long pause is left to the session timeout.
+  if (samplesCount === 0) return undefined;
   // The most specific cause comes first: a broker that answers late also writes late.
   for (const cause of ["response", "disk", "replication"] as const) {
     const { waitMs = 0, usualMs = 0, count = 1 } = waits.get(cause) ?? {};

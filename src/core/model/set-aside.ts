@@ -20,6 +20,8 @@ export interface PeerReport {
   readonly unreachable: readonly BrokerId[];
   /** The sender's own CPU use. 100 is one core. */
   readonly cpuPercent: number;
+  /** How long a sync took in the sender's test write, if it has just made one. */
+  readonly syncMs?: number | undefined;
 }
 
 export interface SetAsideBroker {

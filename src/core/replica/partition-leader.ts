@@ -368,6 +368,14 @@ export class PartitionLeader {
     return this.#leaving;
   }
 
+  /** The ISR members that have lagged for `replica.lag.time.max.ms`. */
+  laggingMembers(nowMs: number): readonly BrokerId[] {
+    return this.#state.isr.filter((id) => {
+      const follower = this.#followers.get(id);
+      return follower !== undefined && this.#isLagging(follower, nowMs);
+    });
+  }
+
   /** Lower latency is never a reason to keep only one copy. */
   get #copiesNeeded(): number {
     return Math.max(this.#minIsr, 2);

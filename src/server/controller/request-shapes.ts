@@ -57,6 +57,7 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
       ),
       unreachable: brokerIds,
       cpuPercent: integer(0),
+      syncMs: optional(integer(0)),
     }),
   ),
   setAside: optional(

@@ -149,6 +149,7 @@ export class Lifecycle {
       onActiveStatus: ({ setAside = [] }) => {
         this.#setAside = setAside;
         this.replicas.onSetAside(setAside);
+        if (setAside.some(({ cause }) => cause !== "unreachable")) this.#diskWatch.probe();
       },
       onProbeWanted: () => this.#diskWatch.probe(),
       isForeign: (id) => this.metadataLog.isForeign(id),
@@ -191,6 +192,7 @@ export class Lifecycle {
       },
     });
     this.#peerWatch = new PeerWatch(ports, {
+      disk: this.#diskWatch,
       self: config.nodeId,
       image: () => loader.image,
       interBrokerListenerName: config.interBrokerListenerName,

@@ -9,8 +9,10 @@ import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { CallChannel, type CallProtocol, type Peers } from "../links/call-channel.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
+import type { DiskWatch } from "./disk-watch.ts";
 
 export interface PeerWatchOptions extends Peers {
+  readonly disk: Pick<DiskWatch, "syncMs">;
   readonly replicas: Pick<ReplicaManager, "takeWaits" | "fetchBrokenSinceMs">;
 }
 
@@ -65,7 +67,7 @@ export class PeerWatch {
   }
 
   #tick(): void {
-    const { image, replicas, self } = this.#options;
+    const { disk, image, replicas, self } = this.#options;
     const nowMs = this.#ports.clock.monotonicMs();
     const cpuPercent = this.#cpuPercent(nowMs);
     const unfenced = partitionHosts(image()).flatMap(({ id, fenced }) => (fenced ? [] : id));
@@ -87,7 +89,9 @@ export class PeerWatch {
       }
       this.#ping(brokerId, pings).catch((error) => this.#ports.fatal("a ping failed", error));
     }
-    this.#report = isServing ? { waits: waits.map(rounded), unreachable, cpuPercent } : undefined;
+    this.#report = isServing
+      ? { waits: waits.map(rounded), unreachable, cpuPercent, syncMs: disk.syncMs }
+      : undefined;
   }
 
   #nextTurn(ids: readonly BrokerId[]): ReadonlyMap<BrokerId, Pings> {

@@ -341,6 +341,10 @@ export class LeaderReplica implements ReadableReplica {
     return this.#core.proposeIsr(this.#ports.clock.monotonicMs(), epochOf, slow);
   }
 
+  laggingMembers(nowMs: number): readonly BrokerId[] {
+    return this.#core.laggingMembers(nowMs);
+  }
+
   get leaving(): readonly Leaving[] {
     return this.#core.leaving;
   }

@@ -72,6 +72,7 @@ export interface ReplicaManagerOptions {
 }
 
 const ISR_CHECK_MS = 500;
+const LAG_WARNING_MS = 15_000;
 /** While a disk is full, a lower retention applies this soon, and failed deletions are retried. */
 const FULL_DISK_CHECK_MS = 5_000;
 const LOCAL_RETENTIONS_AT_ONCE_COUNT = 4;
@@ -363,6 +364,7 @@ export class ReplicaManager implements ReplicaOwner {
     this.#lastCheckMs = this.#ports.clock.monotonicMs();
     this.#timers.push(
       this.#ports.timers.every(ISR_CHECK_MS, () => this.#checkIsrs()),
+      this.#ports.timers.every(LAG_WARNING_MS, () => this.#warnOfLag()),
       this.#ports.timers.every(retentionCheckIntervalMs, () => this.#startRetention()),
       this.#ports.timers.every(FULL_DISK_CHECK_MS, () => this.#checkFullDisks()),
     );
@@ -535,6 +537,22 @@ export class ReplicaManager implements ReplicaOwner {
     }
   }
 
+  /** A lagging follower that the ISR needs causes no ISR change, so nothing else would name it. */
+  #warnOfLag(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const counts = new Map<BrokerId, number>();
+    for (const { leader } of this.hosts()) {
+      for (const id of leader?.laggingMembers(nowMs) ?? [])
+        counts.set(id, (counts.get(id) ?? 0) + 1);
+    }
+    for (const [broker, partitionsCount] of counts) {
+      this.#ports.logger.warn("writes are waiting for a lagging follower", {
+        broker,
+        partitionsCount,
+      });
+    }
+  }
+
   #checkFullDisks(): void {
     if (this.logs.fullDirectories.length > 0) this.#startRetention();
     const waiting = [...this.#waitingForSpace];
@@ -575,6 +593,8 @@ export class ReplicaManager implements ReplicaOwner {
 
   #onRetentionFailed({ name: { topic, partition } }: ReplicaHost, thrown: unknown): void {
     const { code, message } = toOttlaError(thrown);
+    // The replica was deleted or moved meanwhile.
+    if (code === "CLOSED") return;
     this.#ports.logger.warn("failed to apply retention", { topic, partition, code, message });
   }
 

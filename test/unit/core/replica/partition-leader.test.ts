@@ -304,6 +304,7 @@ describe("followers that are needed", () => {
     for (const id of [2, 3]) connect(leader, id, 100);
     leader.onAppend(200, 0);
     expect(leader.proposeIsr(2 * LAG_MS, allEligible)).toBeUndefined();
+    expect(leader.laggingMembers(2 * LAG_MS)).toEqual([2, 3]);
     leader.onProgress(2, { durableEnd: 200, logStartOffset: 0 }, 2 * LAG_MS);
     expect(leader.proposeIsr(2 * LAG_MS, allEligible)?.map((m) => m.brokerId)).toEqual([1, 2]);
     expect(leader.leaving).toEqual([{ brokerId: 3, reason: expect.stringContaining("lagged") }]);

@@ -35,7 +35,8 @@ interface Pings {
   isInFlight: boolean;
   /** When the first ping after the last answer was sent. */
   unansweredSinceMs: number | undefined;
-  lastMs: number;
+  /** The longest of these counts, because most pings miss a short pause. */
+  latest: readonly { readonly sentMs: number; readonly tookMs: number }[];
 }
 
 export class PeerWatch {
@@ -76,7 +77,8 @@ export class PeerWatch {
 
     const unreachable: BrokerId[] = [];
     const responses = new Map<BrokerId, number>();
-    for (const [id, { unansweredSinceMs = nowMs, lastMs }] of this.#peers) {
+    for (const [id, { unansweredSinceMs = nowMs, latest }] of this.#peers) {
+      const lastMs = Math.max(0, ...latest.map(({ tookMs }) => tookMs));
       const sinceMs = Math.min(unansweredSinceMs, replicas.fetchBrokenSinceMs(id) ?? nowMs);
       if (nowMs - sinceMs > UNREACHABLE_MS) unreachable.push(id);
       else responses.set(id, Math.max(lastMs, nowMs - unansweredSinceMs));
@@ -100,7 +102,7 @@ export class PeerWatch {
     for (const id of peers.keys()) if (!ids.includes(id)) peers.delete(id);
     for (const id of ids) {
       if (!peers.has(id))
-        peers.set(id, { isInFlight: false, unansweredSinceMs: undefined, lastMs: 0 });
+        peers.set(id, { isInFlight: false, unansweredSinceMs: undefined, latest: [] });
     }
     const turn = new Map([...peers].slice(0, PEERS_PER_TICK_COUNT));
     for (const [id, pings] of turn) {
@@ -121,7 +123,9 @@ export class PeerWatch {
     const isAnswered = await this.#channel.call(id, undefined);
     pings.isInFlight = false;
     if (!isAnswered) return;
-    pings.lastMs = clock.monotonicMs() - sentMs;
+    const nowMs = clock.monotonicMs();
+    const all = [...pings.latest, { sentMs, tookMs: nowMs - sentMs }];
+    pings.latest = all.filter((ping) => nowMs - ping.sentMs <= UNREACHABLE_MS);
     pings.unansweredSinceMs = undefined;
   }
 

@@ -24,6 +24,7 @@ import { REAL_STORE_MUTANTS } from "./real-store-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
+import { SET_ASIDE_MUTANTS } from "./set-aside-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { STREAMS_CONTINUITY_MUTANTS } from "./streams-continuity-mutants.ts";
 import { STREAMS_MUTANTS } from "./streams-mutants.ts";
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LINK_MUTANTS,
   ...REPLICA_MUTANTS,
   ...FENCING_MUTANTS,
+  ...SET_ASIDE_MUTANTS,
   ...METADATA_MUTANTS,
   ...STORAGE_MUTANTS,
   ...REAL_STORE_MUTANTS,

@@ -25,6 +25,7 @@ import { reassignmentGivenUp, reassignmentUnderDeaths } from "./controller/reass
 import { JOB_SCENARIOS } from "./controller/reassignment-jobs.ts";
 import { rebornBroker } from "./controller/reborn-broker.ts";
 import { recreatedTopic } from "./controller/recreated-topic.ts";
+import { SET_ASIDE_SCENARIOS } from "./controller/set-aside.ts";
 import { stalledController } from "./controller/stalled-controller.ts";
 import { stalls } from "./controller/stalls.ts";
 import { uncleanRestart } from "./controller/unclean-restart.ts";
@@ -185,6 +186,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...MIRRORED_LOG_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
+  ...SET_ASIDE_SCENARIOS,
   ...BACKUP_SCENARIOS,
   ...QUEUE_OPERATION_SCENARIOS,
   ...QUEUE_SCENARIOS,

@@ -13,9 +13,10 @@ export const WINDOW_BYTES = {
 } as const;
 /** The longest target is well below the default of `replica.lag.time.max.ms`. */
 const TARGET_MS = { least: 50, most: 3_000 } as const;
+/** A small write takes one fsync. A large one takes two, after the two of the write before it. */
 const TARGET_COMMITS_COUNT = 4;
 /** A full window drains after this many target times, to measure a commit without a queue again. */
-const MEASURE_AFTER_COUNT = 10;
+const MEASURE_AFTER_COUNT = 16;
 
 /** A batch, and the state of the window when it was appended. */
 export interface WindowEntry {
@@ -49,12 +50,15 @@ export class CommitWindow {
   }
 
   add(bytes: number, nowMs: number): WindowEntry {
-    if (this.#usedBytes === 0) this.#progressMs = nowMs;
+    if (this.#usedBytes === 0) {
+      this.#progressMs = nowMs;
+      this.#measuredMs = nowMs;
+    }
     const hadQueue = this.#usedBytes >= WINDOW_BYTES.least;
-    if (!hadQueue) this.#measuredMs = nowMs;
     this.#usedBytes += bytes;
     // A target that is too short needs no draining, because it shrinks the window by itself.
-    this.#isDraining =
+    this.#isDraining ||=
+      hadQueue &&
       this.isFull &&
       this.#targetMs > TARGET_MS.least &&
       nowMs - this.#measuredMs > MEASURE_AFTER_COUNT * this.#targetMs;
@@ -66,7 +70,14 @@ export class CommitWindow {
     this.#committedBytes += entry.bytes;
     this.#progressMs = nowMs;
     const tookMs = Math.max(1, nowMs - entry.appendedMs);
-    if (!entry.hadQueue) this.#targetMs = within(TARGET_MS, TARGET_COMMITS_COUNT * tookMs);
+    const targetMs = within(TARGET_MS, TARGET_COMMITS_COUNT * tookMs);
+    // A commit behind a queue gives only an upper bound.
+    if (entry.hadQueue) this.#targetMs = Math.min(this.#targetMs, targetMs);
+    else {
+      this.#targetMs = targetMs;
+      this.#measuredMs = nowMs;
+      this.#isDraining = false;
+    }
     const bytesPerMs = (this.#committedBytes - entry.committedBytes) / tookMs;
     const sizeBytes = within(WINDOW_BYTES, bytesPerMs * this.#targetMs);
     // A low rate with timely commits means only that the producers sent little.

@@ -186,7 +186,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       partitions: this.#partitions,
       traffic: this.#traffic,
     });
-    this.#saturation = new Saturation(ports, () => this.#produceService.waitsForCommits);
+    this.#saturation = new Saturation(ports, () => this.#produceService.waitsFor);
     this.#topics = new Topics(ports, {
       image,
       isCurrent,

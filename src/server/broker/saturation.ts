@@ -15,11 +15,10 @@ export class Saturation {
   #cause: SaturationCause | undefined;
   #sinceMs = 0;
 
-  constructor(ports: Ports, waitsForCommits: () => boolean) {
+  constructor(ports: Ports, writesWaitFor: () => SaturationCause | undefined) {
     this.#ports = ports;
     this.#timer = ports.timers.every(SAMPLE_MS, () => {
-      if (waitsForCommits()) this.#add("commits");
-      else this.#add(ports.turns.hasBacklog === true ? "cpu" : undefined);
+      this.#add(writesWaitFor() ?? (ports.turns.hasBacklog === true ? "cpu" : undefined));
     });
     ports.meter.onCollect((set) => {
       for (const cause of ["commits", "cpu"]) {

@@ -14,6 +14,11 @@ import type { ProduceOne } from "./produce-api.ts";
 
 /** How often waiting batches are checked for a timeout, a stall, or a change of the ISR. */
 const REVIEW_MS = 100;
+/**
+ * Appended in one turn of the event loop. A commit takes several turns, so on a busy loop a burst would
+ * delay every commit. An idle loop turns at once.
+ */
+const TURN_BYTES = 256 * 1024;
 
 interface Waiter extends Queued {
   readonly leader: LeaderReplica;
@@ -45,6 +50,7 @@ export class CommitGate {
   /** The queues that have waiters. */
   readonly #holding = new Set<Queue>();
   readonly #drain: OncePerTurn;
+  #turnBytes = 0;
   #review: Timer | undefined;
 
   constructor(ports: Ports) {
@@ -52,8 +58,10 @@ export class CommitGate {
     this.#drain = new OncePerTurn(ports, () => this.#startWaiters());
   }
 
-  get isHolding(): boolean {
-    return this.#holding.size > 0;
+  /** Undefined if no batch waits. */
+  get waitsFor(): "commits" | "cpu" | undefined {
+    if (this.#holding.size === 0) return undefined;
+    return [...this.#holding].some(({ window }) => window.isFull) ? "commits" : "cpu";
   }
 
   admits(leader: LeaderReplica, one: ProduceOne): boolean {
@@ -84,6 +92,8 @@ export class CommitGate {
   onAppended(leader: LeaderReplica, { batch, sender }: ProduceOne): void {
     const { queue, uncommitted } = this.#partitionOf(leader);
     const endOffset = leader.log.logEndOffset;
+    this.#turnBytes += batch.length;
+    if (this.#turnBytes >= TURN_BYTES) this.#drain.schedule();
     if (queue === undefined || endOffset <= leader.highWatermark) return;
     const entry = queue.window.add(batch.length, this.#ports.clock.monotonicMs());
     queue.count(sender, entry.bytes);
@@ -95,7 +105,8 @@ export class CommitGate {
   #obstacle(leader: LeaderReplica, one: ProduceOne): Queue | undefined {
     if (one.sender === undefined || leader.closed) return undefined;
     const { queue } = this.#partitionOf(leader);
-    if (queue === undefined || queue.admits(one.sender, one.batch.length)) return undefined;
+    if (queue === undefined || queue.isWithinShare(one.sender, one.batch.length)) return undefined;
+    if (queue.isEmpty && !queue.window.isFull && this.#turnBytes < TURN_BYTES) return undefined;
     return passesStall(queue, one, this.#ports.clock.monotonicMs()) ? undefined : queue;
   }
 
@@ -151,14 +162,19 @@ export class CommitGate {
     if (!queue.isEmpty) this.#drain.schedule();
   }
 
+  /** The iteration reaches a queue again after it has moved to the end, so the queues take turns. */
   #startWaiters(): void {
+    this.#turnBytes = Math.max(0, this.#turnBytes - TURN_BYTES);
     for (const queue of this.#holding) {
-      for (let next = queue.take(); next !== undefined; next = queue.take()) {
-        if (this.#hasLeft(queue, next)) this.#enterAgain(next);
-        else next.proceed(false);
-      }
-      if (queue.isEmpty) this.#holding.delete(queue);
+      if (this.#turnBytes >= TURN_BYTES) break;
+      const next = queue.take();
+      if (next !== undefined || queue.isEmpty) this.#holding.delete(queue);
+      if (next === undefined) continue;
+      if (!queue.isEmpty) this.#holding.add(queue);
+      if (this.#hasLeft(queue, next)) this.#enterAgain(next);
+      else next.proceed(false);
     }
+    if (this.#turnBytes >= TURN_BYTES) this.#drain.schedule();
   }
 
   #reviewWaiters(): void {
@@ -174,9 +190,8 @@ export class CommitGate {
       for (const waiter of queue.takeAll(isDue)) this.#enterAgain(waiter);
     }
     this.#startWaiters();
-    this.#review = this.isHolding
-      ? timers.after(REVIEW_MS, () => this.#reviewWaiters())
-      : undefined;
+    this.#review =
+      this.#holding.size > 0 ? timers.after(REVIEW_MS, () => this.#reviewWaiters()) : undefined;
   }
 
   #hasLeft(queue: Queue, { leader }: Waiter): boolean {

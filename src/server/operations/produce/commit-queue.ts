@@ -1,6 +1,6 @@
 /** Shares one commit window between senders, by bytes. */
 import { Heap } from "../../../core/base/heap.ts";
-import { CommitWindow } from "../../../core/replica/commit-window.ts";
+import { CommitWindow, WINDOW_BYTES } from "../../../core/replica/commit-window.ts";
 
 export interface Queued {
   readonly sender: unknown;
@@ -27,13 +27,12 @@ export class CommitQueue<Waiter extends Queued> {
   }
 
   /**
-   * A sender within its equal share passes even a full window. Such senders cannot keep the window
-   * full, because the waiting ones have shares too.
+   * A sender within its equal share of the smallest window never waits. Such senders cannot keep the
+   * window full, because the waiting ones have shares too.
    */
-  admits(sender: unknown, bytes: number): boolean {
-    if (this.isEmpty && !this.window.isFull) return true;
+  isWithinShare(sender: unknown, bytes: number): boolean {
     const heldBytes = this.#shares.get(sender)?.bytes ?? 0;
-    return heldBytes + bytes <= this.window.limitBytes / (this.#shares.size + 1);
+    return heldBytes + bytes <= WINDOW_BYTES.least / (this.#shares.size + 1);
   }
 
   /** Adds to the sender's bytes, or subtracts from them. */

@@ -106,9 +106,9 @@ export class ProduceService {
     return this.#inFlightBytes;
   }
 
-  /** Whether batches are held back until earlier ones are committed. */
-  get waitsForCommits(): boolean {
-    return this.#gate.isHolding;
+  /** Why batches are held back, if any are. */
+  get waitsFor(): CommitGate["waitsFor"] {
+    return this.#gate.waitsFor;
   }
 
   constructor(ports: Ports, options: ProduceServiceOptions) {

@@ -7,7 +7,9 @@ test("saturation ignores a burst, outlasts a lull, and logs only its start and e
   onTestFinished(() => memory.dispose());
   const turns = { ...memory.ports.turns, hasBacklog: false };
   let waitsForCommits = false;
-  const saturation = new Saturation({ ...memory.ports, turns }, () => waitsForCommits);
+  const saturation = new Saturation({ ...memory.ports, turns }, () =>
+    waitsForCommits ? "commits" : undefined,
+  );
   const after = async (seconds: number, load?: "commits" | "cpu"): Promise<unknown> => {
     waitsForCommits = load === "commits";
     turns.hasBacklog = load === "cpu";

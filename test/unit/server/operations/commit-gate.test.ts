@@ -56,10 +56,10 @@ function recover(): void {
 
 test.each([-1, 0, 1] as const)("acks=%i waits for a slow follower, in order", async (acks) => {
   const client = new Client().send(FULL + 1, { acks }).send(1, { acks, batch: fixture.batch("a") });
-  expect([await appendedCount(), fixture.producers.waitsForCommits]).toEqual([FULL, true]);
+  expect([await appendedCount(), fixture.producers.waitsFor]).toEqual([FULL, "commits"]);
   recover();
   expect(await client.answers()).toEqual([0, 1, 2, 3, 4, 5, 6]);
-  expect([fixture.producers.inFlightBytes, fixture.producers.waitsForCommits]).toEqual([0, false]);
+  expect([fixture.producers.inFlightBytes, fixture.producers.waitsFor]).toEqual([0, undefined]);
 });
 
 test("a small client, the broker itself and other replicas' partitions pass a flood", async () => {
@@ -81,6 +81,7 @@ test("a later client does not wait for an earlier one's backlog", async () => {
 
 test("only acks=all waits for a follower that has stopped, and times out unwritten", async () => {
   const all = new Client().send(FULL + 1, { timeoutMs: 4_000 });
+  await appendedCount();
   expect(await new Client().send(3, { acks: 1 }).answers()).toEqual([5, 6, 7]);
   expect((await all.answers()).at(-1)).toBe("THROTTLING_QUOTA_EXCEEDED");
   expect([await appendedCount(), fixture.producers.inFlightBytes]).toEqual([FULL + 3, 0]);

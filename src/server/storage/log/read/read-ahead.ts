@@ -123,7 +123,9 @@ export class ReadAhead {
     return {
       ...source,
       read: (from, limits, known) =>
-        pace.run(expectedBytes(segment, from, limits), () => source.read(from, limits, known)),
+        pace.run(Math.max(0, expectedBytes(segment, from, limits) - costOf(known)), () =>
+          source.read(from, limits, known),
+        ),
       readAhead: (from, limits) =>
         pace.run(expectedBytes(segment, from, limits), () => source.readAhead(from, limits)),
     };

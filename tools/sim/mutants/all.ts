@@ -16,6 +16,7 @@ import { MIRROR_COPIER_MUTANTS } from "./mirror-copier-mutants.ts";
 import { MIRRORED_LOG_MUTANTS } from "./mirrored-log-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
+import { OVERLOAD_MUTANTS } from "./overload-mutants.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { QUEUE_OPERATION_MUTANTS } from "./queue-operation-mutants.ts";
 import { QUEUE_WORKER_MUTANTS } from "./queue-worker-mutants.ts";
@@ -38,6 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...LINK_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...OVERLOAD_MUTANTS,
   ...FENCING_MUTANTS,
   ...SET_ASIDE_MUTANTS,
   ...METADATA_MUTANTS,

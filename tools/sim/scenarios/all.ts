@@ -68,6 +68,7 @@ import { MIRRORED_LOG_SCENARIOS } from "./replication/mirrored-log.ts";
 import { readBound } from "./replication/read-bound.ts";
 import { staleIsrProposal } from "./replication/stale-isr-proposal.ts";
 import { wipedEligibleReplica } from "./replication/wiped-eligible-replica.ts";
+import { writeFlood } from "./replication/write-flood.ts";
 import { zombieLeader } from "./replication/zombie-leader.ts";
 import type { Scenario } from "./scenario.ts";
 import { bitFlip } from "./storage/bit-flip.ts";
@@ -107,6 +108,7 @@ export const SCENARIOS: readonly Scenario[] = [
   fallenLeader,
   isolatedLeader,
   leaderWithoutFollowers,
+  writeFlood,
   isrChangeUnderWay,
   isrChangeWithoutAnswer,
   staleIsrProposal,

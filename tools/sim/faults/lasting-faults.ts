@@ -48,7 +48,11 @@ export function linkFaultsOf(id: BrokerId, all: readonly BrokerId[]): readonly L
 export function drawLasting(prng: Prng, all: readonly BrokerId[]): LastingFault {
   const on = prng.pick(all);
   const link = prng.pick(linkFaultsOf(on, all));
-  if (prng.chance(1, 2)) return link;
+  if (prng.chance(1, 4)) return link;
+  if (prng.chance(1, 3)) {
+    const links = bothWays(all.filter((id) => id !== on).map((id) => [on, id]));
+    return { ...link, links: prng.shuffle(links).slice(0, prng.between(2, links.length - 1)) };
+  }
   return prng.pick<LastingFault>([
     { kind: "slow-link", links: link.links, delayMs: prng.between(50, 600) },
     { kind: "bandwidth", on, bytesPerSecond: prng.pick([10_000, 30_000, 100_000]) },
@@ -89,6 +93,11 @@ function failLinks(cluster: Cluster, { links, what, how }: LinkFault): Release {
   const releases = named(cluster, links).map((link) =>
     cluster.network.firewall(link, state, which),
   );
+  // The fault shows only when a connection is lost. Replication has its own, so the others still work.
+  for (const [from, to] of which === "new" ? named(cluster, links) : []) {
+    const action = { type: "reset-before" } as const;
+    releases.push(cluster.network.onMessage({ from, to, channel: "replication", action }));
+  }
   return () => {
     for (const release of releases) release();
   };

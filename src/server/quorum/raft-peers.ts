@@ -143,7 +143,10 @@ export class RaftPeers {
     return this.connected().map((node) => {
       const links = this.#byNode.get(nodeKey(node)) ?? [];
       const inbound = links.some(({ voter }) => voter === undefined);
-      return { node, inbound, outbound: links.some(({ voter }) => voter !== undefined) };
+      // While the voters change, this node may have no address for one. That is no failed link.
+      const hasAddress = this.#reconnects.has(node.id);
+      const outbound = !hasAddress || links.some(({ voter }) => voter !== undefined);
+      return { node, inbound, outbound };
     });
   }
 

@@ -546,7 +546,9 @@ tests:
     interval: 15s
     input_series:
       - series: 'ottla_controller_broker_set_aside{instance="broker-1:9292",job="ottla",cluster="ottla",broker="3",cause="disk"}'
-        values: '1x12 stale'
+        values: '1x6 stale'
+      - series: 'ottla_controller_broker_set_aside{instance="broker-1:9292",job="ottla",cluster="ottla",broker="3",cause="replication"}'
+        values: '_x7 1x5 stale'
     alert_rule_test:
       - eval_time: 30s
         alertname: OttlaBrokerSetAside
@@ -558,10 +560,9 @@ tests:
               severity: warning
               cluster: ottla
               broker: "3"
-              cause: disk
             exp_annotations:
-              summary: "Broker 3 is set aside (cause: disk)"
-              description: "Other brokers do its work. Check its disk, CPU limit and network; ottla cluster describe has the figures."
+              summary: "Broker 3 is set aside"
+              description: "Other brokers do its work. Check its disk, CPU limit and network; ottla cluster describe gives the reason."
               runbook: "docs/runbook.md#ottlabrokersetaside"
       - eval_time: 4m
         alertname: OttlaBrokerSetAside

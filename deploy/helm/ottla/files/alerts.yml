@@ -231,13 +231,14 @@ groups:
           description: This delays acks=all writes to every partition that the broker replicates.
           runbook: docs/runbook.md#ottlaslowdisk
       - alert: OttlaBrokerSetAside
-        expr: max by (cluster, broker, cause) (ottla_controller_broker_set_aside) > 0
+        # The cause may change, which must not restart the wait.
+        expr: max by (cluster, broker) (ottla_controller_broker_set_aside) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Broker {{ $labels.broker }} is set aside (cause: {{ $labels.cause }})"
-          description: Other brokers do its work. Check its disk, CPU limit and network; ottla cluster describe has the figures.
+          summary: "Broker {{ $labels.broker }} is set aside"
+          description: Other brokers do its work. Check its disk, CPU limit and network; ottla cluster describe gives the reason.
           runbook: docs/runbook.md#ottlabrokersetaside
       - alert: OttlaBrokerSaturated
         # The cause may alternate, and a short pause should not restart the wait.

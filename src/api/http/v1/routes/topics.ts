@@ -6,8 +6,8 @@ import { type MetadataImage, topicByName } from "../../../../core/metadata/image
 import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
 import { isReadOnly } from "../../../../core/metadata/mirrors.ts";
 import { remoteLogOf } from "../../../../core/metadata/remote-logs.ts";
-import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
 import { mirrorsAmong } from "../../../services/gateway/cluster-facts.ts";
+import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
 import { tally } from "../../../services/inspect/cluster-tally.ts";
 import { fetchUsage, totalUsage } from "../../../services/inspect/topic-usage.ts";
 import { invalid } from "../../errors.ts";

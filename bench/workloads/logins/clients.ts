@@ -38,7 +38,10 @@ const STORM_MS = 40_000;
 const [storm] = (await once(process, "message")) as [Storm];
 const { username, password } = storm.auth;
 const authorization = `Basic ${btoa(`${username}:${password}`)}`;
-const secureContext = storm.tls && createSecureContext(storm.tls);
+const tls = storm.tls && {
+  secureContext: createSecureContext(storm.tls),
+  ...(storm.protocol === "gRPC" && { ALPNProtocols: ["h2"] }),
+};
 
 async function overKafka(socket: Socket): Promise<void> {
   const connection = new KafkaConnection(new SocketStream(socket), systemTimers, "storm");
@@ -83,7 +86,7 @@ async function overHttp(socket: Socket): Promise<void> {
 function attempt(): Promise<boolean> {
   const logIn = { Kafka: overKafka, gRPC: overGrpc, HTTP: overHttp }[storm.protocol];
   const address = { host: HOST, port: storm.port };
-  const socket = secureContext ? connect({ secureContext, ...address }) : connectTcp(address);
+  const socket = tls ? connect({ ...tls, ...address }) : connectTcp(address);
   return new Promise((resolve) => {
     const giveUp = (): void => {
       socket.destroy();
@@ -91,7 +94,7 @@ function attempt(): Promise<boolean> {
     };
     const deadline = setTimeout(giveUp, ATTEMPT_MS);
     socket.setNoDelay().on("error", giveUp).on("close", giveUp);
-    once(socket, secureContext ? "secureConnect" : "connect")
+    once(socket, tls ? "secureConnect" : "connect")
       .then(() => logIn(socket))
       .then(() => resolve(true), giveUp)
       .finally(() => clearTimeout(deadline));

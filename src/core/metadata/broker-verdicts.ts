@@ -50,6 +50,7 @@ class Round {
   samplesCount = 0;
   /** The broker was silent, fenced or at a failed link for a part of the round. */
   isDisturbed = false;
+  hasHung = false;
 }
 
 class History {
@@ -92,6 +93,11 @@ export class BrokerVerdicts {
   /** Takes over the verdicts of the previous controller. */
   adopt(verdicts: readonly SetAsideBroker[]): void {
     for (const verdict of verdicts) this.#historyOf(verdict.brokerId).aside ??= verdict;
+  }
+
+  /** The broker is fenced for a hung disk. Its peers cannot time it, but the round counts as slow. */
+  onHungDisk(id: BrokerId): void {
+    this.#historyOf(id).round.hasHung = true;
   }
 
   /** Takes one sample of the reports. `registered` are all brokers that can hold partitions. */
@@ -235,9 +241,13 @@ function goodRoundsNeeded({ timesCount }: SetAsideBroker): number {
   return ROUNDS_COUNT * 2 ** Math.min(timesCount - 1, DOUBLINGS_MAX);
 }
 
-function slownessIn({ waits, samplesCount }: Round, thresholdMs: number): Finding | undefined {
+function slownessIn(
+  { waits, samplesCount, hasHung }: Round,
+  thresholdMs: number,
+): Finding | undefined {
   // One long pause is left to the session timeout.
   if (samplesCount === 0) return undefined;
+  if (hasHung) return { cause: "disk", reason: "its disk keeps hanging" };
   // The most specific cause comes first: a broker that answers late also writes late.
   for (const cause of ["response", "disk", "replication"] as const) {
     const { waitMs = 0, usualMs = 0, count = 1 } = waits.get(cause) ?? {};

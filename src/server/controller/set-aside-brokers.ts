@@ -61,11 +61,14 @@ export class SetAsideBrokers {
   }
 
   tick(): void {
-    const { active, changes } = this.#options;
+    const { active, changes, heartbeats } = this.#options;
     const { clock } = this.#ports;
     const now = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     const before = this.all;
     const registered = partitionHosts(active.image).map(({ id }) => id);
+    for (const { brokerId: id, disk } of heartbeats()) {
+      if (disk?.stuck && active.image.brokers.get(id)?.fenced) this.#verdicts.onHungDisk(id);
+    }
     this.#verdicts.observe(registered, this.#live(now.monotonicMs), now);
     this.#report(before, this.all);
     if (this.all.length === 0 || now.monotonicMs < this.#scanAtMs) return;

@@ -60,3 +60,14 @@ test("each repeat doubles the time until the return, and a restart resets it", (
   }
   expect([run(20, SLOW), run(15, {}, "second"), run(5, {}, "second")]).toEqual([[3], [3], []]);
 });
+
+test("a disk that hangs again and again is set aside", () => {
+  const verdicts = new BrokerVerdicts(50, 0);
+  const report = { waits: [], unreachable: [], cpuPercent: 0 };
+  const live = new Map([[3, { incarnationId: "first", report }]]);
+  for (const nowMs of [5_000, 10_000, 15_000, 20_000]) {
+    verdicts.onHungDisk(3);
+    verdicts.observe([1, 2, 3], live, { monotonicMs: nowMs, wallMs: nowMs });
+  }
+  expect(verdicts.setAside).toMatchObject([{ brokerId: 3, cause: "disk", sinceMs: 20_000 }]);
+});

@@ -3,8 +3,8 @@
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import { LIMITS } from "../../core/model/limits.ts";
-import { WAIT_CAUSES } from "../../core/model/set-aside.ts";
 import { REASSIGNMENT_LIMITS } from "../../core/model/reassignment-limits.ts";
+import { WAIT_CAUSES } from "../../core/model/set-aside.ts";
 import { BACKUP_SHAPES } from "./backup-shapes.ts";
 import { MIRROR_SHAPES } from "./mirror-shapes.ts";
 import { RESTORE_SHAPES } from "./restore-shapes.ts";

@@ -124,7 +124,7 @@ export class LevelLogs implements Logs {
           options.producerStatesMaxCount ?? defaultProducerStatesCount(ports.heapLimitBytes),
         activeMs: options.producerActiveMs ?? PRODUCER_ACTIVE_MS,
       }),
-      readAhead: new ReadAhead(undefined, new ReadPace(ports.timers)),
+      readAhead: new ReadAhead(undefined, new ReadPace(ports)),
       indexes: new SegmentIndexes(),
       jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
       onCompacted: () => this.#cleaner.begin(),

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { type Batch, lastOffset } from "../../../../src/core/record/batch.ts";
 import { type ChunkSource, ReadAhead } from "../../../../src/server/storage/log/read/read-ahead.ts";
+import { ReadPace } from "../../../../src/server/storage/log/read/read-pace.ts";
 import type { PartitionLog, ReadLimits } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { Segment } from "../../../../src/server/storage/segments/segment.ts";
@@ -153,6 +154,21 @@ describe("a log that is read ahead", () => {
       [5, 1],
     ]);
   });
+});
+
+test("a turn starts few reads, and the next turn more, although none has ended", async () => {
+  const turns: (() => void)[] = [];
+  const pace = new ReadPace({
+    clock: { monotonicMs: () => 0 },
+    timers: { yield: () => new Promise((resolve) => turns.push(resolve)) },
+  });
+  const read = vi.fn(() => new Promise<never>(() => {}));
+  for (let count = 0; count < 10; count++) void pace.run(2 ** 20, read);
+  for (const startedCount of [2, 4]) {
+    await vi.waitUntil(() => turns.length > 0);
+    expect(read).toHaveBeenCalledTimes(startedCount);
+    turns.pop()?.();
+  }
 });
 
 test("few reads run at once in logs whose batches may be large", () => {

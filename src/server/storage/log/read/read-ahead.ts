@@ -186,8 +186,9 @@ export class ReadAhead {
 /** The size of a read, judging by the segment's average record. */
 function expectedBytes(segment: Segment, from: Offset, { maxBytes, upTo }: ReadLimits): number {
   const { baseOffset, endOffset, sizeBytes } = segment;
-  const share = Math.max(0, Math.min(upTo, endOffset) - from) / Math.max(1, endOffset - baseOffset);
-  return Math.min(maxBytes, share * sizeBytes);
+  const recordBytes = sizeBytes / Math.max(1, endOffset - baseOffset);
+  const unreadCount = Math.max(0, Math.min(upTo, endOffset) - from);
+  return Math.min(Math.max(maxBytes, recordBytes), unreadCount * recordBytes);
 }
 
 function newCursor(): Cursor {

@@ -64,7 +64,7 @@ const SERVER_OPTIONS = {
   "grpc.max_connection_idle_ms": LIMITS.connectionIdleMs,
   // A client that vanished without closing leaves its streams behind.
   "grpc.keepalive_time_ms": 30_000,
-  "grpc-node.flow_control_window": 4 * 1024 * 1024,
+  "grpc-node.flow_control_window": GRPC_LIMITS.windowBytes,
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
 

@@ -15,6 +15,8 @@ export const WINDOW_BYTES = {
 const TARGET_MS = { least: 50, most: 3_000 } as const;
 /** A small write takes one fsync. A large one takes two, after the two of the write before it. */
 const TARGET_COMMITS_COUNT = 4;
+/** Batches share writes and messages. A window large enough for that is worth a longer wait. */
+const EFFICIENT = { bytes: 2 * 1024 * 1024, withinMs: 300 } as const;
 /** A full window drains after this many target times, to measure a commit without a queue again. */
 const MEASURE_AFTER_COUNT = 16;
 
@@ -56,11 +58,11 @@ export class CommitWindow {
     }
     const hadQueue = this.#usedBytes >= WINDOW_BYTES.least;
     this.#usedBytes += bytes;
-    // A target that is too short needs no draining, because it shrinks the window by itself.
+    // The shortest target needs no new measurement while it yields a large window.
     this.#isDraining ||=
       hadQueue &&
       this.isFull &&
-      this.#targetMs > TARGET_MS.least &&
+      (this.#targetMs > TARGET_MS.least || this.#sizeBytes <= EFFICIENT.bytes) &&
       nowMs - this.#measuredMs > MEASURE_AFTER_COUNT * this.#targetMs;
     return { bytes, appendedMs: nowMs, committedBytes: this.#committedBytes, hadQueue };
   }
@@ -79,7 +81,8 @@ export class CommitWindow {
       this.#isDraining = false;
     }
     const bytesPerMs = (this.#committedBytes - entry.committedBytes) / tookMs;
-    const sizeBytes = within(WINDOW_BYTES, bytesPerMs * this.#targetMs);
+    const efficientBytes = Math.min(EFFICIENT.bytes, bytesPerMs * EFFICIENT.withinMs);
+    const sizeBytes = within(WINDOW_BYTES, Math.max(efficientBytes, bytesPerMs * this.#targetMs));
     // A low rate with timely commits means only that the producers sent little.
     if (tookMs > this.#targetMs || sizeBytes > this.#sizeBytes) this.#sizeBytes = sizeBytes;
   }

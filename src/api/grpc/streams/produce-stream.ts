@@ -19,6 +19,7 @@ import type {
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
 import { errorMessage } from "../calls/status.ts";
+import { GRPC_LIMITS } from "../limits.ts";
 import { hintMessage } from "../messages/image-messages.ts";
 
 const v1 = ottla.v1;
@@ -167,11 +168,10 @@ class ProduceStream implements ProduceSender {
   }
 
   #adjustReading(): void {
+    // A paused stream still receives its window, and risks a reset. Pausing earlier saves no memory.
+    const limitBytes = this.#hasBackpressure ? GRPC_LIMITS.windowBytes : WAITING_BYTES;
     const pause =
-      this.#hasBackpressure ||
-      this.#throttle !== undefined ||
-      this.#stream.full ||
-      this.#waitingBytes > WAITING_BYTES;
+      this.#throttle !== undefined || this.#stream.full || this.#waitingBytes > limitBytes;
     if (pause === this.#paused) return;
     this.#paused = pause;
     if (pause) this.#stream.pause();

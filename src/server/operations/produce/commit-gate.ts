@@ -16,9 +16,13 @@ import type { ProduceOne } from "./produce-api.ts";
 const REVIEW_MS = 100;
 /**
  * Appended in one turn of the event loop. A commit takes several turns, so on a busy loop a burst would
- * delay every commit. An idle loop turns at once.
+ * delay the other senders' commits. An idle loop turns at once.
  */
 const TURN_BYTES = 256 * 1024;
+/** A longer turn earns more in proportion, so that other work cannot starve the producers. */
+const TURN_MS = { usual: 10, longest: 200 } as const;
+/** Bursts are more efficient, so turns are limited only while some sender has this little in flight. */
+const LIGHT = { bytes: 4 * 1024, rememberedMs: 2_000 } as const;
 
 interface Waiter extends Queued {
   readonly leader: LeaderReplica;
@@ -50,7 +54,9 @@ export class CommitGate {
   /** The queues that have waiters. */
   readonly #holding = new Set<Queue>();
   readonly #drain: OncePerTurn;
+  #pacedUntilMs = 0;
   #turnBytes = 0;
+  #turnStartedMs = 0;
   #review: Timer | undefined;
 
   constructor(ports: Ports) {
@@ -92,11 +98,13 @@ export class CommitGate {
   onAppended(leader: LeaderReplica, { batch, sender }: ProduceOne): void {
     const { queue, uncommitted } = this.#partitionOf(leader);
     const endOffset = leader.log.logEndOffset;
-    this.#turnBytes += batch.length;
-    if (this.#turnBytes >= TURN_BYTES) this.#drain.schedule();
     if (queue === undefined || endOffset <= leader.highWatermark) return;
-    const entry = queue.window.add(batch.length, this.#ports.clock.monotonicMs());
-    queue.count(sender, entry.bytes);
+    const nowMs = this.#ports.clock.monotonicMs();
+    const entry = queue.window.add(batch.length, nowMs);
+    if (queue.count(sender, entry.bytes).bytes <= LIGHT.bytes) {
+      this.#pacedUntilMs = nowMs + LIGHT.rememberedMs;
+    } else if (nowMs < this.#pacedUntilMs) this.#turnBytes += entry.bytes;
+    if (this.#turnBytes >= TURN_BYTES) this.#drain.schedule();
     if (uncommitted.length === 0) leader.log.keepCachedFrom?.(leader.highWatermark);
     uncommitted.push({ endOffset, sender, entry });
   }
@@ -164,7 +172,11 @@ export class CommitGate {
 
   /** The iteration reaches a queue again after it has moved to the end, so the queues take turns. */
   #startWaiters(): void {
-    this.#turnBytes = Math.max(0, this.#turnBytes - TURN_BYTES);
+    const nowMs = this.#ports.clock.monotonicMs();
+    const turnMs = Math.min(TURN_MS.longest, nowMs - this.#turnStartedMs);
+    const earnedBytes = TURN_BYTES * Math.max(1, turnMs / TURN_MS.usual);
+    this.#turnBytes = Math.max(TURN_BYTES, this.#turnBytes) - earnedBytes;
+    this.#turnStartedMs = nowMs;
     for (const queue of this.#holding) {
       if (this.#turnBytes >= TURN_BYTES) break;
       const next = queue.take();

@@ -8,7 +8,7 @@ import type { LeaderHint } from "../leader-hint.ts";
 
 /** A client's connection or stream. Senders share a saturated broker equally. */
 export interface ProduceSender {
-  /** While it is on, the listener starts no further request of this sender. */
+  /** While it is on, the listener stops reading this sender as soon as its protocol allows. */
   setBackpressure(isOn: boolean): void;
 }
 

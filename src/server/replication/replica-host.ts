@@ -281,13 +281,13 @@ export class ReplicaHost {
   }
 
   /** Deletes the local records of a tiered topic that the store holds and local retention has expired. */
-  async applyLocalRetention(): Promise<void> {
+  async applyLocalRetention(nowMs: number): Promise<void> {
     const log = this.#log;
     if (log === undefined || this.#working) return;
     const confirmedEnd = await this.#tier.confirm(log, this.#leader !== undefined);
     if (confirmedEnd === 0 || this.#log !== log || this.#working || this.#closed) return;
     const before = log.logStartOffset;
-    await this.#retain(log, this.#ports.clock.wallMs(), confirmedEnd);
+    await this.#retain(log, nowMs, confirmedEnd);
     if (log.logStartOffset > before) this.#onLogStartRaised();
   }
 

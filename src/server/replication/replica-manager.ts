@@ -580,7 +580,7 @@ export class ReplicaManager implements ReplicaOwner {
     const hosts = [...this.hosts()].filter(({ name }) => this.tieredLogOf(name) !== undefined);
     inParallel(hosts, LOCAL_RETENTIONS_AT_ONCE_COUNT, async (host) => {
       if (this.#closed) return;
-      await host.applyLocalRetention().catch((thrown: unknown) => {
+      await host.applyLocalRetention(this.#retentionTimeMs()).catch((thrown: unknown) => {
         // A failed read of the store is counted and logged already.
         if (!toOttlaError(thrown).code.startsWith("REMOTE_")) this.#onRetentionFailed(host, thrown);
       });
@@ -598,12 +598,16 @@ export class ReplicaManager implements ReplicaOwner {
     this.#ports.logger.warn("failed to apply retention", { topic, partition, code, message });
   }
 
+  /** At time 0 nothing is old, and retention by size still protects the disk. */
+  #retentionTimeMs(): number {
+    const { clock } = this.#ports;
+    return clock.isUnconfirmed ? 0 : clock.wallMs();
+  }
+
   async #retain(): Promise<void> {
     for (const host of [...this.hosts()]) {
       if (this.#closed) return;
-      const { clock } = this.#ports;
-      // At time 0 nothing is old, and retention by size still protects the disk.
-      const nowMs = clock.isUnconfirmed ? 0 : clock.wallMs();
+      const nowMs = this.#retentionTimeMs();
       try {
         await host.applyRetention(nowMs, nowMs - this.#options.producerIdExpirationMs);
       } catch (thrown) {

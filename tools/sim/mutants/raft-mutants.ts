@@ -267,6 +267,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "tiered-retention-by-an-unconfirmed-clock",
+    file: "src/server/replication/replica-manager.ts",
+    find: "applyLocalRetention(this.#retentionTimeMs())",
+    replace: "applyLocalRetention(this.#ports.clock.wallMs())",
+    scenario: "sole-voter-keeps-tiered-records",
+    seeds: "cluster",
+  },
+  {
     name: "offsets-expire-by-an-unconfirmed-clock",
     file: "src/server/coordinator/groups/group-coordinator.ts",
     find: "this.#ports.clock.isUnconfirmed",

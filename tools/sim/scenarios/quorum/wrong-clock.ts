@@ -1,8 +1,9 @@
 /** One machine's clock is wrong by a year. Nothing may expire early, there or on the others. */
 import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { Stage, TARGET } from "../clients/schedules.ts";
-import { type Script, scenario } from "../script/script.ts";
+import { type Script, scenario, TOPIC } from "../script/script.ts";
 import { GROUP_OVERRIDES, ScriptedGroup } from "../script/scripted-members.ts";
+import { STORE_PROPERTIES, UploadedLog } from "../tiering/uploaded-log.ts";
 
 const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
@@ -154,6 +155,35 @@ const soleVoterState = scenario(
   },
 );
 
+const soleVoterTiered = scenario(
+  "sole-voter-keeps-tiered-records",
+  "the only voter runs alone and a year ahead, and a topic that has stopped uploading keeps its records",
+  {
+    voters: 1,
+    properties: STORE_PROPERTIES,
+    overrides: { retentionCheckIntervalMs: 100, clockOffsetMaxMs: 300_000 },
+    configs: { ...SHAPE.configs, "remote.storage.enable": "true" },
+  },
+  async (script) => {
+    const stage = new Stage(script);
+    const log = new UploadedLog(script);
+    await log.write(6);
+    await log.untilUploaded();
+    const changes = [{ key: "remote.log.copy.disable", operation: "set" as const, value: "true" }];
+    await stage.done(stage.admin.alterConfigs([{ type: "topic", name: TOPIC, changes }]));
+    await stage.done(Promise.all([stage.admin.close(), stage.producer.close()]));
+    await log.write(3);
+    for (const id of [3, 2, 1]) await script.stop(id);
+    script.broker(1).node.wallOffsetMs = YEAR_MS;
+    script.start(1);
+    await script.wait(15_000);
+    script.broker(1).node.wallOffsetMs = 0;
+    script.start(2, 3);
+    await script.untilIsr(1, 2, 3);
+    await expectRecords(script, 9);
+  },
+);
+
 const afterSuspend = scenario(
   "all-clocks-jump",
   "all clocks jump by hours, as after a suspend, and the very next write is accepted",
@@ -177,5 +207,6 @@ export const wrongClockScenarios = [
   delayAfterStart,
   soleVoter,
   soleVoterState,
+  soleVoterTiered,
   afterSuspend,
 ];

@@ -66,7 +66,8 @@ export class Quarantine {
   /** Starts removing the oldest log that is due, unless a removal is in progress. */
   tidy({ isReplaced, isRebuildable }: ReplicaProgress): void {
     if (this.#removing !== undefined) return;
-    const nowSeconds = this.#ports.clock.wallMs() / 1_000;
+    const { clock } = this.#ports;
+    const nowSeconds = clock.isUnconfirmed ? 0 : clock.wallMs() / 1_000;
     const due = this.#logs.find(({ key, directory, sinceSeconds }) =>
       isReplaced(key, directory)
         ? directory.isShort || nowSeconds - sinceSeconds > KEPT_SECONDS

@@ -211,7 +211,12 @@ describe("after a crash", () => {
     const { log } = await start();
     await memory.ports.timers.sleep(5 * MARKED_MS);
     expect(quarantined()).toHaveLength(1);
+    // A clock that no other node has confirmed cannot show that the week is over.
+    Object.assign(memory.ports.clock, { isUnconfirmed: true });
     appendRecords(log, 10);
+    await memory.ports.timers.sleep(5 * MARKED_MS);
+    expect(quarantined()).toHaveLength(1);
+    Object.assign(memory.ports.clock, { isUnconfirmed: false });
     await memory.ports.timers.sleep(5 * MARKED_MS);
     expect(quarantined()).toEqual([]);
   });

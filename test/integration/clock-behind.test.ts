@@ -18,6 +18,7 @@ it("a sole voter that starts alone and behind its last commit exits, and keeps t
   await cluster.startBroker(1).catch(() => undefined);
   await expect.poll(() => cluster.isRunning(1)).toBe(false);
   expect(cluster.logOf(1)).toContain("behind the last write to __consumer_offsets");
+  expect(cluster.logOf(1)).toContain("start another node first");
 
   vi.unstubAllEnvs();
   for (const id of [1, 2]) await cluster.startBroker(id);

@@ -101,7 +101,7 @@ export class ClusterClock implements Clock {
     if (!this.isUnconfirmed || behindMs <= (this.#confirmWithinMs ?? 0)) return;
     throw new OttlaError(
       "CLOCK_OUT_OF_STEP",
-      `this clock is ${Math.round(behindMs / 1_000)} s behind the last write to ${where}, and no other node confirms it; broker.clock.offset.max.ms is ${this.#confirmWithinMs}`,
+      `this clock is ${Math.round(behindMs / 1_000)} s behind the last write to ${where}, and no other node confirms it; broker.clock.offset.max.ms is ${this.#confirmWithinMs}. If this clock is right and was ahead before, start another node first, or set that to 0`,
       { field: "broker.clock.offset.max.ms" },
     );
   }

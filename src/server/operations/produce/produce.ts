@@ -21,7 +21,7 @@ import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 import { itemError, type Partitions } from "../partitions.ts";
 import type { Traffic } from "../traffic.ts";
-import type { AppendPermits } from "../transactions/append-permits.ts";
+import { type AppendPermits, endedSince } from "../transactions/append-permits.ts";
 import { BatchValidator } from "./batch-validator.ts";
 import { CommitGate } from "./commit-gate.ts";
 import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
@@ -294,6 +294,7 @@ export class ProduceService {
       return valid;
     };
     const counted = Promise.resolve(verdict).then(count);
+    const arrivalOffset = leader.log.logEndOffset;
     const appended = this.#waiting.run(leader, one, async () => {
       let valid = await counted;
       let admitted: Admitted | undefined;
@@ -307,8 +308,10 @@ export class ProduceService {
         // The append counts the batch again. Counted twice, it could exceed the limit.
         this.#inFlightBytes -= held.batch.length;
         if (leader.closed) throw leadershipChanged();
-        // The topic may have been demoted during the wait.
-        const late = refusal ?? this.#partitions.writeRefusal(leader);
+        // During the wait, the transaction may have ended or the topic may have been demoted.
+        const isClassic = one.transaction?.version === 1;
+        const ended = isClassic ? endedSince(leader, sent.header, arrivalOffset) : undefined;
+        const late = ended ?? refusal ?? this.#partitions.writeRefusal(leader);
         if (late !== undefined) {
           return { result: this.#refuseUnlessWritten(leader, held, sent, late, startedMs) };
         }
@@ -449,7 +452,7 @@ export class ProduceService {
     const untilMs = one.acks === 0 ? Infinity : startedMs + timeoutOf(one);
     const waitsForDisk = (): boolean => !leader.closed && isFull(leader, one);
     this.#gate.enter(leader, one, untilMs, (isLate) => {
-      if (isLate) return proceed(saturated(one));
+      if (isLate && !startsSequence(leader, one)) return proceed(saturated(one));
       if (!waitsForDisk()) return proceed(undefined);
       const deadlineMs =
         one.acks === 0 ? Math.max(startedMs, leader.diskMovedMs) + DISK_MOVES_MS : untilMs;
@@ -522,6 +525,15 @@ function checkSequence(
   return isTransactional(batch.header)
     ? log.producers.checkTransactional(batch.header, transactionOf(one).version)
     : log.producers.check(batch.header, one.refuseForgotten);
+}
+
+/**
+ * A Kafka producer's first batch in a partition is appended even after its timeout, as in Kafka. Without
+ * it, the next batch would overtake it or get UNKNOWN_PRODUCER_ID, and either can be fatal to the client.
+ */
+function startsSequence({ log }: LeaderReplica, { batch, refuseForgotten }: ProduceOne): boolean {
+  const { producerId } = readBatchHeader(batch);
+  return producerId >= 0 && refuseForgotten !== true && log.producers.get(producerId) === undefined;
 }
 
 function saturated({ partition, timeoutMs, topic }: ProduceOne): OttlaError {

@@ -87,6 +87,19 @@ test("only acks=all waits for a follower that has stopped, and times out unwritt
   expect([await appendedCount(), fixture.producers.inFlightBytes]).toEqual([FULL + 3, 0]);
 });
 
+test("a producer's first batch is appended at its timeout, so that the next can follow", async () => {
+  fixture.cluster.log(1).producers.boundLostIds(8, 8);
+  new Client().send(FULL);
+  const client = new Client();
+  for (const [baseSequence, timeoutMs] of [50, 8_000].entries()) {
+    const producer = { producerId: 7, producerEpoch: 0, baseSequence };
+    client.send(1, { batch: fixture.batch("x".repeat(WINDOW_BYTES.least), producer), timeoutMs });
+  }
+  await appendedCount();
+  recover();
+  expect((await client.answers())[1]).toBe(FULL + 1);
+});
+
 test.each([
   [{ isr: [1, 3] }, FULL],
   [{ isr: [1] }, "NOT_ENOUGH_REPLICAS"],

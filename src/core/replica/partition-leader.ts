@@ -17,6 +17,7 @@
 import { assert } from "../base/assert.ts";
 import type { PartitionState } from "../metadata/records.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch } from "../model/ids.ts";
+import { STUCK_MS } from "../model/slow-disk.ts";
 
 export interface PartitionLeaderOptions {
   readonly self: BrokerId;
@@ -70,6 +71,8 @@ interface Follower {
    * Whether the broker was eligible for the ISR at the last check. If not, it is not waited for.
    */
   admissible: boolean;
+  /** `JOINING_MS`, or longer for a broker that is known to be slow and would never be that close. */
+  joiningMs: number;
   /** The high watermark waits until this time for the follower to join the ISR. */
   joiningUntilMs: number;
 }
@@ -250,7 +253,7 @@ export class PartitionLeader {
     if (follower.durableEnd >= follower.sampleEnd) {
       follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.sampleMs);
       follower.lostTail = false;
-      const isClose = nowMs - follower.sampleMs <= JOINING_MS;
+      const isClose = nowMs - follower.sampleMs <= follower.joiningMs;
       if (isClose && follower.admissible) this.#awaitJoining(id, follower, nowMs);
       this.#sample(follower, nowMs);
     }
@@ -311,7 +314,8 @@ export class PartitionLeader {
     if (this.#inFlight !== undefined) return undefined;
     const ownEpoch = epochOf(this.#self);
     if (ownEpoch === undefined) return undefined;
-    const isShort = this.#state.isr.length < this.#copiesNeeded;
+    const endsMove = this.#moveWaitsOnlyFor(slow);
+    const needsSlow = endsMove || this.#state.isr.length < this.#copiesNeeded;
     const leaving: Leaving[] = [];
     const slowOnes: Leaving[] = [];
     const lagging: Leaving[] = [];
@@ -323,7 +327,8 @@ export class PartitionLeader {
         continue;
       }
       const brokerEpoch = epochOf(id);
-      follower.admissible = brokerEpoch === follower.brokerEpoch && (isShort || !slow.has(id));
+      follower.admissible = brokerEpoch === follower.brokerEpoch && (needsSlow || !slow.has(id));
+      follower.joiningMs = slow.has(id) ? STUCK_MS : JOINING_MS;
       // A lagging member holds the high watermark back, so it would pass the rule for joining.
       // Members are therefore checked only against the rule for leaving.
       if (this.#state.isr.includes(id)) {
@@ -352,7 +357,7 @@ export class PartitionLeader {
       leaving.push(...group);
     };
     dropAll(lagging, this.#minIsr);
-    dropAll(slowOnes, this.#copiesNeeded);
+    if (!endsMove) dropAll(slowOnes, this.#copiesNeeded);
     const same =
       members.length === this.#state.isr.length &&
       members.every(({ brokerId }) => this.#state.isr.includes(brokerId));
@@ -379,6 +384,13 @@ export class PartitionLeader {
   /** Lower latency is never a reason to keep only one copy. */
   get #copiesNeeded(): number {
     return Math.max(this.#minIsr, 2);
+  }
+
+  /** A reassignment ends only when all target replicas are in the ISR, so a slow one joins last. */
+  #moveWaitsOnlyFor(slow: ReadonlySet<BrokerId>): boolean {
+    const { adding, isr, removing, replicas } = this.#state;
+    if (adding.length === 0 && removing.length === 0) return false;
+    return replicas.every((id) => isr.includes(id) || removing.includes(id) || slow.has(id));
   }
 
   /** Whether a proposal is needed even though the ISR is unchanged. */
@@ -445,7 +457,7 @@ export class PartitionLeader {
     if (this.#maximalIsr.includes(id) || nowMs < follower.joiningUntilMs + JOINING_PAUSE_MS) return;
     const { directories, replicas } = this.#state;
     if (directories[replicas.indexOf(id)] === "") return;
-    follower.joiningUntilMs = nowMs + JOINING_MS;
+    follower.joiningUntilMs = nowMs + follower.joiningMs;
     this.#joining = [...this.#joining, id];
   }
 
@@ -470,6 +482,7 @@ export class PartitionLeader {
         brokenSinceMs: nowMs,
         lostTail: false,
         admissible: false,
+        joiningMs: JOINING_MS,
         joiningUntilMs: Number.NEGATIVE_INFINITY,
       });
     }

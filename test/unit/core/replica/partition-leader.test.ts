@@ -319,3 +319,30 @@ describe("followers that are needed", () => {
     expect(leader.proposeIsr(1, allEligible, new Set([2]))).toBeUndefined();
   });
 });
+
+describe("a follower that is set aside and 500 ms behind steady writes", () => {
+  const move = { replicas: [1, 2, 3, 4], adding: [4], removing: [3] };
+  it.each<[string, Partial<PartitionState>, boolean]>([
+    ["stays out while there are two copies", { isr: [1, 3] }, false],
+    ["joins a leader that is alone", { isr: [1] }, true],
+    ["stays out while a reassignment copies", { ...move, isr: [1, 3] }, false],
+    ["joins to complete a reassignment", { ...move, isr: [1, 3, 4] }, true],
+  ])("%s", (_name, overrides, joins) => {
+    const state = stateOf(overrides);
+    const leader = leaderOf({ minIsr: 1, state });
+    for (const id of state.isr) connect(leader, id, 100);
+    connect(leader, 2, 95);
+    const proposed: number[] = [];
+    for (let end = 101, nowMs = 100; end < 130; end++, nowMs += 100) {
+      leader.endJoining(nowMs);
+      leader.onAppend(end, nowMs);
+      leader.onOwnDurable(end);
+      for (const id of [...state.isr, 2]) {
+        leader.onProgress(id, { durableEnd: id === 2 ? end - 5 : end, logStartOffset: 0 }, nowMs);
+      }
+      const members = leader.proposeIsr(nowMs, allEligible, new Set([2])) ?? [];
+      proposed.push(...members.map(({ brokerId }) => brokerId));
+    }
+    expect(proposed.includes(2)).toBe(joins);
+  });
+});

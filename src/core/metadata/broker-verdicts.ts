@@ -10,7 +10,6 @@ import {
   type SetAsideBroker,
   usualWaitMs,
   type Wait,
-  type WaitCause,
 } from "../model/set-aside.ts";
 import { isMuchFaster } from "../model/slow-disk.ts";
 
@@ -27,7 +26,13 @@ const FAILED_LINK_MS = 8_000;
 /** A broker that uses this much CPU, and this much more than its peers, is busy and not faulty. */
 const BUSY = { cpuPercent: 20, times: 1.25 };
 
-const WAITED_FOR: Readonly<Record<WaitCause, string>> = {
+/** The most specific one comes first: a broker that answers late also writes late. */
+const MEASURES = ["response", "disk", "test", "replication"] as const;
+type Measure = (typeof MEASURES)[number];
+type Sample = Omit<Wait, "cause"> & { readonly cause: Measure };
+
+const WAITED_FOR: Readonly<Record<Measure, string>> = {
+  test: "its disk stores a test write",
   disk: "its disk stores a write",
   replication: "it replicates a write",
   response: "it answers its peers",
@@ -45,7 +50,7 @@ type Now = { readonly monotonicMs: number; readonly wallMs: number };
 
 /** The sums of one broker's measurements in the current round. */
 class Round {
-  readonly waits = new Map<WaitCause, { waitMs: number; usualMs: number; count: number }>();
+  readonly waits = new Map<Measure, { waitMs: number; usualMs: number; count: number }>();
   cpuPercent = 0;
   samplesCount = 0;
   /** The broker was silent, fenced or at a failed link for a part of the round. */
@@ -130,7 +135,7 @@ export class BrokerVerdicts {
     history.incarnationId = broker.incarnationId;
     history.round.cpuPercent += broker.report.cpuPercent;
     history.round.samplesCount++;
-    const tested = history.aside === undefined ? [] : testWriteOf(id, live);
+    const tested = testWriteOf(id, live);
     for (const { brokerId, cause, waitMs, usualMs } of [...broker.report.waits, ...tested]) {
       // Only one end of a slow link is blamed.
       if (history.aside !== undefined && brokerId !== id) continue;
@@ -173,7 +178,7 @@ export class BrokerVerdicts {
     const history = this.#historyOf(id);
     const { aside, round } = history;
     if (aside === undefined) {
-      const finding = this.#isBusy(id) ? undefined : slownessIn(round, this.#thresholdMs);
+      const finding = slownessIn(round, this.#thresholdMs, this.#isBusy(id));
       history.slowRounds = [...history.slowRounds, finding !== undefined].slice(-2 * ROUNDS_COUNT);
       const isLasting = history.slowRounds.filter(Boolean).length >= ROUNDS_COUNT;
       const isMinority = 2 * (this.setAside.length + 1) <= this.#brokers.size;
@@ -223,14 +228,17 @@ export class BrokerVerdicts {
   }
 }
 
-/** Test writes show that a disk is still slow while its partitions are idle. */
-function testWriteOf(brokerId: BrokerId, live: ReadonlyMap<BrokerId, LiveBroker>): readonly Wait[] {
+/** Test writes show that a disk is slow while its partitions are idle or out of sync. */
+function testWriteOf(
+  brokerId: BrokerId,
+  live: ReadonlyMap<BrokerId, LiveBroker>,
+): readonly Sample[] {
   const syncs = new Map<BrokerId, number>();
   for (const [id, { report }] of live)
     if (report.syncMs !== undefined) syncs.set(id, report.syncMs);
   const [waitMs, usualMs] = [syncs.get(brokerId), usualWaitMs(syncs, brokerId)];
   if (waitMs === undefined || usualMs === undefined) return [];
-  return [{ brokerId, cause: "disk", waitMs, usualMs }];
+  return [{ brokerId, cause: "test", waitMs, usualMs }];
 }
 
 function linkKey(from: BrokerId, to: BrokerId): string {
@@ -244,16 +252,18 @@ function goodRoundsNeeded({ timesCount }: SetAsideBroker): number {
 function slownessIn(
   { waits, samplesCount, hasHung }: Round,
   thresholdMs: number,
+  isBusy = false,
 ): Finding | undefined {
   // One long pause is left to the session timeout.
   if (samplesCount === 0) return undefined;
-  if (hasHung) return { cause: "disk", reason: "its disk keeps hanging" };
-  // The most specific cause comes first: a broker that answers late also writes late.
-  for (const cause of ["response", "disk", "replication"] as const) {
-    const { waitMs = 0, usualMs = 0, count = 1 } = waits.get(cause) ?? {};
+  if (hasHung && !isBusy) return { cause: "disk", reason: "its disk keeps hanging" };
+  // A leader times its disk and its followers on one event loop, so a lack of CPU delays both alike.
+  for (const measure of isBusy ? (["disk"] as const) : MEASURES) {
+    const { waitMs = 0, usualMs = 0, count = 1 } = waits.get(measure) ?? {};
     if (waitMs / count <= thresholdMs || !isMuchFaster(usualMs, waitMs)) continue;
     const [own, usual] = [Math.round(waitMs / count), Math.round(usualMs / count)];
-    return { cause, reason: `${WAITED_FOR[cause]} in ${own} ms, and the others take ${usual} ms` };
+    const reason = `${WAITED_FOR[measure]} in ${own} ms, and the others take ${usual} ms`;
+    return { cause: measure === "test" ? "disk" : measure, reason };
   }
   return undefined;
 }

@@ -34,6 +34,17 @@ test.each<[string, Reports, number[]]>([
   ["all are slow", { 1: waits(3, 900, 400) }, []],
   ["the wait is short", { 1: waits(3, 40) }, []],
   ["the slow one is busy", { ...SLOW, 3: { cpuPercent: 60 } }, []],
+  [
+    "a busy leader's own disk is slow",
+    { 3: { cpuPercent: 60, waits: [{ brokerId: 3, cause: "disk", waitMs: 500, usualMs: 9 }] } },
+    [3],
+  ],
+  ["only test writes show a slow disk", { 1: { syncMs: 2 }, 3: { syncMs: 700 } }, [3]],
+  [
+    "a busy one's test writes are slow",
+    { 1: { syncMs: 2 }, 3: { syncMs: 700, cpuPercent: 60 } },
+    [],
+  ],
   ["one is in a long pause", { 1: { ...waits(3, 9_000), unreachable: [3] }, 3: null }, []],
   ["both ends of a slow link complain", { ...SLOW, 3: waits(1, 100) }, [1]],
   ["one cannot be reached", { 1: { unreachable: [2] }, 3: { unreachable: [2] } }, [2]],

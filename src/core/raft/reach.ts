@@ -20,14 +20,14 @@ export interface Successor {
 }
 
 /**
- * A voter's reach is the number of nodes that have connected to it. Another voter counts only if the
- * connection back works too. Without a majority the reach is 0, because the voter could not lead.
+ * A voter's reach is the number of nodes that have connected to it, plus the voters among them that it
+ * has connected to in turn. Without a majority the reach is 0, because the voter could not lead.
  */
 export function reachOf(contacts: readonly Contact[], voters: readonly RaftNode[]): number {
   const connected = contacts.filter(({ inbound }) => inbound);
-  const observers = connected.filter(({ node }) => !includesNode(voters, node));
-  const others = connected.filter(({ node, outbound }) => outbound && includesNode(voters, node));
-  return others.length + 1 < majorityCount(voters.length) ? 0 : others.length + observers.length;
+  const others = connected.filter(({ node }) => includesNode(voters, node));
+  if (others.length + 1 < majorityCount(voters.length)) return 0;
+  return connected.length + others.filter(({ outbound }) => outbound).length;
 }
 
 /** The leader stays on a tie, so leadership cannot alternate while the links stay as they are. */

@@ -41,8 +41,8 @@ export class RaftReach {
     if (!raft.transferLeadership(better.node)) return;
     this.#logger.warn("Transferring leadership to a voter that is connected to more nodes", {
       to: better.node.id,
-      nodesHere: this.#reach,
-      nodesThere: better.reach,
+      reachHere: this.#reach,
+      reachThere: better.reach,
       action: "Check the network between this node and the others, in both directions.",
     });
   }

@@ -9,11 +9,16 @@ const contact = (id: number, inbound: boolean, outbound: boolean) => ({
   outbound,
 });
 
-test("a voter counts if connections work both ways, and an observer if it has connected", () => {
+test("a node counts if it has connected, and a voter once more if the connection back works", () => {
   const working = [contact(2, true, true), contact(4, true, false)];
-  expect(reachOf([...working, contact(3, true, true)], VOTERS)).toBe(3);
-  expect(reachOf([...working, contact(3, true, false)], VOTERS)).toBe(2);
-  expect(reachOf([...working, contact(3, false, true)], VOTERS)).toBe(2);
+  expect(reachOf([...working, contact(3, true, true)], VOTERS)).toBe(5);
+  expect(reachOf([...working, contact(3, true, false)], VOTERS)).toBe(4);
+  expect(reachOf([...working, contact(3, false, true)], VOTERS)).toBe(3);
+});
+
+test("of the last two voters, the one that accepts connections has the greater reach", () => {
+  expect(reachOf([contact(2, true, false)], VOTERS)).toBe(1);
+  expect(reachOf([contact(1, false, true)], VOTERS)).toBe(0);
 });
 
 test("observers do not make up for a missing majority", () => {

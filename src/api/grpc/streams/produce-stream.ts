@@ -41,6 +41,7 @@ export function serveProduce(options: ProduceStreamOptions): void {
 }
 
 class ProduceStream implements ProduceSender {
+  closed = false;
   readonly #broker: CallerApi;
   readonly #ports: Ports;
   readonly #stream: BidiStream<Request>;
@@ -95,6 +96,7 @@ class ProduceStream implements ProduceSender {
   }
 
   onEnd(): void {
+    this.closed = true;
     this.#throttle?.cancel();
   }
 

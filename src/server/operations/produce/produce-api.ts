@@ -8,6 +8,8 @@ import type { LeaderHint } from "../leader-hint.ts";
 
 /** A client's connection or stream. Senders share a saturated broker equally. */
 export interface ProduceSender {
+  /** Once it is true, the client may repeat its unanswered batches through another sender. */
+  readonly closed: boolean;
   /** While it is on, the listener stops reading this sender as soon as its protocol allows. */
   setBackpressure(isOn: boolean): void;
 }

@@ -530,10 +530,11 @@ function checkSequence(
 /**
  * A Kafka producer's first batch in a partition is appended even after its timeout, as in Kafka. Without
  * it, the next batch would overtake it or get UNKNOWN_PRODUCER_ID, and either can be fatal to the client.
+ * The same holds for the first batch after its state has expired.
  */
 function startsSequence({ log }: LeaderReplica, { batch, refuseForgotten }: ProduceOne): boolean {
   const { producerId } = readBatchHeader(batch);
-  return producerId >= 0 && refuseForgotten !== true && log.producers.get(producerId) === undefined;
+  return producerId >= 0 && refuseForgotten !== true && !log.producers.isCurrent(producerId);
 }
 
 function saturated({ partition, timeoutMs, topic }: ProduceOne): OttlaError {

@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import { WINDOW_BYTES } from "../../../../src/core/replica/commit-window.ts";
+import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
 import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
 import { image, partition } from "../replication/cluster-image.ts";
@@ -21,6 +22,7 @@ class Client {
   /** Offsets and errors, in the order of the requests. */
   readonly results: (number | string)[] = [];
   isMuted = false;
+  closed = false;
   #sentCount = 0;
 
   setBackpressure(isOn: boolean): void {
@@ -98,6 +100,38 @@ test("a producer's first batch is appended at its timeout, so that the next can 
   await appendedCount();
   recover();
   expect((await client.answers())[1]).toBe(FULL + 1);
+});
+
+test("so is the next batch of an expired producer, whose sequence may skip", async () => {
+  const { producers } = fixture.cluster.log(1);
+  const batchAt = (baseSequence: number, bytes: number = WINDOW_BYTES.least) =>
+    fixture.batch("x".repeat(bytes), { producerId: 7, producerEpoch: 0, baseSequence });
+  await fixture.produce(batchAt(0, 1), { acks: 1 });
+  producers.boundLostIds(8, 8);
+  producers.expire(Infinity);
+  new Client().send(FULL);
+  await appendedCount();
+  const client = new Client().send(1, { batch: batchAt(1), timeoutMs: 50 });
+  client.send(1, { batch: batchAt(2) });
+  await appendedCount();
+  recover();
+  expect((await client.answers())[1]).toBe(FULL + 2);
+});
+
+test("a client that reconnects does not overtake the batch of its closed connection", async () => {
+  const small = (clientId: string) =>
+    ({ acks: 1, batch: fixture.batch("a"), caller: anonymousCaller("", "", clientId) }) as const;
+  const old = new Client().send(FULL, { acks: 1 });
+  await old.answers();
+  old.send(1, small("app"));
+  await appendedCount();
+  old.closed = true;
+  const reconnected = new Client().send(1, small("app")).send(1, small("app"));
+  const other = new Client().send(1, small("other"));
+  await other.answers();
+  recover();
+  const offsets = [other.results[0], (await old.answers())[FULL], ...(await reconnected.answers())];
+  expect(offsets).toEqual([5, 6, 7, 8]);
 });
 
 test.each([

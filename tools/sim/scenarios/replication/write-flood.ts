@@ -18,7 +18,7 @@ export const writeFlood = scenario(
     const release = cluster.network.limitBandwidth(cluster.nodeOf(A), LINK_BYTES_PER_SECOND);
     let answersCount = 0;
     const send = (name: string, sizesBytes: readonly number[]): number[] => {
-      const sender: ProduceSender = { setBackpressure: () => undefined };
+      const sender: ProduceSender = { closed: false, setBackpressure: () => undefined };
       const request = { topic: TOPIC, partition: 0, acks: -1, timeoutMs: 30_000, sender } as const;
       const producer = clients.producer();
       const batches = sizesBytes.map(

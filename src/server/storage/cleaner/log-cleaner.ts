@@ -275,8 +275,9 @@ export class LogCleaner {
   #mayClean(entry: CleanerLog): boolean {
     const { key, log } = entry;
     if (!this.#hasSpace(entry)) return false;
-    // A pass removes tombstones by the clock, unless they wait for the replicas.
-    if (this.#ports.clock.isUnconfirmed && !log.config.keepsTombstonesForReplicas) return false;
+    // A pass removes tombstones by the clock, unless they wait only for the replicas.
+    const needsClock = !log.config.keepsTombstonesForReplicas || log.config.deleteRetentionMs > 0;
+    if (this.#ports.clock.isUnconfirmed && needsClock) return false;
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs < (this.#notBeforeMs.get(key) ?? nowMs)) return false;
     this.#notBeforeMs.delete(key);

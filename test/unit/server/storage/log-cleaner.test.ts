@@ -138,6 +138,17 @@ describe("a state topic", () => {
     }
   });
 
+  test("is cleaned under an unconfirmed clock only if no reader needs time for its tombstones", async () => {
+    Object.assign(memory.ports.clock, { isUnconfirmed: true });
+    await start({ ...STATE, deleteRetentionMs: 86_400_000 });
+    write(200);
+    await cleaned();
+    expect(cleaningsCount()).toBe(0);
+    log.configure({ ...COMPACTED, ...STATE });
+    await cleaned();
+    expect(cleaningsCount()).toBe(1);
+  });
+
   test("is rewritten only after it has doubled", async () => {
     await start(STATE);
     write(400, String);

@@ -503,15 +503,24 @@ export class SharePartition implements LeaderListener {
     if (!settled) return undefined;
     const endOffset = this.pages.endOffset(isolationLevel);
     if (autoOffsetReset === "latest") return endOffset;
-    const sinceMs = Math.max(0, Math.floor(this.#context.ports.clock.wallMs() - autoOffsetReset));
+    const sinceMs = Math.max(0, Math.floor((await this.#startTimeMs()) - autoOffsetReset));
     return (await whole.offsetForTimestamp(sinceMs, endOffset))?.offset ?? endOffset;
+  }
+
+  /** An unconfirmed clock may be ahead and skip jobs, so it counts only up to the newest record. */
+  async #startTimeMs(): Promise<number> {
+    const { clock } = this.#context.ports;
+    if (!clock.isUnconfirmed) return clock.wallMs();
+    const newest = await this.leader.whole.offsetOfMaxTimestamp(this.leader.highWatermark);
+    return Math.min(clock.wallMs(), newest?.timestamp ?? Infinity);
   }
 
   /** A queue whose position a failover has lost looks like a new one, and must not skip its jobs. */
   async #withCopiedJobs(offset: Offset | undefined): Promise<Offset | undefined> {
-    const { clock, logger } = this.#context.ports;
+    const { logger } = this.#context.ports;
     const { name, whole } = this.leader;
-    const start = failoverStart(mirrorOf(this.#context.image(), name.topicId), clock.wallMs());
+    const nowMs = await this.#startTimeMs();
+    const start = failoverStart(mirrorOf(this.#context.image(), name.topicId), nowMs);
     if (offset === undefined || start === undefined || offset <= whole.logStartOffset)
       return offset;
     const startOffset =

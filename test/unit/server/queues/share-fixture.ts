@@ -6,6 +6,7 @@ import { type Batch, readBatchHeader, recordsSection } from "../../../../src/cor
 import { decodeRecords } from "../../../../src/core/record/records.ts";
 import type { AcknowledgementBatch } from "../../../../src/core/share-partition/acknowledgements.ts";
 import type { SharePartitionSettings } from "../../../../src/core/share-partition/settings.ts";
+import type { Clock } from "../../../../src/ports/clock.ts";
 import type {
   ShareFetchRequest,
   ShareResult,
@@ -43,16 +44,17 @@ export class ShareFixture {
   readonly letters: Record<string, string | null>[] = [];
   /** Added to the service's clock, as if the process had been stopped. */
   stalledMs = 0;
+  readonly clock: Clock;
 
   private constructor(broker: BrokerFixture) {
     this.broker = broker;
     const { ports, partitions } = broker;
-    const clock = {
+    this.clock = {
       wallMs: () => ports.clock.wallMs(),
       monotonicMs: () => ports.clock.monotonicMs() + this.stalledMs,
     };
     this.service = new ShareService(
-      { ...ports, clock },
+      { ...ports, clock: this.clock },
       {
         image: () => broker.image,
         partitions,

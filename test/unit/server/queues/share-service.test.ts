@@ -147,6 +147,14 @@ describe("the stored state", () => {
     expect([await a.fetch(LONG), share.state.startOffset]).toEqual(["3-3#1", 3]);
   });
 
+  test("does not start after recent jobs because an unconfirmed clock is ahead", async () => {
+    set({ autoOffsetReset: 3_600_000 });
+    await share.produce(3);
+    const aheadMs = share.clock.wallMs() + 365 * 86_400_000;
+    Object.assign(share.clock, { isUnconfirmed: true, wallMs: () => aheadMs });
+    expect(await a.fetch()).toBe("0-2#1");
+  });
+
   test("does not take the end from a leader whose high watermark is catching up", async () => {
     set({ autoOffsetReset: "latest" });
     share.broker.cluster.log(2).autoSync = false;

@@ -187,8 +187,12 @@ export class MemoryLog implements PartitionLog {
         };
   }
 
-  async offsetOfMaxTimestamp(): Promise<TimestampedOffset | undefined> {
-    return undefined;
+  offsetOfMaxTimestamp(upTo: Offset): Promise<TimestampedOffset | undefined> {
+    const below = this.batches.filter(({ header }) => header.baseOffset < upTo);
+    return this.offsetForTimestamp(
+      Math.max(...below.map(({ header }) => header.maxTimestamp)),
+      upTo,
+    );
   }
 
   saveHighWatermark(highWatermark: Offset): void {

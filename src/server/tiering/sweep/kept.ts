@@ -14,7 +14,7 @@ import {
   uuidFrom,
 } from "../../../core/model/ids.ts";
 import { type CatalogTopic, shortfallOf } from "../../../core/tier/catalog.ts";
-import { dayOf, forksFolder, keptFolder } from "../../../core/tier/keys.ts";
+import { dayOf, forksFolder, keptFolder, timeOfPointId } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Bucket } from "../bucket.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
@@ -118,7 +118,9 @@ export function unaccountedTopics(
 /** Records that the restore points up to today may come from more than one history of the cluster. */
 export async function markFork(ports: NotePorts, bucket: Bucket): Promise<void> {
   const folder = forksFolder(bucket.clusterId);
-  const day = dayOf(ports.clock.wallMs());
+  // Ids never decrease, so they stay in the future after one backup by a clock that was ahead.
+  const newest = (await bucket.contentsIds()).at(-1);
+  const day = dayOf(Math.max(ports.clock.wallMs(), newest ? timeOfPointId(newest) : 0));
   if ((await bucket.names(folder)).some((name) => name.startsWith(day))) return;
   await bucket.store.put(`${folder}${day}.${uuidFrom(ports.random.bytes(16))}`, []);
 }

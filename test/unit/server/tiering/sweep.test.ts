@@ -4,6 +4,7 @@ import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { objectName, pointId } from "../../../../src/core/tier/keys.ts";
 import { Bucket } from "../../../../src/server/tiering/bucket.ts";
 import {
+  hasForkSince,
   keptNotes,
   markFork,
   unaccountedTopics,
@@ -86,4 +87,11 @@ test("points of two histories keep their objects, although their revisions are m
   }
   await markFork(memory.ports, bucket);
   expect(await sweptOf(named(0), named(1), named(2))).toEqual([named(0)]);
+});
+
+test("a fork covers the restore points that were named by a clock that was ahead", async () => {
+  const aheadMs = Math.floor(memory.ports.clock.wallMs()) + 365 * 86_400_000;
+  await bucket.store.put(bucket.pointKey(pointId(aheadMs, Uint8Array.of(0)), "contents"), []);
+  await markFork(memory.ports, bucket);
+  expect(await hasForkSince(bucket, aheadMs)).toBe(true);
 });

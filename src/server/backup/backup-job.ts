@@ -43,6 +43,8 @@ export interface BackupJobOptions {
 const TICK_MS = 1_000;
 const EXPIRY_INTERVAL_MS = 5 * 60_000;
 const MESSAGE_CHARACTERS = 2_000;
+const UNCONFIRMED_CLOCK =
+  "no other node has confirmed the controller's clock; start one, or set broker.clock.offset.max.ms=0";
 
 export class BackupJob {
   readonly #ports: Ports;
@@ -89,13 +91,13 @@ export class BackupJob {
     if (!this.#isActive() || image.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) return;
     this.onMetadata();
     const { clock } = this.#ports;
+    if (clock.isUnconfirmed) return;
     const { intervalMs, retentionMs } = this.#options.settings();
     const backups = backupsOf(image);
     const isDue = !this.#isStarting && isBackupDue(backups, intervalMs, clock.wallMs());
     if (isDue && backupRefusal(image) === undefined) {
       this.#warnIfFails("a scheduled backup could not be started", () => this.#start());
     }
-    if (clock.isUnconfirmed) return;
     const hasPoints = backups.firstStartedMs !== null;
     if (hasPoints && !this.#isExpiring && clock.monotonicMs() >= this.#expiryDueMs) {
       this.#warnIfFails("restore points could not be expired", () => this.#expire(retentionMs));
@@ -118,6 +120,8 @@ export class BackupJob {
     const links = connect();
     let point: PointSummary;
     try {
+      // A point's id is its time, and decides how long it and earlier points are kept.
+      if (clock.isUnconfirmed) throw new OttlaError("CLOCK_OUT_OF_STEP", UNCONFIRMED_CLOCK);
       point = await makePoint(this.#ports, this.#clusterIn(term, id, links.ask), bucket());
     } catch (thrown) {
       // The next controller finds the backup running, and makes it again.

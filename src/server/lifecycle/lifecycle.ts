@@ -17,7 +17,6 @@ import { configResource, MIN_INSYNC_REPLICAS } from "../../core/metadata/image-c
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
-import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import type { SetAsideBroker } from "../../core/model/set-aside.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
@@ -27,6 +26,7 @@ import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
 import { serveOffsets } from "../coordinator/groups/answer-offsets.ts";
 import { Configs } from "../operations/admin/configs.ts";
 import { ReplicaMoves } from "../operations/admin/replica-moves.ts";
+import { AgreedTimeFile } from "../quorum/agreed-time-file.ts";
 import type { ClusterClock } from "../quorum/cluster-clock.ts";
 import { ControllerSession, type ControllerSessionOptions } from "../quorum/controller-session.ts";
 import { MetadataLoader } from "../quorum/metadata-loader.ts";
@@ -66,6 +66,7 @@ interface Opened {
   readonly loader: MetadataLoader;
   readonly metadataLog: RaftDriver;
   readonly controller: Controller | undefined;
+  readonly agreedTime: AgreedTimeFile | undefined;
 }
 
 export class Lifecycle {
@@ -96,6 +97,7 @@ export class Lifecycle {
   readonly #discovery: VoterDiscovery;
   readonly #diskWatch: DiskWatch;
   readonly #peerWatch: PeerWatch;
+  readonly #agreedTime: AgreedTimeFile | undefined;
   #setAside: readonly SetAsideBroker[] = [];
   #listener: PeerListener | undefined;
 
@@ -118,6 +120,7 @@ export class Lifecycle {
     this.loader = loader;
     this.metadataLog = opened.metadataLog;
     this.controller = opened.controller;
+    this.#agreedTime = opened.agreedTime;
     this.configs = new Configs(config, () => loader.image, ports.logger);
     this.#diskWatch = new DiskWatch(ports, {
       intervalMs: config.heartbeatIntervalMs,
@@ -140,6 +143,7 @@ export class Lifecycle {
       requestTimeoutMs: config.requestTimeoutMs,
       clock: ports.clock,
       clockOffsetMaxMs: config.clockOffsetMaxMs,
+      agreedTime: opened.agreedTime,
       registration: () => this.#registration(),
       condition: () => ({
         peers: this.#peerWatch.report,
@@ -186,10 +190,7 @@ export class Lifecycle {
         this.session.sendHeartbeats();
       },
       mayLead: (replica) => this.mayLead(replica),
-      onLeaderStarted: (leader) => {
-        checkClockAgainst(leader, ports);
-        this.onLeaderStarted(leader);
-      },
+      onLeaderStarted: (leader) => this.onLeaderStarted(leader),
     });
     this.#peerWatch = new PeerWatch(ports, {
       disk: this.#diskWatch,
@@ -480,6 +481,7 @@ export class Lifecycle {
     this.#peerWatch.close();
     await this.replicas.close();
     await this.#diskWatch.close();
+    await this.#agreedTime?.close();
     await scrubbed;
     await logs.close({ cleanShutdownEpoch: brokerEpoch === NONE ? undefined : brokerEpoch });
     if (controlled && metadataLog.status().role === "leader") {
@@ -501,13 +503,15 @@ async function openMetadata(
   ports: BrokerPorts,
   config: BrokerConfig,
   logs: LevelLogs,
-): Promise<Pick<Opened, "loader" | "metadataLog" | "controller">> {
+): Promise<Pick<Opened, "loader" | "metadataLog" | "controller" | "agreedTime">> {
   const history = new ReplicaHistory(config.nodeId, () => logs.replicas);
   const loader = new MetadataLoader({ ports, history });
   const dataDirectory = await openRaftDirectory(ports, { ...config, logDirs: logs.paths });
   const { voters, undiscoveredCount } = configuredVoters(config);
   // Any of several bootstrap servers may turn out to be this broker.
   const votes = undiscoveredCount > 1 || voters.some(({ id }) => id === config.nodeId);
+  const isSoleVoter = votes && voters.length + undiscoveredCount === 1;
+  const agreedTime = isSoleVoter ? await AgreedTimeFile.open(ports, dataDirectory) : undefined;
   let metadataLog: RaftDriver | undefined;
   const log = (): RaftDriver => {
     assert(metadataLog !== undefined, "the controller acts only once the metadata log is open");
@@ -530,7 +534,7 @@ async function openMetadata(
       clusterId: logs.clusterId,
       stateMachine: loader,
     });
-    return { loader, metadataLog, controller };
+    return { loader, metadataLog, controller, agreedTime };
   } catch (error) {
     controller?.close();
     throw error;
@@ -541,15 +545,4 @@ function otherCluster(whose: string, clusterId: ClusterId): OttlaError {
   return new OttlaError("INCONSISTENT_CLUSTER_ID", `${whose}, this is cluster ${clusterId}`, {
     field: "cluster.id",
   });
-}
-
-/** Brokers give the records of the offsets topic their timestamps, so those show a clock that is behind. */
-function checkClockAgainst({ log, name }: LeaderReplica, ports: BrokerPorts): void {
-  if (!ports.clock.isUnconfirmed || name.topic !== OFFSETS_TOPIC) return;
-  log
-    .offsetOfMaxTimestamp(log.logEndOffset)
-    // A log that cannot be read goes offline, and takes no commits.
-    .catch(() => undefined)
-    .then((last) => ports.clock.checkNotBefore(last?.timestamp ?? 0, OFFSETS_TOPIC))
-    .catch((error: unknown) => ports.fatal("this machine's clock is behind", error));
 }

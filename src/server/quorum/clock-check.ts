@@ -5,6 +5,7 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import type { Logger } from "../../ports/logger.ts";
+import type { AgreedTimeFile } from "./agreed-time-file.ts";
 import { outOfStep } from "./clock-agreement.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 
@@ -17,6 +18,8 @@ export interface ClockCheckOptions {
   readonly toleranceMs: number;
   readonly votersCount: number;
   readonly isVoter: (id: BrokerId) => boolean;
+  /** Only a sole voter has one. */
+  readonly agreedTime?: AgreedTimeFile | undefined;
 }
 
 export class ClockCheck {
@@ -28,6 +31,11 @@ export class ClockCheck {
   constructor(logger: Logger, options: ClockCheckOptions) {
     this.#logger = logger;
     this.#options = options;
+    const { agreedTime, clock, toleranceMs } = options;
+    if (agreedTime === undefined) return;
+    clock.onReading = (otherMs) => {
+      if (Math.abs(otherMs - clock.wallMs()) <= toleranceMs) agreedTime.store(clock.wallMs());
+    };
   }
 
   /** Why the check has not passed, or "". */
@@ -54,19 +62,27 @@ export class ClockCheck {
     const readings = clock.readings();
     const [other] = readings;
     const agrees = readings.some(({ aheadMs }) => Math.abs(aheadMs) <= toleranceMs);
-    if (agrees || toleranceMs === 0 || (!other && (hasListened || clock.isOnlyNode()))) {
-      this.#problem = "";
-      clock.reset();
-      if (!agrees && toleranceMs > 0 && !clock.isOnlyNode()) clock.awaitConfirmation(toleranceMs);
-      return true;
+    const isTrusted = agrees || toleranceMs === 0 || (!other && clock.isOnlyNode());
+    if (!isTrusted && !hasListened) return false;
+    if (!isTrusted && other) return this.#wait(other.aheadMs, `node ${other.id}`);
+    clock.reset();
+    if (!isTrusted) {
+      // Whatever got too old a timestamp would expire as soon as the clock is set.
+      const behindMs = (this.#options.agreedTime?.foundMs ?? -Infinity) - clock.wallMs();
+      if (behindMs > toleranceMs) return this.#wait(behindMs, "the cluster when it last ran");
+      clock.awaitConfirmation(toleranceMs);
     }
-    if (other !== undefined && hasListened && this.#problem === "") {
-      this.#problem = this.#describe(other.aheadMs, `node ${other.id}`);
-      this.#logger.warn("the broker waits until another node's clock agrees with its own", {
-        reason: this.#problem,
-        action: "Set the clock that is wrong (chronyd, ntpd), or start the other voters.",
-      });
-    }
+    this.#problem = "";
+    return true;
+  }
+
+  #wait(aheadMs: number, whose: string): false {
+    if (this.#problem !== "") return false;
+    this.#problem = this.#describe(aheadMs, whose);
+    this.#logger.warn("the broker waits until another node's clock agrees with its own", {
+      reason: this.#problem,
+      action: "Set the clock that is wrong (chronyd, ntpd), or start the other nodes.",
+    });
     return false;
   }
 

@@ -4,7 +4,6 @@
  * as most of the connected nodes' clocks require.
  */
 import type { ClockStamp } from "../../core/metadata/session-messages.ts";
-import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -36,6 +35,8 @@ export function withClusterClock<Given extends Ports>(
 export class ClusterClock implements Clock {
   /** Whether the cluster has only this node. Otherwise it takes two clocks to correct the time. */
   isOnlyNode: () => boolean = () => true;
+  /** Called with each time that another node sends. */
+  onReading: (otherMs: number) => void = () => undefined;
   readonly #machine: Clock;
   readonly #logger: Ports["logger"];
   readonly #self: BrokerId;
@@ -92,20 +93,6 @@ export class ClusterClock implements Clock {
     );
   }
 
-  /**
-   * Throws CLOCK_OUT_OF_STEP if the time is unconfirmed, and earlier than a time that a broker has
-   * stored. Whatever got such an old timestamp would expire as soon as the clock is set.
-   */
-  checkNotBefore(storedMs: number, where: string): void {
-    const behindMs = storedMs - this.wallMs();
-    if (!this.isUnconfirmed || behindMs <= (this.#confirmWithinMs ?? 0)) return;
-    throw new OttlaError(
-      "CLOCK_OUT_OF_STEP",
-      `this clock is ${Math.round(behindMs / 1_000)} s behind the last write to ${where}, and no other node confirms it; broker.clock.offset.max.ms is ${this.#confirmWithinMs}. If this clock is right and was ahead before, start another node first, or set that to 0`,
-      { field: "broker.clock.offset.max.ms" },
-    );
-  }
-
   /** The other nodes' clocks, compared with this machine's. */
   readings(): ClockReading[] {
     const ownMs = this.#machineOriginMs();
@@ -137,6 +124,7 @@ export class ClusterClock implements Clock {
         last = { from, sentMs, origin: { earliestMs: wallMs - nowMs, latestMs } };
         this.#peers.set(from, last.origin);
         this.#correct(this.#machine.wallMs(), nowMs);
+        this.onReading(wallMs);
       },
       close: () => {
         if (last && this.#peers.get(last.from) === last.origin) this.#peers.delete(last.from);

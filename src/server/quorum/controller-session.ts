@@ -18,6 +18,7 @@ import type { BrokerEpoch, BrokerId, IncarnationId, LogIndex, Term } from "../..
 import { NONE } from "../../core/model/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { AgreedTimeFile } from "./agreed-time-file.ts";
 import { ClockCheck } from "./clock-check.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { readIndex } from "./read-index.ts";
@@ -35,6 +36,7 @@ export interface ControllerSessionOptions {
   readonly clock: ClusterClock;
   /** `broker.clock.offset.max.ms`. 0 disables the clock check. */
   readonly clockOffsetMaxMs: number;
+  readonly agreedTime?: AgreedTimeFile | undefined;
   /** Returns the registration request. Called for each attempt. */
   readonly registration: () => RegisterBroker;
   /** Returns the broker state to report. Called for each heartbeat. */
@@ -109,6 +111,7 @@ export class ControllerSession {
     this.#clockCheck = new ClockCheck(ports.logger, {
       clock: options.clock,
       toleranceMs: options.clockOffsetMaxMs,
+      agreedTime: options.agreedTime,
       votersCount: this.#votersCount,
       isVoter: (id) => this.#links.some(({ voter }) => voter.id === id),
     });

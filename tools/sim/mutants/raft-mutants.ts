@@ -275,6 +275,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "sole-voter-ignores-its-stored-time",
+    file: "src/server/quorum/clock-check.ts",
+    find: "if (behindMs > toleranceMs)",
+    replace: "if (behindMs > Infinity)",
+    scenario: "sole-voter-starts-behind",
+    seeds: "cluster",
+  },
+  {
     name: "offsets-expire-by-an-unconfirmed-clock",
     file: "src/server/coordinator/groups/group-coordinator.ts",
     find: "this.#ports.clock.isUnconfirmed",

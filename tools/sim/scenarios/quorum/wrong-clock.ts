@@ -184,6 +184,31 @@ const soleVoterTiered = scenario(
   },
 );
 
+const soleVoterBehind = scenario(
+  "sole-voter-starts-behind",
+  "the only voter starts alone and a year behind, serves once its clock is set, and makes no backup yet",
+  { ...SHAPE, voters: 1, properties: STORE_PROPERTIES, overrides: { clockOffsetMaxMs: 300_000 } },
+  async (script) => {
+    await script.produce("m1");
+    for (const id of [3, 2, 1]) await script.stop(id);
+    const servesAlone = () => script.said(/expiry and schedules wait/).length > 0;
+    script.broker(1).node.wallOffsetMs = -YEAR_MS;
+    script.start(1);
+    await script.wait(10_000);
+    script.expectEqual("it does not serve", servesAlone(), false);
+    script.broker(1).node.wallOffsetMs = 0;
+    await script.until("it serves", servesAlone, 10_000);
+
+    const stage = new Stage(script);
+    const refusal = await stage.done(stage.admin.createBackup().then(() => "", String));
+    script.expect("a backup is refused", refusal.includes("no other node has confirmed"), refusal);
+    await stage.done(Promise.all([stage.admin.close(), stage.producer.close()]));
+    script.start(2, 3);
+    await script.untilIsr(1, 2, 3);
+    await expectRecords(script, 1);
+  },
+);
+
 const afterSuspend = scenario(
   "all-clocks-jump",
   "all clocks jump by hours, as after a suspend, and the very next write is accepted",
@@ -208,5 +233,6 @@ export const wrongClockScenarios = [
   soleVoter,
   soleVoterState,
   soleVoterTiered,
+  soleVoterBehind,
   afterSuspend,
 ];

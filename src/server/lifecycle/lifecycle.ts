@@ -511,7 +511,8 @@ async function openMetadata(
   // Any of several bootstrap servers may turn out to be this broker.
   const votes = undiscoveredCount > 1 || voters.some(({ id }) => id === config.nodeId);
   const isSoleVoter = votes && voters.length + undiscoveredCount === 1;
-  const agreedTime = isSoleVoter ? await AgreedTimeFile.open(ports, dataDirectory) : undefined;
+  const storesTime = isSoleVoter && config.clockOffsetMaxMs > 0;
+  const agreedTime = storesTime ? await AgreedTimeFile.open(ports, dataDirectory) : undefined;
   let metadataLog: RaftDriver | undefined;
   const log = (): RaftDriver => {
     assert(metadataLog !== undefined, "the controller acts only once the metadata log is open");

@@ -111,10 +111,13 @@ const soleVoterState = scenario(
   {
     ...SHAPE,
     voters: 1,
-    properties: { "log.cleaner.backoff.ms": "500" },
     overrides: {
       ...SHAPE.overrides,
-      properties: new Map([...(GROUP_OVERRIDES.properties ?? []), ["min.insync.replicas", "1"]]),
+      properties: new Map([
+        ...(GROUP_OVERRIDES.properties ?? []),
+        ["min.insync.replicas", "1"],
+        ["log.cleaner.backoff.ms", "500"],
+      ]),
     },
   },
   async (script) => {

@@ -228,7 +228,7 @@ async function create(
   return `${created.errorCode} ${created.errorMessage ?? ""}`;
 }
 
-export function describe(
+function describe(
   address: string,
   topic: string,
   timeoutMs = ANSWER_MS,

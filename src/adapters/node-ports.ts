@@ -31,8 +31,6 @@ export interface NodePortsOptions {
   readonly log?: Omit<PinoLoggerOptions, "fields">;
   /** See `StoreOptions.rotationBytes`. */
   readonly rotationBytes?: number | undefined;
-  /** `broker.session.timeout.ms`. */
-  readonly sessionTimeoutMs?: number;
   /** Called after a fatal error was logged. Default: the process exits with `FATAL_EXIT_CODE`. */
   readonly onFatal?: (reason: string, cause: unknown) => void;
 }
@@ -86,11 +84,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     calendar: cronerCalendar,
     memory: new MemoryBudget(),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
-    cpuMs: () => {
-      const { user, system } = process.cpuUsage();
-      return (user + system) / 1_000;
-    },
-    network: new GrpcPeerNetwork(logger, meter, options.sessionTimeoutMs),
+    network: new GrpcPeerNetwork(logger, meter),
     logger,
     meter,
     fatal: (reason, cause) => {

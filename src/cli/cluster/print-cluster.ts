@@ -1,14 +1,13 @@
 /** How `cluster describe` shows a cluster. */
 
-import { conditionOf } from "../../api/services/inspect/broker-conditions.ts";
 import {
   type BrokerTally,
   lagOf,
   type PartitionTally,
   stateOf,
 } from "../../api/services/inspect/cluster-tally.ts";
-import type { BrokerDescription, ClusterDescription, QuorumMember } from "../../client/index.ts";
-import { type Cell, formatTable, printable, writeLine } from "../output.ts";
+import type { ClusterDescription, QuorumMember } from "../../client/index.ts";
+import { type Cell, formatTable, writeLine } from "../output.ts";
 
 /** The longest column comes last, so that a narrow terminal wraps only that column. */
 const PLACES = ["Broker", "Rack", "State", "Epoch", "Endpoints"] as const;
@@ -43,7 +42,7 @@ export async function printCluster(
   const brokers = byId.map((broker) => [
     broker.id,
     broker.rack,
-    stateCell(broker, cluster),
+    stateCell(broker),
     broker.brokerEpoch,
     // Watch mode omits the addresses to keep the lines short.
     ...(counted === undefined ? [addressesOf(broker)] : spread(counted.byBroker.get(broker.id))),
@@ -62,9 +61,6 @@ export async function printCluster(
   if (dedicated.length > 0) {
     await writeLine(`\nVoters that are not brokers: ${dedicated.map(({ id }) => id).join(", ")}`);
   }
-  const { problems = [] } = cluster;
-  if (problems.length > 0) await writeLine("\nProblems:");
-  for (const { sentence } of problems) await writeLine(`- ${printable(sentence)}`);
   await writeLine("");
   if (quorum === null) {
     await writeLine(`Quorum: ${whyNoQuorum(cluster)}`);
@@ -89,17 +85,9 @@ export async function printCluster(
   await writeLine(formatTable(head, members));
 }
 
-/** A broker that runs may also be set aside or saturated. */
-export function shownState(broker: BrokerDescription, { problems }: ClusterDescription): string {
-  const state = stateOf(broker);
-  const condition = conditionOf(broker.id, problems);
-  return condition === undefined ? state : `${state}, ${condition}`;
-}
-
-function stateCell(broker: BrokerDescription, cluster: ClusterDescription): Cell {
-  const text = shownState(broker, cluster);
-  const running = text === "alive" ? "good" : "warning";
-  return { text, style: broker.fenced ? "bad" : running };
+function stateCell(broker: ClusterDescription["brokers"][number]): Cell {
+  const running = broker.inControlledShutdown ? "warning" : "good";
+  return { text: stateOf(broker), style: broker.fenced ? "bad" : running };
 }
 
 /** Brokers of release 0.1.0 do not report the ranges. */

@@ -114,7 +114,6 @@ import type {
   DeletedRecords,
   DeleteGroupsOptions,
   DeleteTopicsOptions,
-  DescribeClusterOptions,
   ElectedLeader,
   LeaderElection,
   ListedOffset,
@@ -600,10 +599,8 @@ export class Admin implements AsyncDisposable {
     return quotas.map(security.describedQuota);
   }
 
-  /** Describes the brokers and the quorum, and with `includeProblems` what is wrong. */
-  async describeCluster(options: DescribeClusterOptions = {}): Promise<ClusterDescription> {
-    const { includeProblems = false, ...checked } = parse.describeClusterOptions(options);
-    const response = await this.#read("DescribeCluster", { includeProblems }, checked);
+  async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
+    const response = await this.#read("DescribeCluster", {}, parse.callOptions(options));
     return describedCluster(response);
   }
 

@@ -18,7 +18,6 @@ import { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
 import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
-import type { SetAsideBroker } from "../../core/model/set-aside.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Controller } from "../controller/controller.ts";
@@ -49,7 +48,6 @@ import {
   missingAddress,
   ownAddressState,
 } from "./endpoints.ts";
-import { PeerWatch } from "./peer-watch.ts";
 import { LogScrubber } from "./scrub/log-scrubber.ts";
 import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discovery.ts";
 
@@ -96,9 +94,7 @@ export class Lifecycle {
   readonly #scrubber: LogScrubber;
   readonly #discovery: VoterDiscovery;
   readonly #diskWatch: DiskWatch;
-  readonly #peerWatch: PeerWatch;
   readonly #agreedTime: AgreedTimeFile | undefined;
-  #setAside: readonly SetAsideBroker[] = [];
   #listener: PeerListener | undefined;
 
   /** The logs are recovered, and the session has not started yet. */
@@ -145,16 +141,7 @@ export class Lifecycle {
       clockOffsetMaxMs: config.clockOffsetMaxMs,
       agreedTime: opened.agreedTime,
       registration: () => this.#registration(),
-      condition: () => ({
-        peers: this.#peerWatch.report,
-        setAside: this.#setAside,
-        ...this.#condition(),
-      }),
-      onActiveStatus: ({ setAside = [] }) => {
-        this.#setAside = setAside;
-        this.replicas.onSetAside(setAside);
-        if (setAside.some(({ cause }) => cause !== "unreachable")) this.#diskWatch.probe();
-      },
+      condition: () => this.#condition(),
       onProbeWanted: () => this.#diskWatch.probe(),
       isForeign: (id) => this.metadataLog.isForeign(id),
       onRegistered: (brokerEpoch, index) => {
@@ -191,13 +178,6 @@ export class Lifecycle {
       },
       mayLead: (replica) => this.mayLead(replica),
       onLeaderStarted: (leader) => this.onLeaderStarted(leader),
-    });
-    this.#peerWatch = new PeerWatch(ports, {
-      disk: this.#diskWatch,
-      self: config.nodeId,
-      image: () => loader.image,
-      interBrokerListenerName: config.interBrokerListenerName,
-      replicas: this.replicas,
     });
     const setting = (key: string): number =>
       configNumber("broker", key, {
@@ -255,7 +235,6 @@ export class Lifecycle {
     } catch (error) {
       if (lifecycle !== undefined) {
         lifecycle.#discovery.close();
-        lifecycle.#peerWatch.close();
         lifecycle.session.close();
         await lifecycle.replicas.close();
         await lifecycle.#listener?.close();
@@ -289,12 +268,7 @@ export class Lifecycle {
     return own?.incarnationId === this.incarnationId;
   }
 
-  /** The cluster's brokers that are set aside, as the active controller last reported them. */
-  get setAside(): readonly SetAsideBroker[] {
-    return this.#setAside;
-  }
-
-  /** Returns "" while this incarnation is registered, unfenced and reachable by its peers. */
+  /** Returns "" once this incarnation is registered and unfenced. */
   notReadyBecause(): string {
     const { image } = this.loader;
     const own = image.brokers.get(this.config.nodeId);
@@ -307,9 +281,7 @@ export class Lifecycle {
     if (!this.#replicasStarted) return "replicas are being opened";
     if (this.#waitsForItsVote())
       return "the broker is not a voter of the metadata quorum again yet";
-    if (own.fenced) return "the controller keeps the broker fenced";
-    const aside = this.#setAside.find(({ brokerId }) => brokerId === own.id);
-    return aside?.cause === "unreachable" && !aside.recovering ? aside.reason : "";
+    return own.fenced ? "the controller keeps the broker fenced" : "";
   }
 
   #condition(): ReturnType<ControllerSessionOptions["condition"]> {
@@ -478,7 +450,6 @@ export class Lifecycle {
     }
     if (controlled) await this.onHandover();
     const { brokerEpoch } = session;
-    this.#peerWatch.close();
     await this.replicas.close();
     await this.#diskWatch.close();
     await this.#agreedTime?.close();
@@ -530,7 +501,6 @@ async function openMetadata(
       ...configuredVoters(config),
       electionTimeoutMs: config.electionTimeoutMs,
       reconnectGraceMs: config.sessionReconnectMs,
-      sessionTimeoutMs: config.sessionTimeoutMs,
       snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
       clusterId: logs.clusterId,
       stateMachine: loader,

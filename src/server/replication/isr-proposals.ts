@@ -20,8 +20,6 @@ export interface IsrProposalsOptions {
   readonly brokerEpoch: () => BrokerEpoch;
   /** Returns the broker's current epoch, or undefined if it is not eligible for an ISR. */
   readonly epochOf: (id: BrokerId) => BrokerEpoch | undefined;
-  /** The brokers that are set aside as slow. */
-  readonly slow: () => ReadonlySet<BrokerId>;
   readonly send: (
     request: AlterPartition,
   ) => Promise<ControllerRequests["alter-partition"]["reply"]>;
@@ -77,14 +75,13 @@ export class IsrProposals {
       if (partitions.length >= LIMITS.partitionsPerReportCount) break;
       this.#due.delete(replica);
       if (replica.closed || nowMs < replica.isrNotBeforeMs) continue;
-      const newIsr = replica.proposeIsr(this.#options.epochOf, this.#options.slow());
+      const newIsr = replica.proposeIsr(this.#options.epochOf);
       if (newIsr === undefined) continue;
       const { topicId, partition } = replica.name;
       replicas.set(partitionKey(topicId, partition), replica);
-      const { leaderEpoch, partitionEpoch, leaving } = replica;
+      const { leaderEpoch, partitionEpoch } = replica;
       const lost = lostOf(replica, newIsr);
-      const why = leaving.length === 0 ? {} : { leaving };
-      partitions.push({ topicId, partition, leaderEpoch, partitionEpoch, newIsr, ...lost, ...why });
+      partitions.push({ topicId, partition, leaderEpoch, partitionEpoch, newIsr, ...lost });
     }
     if (partitions.length === 0) return;
     this.#inFlight = true;

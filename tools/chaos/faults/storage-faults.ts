@@ -60,7 +60,7 @@ function damaged(name: string, damage: (on: FaultStage, data: string) => string)
   };
 }
 
-export function slowSyncs(
+function slowSyncs(
   { cluster }: FaultStage,
   fault: { readonly targets: readonly number[]; readonly delayMs: number; readonly holdMs: number },
 ): InjectedFault {

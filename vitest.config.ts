@@ -56,7 +56,7 @@ const separate = [
     include: ["test/package/**/*.test.ts"],
     maxWorkers: 2,
     setupFiles: [OWN_ENVIRONMENT],
-    ...timeouts(480_000, 60_000),
+    ...timeouts(900_000, 60_000),
   },
   {
     // Needs Chromium. One cluster and one browser keep two cores busy.

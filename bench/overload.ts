@@ -19,20 +19,31 @@ import {
 import { rawBatch } from "../tools/support/raw-client.ts";
 
 const TOPIC = "overload";
-const BROKER = { id: 1, kafkaPort: 9092, grpcPort: 9192 };
+const BROKER_ID = 1;
 const BACKLOG_RECORDS = 30;
 const READ_BYTES_PER_MS = 250;
 const RETRY_MS = 1_000;
 const HEADER = { correlationId: 1, clientId: "" };
 
-const { maxRequestSize, seconds } = new Command("overload")
+interface Options {
+  readonly grpcPort: number;
+  readonly json?: true;
+  readonly kafkaPort: number;
+  readonly maxRequestSize: number;
+  readonly seconds: number;
+}
+
+const { grpcPort, json, kafkaPort, maxRequestSize, seconds } = new Command("overload")
   .description("Overload broker 1 of a new Compose cluster, and count the outcomes of writes.")
   .option("--seconds <n>", "how long the load lasts", integer(1, 600), 120)
   .option("--max-request-size <bytes>", "the SDK's maxRequestSize", integer(1e6, 16e6), 1_048_576)
+  .option("--kafka-port <port>", "broker 1's Kafka port", integer(1, 65_535), 9092)
+  .option("--grpc-port <port>", "broker 1's gRPC port", integer(1, 65_535), 9192)
+  .option("--json", "print JSON instead of a table")
   .parse()
-  .opts<{ readonly maxRequestSize: number; readonly seconds: number }>();
+  .opts<Options>();
 
-const bootstrapServers = `127.0.0.1:${BROKER.grpcPort}`;
+const bootstrapServers = `127.0.0.1:${grpcPort}`;
 const value = randomBytes(675_000).toString("base64");
 const outcomes: Record<string, number> = {};
 
@@ -43,7 +54,7 @@ async function createTopic(): Promise<number[]> {
   await admin.createTopics([{ name: TOPIC, partitions: 24 }]);
   const led = (await admin.describeTopics([TOPIC]))
     .flatMap(({ partitions }) => partitions)
-    .flatMap(({ leader }, partition) => (leader === BROKER.id ? [partition] : []));
+    .flatMap(({ leader }, partition) => (leader === BROKER_ID ? [partition] : []));
   for (let count = 0; count < BACKLOG_RECORDS; count++) {
     await Promise.all(led.map((partition) => producer.send({ topic: TOPIC, partition, value })));
   }
@@ -71,7 +82,7 @@ function readSlowly(stream: Readable): Promise<string> {
 }
 
 function consumeWithKafka(led: readonly number[]): Promise<string> {
-  const socket = kafkaSocket(BROKER.kafkaPort);
+  const socket = kafkaSocket(kafkaPort);
   const fetch = (): void => {
     const partitions = led.map((partition) => ({
       partition,
@@ -98,7 +109,7 @@ function consumeWithKafka(led: readonly number[]): Promise<string> {
 }
 
 function consumeWithGrpc(led: readonly number[]): Promise<string> {
-  const session = grpcSession(BROKER.grpcPort);
+  const session = grpcSession(grpcPort);
   const call = grpcCall(session, "Log/Fetch");
   const start = led.map((partition, handle) => ({
     handle,
@@ -117,7 +128,7 @@ function produce(led: readonly number[]): void {
   const topicData = [{ name: TOPIC, topicId: ZERO_UUID, partitionData }];
   const body = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData };
   const request = Buffer.concat(encodeRequest({ api: "Produce", version: 9, body, ...HEADER }));
-  repeat("Kafka request", 64, () => askKafka(BROKER.kafkaPort, request));
+  repeat("Kafka request", 64, () => askKafka(kafkaPort, request));
   const record = { topic: TOPIC, value: Buffer.from(value) };
   for (let count = 0; count < 32; count++) {
     const producer = new Producer({ bootstrapServers, maxRequestSize });
@@ -132,5 +143,6 @@ repeat("Kafka consumer", 100, () => consumeWithKafka(led));
 repeat("gRPC consumer", 100, () => consumeWithGrpc(led));
 produce(led);
 await sleep(seconds * 1_000);
-console.table(outcomes);
+if (json) console.log(JSON.stringify(outcomes));
+else console.table(outcomes);
 process.exit();

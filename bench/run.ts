@@ -24,13 +24,16 @@ import { bytesPerJob, mixedLengths, rollingRestarts } from "./workloads/jobs/rea
 import { large } from "./workloads/large.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
+import { logins } from "./workloads/logins/logins.ts";
 import { mirror } from "./workloads/mirror/mirror.ts";
+import { mixedOverload, overload } from "./workloads/overload/overload.ts";
 import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
 import { smallBackups } from "./workloads/remote/small-backups.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
 import { simulation } from "./workloads/simulation.ts";
+import { slowBroker } from "./workloads/slow-broker.ts";
 import {
   streamsAgainst,
   streamsBacklog,
@@ -55,7 +58,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover slow-broker overload overload-mixed logins reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -80,7 +83,7 @@ const program = new Command("bench")
   .option("--kafka-warm-seconds <n>", "limit on Kafka's warm-up (default: --warm-seconds)")
   .option(
     "--against <peers...>",
-    `with --peers: run the loads only on Ottla and these: ${PEERS.join(" ")}`,
+    `with --peers: run the loads only on Ottla and these: ${PEERS.join(" ")}; with overload: kafka`,
   )
   .option("--set <key=value...>", "with rows: broker settings for this build")
   .option(
@@ -118,6 +121,10 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   startup: () => startup(Math.max(runs, 5)),
   memory: () => idleMemory(runs),
   failover: () => failover(kills),
+  "slow-broker": slowBroker,
+  overload: () => overload(Number(options.scale), options.against?.includes("kafka") === true),
+  "overload-mixed": () => mixedOverload(Number(options.scale)),
+  logins: () => logins(runs),
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
   mirror: () => mirror(Number(options.scale)),

@@ -228,7 +228,7 @@ async function create(
   return `${created.errorCode} ${created.errorMessage ?? ""}`;
 }
 
-function describe(
+export function describe(
   address: string,
   topic: string,
   timeoutMs = ANSWER_MS,

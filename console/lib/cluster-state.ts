@@ -1,5 +1,6 @@
 /** Combines what the page hears about the cluster into one state, so that no two parts disagree. */
 import type { ReplicaSample } from "../../src/api/http/v1/replicas-contract.ts";
+import { conditionOf } from "../../src/api/services/inspect/broker-conditions.ts";
 import type { Broker, Cluster, Problem } from "./contract.ts";
 
 /** A silent broker does not answer and is not yet fenced. Without a controller it never is. */
@@ -9,6 +10,8 @@ export type SampledBrokers = ReplicaSample["brokers"];
 
 export interface BrokerState extends Omit<Broker, "state"> {
   readonly state: BrokerStatus;
+  /** Shown instead of the state. */
+  readonly condition?: ReturnType<typeof conditionOf>;
 }
 
 export interface ClusterState extends Omit<Cluster, "brokers" | "problems"> {
@@ -50,7 +53,8 @@ export function clusterState(cluster: Cluster, evidence: Evidence): ClusterState
       const sentence = `Broker ${id} ${state === "silent" ? "does not answer" : `is ${state}`}.`;
       problems.push({ severity: "warning", sentence, topics: [] });
     }
-    return { ...broker, state };
+    const condition = state === "alive" ? conditionOf(id, cluster.problems) : undefined;
+    return { ...broker, state, condition };
   });
   return { ...cluster, stale: false, brokers, problems };
 }

@@ -31,6 +31,8 @@ export interface NodePortsOptions {
   readonly log?: Omit<PinoLoggerOptions, "fields">;
   /** See `StoreOptions.rotationBytes`. */
   readonly rotationBytes?: number | undefined;
+  /** `broker.session.timeout.ms`. */
+  readonly sessionTimeoutMs?: number;
   /** Called after a fatal error was logged. Default: the process exits with `FATAL_EXIT_CODE`. */
   readonly onFatal?: (reason: string, cause: unknown) => void;
 }
@@ -84,7 +86,11 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     calendar: cronerCalendar,
     memory: new MemoryBudget(),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
-    network: new GrpcPeerNetwork(logger, meter),
+    cpuMs: () => {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1_000;
+    },
+    network: new GrpcPeerNetwork(logger, meter, options.sessionTimeoutMs),
     logger,
     meter,
     fatal: (reason, cause) => {

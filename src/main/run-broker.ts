@@ -74,8 +74,8 @@ const EXIT_AT_ONCE = 143;
  * with the cause. A second signal ends the process immediately.
  */
 export async function runBroker(config: BrokerConfig, options: RunBrokerOptions): Promise<number> {
-  const { rotationBytes } = config;
-  const ports = createNodePorts({ brokerId: config.nodeId, rotationBytes, onFatal: endOf });
+  const { nodeId: brokerId, rotationBytes, sessionTimeoutMs } = config;
+  const ports = createNodePorts({ brokerId, rotationBytes, sessionTimeoutMs, onFatal: endOf });
   const { logger } = ports;
   const failure = await probeFastPaths();
   if (failure !== undefined) {

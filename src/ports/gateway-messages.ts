@@ -3,6 +3,7 @@
  * broker makes on behalf of its own client.
  */
 import type { ItemError } from "../core/metadata/commands.ts";
+import type { SetAsideBroker } from "../core/model/set-aside.ts";
 
 export interface GatewayOpen {
   readonly type: "open";
@@ -39,4 +40,8 @@ export interface TrafficTotals {
   readonly fullDirectories?: readonly string[];
   /** The followers that hold committed records which their leader lacks. */
   readonly divergedCount?: number;
+  /** What the broker's clients wait for, while it is saturated. */
+  readonly saturation?: "commits" | "cpu" | undefined;
+  /** All brokers that are set aside, as the controller last told this one. */
+  readonly setAside?: readonly SetAsideBroker[];
 }

@@ -31,6 +31,8 @@ export interface Ports {
   readonly memory: WorkMemory;
   /** The size at which the JavaScript heap ends the process. Undefined in the simulator. */
   readonly heapLimitBytes?: number | undefined;
+  /** The CPU time that the process has used. Undefined in the simulator. */
+  readonly cpuMs?: (() => number) | undefined;
   /** Gets memory that may be reused from now on. The simulator overwrites it, to expose late readers. */
   readonly poison?: ((bytes: Uint8Array) => void) | undefined;
   readonly cleaners: BatchCleaners;

@@ -5,14 +5,16 @@
 export interface Turns {
   /** Whether this turn has run so long that work which can wait should call `next`. */
   readonly isSpent: boolean;
+  /** Whether work waits for a later turn. */
+  readonly hasBacklog?: boolean;
   /**
    * Whether a small request that is sensitive to latency may start now. Each client may start a few
-   * in a spent turn.
+   * in a spent turn, until that turn is far too long.
    */
   admits(client: unknown): boolean;
   /**
-   * Resolves in a later turn that has time left. Small work goes first, and each turn has at least one
-   * piece of large work. Owners, such as connections, take turns with their waiting work.
+   * Resolves in a later turn that has time left. Small work goes first, and large work has time of its
+   * own in each turn. Owners, such as connections, take turns with their waiting work.
    */
   next(size: "small" | "large", owner?: unknown): Promise<void>;
 }

@@ -229,6 +229,7 @@ describe("the cluster", () => {
     expect(cluster).toMatchObject({
       brokers: expect.arrayContaining([expect.objectContaining({ id: 1, fenced: false })]),
       quorum: { voters: expect.arrayContaining([expect.objectContaining({ id: 1, lag: 0 })]) },
+      problems: expect.any(Array),
     });
     const table = await run("cluster describe".split(" "));
     expect(table.stdout).toMatch(/NodeId +DirectoryId +LogEndOffset +Lag +LastContactMs +Status/);

@@ -63,7 +63,7 @@ const isSecure = (page: string): boolean => textOf(page).includes(`ottla dev ${S
 
 /** These commands are safe to repeat, and may show the effect of an earlier step only after a while. */
 const REPEATABLE =
-  /^npx ottla (consume|monitor|\w+ (describe|dead-letters|explain))|^curl \S+$|^ls /;
+  /^npx ottla (consume|monitor|\w+ (describe|dead-letters|explain))|^curl \S+$|\/metrics |^ls /;
 
 interface Running {
   readonly child: ChildProcess;

@@ -12,6 +12,7 @@ const TOPIC = "orders";
 /** What a cluster without troubles has no sample of, and why. */
 const QUIET: Readonly<Record<string, string>> = {
   ottla_consumergroup_series_dropped: "only where there are too many groups",
+  ottla_controller_broker_set_aside: "only with a slow broker; see controller-metrics.test.ts",
   ottla_scheduled_records: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_stopped_records: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_overdue_seconds: "only with scheduled records; see schedules.test.ts",
@@ -21,6 +22,7 @@ const QUIET: Readonly<Record<string, string>> = {
   ottla_deduplication_duplicates_total: "only with deduplication; see grpc-records.test.ts",
   ottla_tls_certificate_expiry_timestamp_seconds: "only with TLS; see tls.test.ts",
   ottla_tls_handshake_failures_total: "only with TLS; see tls.test.ts",
+  ottla_tls_handshakes_queued: "only with TLS; see tls.test.ts",
   ottla_tls_reload_failing: "only with TLS; see tls.test.ts",
   ottla_tls_reload_failures_total: "only with TLS; see tls.test.ts",
   ottla_storage_merged_tables_total: "only for a segment with many small tables",

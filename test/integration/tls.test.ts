@@ -157,6 +157,7 @@ it("rolls to TLS, replaces the authority and survives a bad file, all under load
     return text(((await once(request, "response")) as [IncomingMessage])[0]);
   };
   await expect.poll(metrics).toContain('ottla_tls_reload_failing{listener="HTTPS"} 1');
+  await expect.poll(metrics).toContain('ottla_tls_handshakes_queued{listener="HTTPS"} 0');
   expect(await metrics()).toMatch(
     /^ottla_tls_certificate_expiry_timestamp_seconds\{listener="INTERNAL"\} \d{10}$/m,
   );

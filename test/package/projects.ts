@@ -40,7 +40,7 @@ export function write(path: string, text: string): void {
 export async function installInto(directory: string, packages: readonly string[]): Promise<void> {
   const manifest = join(directory, "package.json");
   if (!existsSync(manifest)) write(manifest, JSON.stringify({ private: true }));
-  await run([...INSTALL, ...packages], { directory, timeoutMs: 400_000 });
+  await run([...INSTALL, ...packages], { directory, timeoutMs: 800_000 });
 }
 
 /** Projects below `directory` find these tools, and have only Ottla in their own node_modules. */

@@ -76,6 +76,7 @@ const SECTIONS: readonly Section[] = [
       "kafka_server_delayedoperationpurgatory_",
       "ottla_replica_",
       "ottla_partition_",
+      "ottla_broker_saturated",
       "ottla_produce_",
       "ottla_producer_",
     ),

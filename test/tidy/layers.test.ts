@@ -61,7 +61,7 @@ const LAYERS = {
     `${DATA} core/registry ${server("quorum replication coordinator tiering links")}`,
   ),
   "server/lifecycle": layer(
-    `${DATA} ${server("quorum replication controller coordinator tiering operations")}`,
+    `${DATA} ${server("quorum replication controller coordinator tiering links operations")}`,
   ),
   "server/queues": layer(NODE),
   "server/schedules": layer(NODE),
@@ -97,7 +97,7 @@ const LAYERS = {
   ),
   "api/services/registry": layer(`${API} core/registry schema api/services/gateway`, "node:crypto"),
   "api/grpc": layer(
-    `${API} server/concurrency adapters/system adapters/grpc gen client api/services/gateway`,
+    `${API} server/concurrency adapters/system adapters/grpc gen client ${services("inspect gateway")}`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
   "api/http": layer(

@@ -27,8 +27,8 @@ export interface FaultResult {
 }
 
 interface Attempt extends FaultResult {
-  /** The leader changes during a fault that only slows the cluster. */
-  readonly moves?: readonly string[];
+  /** Needless leader changes, and what the fault's own check found while it lasted. */
+  readonly complaints?: readonly string[];
 }
 
 export interface NemesisOptions {
@@ -64,13 +64,16 @@ export class Nemesis {
       stage.say(`${kind.name}: unknown, ${first.detail}; once more`);
       return await this.#try(kind, prng.fork("second"));
     }
-    if (!first.moves?.length) return first;
-    // A busy host can stall one broker at any time, which rightly moves its leaders. A move counts
-    // only if the same fault causes one again.
+    if (!first.complaints?.length) return first;
+    // A busy host can stall one broker at any time, which rightly moves its leaders. A complaint
+    // counts only if the same fault causes one again.
     stage.say(`${kind.name}: ${first.detail}; once more`);
     const second = await this.#try(kind, new Prng(seed));
-    if (second.violation !== undefined || !second.moves?.length) return second;
-    return { ...second, violation: `${kind.name} moved leaders in two attempts` };
+    if (second.violation !== undefined || !second.complaints?.length) return second;
+    return {
+      ...second,
+      violation: `${kind.name} went wrong twice: ${second.complaints.join("; ")}`,
+    };
   }
 
   async #try(kind: FaultKind, prng: Prng): Promise<Attempt> {
@@ -97,9 +100,10 @@ export class Nemesis {
       await this.#repair();
       return unknown(kind, `it could not be made: ${oneLine(thrown)}`);
     }
-    await sleep(injected.holdMs);
-    const told = [injected.detail, `held ${(injected.holdMs / 1000).toFixed(1)} s`];
+    const beganMs = performance.now();
+    const [found] = await Promise.all([injected.watch?.().catch(oneLine), sleep(injected.holdMs)]);
     const healing = performance.now();
+    const told = [injected.detail, `held ${((healing - beganMs) / 1000).toFixed(1)} s`];
     try {
       const seen = await injected.heal();
       if (seen !== undefined) told.push(seen);
@@ -118,11 +122,12 @@ export class Nemesis {
       told.push(`last to come was ${stage.lastLacking}`);
     const missing = recovery.lacking ?? (await this.#stalled());
     const moves = kind.onlySlows ? await this.#movesSince(ready.leaderships) : [];
+    const complaints = found === undefined ? moves : [found, ...moves];
     const result = {
       fault: kind.name,
       outcome: "made",
       targets: injected.targets,
-      detail: [...told, ...moves].join("; "),
+      detail: [...told, ...complaints].join("; "),
       gapMs: Math.max(...load.partitions.map((each) => load.longestGapMs(each))),
       acknowledged: load.acknowledged - before.acknowledged,
     } as const;
@@ -130,7 +135,7 @@ export class Nemesis {
       return { ...result, wholeMs: undefined, violation: `${kind.name}: ${unrecovered(missing)}` };
     }
     const failed = load.failed - before.failed;
-    if (!kind.onlySlows || failed === 0) return { ...result, wholeMs, moves };
+    if (!kind.onlySlows || failed === 0) return { ...result, wholeMs, complaints };
     const codes = [...load.failures.keys()].join(", ");
     return { ...result, wholeMs, violation: `${kind.name} failed ${failed} sends (${codes})` };
   }

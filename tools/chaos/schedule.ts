@@ -7,5 +7,8 @@ export function* scheduleOf(
   prng: Prng,
 ): Generator<FaultKind, never, undefined> {
   if (kinds.length === 0) throw new RangeError("no kind of fault is chosen");
-  for (;;) yield* prng.shuffle(kinds);
+  // A lasting fault takes as long as several others, so a short run should not spend its time on one.
+  const lasting = kinds.filter(({ group }) => group === "lasting");
+  const brief = kinds.filter(({ group }) => group !== "lasting");
+  for (;;) yield* [...prng.shuffle(brief), ...lasting];
 }

@@ -4,7 +4,6 @@ import { Admin, type TopicDescription } from "../../src/client/index.ts";
 import type { Prng } from "../../src/core/base/prng.ts";
 import { partitionOfGroup } from "../../src/core/group/offsets-topic/partition-of.ts";
 import type { ChaosCluster } from "./cluster.ts";
-import type { Leadership } from "./leaderships.ts";
 import type { Load } from "./load.ts";
 import { until } from "./waiting.ts";
 
@@ -96,8 +95,8 @@ export class Stage implements AsyncDisposable {
     ];
   }
 
-  /** The leader of each partition of the load. */
-  async leaderships(): Promise<readonly Leadership[]> {
+  /** The leader and ISR of each partition of the load. */
+  async leaderships(): Promise<TopicDescription["partitions"]> {
     const [topic] = await this.#admin.describeTopics([this.#options.topic]);
     return topic?.partitions ?? [];
   }

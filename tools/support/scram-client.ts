@@ -3,10 +3,15 @@ import { createHash, createHmac, pbkdf2Sync } from "node:crypto";
 import type { ScramVerifier } from "../../src/core/security/sasl/scram.ts";
 import type { ScramCredential, ScramMechanism } from "../../src/core/security/scram-credential.ts";
 
+/** RFC 5802 lets a client keep its salted password for later logins. */
+const saltedPasswords = new Map<string, Buffer>();
+
 function keys(mechanism: ScramMechanism, password: string, salt: Uint8Array, iterations: number) {
   const [algorithm, size] = mechanism === "SCRAM-SHA-256" ? ["sha256", 32] : ["sha512", 64];
   const hmac = (key: Uint8Array, data: string) => createHmac(algorithm, key).update(data).digest();
-  const salted = pbkdf2Sync(password, salt, iterations, size, algorithm);
+  const id = `${mechanism} ${salt.join()} ${iterations} ${password}`;
+  const salted = saltedPasswords.get(id) ?? pbkdf2Sync(password, salt, iterations, size, algorithm);
+  saltedPasswords.set(id, salted);
   const clientKey = hmac(salted, "Client Key");
   const storedKey = createHash(algorithm).update(clientKey).digest();
   return { hmac, clientKey, storedKey, serverKey: hmac(salted, "Server Key") };

@@ -9,6 +9,8 @@ import { Table } from "../../ui/table.tsx";
 const STATES = {
   alive: ["good", "Alive"],
   "shutting down": ["warn", "Shutting down"],
+  "set aside": ["warn", "Set aside"],
+  saturated: ["warn", "Saturated"],
   fenced: ["bad", "Fenced"],
   silent: ["bad", "No answer"],
   unknown: ["neutral", "Unknown"],
@@ -17,7 +19,7 @@ const STATES = {
 const brokerHref = ({ id }: BrokerState): string => href(["brokers", String(id)]);
 
 export function BrokerBadge({ broker }: { broker: BrokerState }): VNode {
-  const [tone, label] = STATES[broker.state];
+  const [tone, label] = STATES[broker.condition ?? broker.state];
   return (
     <Badge tone={tone} dot>
       {label}
@@ -54,7 +56,7 @@ export function BrokerTable({ cluster }: { cluster: ClusterState }): VNode {
         },
         {
           title: "State",
-          sort: (row) => row.state,
+          sort: (row) => row.condition ?? row.state,
           whole: true,
           cell: (broker) => <BrokerBadge broker={broker} />,
         },

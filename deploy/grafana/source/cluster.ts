@@ -208,6 +208,32 @@ export const CLUSTER_DASHBOARD: Dashboard = {
       ],
       { unit: "s" },
     ),
+    row("Overload and slow brokers"),
+    lines(
+      "Saturated brokers",
+      [{ expr: `ottla_broker_saturated{${B}}`, legend: "{{instance}} {{cause}}" }],
+      { description: "1 while the broker slows its clients down." },
+    ),
+    lines(
+      "Brokers set aside",
+      [
+        {
+          expr: `max by (broker, cause) (ottla_controller_broker_set_aside{${C}}) or on () vector(0)`,
+          legend: "broker {{broker}} {{cause}}",
+        },
+      ],
+      { description: "1 while other brokers do the work of a slow or unreachable broker." },
+    ),
+    lines(
+      "Queued TLS handshakes",
+      [
+        {
+          expr: `ottla_tls_handshakes_queued{${B}} or on () vector(0)`,
+          legend: "{{instance}} {{listener}}",
+        },
+      ],
+      { description: "Rises when many clients connect at once." },
+    ),
     row("Event loop and connections"),
     lines(
       "Idle",

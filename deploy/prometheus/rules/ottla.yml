@@ -230,6 +230,26 @@ groups:
           summary: "The p99 fsync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: This delays acks=all writes to every partition that the broker replicates.
           runbook: docs/runbook.md#ottlaslowdisk
+      - alert: OttlaBrokerSetAside
+        # The cause may change, which must not restart the wait.
+        expr: max by (cluster, broker) (ottla_controller_broker_set_aside) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Broker {{ $labels.broker }} is set aside"
+          description: Other brokers do its work. Check its disk, CPU limit and network; ottla cluster describe gives the reason.
+          runbook: docs/runbook.md#ottlabrokersetaside
+      - alert: OttlaBrokerSaturated
+        # The cause may alternate, and a short pause should not restart the wait.
+        expr: sum by (cluster, instance) (avg_over_time(ottla_broker_saturated[2m])) > 0.5
+        for: 4m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is saturated"
+          description: It slows its clients down. Spread the leaders, add brokers, or set quotas.
+          runbook: docs/runbook.md#ottlabrokersaturated
       - alert: OttlaClockWrong
         expr: max by (cluster, job, instance) (abs(ottla_clock_offset_seconds)) > 5
         for: 5m

@@ -542,6 +542,58 @@ tests:
               summary: "The p99 fsync latency on broker-2:9292 is 498ms"
               description: "This delays acks=all writes to every partition that the broker replicates."
               runbook: "docs/runbook.md#ottlaslowdisk"
+  - name: "a broker is set aside, and the alert names it instead of the controller"
+    interval: 15s
+    input_series:
+      - series: 'ottla_controller_broker_set_aside{instance="broker-1:9292",job="ottla",cluster="ottla",broker="3",cause="disk"}'
+        values: '1x6 stale'
+      - series: 'ottla_controller_broker_set_aside{instance="broker-1:9292",job="ottla",cluster="ottla",broker="3",cause="replication"}'
+        values: '_x7 1x5 stale'
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: OttlaBrokerSetAside
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: OttlaBrokerSetAside
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+              broker: "3"
+            exp_annotations:
+              summary: "Broker 3 is set aside"
+              description: "Other brokers do its work. Check its disk, CPU limit and network; ottla cluster describe gives the reason."
+              runbook: "docs/runbook.md#ottlabrokersetaside"
+      - eval_time: 4m
+        alertname: OttlaBrokerSetAside
+        exp_alerts: []
+  - name: "one broker stays saturated while the cause changes, and another has a short spike"
+    interval: 15s
+    input_series:
+      - series: 'ottla_broker_saturated{instance="broker-1:9292",job="ottla",cluster="ottla",cause="cpu"}'
+        values: '1x10 0x40'
+      - series: 'ottla_broker_saturated{instance="broker-1:9292",job="ottla",cluster="ottla",cause="commits"}'
+        values: '0x11 1x12 0x26'
+      - series: 'ottla_broker_saturated{instance="broker-2:9292",job="ottla",cluster="ottla",cause="cpu"}'
+        values: '0x11 1x8 0x30'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaBrokerSaturated
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: OttlaBrokerSaturated
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+              instance: broker-1:9292
+            exp_annotations:
+              summary: "broker-1:9292 is saturated"
+              description: "It slows its clients down. Spread the leaders, add brokers, or set quotas."
+              runbook: "docs/runbook.md#ottlabrokersaturated"
+      - eval_time: 9m
+        alertname: OttlaBrokerSaturated
+        exp_alerts: []
   - name: "an upload that is due for over 15 minutes"
     interval: 1m
     input_series:

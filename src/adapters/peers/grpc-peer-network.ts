@@ -2,7 +2,7 @@
  * Streams between brokers over gRPC, with one bidirectional call for each stream. The calls to a peer
  * share an HTTP/2 connection, but replication has its own. The timeouts are chosen for fast failure
  * detection. A refused or broken connection ends its streams at once, and an unresponsive peer is
- * detected within three seconds.
+ * detected a second after the keepalive timeout.
  */
 import {
   type ChannelOptions,
@@ -14,7 +14,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { formatAddress } from "../../core/base/text.ts";
-import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
+import type { VerifiedCertificate } from "../../core/model/certificate.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -32,6 +32,7 @@ import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
 import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
 import type { PeerTls } from "../tls/peer-tls.ts";
+import { PeerConnections } from "./peer-connections.ts";
 import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
 
@@ -44,12 +45,12 @@ const CLOSE_GRACE_MS = 1_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 const MESSAGE_BYTES_MAX = LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES;
 const PING_PERIOD_MS = 1_000;
+const KEEPALIVE_TIMEOUT_MIN_MS = 2_000;
 
 const COMMON_OPTIONS = {
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
   "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
   "grpc.keepalive_time_ms": PING_PERIOD_MS,
-  "grpc.keepalive_timeout_ms": 2_000,
   "grpc.keepalive_permit_without_calls": 1,
   "grpc-node.flow_control_window": WINDOW_BYTES,
 } as const satisfies ChannelOptions;
@@ -76,25 +77,25 @@ const SERVER_OPTIONS = {
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
 
-interface Connection {
-  readonly client: Client;
-  streamsCount: number;
-  /** Of the client's latest connection. */
-  certificate?: VerifiedCertificate | undefined;
-}
-
 /** gRPC's types require a `Buffer`, but grpc-js uses only the members of `OutgoingMessage`. */
 const serialize = (message: OutgoingMessage): Buffer => message as Buffer;
 
 export class GrpcPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #meter: Pick<Meter, "count">;
-  readonly #connections = new Map<string, Connection>();
+  readonly #connections = new PeerConnections((to, onConnected) => this.#connect(to, onConnected));
+  readonly #keepalive: ChannelOptions;
   readonly #replicationCalls = new Set<Call>();
   #closed = false;
   #tls: PeerTls | undefined;
 
-  constructor(logger: Logger, meter: Pick<Meter, "count">) {
+  /**
+   * The controller takes a broken connection for a dead broker, so a connection must outlast any
+   * pause that `broker.session.timeout.ms` allows.
+   */
+  constructor(logger: Logger, meter: Pick<Meter, "count">, sessionTimeoutMs = 0) {
+    const timeoutMs = Math.max(KEEPALIVE_TIMEOUT_MIN_MS, sessionTimeoutMs);
+    this.#keepalive = { "grpc.keepalive_timeout_ms": timeoutMs };
     this.#logger = logger;
     this.#meter = meter;
   }
@@ -119,7 +120,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   }
 
   async listen(address: PeerAddress, handlers: PeerHandlers): Promise<PeerListener> {
-    const server = new Server(SERVER_OPTIONS);
+    const server = new Server({ ...SERVER_OPTIONS, ...this.#keepalive });
     const streams = new Set<GrpcPeerStream<unknown>>();
     for (const channel of Object.keys(PEER_CODECS) as PeerChannel[]) {
       const { path, up, down } = this.#codecOf(channel);
@@ -168,21 +169,19 @@ export class GrpcPeerNetwork implements PeerNetwork {
   /** Ends all connections to peers; `open` fails from then on. */
   close(): void {
     this.#closed = true;
-    for (const { client } of this.#connections.values()) client.close();
+    this.#connections.close();
     for (const call of this.#replicationCalls) call.cancel();
   }
 
   #openShared(to: PeerAddress, channel: PeerChannel): GrpcPeerStream<never> {
     const { path, up, down } = this.#codecOf(channel);
-    const connection =
-      channel === "gateway" ? this.#gatewayConnection(to) : this.#connection(to, 0);
+    const connection = this.#connections.acquire(to, channel === "gateway" ? "clients" : "brokers");
     const call = connection.client.makeBidiStreamRequest<OutgoingMessage, unknown>(
       path,
       serialize,
       down.decode,
     );
-    connection.streamsCount++;
-    call.once("status", () => connection.streamsCount--);
+    call.once("status", connection.release);
     const opened: Call = {
       write: (message, onWritten) => call.write(message, onWritten),
       end: () => call.end(),
@@ -272,33 +271,11 @@ export class GrpcPeerNetwork implements PeerNetwork {
     };
   }
 
-  /** A stream beyond a connection's limit would wait, so a full connection gets a successor. */
-  #gatewayConnection(to: PeerAddress): Connection {
-    for (let index = 1; ; index++) {
-      const connection = this.#connection(to, index);
-      if (connection.streamsCount < LIMITS.streamsPerConnectionCount) return connection;
-    }
-  }
-
-  #connection(to: PeerAddress, index: number): Connection {
-    const address = formatAddress(to);
-    const key = `${address}/${index}`;
-    let connection = this.#connections.get(key);
-    if (connection === undefined) {
-      const onConnected = (socket: object): void => {
-        created.certificate = certificateOf(socket);
-      };
-      const security = this.#tls?.sends
-        ? this.#tls.channelCredentials(to, onConnected)
-        : credentials.createInsecure();
-      const created: Connection = {
-        client: new Client(address, security, CLIENT_OPTIONS),
-        streamsCount: 0,
-      };
-      connection = created;
-      this.#connections.set(key, connection);
-    }
-    return connection;
+  #connect(to: PeerAddress, onConnected: (socket: object) => void): Client {
+    const security = this.#tls?.sends
+      ? this.#tls.channelCredentials(to, onConnected)
+      : credentials.createInsecure();
+    return new Client(formatAddress(to), security, { ...CLIENT_OPTIONS, ...this.#keepalive });
   }
 }
 

@@ -15,6 +15,7 @@ import type {
 } from "../../core/metadata/session-messages.ts";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { PeerReport, SetAsideBroker, WaitCause } from "../../core/model/set-aside.ts";
 import type { ReplicationUp } from "../../core/replica/messages.ts";
 import type { OffsetsAnswer, OffsetsQuestion } from "../../core/replica/offsets-messages.ts";
 import type { TransactionAnswers } from "../../core/replica/transaction-messages.ts";
@@ -170,10 +171,19 @@ function encodeClockStamp(stamp: ClockStamp): Record<keyof ClockStamp, number> {
 
 function encodeControllerUp(message: ControllerUp): Buffer {
   if (message.type === "heartbeat") {
-    const { disk, logEnds = [], ...rest } = message;
+    const { disk, logEnds = [], peers, setAside = [], ...rest } = message;
     const heartbeat = {
       disk: disk === undefined ? null : { ...disk, slowestMs: disk.slowestMs ?? null },
       logEnds: [...logEnds],
+      peers: peers
+        ? {
+            ...peers,
+            waits: [...peers.waits],
+            unreachable: [...peers.unreachable],
+            syncMs: peers.syncMs ?? null,
+          }
+        : null,
+      setAside: [...setAside],
       ...rest,
       ...encodeClockStamp(message),
     };
@@ -200,6 +210,8 @@ function decodeControllerUp(bytes: Buffer): ControllerUp {
         : {}),
       ...(heartbeat.disk ? { disk: decodeDiskReport(heartbeat.disk) } : {}),
       ...(heartbeat.logEnds?.length ? { logEnds: heartbeat.logEnds.map(decodeLogEnd) } : {}),
+      ...(heartbeat.peers ? { peers: decodePeerReport(heartbeat.peers) } : {}),
+      ...(heartbeat.setAside?.length ? { setAside: heartbeat.setAside.map(decodeSetAside) } : {}),
     };
   }
   if (request) {
@@ -223,6 +235,31 @@ function decodeDiskReport({
   return { pendingMs: pendingMs ?? 0, stuck: stuck ?? "", slowestMs: slowestMs ?? undefined };
 }
 
+function decodePeerReport(report: ottla.internal.v1.IPeerReport): PeerReport {
+  return {
+    waits: (report.waits ?? []).map((each) => ({
+      brokerId: each.brokerId ?? 0,
+      cause: (each.cause ?? "") as WaitCause,
+      waitMs: each.waitMs ?? 0,
+      usualMs: each.usualMs ?? 0,
+    })),
+    unreachable: report.unreachable ?? [],
+    cpuPercent: report.cpuPercent ?? 0,
+    syncMs: report.syncMs ?? undefined,
+  };
+}
+
+function decodeSetAside(broker: ottla.internal.v1.ISetAsideBroker): SetAsideBroker {
+  return {
+    brokerId: broker.brokerId ?? 0,
+    cause: (broker.cause ?? "") as SetAsideBroker["cause"],
+    reason: broker.reason ?? "",
+    sinceMs: broker.sinceMs ?? 0,
+    timesCount: broker.timesCount ?? 0,
+    recovering: broker.recovering ?? false,
+  };
+}
+
 function decodeLogEnd(end: ottla.internal.v1.ILogEnd): LogEnd {
   return {
     topicId: end.topicId ?? "",
@@ -235,7 +272,11 @@ function decodeLogEnd(end: ottla.internal.v1.ILogEnd): LogEnd {
 
 function encodeControllerDown(message: ControllerDown): Buffer {
   if (message.type === "status") {
-    const status = { ...message, ...encodeClockStamp(message) };
+    const status = {
+      ...message,
+      ...encodeClockStamp(message),
+      setAside: [...(message.setAside ?? [])],
+    };
     return encodeMessage(v1.ControllerDown, new v1.ControllerDown({ status }));
   }
   const { id, error } = message;
@@ -266,6 +307,7 @@ function decodeControllerDown(bytes: Buffer): ControllerDown {
       wallMs: status.wallMs ?? 0,
       ...(status.sentMs ? { sentMs: status.sentMs, echoMs: status.echoMs ?? 0 } : {}),
       ...(status.probeDisk ? { probeDisk: true } : {}),
+      ...(status.setAside?.length ? { setAside: status.setAside.map(decodeSetAside) } : {}),
     };
   }
   if (reply) {

@@ -36,10 +36,11 @@ function frameOf(message: RaftStreamMessage): Frame {
       observer,
       recoveries = [],
       committed = null,
+      reach = 0,
     } = message;
     const lists = { formation: [...formation], recoveries: [...recoveries] };
     return {
-      hello: { node, clusterId: clusterId ?? null, empty, observer, committed, ...lists },
+      hello: { node, clusterId: clusterId ?? null, empty, observer, committed, reach, ...lists },
     };
   }
   const { type, from, to, term, ...body } = message;
@@ -82,6 +83,7 @@ export function decodeRaftFrame(bytes: Buffer): RaftStreamMessage {
       formation: (hello.formation ?? []).map(node),
       observer: hello.observer ?? false,
       ...(hello.recoveries?.length ? { recoveries: hello.recoveries } : {}),
+      ...(hello.reach ? { reach: hello.reach } : {}),
       ...(hello.committed ? { committed: digest(hello.committed) } : {}),
     };
   }

@@ -1,16 +1,21 @@
-/** Performs the TLS handshakes of one listener, within a deadline and a limit on their number. */
+/** Performs the TLS handshakes of one listener, in turn and within a deadline. */
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import { attachCertificate, type VerifiedCertificate } from "../../core/model/certificate.ts";
+import type { Timer } from "../../ports/clock.ts";
 import { listenTcp, plainAddress, type TcpListener } from "../network/tcp-listener.ts";
 import type { TlsContext } from "./context.ts";
 import type { TlsCredentials, TlsPorts } from "./credentials.ts";
+import { HandshakeQueue } from "./handshake-queue.ts";
+import { SocketGroups } from "./socket-groups.ts";
 
 const FAILURES = ["plaintext", "timeout", "overload", "certificate", "protocol"] as const;
 type Failure = (typeof FAILURES)[number];
 
 /** The first byte of a TLS connection: the record type of a handshake. */
 const HANDSHAKE_RECORD = 0x16;
+/** One full TLS record. A ClientHello with post-quantum keys has about 2 KiB. */
+const HELLO_MAX_BYTES = 16 * 1024 + 5;
 /** Each kind of failure is logged at most once in this time. The metric counts all of them. */
 const LOG_INTERVAL_MS = 1_000;
 const HTTP_REFUSAL =
@@ -27,7 +32,9 @@ export interface AcceptorOptions {
 
 interface Handshake {
   readonly host: string;
-  readonly deadline: { cancel(): void };
+  deadline: Timer;
+  /** What the client has sent, while the connection is queued. */
+  hello: Buffer | undefined;
   readonly onAccepted: (socket: Socket) => void;
 }
 
@@ -44,16 +51,26 @@ export class TlsAcceptor {
   readonly #ports: TlsPorts;
   readonly #options: AcceptorOptions;
   readonly #pending = new Map<Socket, Handshake>();
-  /** The oldest handshake of each address is first. */
-  readonly #pendingByHost = new Map<string, Set<Socket>>();
+  /** A pending connection waits either for the broker, in the queue, or for its client. */
+  readonly #queue: HandshakeQueue<Socket>;
+  readonly #awaited = new SocketGroups<Socket>();
   readonly #servers = new WeakMap<TlsContext, Server>();
   readonly #loggedMs = new Map<Failure, number>();
+  /** An HTTP server has its own port. That never pauses, because health probes must get in. */
+  #listener: TcpListener | undefined;
 
   constructor(credentials: TlsCredentials, ports: TlsPorts, options: AcceptorOptions = {}) {
     this.#credentials = credentials;
     this.#ports = ports;
     this.#options = options;
+    this.#queue = new HandshakeQueue(ports, {
+      setAccepting: (accepts, count) => this.#listener?.setAccepting(accepts, count),
+      begin: (raw) => this.#begin(raw),
+      refuse: (raw) => this.#refuse(raw, "overload", "the queue of handshakes is full"),
+    });
     for (const reason of FAILURES) this.#count(reason, 0);
+    const labels = { listener: credentials.listenerName };
+    ports.meter.onCollect((set) => set("ottla_tls_handshakes_queued", labels, this.#queue.size));
   }
 
   /** Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's. */
@@ -61,10 +78,11 @@ export class TlsAcceptor {
     address: { readonly host: string; readonly port: number },
     onAccepted: (socket: Socket) => void,
     backlogCount?: number,
-  ): Promise<TcpListener> {
+  ): Promise<Pick<TcpListener, "close" | "port">> {
     const { logger } = this.#ports;
     const accept = (socket: Socket): void => this.accept(socket, onAccepted);
-    const listener = await listenTcp(address, accept, { logger, backlogCount });
+    const listener = await listenTcp(address, accept, { logger, backlogCount, canPause: true });
+    this.#listener = listener;
     const close = (): void => {
       listener.close();
       this.closePending();
@@ -75,31 +93,36 @@ export class TlsAcceptor {
   /** `onAccepted` gets the socket to serve. `certificateOf` gives what its client has proved. */
   accept(raw: Socket, onAccepted: (socket: Socket) => void): void {
     if (raw.destroyed) return;
-    const { handshakeTimeoutMs, pendingHandshakesCount } = this.#credentials.settings;
     const host = plainAddress(raw.remoteAddress ?? "");
-    const deadline = this.#ports.timers.after(handshakeTimeoutMs, () =>
-      this.#refuse(raw, "timeout", `the handshake took more than ${handshakeTimeoutMs} ms`),
-    );
-    this.#pending.set(raw, { host, deadline, onAccepted });
-    this.#pendingByHost.set(host, (this.#pendingByHost.get(host) ?? new Set<Socket>()).add(raw));
+    this.#pending.set(raw, { host, deadline: this.#deadlineOf(raw), hello: undefined, onAccepted });
     raw.on("error", () => raw.destroy());
     // The reason of a failed handshake is reported just after this event.
     raw.once("close", () => setImmediate(() => this.#settle(raw)));
     raw.once("readable", () => this.#onFirstBytes(raw));
-    if (this.#pending.size > pendingHandshakesCount) this.#makeRoom();
+    this.#awaitClient(raw, `silent ${host}`);
   }
 
   closePending(): void {
     for (const raw of this.#pending.keys()) raw.destroy();
   }
 
-  /** Refusing the newest connection would let one address keep all others out. */
-  #makeRoom(): void {
-    let largest = new Set<Socket>();
-    for (const sockets of this.#pendingByHost.values()) {
-      if (sockets.size > largest.size) largest = sockets;
-    }
-    const [oldest] = largest;
+  #deadlineOf(raw: Socket): Timer {
+    const timeoutMs = this.#credentials.settings.handshakeTimeoutMs;
+    return this.#ports.timers.after(timeoutMs, () =>
+      this.#pending.get(raw)?.hello === undefined
+        ? this.#refuse(raw, "timeout", `the handshake took more than ${timeoutMs} ms`)
+        : this.#refuse(raw, "overload", `the handshake did not begin within ${timeoutMs} ms`),
+    );
+  }
+
+  /**
+   * Refusing the newest connection would let one address keep all others out. Silent connections have
+   * their own groups, so that a flood of them does not displace the handshakes that have begun.
+   */
+  #awaitClient(raw: Socket, group: string): void {
+    this.#awaited.add(raw, group);
+    if (this.#awaited.size <= this.#credentials.settings.pendingHandshakesCount) return;
+    const oldest = this.#awaited.oldestOfLargest();
     if (oldest) this.#refuse(oldest, "overload", "ssl.max.pending.handshakes is reached");
   }
 
@@ -110,15 +133,48 @@ export class TlsAcceptor {
       raw.destroy();
       return;
     }
-    raw.unshift(bytes);
     if (bytes[0] === HANDSHAKE_RECORD) {
-      this.#serverOf(this.#credentials.context).emit("connection", raw);
+      this.#enqueue(raw, bytes);
     } else if (this.#options.acceptsPlaintext === true) {
+      raw.unshift(bytes);
       this.#settle(raw)?.onAccepted(raw);
     } else {
       if (this.#options.alpn === "http/1.1") raw.write(HTTP_REFUSAL);
       this.#refuse(raw, "plaintext", "the client does not use TLS");
     }
+  }
+
+  /** A queued socket is still read, so that a client that gives up costs no handshake. */
+  #enqueue(raw: Socket, first: Buffer): void {
+    const handshake = this.#pending.get(raw) as Handshake;
+    const keep = (bytes: Buffer | null): void => {
+      if (bytes === null) return;
+      handshake.hello = handshake.hello ? Buffer.concat([handshake.hello, bytes]) : bytes;
+      if (handshake.hello.length <= HELLO_MAX_BYTES) return;
+      this.#refuse(raw, "protocol", `the ClientHello has more than ${HELLO_MAX_BYTES} bytes`);
+    };
+    const onEnd = (): void => {
+      if (handshake.hello === undefined) return;
+      this.#refuse(raw, "overload", "the client left before its handshake began");
+    };
+    raw.on("readable", () => keep(raw.read() as Buffer | null));
+    raw.once("end", onEnd).once("error", onEnd);
+    this.#awaited.delete(raw);
+    this.#queue.add(raw, handshake.host);
+    keep(first);
+  }
+
+  async #begin(raw: Socket): Promise<void> {
+    if (raw.destroyed) return;
+    const handshake = this.#pending.get(raw) as Handshake;
+    raw.removeAllListeners("readable").unshift(handshake.hello);
+    handshake.hello = undefined;
+    handshake.deadline.cancel();
+    handshake.deadline = this.#deadlineOf(raw);
+    this.#serverOf(this.#credentials.context).emit("connection", raw);
+    this.#awaitClient(raw, `begun ${handshake.host}`);
+    // Node passes the hello to OpenSSL in the next tick.
+    await new Promise((resolve) => process.nextTick(resolve));
   }
 
   #serverOf(context: TlsContext): Server {
@@ -148,6 +204,7 @@ export class TlsAcceptor {
 
   #onSecure(socket: Wrapped, context: TlsContext): void {
     socket.on("error", () => socket.destroy());
+    this.#queue.onFinished(socket._parent);
     socket.disableRenegotiation();
     try {
       this.#verify(socket, context);
@@ -176,9 +233,8 @@ export class TlsAcceptor {
     if (handshake === undefined) return undefined;
     this.#pending.delete(raw);
     handshake.deadline.cancel();
-    const ofHost = this.#pendingByHost.get(handshake.host);
-    ofHost?.delete(raw);
-    if (ofHost?.size === 0) this.#pendingByHost.delete(handshake.host);
+    this.#awaited.delete(raw);
+    this.#queue.delete(raw);
     return handshake;
   }
 

@@ -11,6 +11,8 @@ export const GRPC_LIMITS = {
   textBytes: 8 * MIB,
   /** Entries of a response that only repeat earlier ones, because the request repeats a name. */
   repeatedEntriesCount: 20_000,
+  /** What a client may send ahead on a stream that the broker does not read. */
+  windowBytes: 4 * MIB,
   /** Open calls of all connections. */
   callsCount: 10_000,
   /** Unread responses. grpc-js copies the message that it is sending, so they may take twice this. */

@@ -64,7 +64,7 @@ const SERVER_OPTIONS = {
   "grpc.max_connection_idle_ms": LIMITS.connectionIdleMs,
   // A client that vanished without closing leaves its streams behind.
   "grpc.keepalive_time_ms": 30_000,
-  "grpc-node.flow_control_window": 4 * 1024 * 1024,
+  "grpc-node.flow_control_window": GRPC_LIMITS.windowBytes,
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
 
@@ -244,8 +244,8 @@ class GrpcServices {
       call: ServerUnaryCall<Received<object>, object>,
       callback: sendUnaryData<Buffer>,
     ): void => {
-      const { config, ports } = this.#options;
-      const context = { broker: this.#brokerFor(call), config, ports };
+      const { config, gateway, ports } = this.#options;
+      const context = { broker: this.#brokerFor(call), config, gateway, ports };
       // The client may have held its message back since it logged in.
       const ended = context.broker.caller.session?.ended;
       if (ended !== undefined) {

@@ -20,6 +20,7 @@ import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { AnswerReader } from "../../server/operations/answer-memory.ts";
 import { ANONYMOUS } from "../../server/operations/caller.ts";
+import type { ProduceSender } from "../../server/operations/produce/produce-api.ts";
 import { type FrameRefusal, FrameSplitter, type LoginFrames } from "./frames.ts";
 
 /** The outcome of a request. */
@@ -86,7 +87,7 @@ export interface ConnectionOptions {
   readonly requestMaxBytes: number;
 }
 
-export class Connection implements AnswerReader {
+export class Connection implements AnswerReader, ProduceSender {
   readonly stream: ByteStream;
   readonly listenerName: string;
   /** The client's name and version from ApiVersions, for the log. */
@@ -105,6 +106,7 @@ export class Connection implements AnswerReader {
   #waitingBytes = 0;
   #heldBytes = 0;
   #paused = false;
+  #hasBackpressure = false;
   #closing = false;
   #closed = false;
   #pumping = false;
@@ -177,6 +179,12 @@ export class Connection implements AnswerReader {
   /** Undefined lifts the limits, once the client has logged in. */
   limitFrames(limits: LoginFrames | undefined): void {
     this.#splitter.login = limits;
+  }
+
+  setBackpressure(isOn: boolean): void {
+    if (isOn === this.#hasBackpressure) return;
+    this.#hasBackpressure = isOn;
+    this.#pump();
   }
 
   /** Called when request memory is available again, or the server begins to serve. */
@@ -276,7 +284,7 @@ export class Connection implements AnswerReader {
   }
 
   #mayBegin(frame: Uint8Array): boolean {
-    if (!this.#host.serves || this.#muted !== undefined) return false;
+    if (!this.#host.serves || this.#muted !== undefined || this.#hasBackpressure) return false;
     if (this.stream.queuedBytes > LIMITS.kafkaUnreadBytes) return false;
     const last = this.#running.at(-1);
     if (last === undefined) return true;
@@ -380,7 +388,8 @@ export class Connection implements AnswerReader {
    */
   #adjustReading(): void {
     if (this.#closed) return;
-    const pause = this.#closing || this.#waiting.length > 0 || this.#host.mustWait(this);
+    const isAhead = this.#waiting.length > 0 || (this.#hasBackpressure && !this.hasPartialRequest);
+    const pause = this.#closing || isAhead || this.#host.mustWait(this);
     if (pause === this.#paused) return;
     this.#paused = pause;
     if (pause) this.stream.pause();

@@ -1,8 +1,8 @@
 /** Changes between two snapshots of a cluster. */
 
-import { stateOf } from "../../api/services/inspect/cluster-tally.ts";
 import type { ClusterDescription, TopicDescription } from "../../client/index.ts";
 import { LeaderTracker } from "../dev/leader-watch.ts";
+import { shownState } from "./print-cluster.ts";
 
 /** Leader changes beyond this number are counted instead of listed. */
 const LEADERS_LISTED = 8;
@@ -17,9 +17,11 @@ export class ClusterChanges {
     return [...this.#brokers(cluster), ...this.#controller(cluster), ...this.#moved(topics)];
   }
 
-  #brokers({ brokers }: ClusterDescription): readonly string[] {
+  #brokers(cluster: ClusterDescription): readonly string[] {
     const before = this.#states;
-    this.#states = new Map(brokers.map((broker) => [broker.id, stateOf(broker)]));
+    this.#states = new Map(
+      cluster.brokers.map((broker) => [broker.id, shownState(broker, cluster)]),
+    );
     if (before === undefined) return [];
     return [...this.#states].flatMap(([id, state]) => {
       const earlier = before.get(id);

@@ -29,7 +29,7 @@ export class ClusterWatch {
     let topics: readonly TopicDescription[];
     try {
       [cluster, topics] = await Promise.all([
-        this.#admin.describeCluster({ timeoutMs: ANSWER_MS }),
+        this.#admin.describeCluster({ includeProblems: true, timeoutMs: ANSWER_MS }),
         this.#admin.listTopics({ timeoutMs: ANSWER_MS }),
       ]);
     } catch (thrown) {

@@ -39,7 +39,7 @@ export function registerCluster(program: Command): void {
     withCluster(
       cluster
         .command("describe")
-        .description("show brokers, the active controller, and the quorum's lag")
+        .description("show brokers, the active controller, the quorum's lag, and what is wrong")
         .option("--watch", "refresh twice a second and list changes, until Ctrl-C", false)
         .addHelpText(
           "after",
@@ -60,7 +60,7 @@ Examples:
         await watch((clear) => shown.show(clear), WATCH_MS);
         return;
       }
-      const description = await admin.describeCluster();
+      const description = await admin.describeCluster({ includeProblems: true });
       if (options.output === "json") await writeJson(withLag(description));
       else await printCluster(description);
     }),

@@ -1,13 +1,14 @@
 /** How `cluster describe` shows a cluster. */
 
+import { conditionOf } from "../../api/services/inspect/broker-conditions.ts";
 import {
   type BrokerTally,
   lagOf,
   type PartitionTally,
   stateOf,
 } from "../../api/services/inspect/cluster-tally.ts";
-import type { ClusterDescription, QuorumMember } from "../../client/index.ts";
-import { type Cell, formatTable, writeLine } from "../output.ts";
+import type { BrokerDescription, ClusterDescription, QuorumMember } from "../../client/index.ts";
+import { type Cell, formatTable, printable, writeLine } from "../output.ts";
 
 /** The longest column comes last, so that a narrow terminal wraps only that column. */
 const PLACES = ["Broker", "Rack", "State", "Epoch", "Endpoints"] as const;
@@ -42,7 +43,7 @@ export async function printCluster(
   const brokers = byId.map((broker) => [
     broker.id,
     broker.rack,
-    stateCell(broker),
+    stateCell(broker, cluster),
     broker.brokerEpoch,
     // Watch mode omits the addresses to keep the lines short.
     ...(counted === undefined ? [addressesOf(broker)] : spread(counted.byBroker.get(broker.id))),
@@ -61,6 +62,9 @@ export async function printCluster(
   if (dedicated.length > 0) {
     await writeLine(`\nVoters that are not brokers: ${dedicated.map(({ id }) => id).join(", ")}`);
   }
+  const { problems = [] } = cluster;
+  if (problems.length > 0) await writeLine("\nProblems:");
+  for (const { sentence } of problems) await writeLine(`- ${printable(sentence)}`);
   await writeLine("");
   if (quorum === null) {
     await writeLine(`Quorum: ${whyNoQuorum(cluster)}`);
@@ -85,9 +89,17 @@ export async function printCluster(
   await writeLine(formatTable(head, members));
 }
 
-function stateCell(broker: ClusterDescription["brokers"][number]): Cell {
-  const running = broker.inControlledShutdown ? "warning" : "good";
-  return { text: stateOf(broker), style: broker.fenced ? "bad" : running };
+/** A broker that runs may also be set aside or saturated. */
+export function shownState(broker: BrokerDescription, { problems }: ClusterDescription): string {
+  const state = stateOf(broker);
+  const condition = conditionOf(broker.id, problems);
+  return condition === undefined ? state : `${state}, ${condition}`;
+}
+
+function stateCell(broker: BrokerDescription, cluster: ClusterDescription): Cell {
+  const text = shownState(broker, cluster);
+  const running = text === "alive" ? "good" : "warning";
+  return { text, style: broker.fenced ? "bad" : running };
 }
 
 /** Brokers of release 0.1.0 do not report the ranges. */

@@ -114,6 +114,7 @@ import type {
   DeletedRecords,
   DeleteGroupsOptions,
   DeleteTopicsOptions,
+  DescribeClusterOptions,
   ElectedLeader,
   LeaderElection,
   ListedOffset,
@@ -599,8 +600,10 @@ export class Admin implements AsyncDisposable {
     return quotas.map(security.describedQuota);
   }
 
-  async describeCluster(options: CallOptions = {}): Promise<ClusterDescription> {
-    const response = await this.#read("DescribeCluster", {}, parse.callOptions(options));
+  /** Describes the brokers and the quorum, and with `includeProblems` what is wrong. */
+  async describeCluster(options: DescribeClusterOptions = {}): Promise<ClusterDescription> {
+    const { includeProblems = false, ...checked } = parse.describeClusterOptions(options);
+    const response = await this.#read("DescribeCluster", { includeProblems }, checked);
     return describedCluster(response);
   }
 

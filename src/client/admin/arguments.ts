@@ -31,6 +31,7 @@ import type {
   CreateTopicsOptions,
   DeleteGroupsOptions,
   DeleteTopicsOptions,
+  DescribeClusterOptions,
   LeaderElection,
   ListGroupOffsetsOptions,
   ListGroupsOptions,
@@ -89,6 +90,10 @@ export const upgradeOptions = options<UpgradeClusterOptions>("upgradeCluster()",
     }
     throw invalidArgument(field, value, "an integer from 1 to 32767");
   }),
+});
+export const describeClusterOptions = options<DescribeClusterOptions>("describeCluster()", {
+  ...CALL,
+  includeProblems: optional(boolean),
 });
 export const listGroupsOptions = options<ListGroupsOptions>("listGroups()", { ...CALL, states });
 export const listReachableOptions = options<ListReachableGroupsOptions>("listReachableGroups()", {

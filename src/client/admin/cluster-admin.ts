@@ -1,10 +1,10 @@
 import type { UnaryCalls } from "../cluster/messages.ts";
-import type { ClusterDescription, QuorumMember } from "./types.ts";
+import type { ClusterDescription, ClusterProblem, QuorumMember } from "./types.ts";
 
 export function describedCluster(
   response: UnaryCalls["DescribeCluster"]["response"],
 ): ClusterDescription {
-  const { brokers, clusterId, controllerId, metadataVersion, quorum } = response;
+  const { brokers, clusterId, controllerId, health, metadataVersion, quorum } = response;
   return {
     clusterId,
     controllerId,
@@ -30,6 +30,15 @@ export function describedCluster(
             observers: quorum.observers.map(quorumMember),
           },
     metadataVersion,
+    ...(health && {
+      problems: health.problems.map(({ brokerId, cause, kind, sentence, severity, topics }) => ({
+        kind: kind as ClusterProblem["kind"],
+        severity: severity as ClusterProblem["severity"],
+        sentence,
+        topics: [...topics],
+        ...(brokerId >= 0 && { brokerId, cause }),
+      })),
+    }),
   };
 }
 

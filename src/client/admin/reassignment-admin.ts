@@ -27,7 +27,7 @@ export async function readLayout(cluster: ClusterClient, call: CallOptions): Pro
   const read = { ...call, hedge: true };
   const everything = { topics: [], noTopics: false, allowAutoTopicCreation: false };
   const [described, { topics }, reassignments] = await Promise.all([
-    cluster.find("DescribeCluster", {}, read),
+    cluster.find("DescribeCluster", { includeProblems: false }, read),
     cluster.find("Metadata", everything, read),
     cluster.find("ListPartitionReassignments", {}, read),
   ]);

@@ -137,6 +137,37 @@ export interface QuorumMember {
   readonly lastContactMs: number;
 }
 
+export interface DescribeClusterOptions extends CallOptions {
+  /** Also ask every broker what is wrong. One that does not answer costs up to 1 s. Default false. */
+  readonly includeProblems?: boolean | undefined;
+}
+
+export interface ClusterProblem {
+  /** Later releases may add kinds. */
+  readonly kind:
+    | "no-controller"
+    | "disk-full"
+    | "diverged-replicas"
+    | "broker-fenced"
+    | "broker-shutting-down"
+    | "broker-set-aside"
+    | "broker-saturated"
+    | "offline-partitions"
+    | "under-min-isr"
+    | "mirror-stopped"
+    | "mirror-stale"
+    | "under-replicated";
+  readonly severity: "error" | "warning";
+  /** What is wrong and what to do, for people. */
+  readonly sentence: string;
+  /** Up to five of the affected topics. */
+  readonly topics: readonly string[];
+  /** The broker that is set aside or saturated. */
+  readonly brokerId?: BrokerId | undefined;
+  /** Set aside: `disk`, `replication`, `response` or `unreachable`. Saturated: `commits` or `cpu`. */
+  readonly cause?: string | undefined;
+}
+
 export interface ClusterDescription {
   readonly clusterId: string;
   /** -1 if no controller is known. */
@@ -151,6 +182,8 @@ export interface ClusterDescription {
     readonly observers: readonly QuorumMember[];
   } | null;
   readonly metadataVersion: number;
+  /** With `includeProblems`, the most serious first. Absent if release 0.4.0 or older answered. */
+  readonly problems?: readonly ClusterProblem[];
 }
 
 export interface UpgradeClusterOptions extends CallOptions {

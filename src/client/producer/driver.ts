@@ -139,7 +139,10 @@ export class ProducerDriver {
     const { acks, core } = this.#options;
     if (acks !== 0) return;
     const { timers } = this.#cluster.environment;
-    const late = timers.sleep(core.requestTimeoutMs, this.#closing.signal).catch(() => undefined);
+    const late = timers.sleep(core.requestTimeoutMs, this.#closing.signal).then(
+      () => this.#reportUnread(`a broker did not read them within ${core.requestTimeoutMs} ms`),
+      () => undefined,
+    );
     await Promise.race([
       late,
       Promise.all([...this.#streams.values()].map((stream) => stream.taken())),
@@ -297,7 +300,16 @@ export class ProducerDriver {
   #dropStream(brokerId: BrokerId, error: OttlaError): void {
     this.#streams.get(brokerId)?.close();
     this.#streams.delete(brokerId);
+    this.#reportUnread(error.message);
     this.#onBrokerLost(brokerId, error);
+  }
+
+  /** With acks 0 the sends have resolved, so only an event can report what a stream discards. */
+  #reportUnread(reason: string): void {
+    if (this.#options.acks !== 0 || this.#closed) return;
+    const message = `records that were sent with acks 0 may be lost: ${reason}`;
+    const error = new OttlaError("NETWORK_EXCEPTION", message);
+    this.#cluster.observer.emit("error", { operation: "produce", error });
   }
 
   #onBrokerLost(brokerId: BrokerId, error: OttlaError): void {

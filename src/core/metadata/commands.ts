@@ -55,6 +55,10 @@ export interface AlterPartitionItem extends TopicPartition {
   readonly newIsr: readonly { readonly brokerId: BrokerId; readonly brokerEpoch: BrokerEpoch }[];
   /** Replicas whose durable end fell: they leave the ISR, and must not be kept in the ELR. */
   readonly lost?: readonly BrokerId[];
+  /** Why members leave, for the controller's log. */
+  readonly leaving?:
+    | readonly { readonly brokerId: BrokerId; readonly reason: string }[]
+    | undefined;
 }
 
 export interface AlterPartition {

@@ -14,6 +14,7 @@ import type {
   Term,
   TopicPartition,
 } from "../model/ids.ts";
+import type { PeerReport, SetAsideBroker } from "../model/set-aside.ts";
 import type { ControllerRequestName, ItemError } from "./commands.ts";
 
 /** Sent every `broker.heartbeat.interval.ms` (250 ms), and at once when something changed. */
@@ -42,6 +43,10 @@ export interface Heartbeat extends ClockStamp {
    * may be elected although it is not in the ISR.
    */
   readonly logEnds?: readonly LogEnd[] | undefined;
+  /** Absent from brokers of 0.4.0 and earlier, which are never set aside. */
+  readonly peers?: PeerReport | undefined;
+  /** The last list that an active controller sent, for its successor. */
+  readonly setAside?: readonly SetAsideBroker[] | undefined;
 }
 
 /** A reading of the sender's clocks. A field is absent or 0 if the sender's release lacks it. */
@@ -97,6 +102,8 @@ export type ControllerDown =
       readonly mayShutDown: boolean;
       /** Some broker's disk is slow, so each broker should time a test write for comparison. */
       readonly probeDisk?: boolean;
+      /** All brokers that are set aside. Only the active controller sends it. */
+      readonly setAside?: readonly SetAsideBroker[];
     })
   | {
       readonly type: "reply";

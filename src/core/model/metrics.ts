@@ -347,6 +347,10 @@ export const GAUGES = {
     help: "When the certificate in use or one of its issuers expires, in Unix time.",
     labels: ["listener"],
   },
+  ottla_tls_handshakes_queued: {
+    help: "Connections that wait for the broker to begin their TLS handshake.",
+    labels: ["listener"],
+  },
   ottla_tls_reload_failing: {
     help: "1 while the TLS files cannot be loaded, so that earlier ones stay in use.",
     labels: ["listener"],
@@ -485,6 +489,10 @@ export const GAUGES = {
     help: "Last metadata index that this controller has applied.",
     labels: [],
   },
+  ottla_controller_broker_set_aside: {
+    help: "1 for each running broker that is set aside as slow or unreachable.",
+    labels: ["broker", "cause"],
+  },
   ottla_controller_pending_requests: {
     help: "Requests queued in the active controller.",
     labels: [],
@@ -580,6 +588,10 @@ export const GAUGES = {
   ottla_clock_offset_seconds: {
     help: "The machine's clock minus the cluster time; 0 while they are within a second.",
     labels: [],
+  },
+  ottla_broker_saturated: {
+    help: "1 while the broker holds clients back most of the time. The cause is commits or cpu.",
+    labels: ["cause"],
   },
   ottla_produce_in_flight_bytes: {
     help: "Bytes of in-flight batches awaiting acknowledgement.",

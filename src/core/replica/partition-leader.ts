@@ -17,6 +17,7 @@
 import { assert } from "../base/assert.ts";
 import type { PartitionState } from "../metadata/records.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch } from "../model/ids.ts";
+import { STUCK_MS } from "../model/slow-disk.ts";
 
 export interface PartitionLeaderOptions {
   readonly self: BrokerId;
@@ -39,6 +40,11 @@ export interface PartitionLeaderOptions {
 export interface IsrMember {
   readonly brokerId: BrokerId;
   readonly brokerEpoch: BrokerEpoch;
+}
+
+export interface Leaving {
+  readonly brokerId: BrokerId;
+  readonly reason: string;
 }
 
 export interface FollowerProgress {
@@ -65,6 +71,8 @@ interface Follower {
    * Whether the broker was eligible for the ISR at the last check. If not, it is not waited for.
    */
   admissible: boolean;
+  /** `JOINING_MS`, or longer for a broker that is known to be slow and would never be that close. */
+  joiningMs: number;
   /** The high watermark waits until this time for the follower to join the ISR. */
   joiningUntilMs: number;
 }
@@ -73,6 +81,7 @@ interface Follower {
 const JOINING_MS = 200;
 /** The pause before a follower is waited for again, because each wait also delays producers. */
 const JOINING_PAUSE_MS = 5_000;
+const LAGGING = "it has lagged for replica.lag.time.max.ms";
 
 export class PartitionLeader {
   readonly leaderEpoch: LeaderEpoch;
@@ -89,6 +98,7 @@ export class PartitionLeader {
   #durableEndOffset: Offset;
   #highWatermark: Offset;
   #inFlight: readonly BrokerId[] | undefined;
+  #leaving: readonly Leaving[] = [];
   /** Members of proposals whose responses were lost. They count until newer metadata arrives. */
   #uncertain: readonly BrokerId[] = [];
   /**
@@ -243,7 +253,7 @@ export class PartitionLeader {
     if (follower.durableEnd >= follower.sampleEnd) {
       follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.sampleMs);
       follower.lostTail = false;
-      const isClose = nowMs - follower.sampleMs <= JOINING_MS;
+      const isClose = nowMs - follower.sampleMs <= follower.joiningMs;
       if (isClose && follower.admissible) this.#awaitJoining(id, follower, nowMs);
       this.#sample(follower, nowMs);
     }
@@ -292,40 +302,95 @@ export class PartitionLeader {
    * has deleted. It must also have a directory: without one its storage has failed and its reports
    * are stale.
    *
-   * A follower leaves when it has lagged for `replica.lag.time.max.ms`, its stream has been broken
-   * for `brokenStreamMs`, it has lost its tail, or it is not eligible.
+   * A follower leaves when its stream has been broken for `brokenStreamMs`, it has lost its tail, or
+   * it is not eligible. Followers that have lagged for `replica.lag.time.max.ms`, or are set aside
+   * as `slow`, are left out only if the others can commit without them.
    */
   proposeIsr(
     nowMs: number,
     epochOf: (id: BrokerId) => BrokerEpoch | undefined,
+    slow: ReadonlySet<BrokerId> = new Set(),
   ): readonly IsrMember[] | undefined {
     if (this.#inFlight !== undefined) return undefined;
     const ownEpoch = epochOf(this.#self);
     if (ownEpoch === undefined) return undefined;
-    const members: IsrMember[] = [];
+    const endsMove = this.#moveWaitsOnlyFor(slow);
+    const needsSlow = endsMove || this.#state.isr.length < this.#copiesNeeded;
+    const leaving: Leaving[] = [];
+    const slowOnes: Leaving[] = [];
+    const lagging: Leaving[] = [];
+    let members: IsrMember[] = [];
     for (const [place, id] of this.#state.replicas.entries()) {
-      if (id === this.#self) {
+      const follower = this.#followers.get(id);
+      if (follower === undefined) {
         members.push({ brokerId: id, brokerEpoch: ownEpoch });
         continue;
       }
       const brokerEpoch = epochOf(id);
-      const follower = this.#followers.get(id);
-      if (follower !== undefined) follower.admissible = brokerEpoch === follower.brokerEpoch;
-      if (brokerEpoch === undefined || follower === undefined) continue;
+      follower.admissible = brokerEpoch === follower.brokerEpoch && (needsSlow || !slow.has(id));
+      follower.joiningMs = slow.has(id) ? STUCK_MS : JOINING_MS;
       // A lagging member holds the high watermark back, so it would pass the rule for joining.
       // Members are therefore checked only against the rule for leaving.
-      const belongs = this.#state.isr.includes(id)
-        ? !this.#isLagging(follower, nowMs)
-        : this.#state.directories[place] !== "" && this.#mayJoin(follower, brokerEpoch);
-      if (belongs) members.push({ brokerId: id, brokerEpoch });
+      if (this.#state.isr.includes(id)) {
+        const fault = this.#faultOf(follower, nowMs);
+        if (brokerEpoch === undefined || fault !== undefined) {
+          leaving.push({ brokerId: id, reason: fault ?? "it is fenced or shutting down" });
+          continue;
+        }
+        if (this.#isLagging(follower, nowMs)) lagging.push({ brokerId: id, reason: LAGGING });
+      } else if (
+        brokerEpoch === undefined ||
+        this.#state.directories[place] === "" ||
+        !this.#mayJoin(follower, brokerEpoch)
+      )
+        continue;
+      members.push({ brokerId: id, brokerEpoch });
+      if (slow.has(id)) slowOnes.push({ brokerId: id, reason: "it is set aside as slow" });
     }
+    const dropAll = (group: readonly Leaving[], neededCount: number): void => {
+      if (group.length === 0) return;
+      const rest = members.filter(
+        (one) => !group.some(({ brokerId }) => brokerId === one.brokerId),
+      );
+      if (rest.length < neededCount) return;
+      members = rest;
+      leaving.push(...group);
+    };
+    dropAll(lagging, this.#minIsr);
+    if (!endsMove) dropAll(slowOnes, this.#copiesNeeded);
     const same =
       members.length === this.#state.isr.length &&
       members.every(({ brokerId }) => this.#state.isr.includes(brokerId));
     if (same && !this.#mustProposeAnyway()) return undefined;
     this.#inFlight = members.map(({ brokerId }) => brokerId);
     this.#updateMaximalIsr();
+    this.#leaving = leaving;
     return members;
+  }
+
+  /** Why the last proposal leaves followers out. */
+  get leaving(): readonly Leaving[] {
+    return this.#leaving;
+  }
+
+  /** The ISR members that have lagged for `replica.lag.time.max.ms`. */
+  laggingMembers(nowMs: number): readonly BrokerId[] {
+    return this.#state.isr.filter((id) => {
+      const follower = this.#followers.get(id);
+      return follower !== undefined && this.#isLagging(follower, nowMs);
+    });
+  }
+
+  /** Lower latency is never a reason to keep only one copy. */
+  get #copiesNeeded(): number {
+    return Math.max(this.#minIsr, 2);
+  }
+
+  /** A reassignment ends only when all target replicas are in the ISR, so a slow one joins last. */
+  #moveWaitsOnlyFor(slow: ReadonlySet<BrokerId>): boolean {
+    const { adding, isr, removing, replicas } = this.#state;
+    if (adding.length === 0 && removing.length === 0) return false;
+    return replicas.every((id) => isr.includes(id) || removing.includes(id) || slow.has(id));
   }
 
   /** Whether a proposal is needed even though the ISR is unchanged. */
@@ -365,11 +430,14 @@ export class PartitionLeader {
     this.#joining = this.#joining.filter((id) => !this.#maximalIsr.includes(id));
   }
 
+  #faultOf({ lostTail, brokenSinceMs }: Follower, nowMs: number): string | undefined {
+    if (lostTail) return "its replica lost records";
+    const isGone = nowMs - (brokenSinceMs ?? nowMs) > this.#brokenStreamMs;
+    return isGone ? "it is not fetching from the leader" : undefined;
+  }
+
   #isLagging(follower: Follower, nowMs: number): boolean {
-    if (follower.lostTail) return true;
-    if (follower.brokenSinceMs !== undefined) {
-      return nowMs - follower.brokenSinceMs > this.#brokenStreamMs;
-    }
+    if (follower.brokenSinceMs !== undefined) return false;
     if (follower.durableEnd >= this.#logEndOffset) return false;
     return nowMs - follower.caughtUpMs > this.#lagTimeMaxMs;
   }
@@ -389,7 +457,7 @@ export class PartitionLeader {
     if (this.#maximalIsr.includes(id) || nowMs < follower.joiningUntilMs + JOINING_PAUSE_MS) return;
     const { directories, replicas } = this.#state;
     if (directories[replicas.indexOf(id)] === "") return;
-    follower.joiningUntilMs = nowMs + JOINING_MS;
+    follower.joiningUntilMs = nowMs + follower.joiningMs;
     this.#joining = [...this.#joining, id];
   }
 
@@ -414,6 +482,7 @@ export class PartitionLeader {
         brokenSinceMs: nowMs,
         lostTail: false,
         admissible: false,
+        joiningMs: JOINING_MS,
         joiningUntilMs: Number.NEGATIVE_INFINITY,
       });
     }

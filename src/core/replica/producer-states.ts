@@ -153,6 +153,12 @@ export class ProducerStates {
     return this.#states.get(producerId);
   }
 
+  /** Whether the log has a state of the producer that cannot be outdated. */
+  isCurrent(producerId: ProducerId): boolean {
+    const state = this.#states.get(producerId);
+    return state !== undefined && !this.#mayBeStale(state);
+  }
+
   get openTransactionsCount(): number {
     return this.#open.size;
   }

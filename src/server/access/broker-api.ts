@@ -50,12 +50,17 @@ import type { AbortPartitionTransaction } from "../operations/transactions/marke
 import type { ShareApi } from "../queues/share/share-api.ts";
 import type { ScheduleApi } from "../schedules/schedule-api.ts";
 
+/** What clients wait for: the disks and replication, or the event loop. */
+export type SaturationCause = "commits" | "cpu";
+
 export interface BrokerHealth {
   /** The event loop is running and no fatal error has occurred. */
   readonly live: boolean;
   /** Registered, unfenced, metadata caught up. */
   readonly ready: boolean;
   readonly reason: string;
+  /** Set while the broker holds its clients back most of the time. It stays ready. */
+  readonly saturation?: SaturationCause | undefined;
 }
 
 /** All operations for listeners, which reach them through a `CallerApi`. */

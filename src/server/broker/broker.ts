@@ -110,6 +110,7 @@ import { startTiering, type Tiering } from "../tiering/tiering.ts";
 import { CaughtUp } from "./caught-up.ts";
 import { registerBrokerMetrics } from "./metrics/broker-metrics.ts";
 import { PartitionTransactions } from "./partition-transactions.ts";
+import { Saturation } from "./saturation.ts";
 
 export interface ShutdownOptions {
   /** Moves leaders away first, up to `controlled.shutdown.max.ms`. Default true. */
@@ -130,6 +131,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   readonly #traffic: Traffic;
   readonly #selector: ReplicaSelector;
   readonly #produceService: ProduceService;
+  readonly #saturation: Saturation;
   readonly #topics: Topics;
   readonly #producerIds: ProducerIds;
   readonly #groups: GroupCoordinator;
@@ -184,6 +186,7 @@ export class Broker implements ListenerApi, BrokerAccess {
       partitions: this.#partitions,
       traffic: this.#traffic,
     });
+    this.#saturation = new Saturation(ports, () => this.#produceService.waitsFor);
     this.#topics = new Topics(ports, {
       image,
       isCurrent,
@@ -345,6 +348,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   /** Hands leadership over, closes what is open, stops. Idempotent. */
   async shutdown(options: ShutdownOptions = {}): Promise<void> {
     this.#stopping = true;
+    this.#saturation.close();
     const stopped = this.#lifecycle.stop({ controlled: options.controlled ?? true });
     await stopped;
     const indexesClosed = this.#schedules.close();
@@ -502,7 +506,13 @@ export class Broker implements ListenerApi, BrokerAccess {
   trafficTotals(): TrafficTotals {
     const { logs, replicas } = this.#lifecycle;
     const divergedCount = [...replicas.hosts()].filter((host) => host.follower?.isDiverged).length;
-    return { fullDirectories: logs.fullDirectories, divergedCount, ...this.#traffic.totals() };
+    return {
+      fullDirectories: logs.fullDirectories,
+      divergedCount,
+      saturation: this.health().saturation,
+      setAside: this.#lifecycle.setAside,
+      ...this.#traffic.totals(),
+    };
   }
 
   /** This broker's local view of the metadata quorum. */
@@ -753,7 +763,7 @@ export class Broker implements ListenerApi, BrokerAccess {
   health(): BrokerHealth {
     if (this.#stopping) return { live: true, ready: false, reason: "the broker is shutting down" };
     const reason = this.#lifecycle.notReadyBecause();
-    return { live: true, ready: reason === "", reason };
+    return { live: true, ready: reason === "", reason, saturation: this.#saturation.cause };
   }
 }
 

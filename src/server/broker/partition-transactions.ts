@@ -1,5 +1,7 @@
 /** Assembles a broker's part in transactions as a partition leader, and its links to other brokers. */
 
+import { NONE } from "../../core/model/ids.ts";
+import type { Verification } from "../../core/replica/transaction-messages.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { PartitionVerifier } from "../coordinator/transactions/partition-links.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
@@ -44,7 +46,10 @@ export class PartitionTransactions {
       coordinatorOf: (transactionalId) => coordinator().coordinatorOf(transactionalId),
       links: this.links,
     });
-    this.permits = new AppendPermits(ports.timers, (request) => this.permissions.ask(request));
+    this.permits = new AppendPermits(ports.timers, async (request) => {
+      const answer = await this.permissions.ask(request);
+      return answer.error && lifecycle.session.activeId === NONE ? whenCutOff(answer) : answer;
+    });
     this.markers = new MarkerWriter(ports, {
       ...options,
       image,
@@ -55,4 +60,14 @@ export class PartitionTransactions {
     lifecycle.onTransactionsStream = (stream) => server.accept(stream);
     loader.subscribe(() => this.links.onMetadata());
   }
+}
+
+/**
+ * A broker that reaches neither the coordinator nor a controller has probably been replaced. After the
+ * usual NOT_ENOUGH_REPLICAS, a client would retry here without refreshing its metadata.
+ */
+function whenCutOff(answer: Verification): Verification {
+  if (answer.error?.code !== "COORDINATOR_NOT_AVAILABLE") return answer;
+  const message = `this broker reaches no controller and may no longer lead: ${answer.error.message}`;
+  return { ...answer, error: { code: "NOT_LEADER_OR_FOLLOWER", message } };
 }

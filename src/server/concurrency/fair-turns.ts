@@ -2,7 +2,13 @@
 import type { Ports } from "../../ports/ports.ts";
 import type { Turns } from "../../ports/turns.ts";
 
-const TURN_MS = 30;
+/**
+ * The time in one turn for new requests, and again for each size of waiting work. Replication, Raft
+ * and heartbeats never wait here, but each of their steps takes a turn.
+ */
+const TURN_MS = 4;
+/** After this long even urgent requests wait, so that a turn does not grow with the number of clients. */
+const URGENT_MS = 30;
 /** As many requests as a producer has in flight. */
 const ADMITTED_COUNT = 5;
 /** Waiters that one turn may start. */
@@ -21,16 +27,26 @@ export class FairTurns implements Turns {
   }
 
   get isSpent(): boolean {
+    return this.#spentMs() >= TURN_MS;
+  }
+
+  get hasBacklog(): boolean {
+    return this.#waiting.small.size + this.#waiting.large.size > 0;
+  }
+
+  #spentMs(): number {
     const nowMs = this.#ports.clock.monotonicMs();
     if (this.#sinceMs === undefined) {
       this.#sinceMs = nowMs;
       void this.#ports.timers.yield().then(this.#endTurn);
     }
-    return nowMs - this.#sinceMs >= TURN_MS;
+    return nowMs - this.#sinceMs;
   }
 
   admits(client: unknown): boolean {
-    if (!this.isSpent) return true;
+    const spentMs = this.#spentMs();
+    if (spentMs < TURN_MS) return true;
+    if (spentMs >= URGENT_MS) return false;
     const count = this.#admitted.get(client) ?? 0;
     this.#admitted.set(client, count + 1);
     return count < ADMITTED_COUNT;
@@ -53,19 +69,18 @@ export class FairTurns implements Turns {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     const { timers } = this.#ports;
-    const { small, large } = this.#waiting;
-    let hadLarge = false;
-    const startOne = (): void => {
-      if (this.isSpent) return;
-      if (!small.startNext()) hadLarge = large.startNext() || hadLarge;
-    };
-    void timers.yield().then(this.#endTurn);
-    const count = Math.min(STARTS_COUNT, small.size + large.size);
-    for (let index = 0; index < count; index++) void timers.yield().then(startOne);
+    for (const waiters of [this.#waiting.small, this.#waiting.large]) {
+      const startOne = (): void => {
+        if (!this.isSpent) waiters.startNext();
+      };
+      void timers.yield().then(this.#endTurn);
+      const count = Math.min(STARTS_COUNT, waiters.size + 1);
+      for (let index = 0; index < count; index++) void timers.yield().then(startOne);
+    }
     void timers.yield().then(() => {
-      if (!hadLarge) large.startNext();
+      this.#endTurn();
       this.#isScheduled = false;
-      if (small.size + large.size > 0) this.#schedule();
+      if (this.hasBacklog) this.#schedule();
     });
   }
 }
@@ -82,14 +97,13 @@ class Waiters {
     this.size++;
   }
 
-  startNext(): boolean {
+  startNext(): void {
     const [first] = this.#queues;
-    if (first === undefined) return false;
+    if (first === undefined) return;
     const [owner, queue] = first;
     this.#queues.delete(owner);
     queue.shift()?.();
     if (queue.length > 0) this.#queues.set(owner, queue);
     this.size--;
-    return true;
   }
 }

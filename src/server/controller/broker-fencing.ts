@@ -18,6 +18,7 @@ import type { ActiveTerm } from "./active-term.ts";
 import type { BrokerLiveness } from "./broker-liveness.ts";
 import { compareDisks, type DiskComparison } from "./disk-comparison.ts";
 import { ElectionWait, type Peers } from "./election-wait.ts";
+import type { LeaveReason } from "./isr-log.ts";
 
 export interface BrokerFencingOptions {
   readonly config: BrokerConfig;
@@ -38,6 +39,7 @@ export interface BrokerFencingOptions {
 export interface ChangeOutcomes {
   readonly committed?: (index: LogIndex) => void;
   readonly failed?: () => void;
+  readonly leaveReason?: LeaveReason;
 }
 
 /**
@@ -204,6 +206,7 @@ export class BrokerFencing {
       this.#ports.logger.warn("fencing a broker", { broker, reason });
     }
     this.#options.change("fence", records, {
+      leaveReason: (id) => reasons.get(id) ?? "its leader was fenced",
       committed: (index) => {
         for (const id of reasons.keys()) this.#unfenceFrom.set(id, index);
       },

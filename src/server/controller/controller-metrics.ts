@@ -1,9 +1,14 @@
 /** Sets the cluster-wide gauges. Only the active controller reports them. */
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { NONE } from "../../core/model/ids.ts";
+import type { SetAsideBroker } from "../../core/model/set-aside.ts";
 import type { SetGauge } from "../../ports/meter.ts";
 
-export function showCluster(set: SetGauge, image: MetadataImage): void {
+export function showCluster(
+  set: SetGauge,
+  image: MetadataImage,
+  setAside: readonly SetAsideBroker[],
+): void {
   const { brokers, topics, reassignmentJob: job } = image;
   let partitionsCount = 0;
   let offlineCount = 0;
@@ -24,6 +29,10 @@ export function showCluster(set: SetGauge, image: MetadataImage): void {
   set("kafka_controller_kafkacontroller_globalpartitioncount", {}, partitionsCount);
   set("kafka_controller_kafkacontroller_offlinepartitionscount", {}, offlineCount);
   set("kafka_controller_kafkacontroller_preferredreplicaimbalancecount", {}, imbalancedCount);
+  for (const { brokerId, cause } of setAside) {
+    if (brokers.get(brokerId)?.fenced !== false) continue;
+    set("ottla_controller_broker_set_aside", { broker: String(brokerId), cause }, 1);
+  }
   const moves = [...(job?.moving ?? []), ...(job?.waiting ?? [])];
   const bytes = moves.reduce((sum, move) => sum + move.bytes, 0);
   set("ottla_controller_reassignment_remaining_moves", {}, moves.length);

@@ -7,6 +7,7 @@
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { hasLeadersToMove } from "../../core/metadata/decide/brokers/controlled-shutdown.ts";
 import { decideFoundCluster } from "../../core/metadata/decide/found-cluster.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
 import type {
   ControllerDown,
   ControllerUp,
@@ -36,6 +37,7 @@ import { MetadataChanges } from "./metadata-changes.ts";
 import { PartitionMoves } from "./partition-moves.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { HEARTBEAT, REQUEST_ENVELOPE } from "./request-shapes.ts";
+import { SetAsideBrokers } from "./set-aside-brokers.ts";
 
 export interface ControllerOptions {
   readonly ports: Ports;
@@ -77,6 +79,7 @@ export class Controller implements LeadershipListener {
   readonly #timers: readonly Timer[];
   #active: ActiveTerm | undefined;
   #fencing: BrokerFencing | undefined;
+  #setAside: SetAsideBrokers | undefined;
   /** Brokers are asked for test writes until this time. */
   #probeUntilMs = Number.NEGATIVE_INFINITY;
   #leaderId: BrokerId = NONE;
@@ -100,9 +103,11 @@ export class Controller implements LeadershipListener {
     const committedImage = () => loader.image;
     const changes = new MetadataChanges(ports, { committedImage, isClosed: () => this.#closed });
     this.#changes = changes;
+    const forElections = (image: MetadataImage) => this.#setAside?.forElections(image) ?? image;
     this.#moves = new PartitionMoves(ports, {
       config,
       changes,
+      forElections,
       onMoved: (brokerId) => this.#sendStatusTo(new Set([brokerId])),
     });
     this.#requests = new RequestHandler(ports, {
@@ -113,6 +118,7 @@ export class Controller implements LeadershipListener {
       log: options.log,
       active: () => this.#active,
       fencing: () => this.#fencing,
+      forElections,
       fenceDeadBrokers: () => this.#fenceDeadBrokers(),
     });
     this.#lastTickMs = ports.clock.monotonicMs();
@@ -135,7 +141,7 @@ export class Controller implements LeadershipListener {
       set("kafka_controller_kafkacontroller_lastcommittedrecordoffset", {}, commitIndex);
       if (!active) return;
       set("ottla_controller_pending_requests", {}, this.#requests.pendingCount);
-      showCluster(set, loader.image);
+      showCluster(set, loader.image, this.#setAside?.all ?? []);
     });
   }
 
@@ -174,13 +180,21 @@ export class Controller implements LeadershipListener {
       const records = decideFoundCluster(clusterId ?? uuidFrom(random.bytes(16)), properties);
       this.#changes.start(active, "found the cluster", records);
     }
+    const heartbeats = () => [...this.#sessions].flatMap(({ heartbeat }) => heartbeat ?? []);
+    this.#setAside = new SetAsideBrokers(this.#ports, {
+      config: this.#config,
+      active,
+      liveness: this.#liveness,
+      changes: this.#changes,
+      heartbeats,
+    });
     this.#fencing = new BrokerFencing(this.#ports, {
       config: this.#config,
       active,
       liveness: this.#liveness,
       log: this.#log(),
       committedImage: () => this.#loader.image,
-      heartbeats: () => [...this.#sessions].flatMap(({ heartbeat }) => heartbeat ?? []),
+      heartbeats,
       change: (purpose, records, outcomes) =>
         this.#changes.start(active, purpose, records, outcomes),
     });
@@ -194,6 +208,7 @@ export class Controller implements LeadershipListener {
     this.#active.end();
     this.#active = undefined;
     this.#fencing = undefined;
+    this.#setAside = undefined;
     this.#ports.logger.info("this node is no longer the active controller", { term: this.#term });
     if (this.#closed) return;
     for (const session of this.#sessions) this.#sendStatus(session);
@@ -262,7 +277,10 @@ export class Controller implements LeadershipListener {
     if ((heartbeat.disk?.pendingMs ?? 0) > PROBE_FROM_MS && this.#sessions.size > 1) {
       this.#probeUntilMs = nowMs + 2 * this.#config.heartbeatIntervalMs;
     }
-    if (earlier === undefined) this.#endOlder(incarnationId);
+    if (earlier === undefined) {
+      this.#endOlder(incarnationId);
+      this.#setAside?.onFirstHeartbeat(heartbeat);
+    }
     if (!this.#sessions.has(session)) return;
     const active = this.#active;
     if (active?.accepting === true && this.#fencing?.onHeartbeat(heartbeat) === true) {
@@ -294,6 +312,7 @@ export class Controller implements LeadershipListener {
     this.#fenceDeadBrokers();
     if (this.#active?.accepting === true) this.#fencing?.settle();
     if (this.#active?.accepting === true) this.#moves.advanceJob(this.#active);
+    if (this.#active?.accepting === true) this.#setAside?.tick();
     if (this.#moves.isBalancing) this.#moves.balance(this.#active);
     const { brokers } = this.#loader.image;
     this.#liveness.forget(
@@ -364,6 +383,8 @@ export class Controller implements LeadershipListener {
       (fenced ||
         (broker.inControlledShutdown && !hasLeadersToMove(active.image, heartbeat.brokerId)));
     const mayShutDown = heartbeat.wantShutdown && stopped;
-    stream.send({ active: true, registered, fenced, mayShutDown, ...status });
+    const setAside = this.#setAside?.all ?? [];
+    const verdicts = setAside.length === 0 ? {} : { setAside };
+    stream.send({ active: true, registered, fenced, mayShutDown, ...status, ...verdicts });
   }
 }

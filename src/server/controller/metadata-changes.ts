@@ -6,6 +6,7 @@ import type { Ports } from "../../ports/ports.ts";
 import type { ActiveTerm } from "./active-term.ts";
 import type { ChangeOutcomes } from "./broker-fencing.ts";
 import { reportChanges } from "./committed-changes.ts";
+import { type LeaveReason, logIsrChanges } from "./isr-log.ts";
 
 export interface MetadataChangesOptions {
   readonly committedImage: () => MetadataImage;
@@ -23,10 +24,15 @@ export class MetadataChanges {
     this.#isClosed = options.isClosed;
   }
 
-  async commit(active: ActiveTerm, records: readonly MetadataRecord[]): Promise<LogIndex> {
+  async commit(
+    active: ActiveTerm,
+    records: readonly MetadataRecord[],
+    leaveReason: LeaveReason,
+  ): Promise<LogIndex> {
     const before = active.image;
     const index = await active.propose(records);
     reportChanges(this.#ports, { before, after: this.#committedImage() }, records);
+    logIsrChanges(this.#ports.logger, before, records, leaveReason);
     return index;
   }
 
@@ -35,10 +41,14 @@ export class MetadataChanges {
     active: ActiveTerm,
     purpose: string,
     records: readonly MetadataRecord[],
-    { committed, failed }: ChangeOutcomes = {},
+    {
+      committed,
+      failed,
+      leaveReason = () => `the controller had to ${purpose}`,
+    }: ChangeOutcomes = {},
   ): void {
     if (records.length === 0) return;
-    this.commit(active, records)
+    this.commit(active, records, leaveReason)
       .then(committed)
       .catch((error: unknown) => {
         failed?.();

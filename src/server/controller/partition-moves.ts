@@ -17,12 +17,14 @@ import type { Ports } from "../../ports/ports.ts";
 import type { ActiveTerm } from "./active-term.ts";
 import type { MetadataChanges } from "./metadata-changes.ts";
 
-/** Partitions whose leaders are moved in one step of a controlled shutdown or of balancing. */
-const STEP_PARTITIONS = 500;
+/** Partitions whose leaders are moved in one step of a shutdown, a handover or balancing. */
+export const STEP_PARTITIONS = 500;
 
 export interface PartitionMovesOptions {
   readonly config: BrokerConfig;
   readonly changes: MetadataChanges;
+  /** Returns the image in which no broker that is set aside is preferred. */
+  readonly forElections: (image: MetadataImage) => MetadataImage;
   /** Called when a broker that shuts down has no more leaders to move. */
   readonly onMoved: (brokerId: BrokerId) => void;
 }
@@ -31,6 +33,7 @@ export class PartitionMoves {
   readonly #ports: Ports;
   readonly #config: BrokerConfig;
   readonly #changes: MetadataChanges;
+  readonly #forElections: PartitionMovesOptions["forElections"];
   readonly #onMoved: (brokerId: BrokerId) => void;
   /** Brokers whose leaders are being moved away. */
   readonly #moving = new Set<BrokerId>();
@@ -43,6 +46,7 @@ export class PartitionMoves {
     this.#ports = ports;
     this.#config = options.config;
     this.#changes = options.changes;
+    this.#forElections = options.forElections;
     this.#onMoved = options.onMoved;
   }
 
@@ -85,7 +89,10 @@ export class PartitionMoves {
     this.#isBalancing = false;
     if (active?.accepting !== true) return;
     const { properties } = this.#config;
-    const records = decideBalance(active.image, { limit: STEP_PARTITIONS, properties });
+    const records = decideBalance(this.#forElections(active.image), {
+      limit: STEP_PARTITIONS,
+      properties,
+    });
     this.#changes.start(active, "balance", records, {
       committed: () => {
         this.#isBalancing = records.length >= STEP_PARTITIONS;
@@ -106,7 +113,7 @@ export class PartitionMoves {
           properties: this.#config.properties,
         });
         if (records.length === 0) break;
-        await this.#changes.commit(active, records);
+        await this.#changes.commit(active, records, () => "it is shutting down");
       }
     } finally {
       this.#moving.delete(brokerId);

@@ -2,6 +2,7 @@
 
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type {
+  AlterPartition,
   ControllerRequestName,
   ControllerRequests,
   ItemError,
@@ -12,7 +13,7 @@ import type { DecideContext, Decision } from "../../core/metadata/decide/decisio
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import type { ControllerDown, ControllerUp } from "../../core/metadata/session-messages.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import { type LogIndex, uuidFrom } from "../../core/model/ids.ts";
+import { type LogIndex, partitionKey, uuidFrom } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
@@ -20,6 +21,7 @@ import type { ActiveTerm } from "./active-term.ts";
 import { type BrokerFencing, PARTITIONS_PER_DECISION } from "./broker-fencing.ts";
 import type { BrokerLiveness } from "./broker-liveness.ts";
 import { DECISIONS, type DecidedRequestName } from "./decisions.ts";
+import type { LeaveReason } from "./isr-log.ts";
 import type { MetadataChanges } from "./metadata-changes.ts";
 import { describeQuorum } from "./quorum.ts";
 import { isRequestName, REQUEST_SHAPES } from "./request-shapes.ts";
@@ -33,6 +35,7 @@ export interface RequestHandlerOptions {
   /** Both are undefined unless this node is the active controller. */
   readonly active: () => ActiveTerm | undefined;
   readonly fencing: () => BrokerFencing | undefined;
+  readonly forElections: (image: MetadataImage) => MetadataImage;
   readonly fenceDeadBrokers: () => void;
 }
 
@@ -101,8 +104,10 @@ export class RequestHandler {
         return this.#register(active, REQUEST_SHAPES[name](body, ""));
       case "assign-directories": {
         const request = REQUEST_SHAPES[name](body, "");
-        const { index } = await this.#decided(active, (image) =>
-          decideAssignDirectories(image, request, this.#context(0)),
+        const { index } = await this.#decided(
+          active,
+          () => "its replica lost records",
+          (image) => decideAssignDirectories(image, request, this.#context(0)),
         );
         return { index };
       }
@@ -121,7 +126,8 @@ export class RequestHandler {
       const message = "the controller is still finding out which brokers have restarted";
       throw new OttlaError("BROKER_NOT_AVAILABLE", message);
     }
-    const { reply, index } = await this.#decided(active, (image) => {
+    const why = () => "it has restarted";
+    const { reply, index } = await this.#decided(active, why, (image) => {
       const known = image.brokers.get(brokerId)?.incarnationId;
       const nowMs = this.#ports.clock.monotonicMs();
       const alive =
@@ -148,7 +154,14 @@ export class RequestHandler {
     const context = this.#context(Math.min(topicsCount, LIMITS.topicsPerRequestCount));
     const { reply } = await this.#decided<ControllerRequests[Name]["reply"]>(
       active,
-      (image, previous) => DECISIONS[name](image, request, context, previous),
+      leaveReasonOf(name, request),
+      (image, previous) =>
+        DECISIONS[name](
+          name === "elect-leaders" ? this.#options.forElections(image) : image,
+          request,
+          context,
+          previous,
+        ),
     );
     return reply;
   }
@@ -156,6 +169,7 @@ export class RequestHandler {
   /** A reply depends on the speculative image, so it waits for the commit. So does a refusal. */
   async #decided<Reply>(
     active: ActiveTerm,
+    why: LeaveReason,
     decide: (image: MetadataImage, previous?: Reply) => Decision<Reply>,
     previous?: Reply,
   ): Promise<{ readonly reply: Reply; readonly index: LogIndex }> {
@@ -168,8 +182,10 @@ export class RequestHandler {
     }
     const { records, reply, isPart } = decision;
     if (records.length > 0) {
-      const index = await this.#options.changes.commit(active, records);
-      return isPart === true ? await this.#decideNextPart(active, decide, reply) : { reply, index };
+      const index = await this.#options.changes.commit(active, records, why);
+      return isPart === true
+        ? await this.#decideNextPart(active, why, decide, reply)
+        : { reply, index };
     }
     await active.committed();
     return { reply, index: this.#options.committedImage().index };
@@ -182,11 +198,12 @@ export class RequestHandler {
    */
   async #decideNextPart<Reply>(
     active: ActiveTerm,
+    why: LeaveReason,
     decide: (image: MetadataImage, previous?: Reply) => Decision<Reply>,
     previous: Reply,
   ): Promise<{ readonly reply: Reply; readonly index: LogIndex }> {
     try {
-      return await this.#decided(active, decide, previous);
+      return await this.#decided(active, why, decide, previous);
     } catch (thrown) {
       const { code, message } = toOttlaError(thrown);
       if (code !== "NOT_CONTROLLER") throw thrown;
@@ -205,4 +222,14 @@ export class RequestHandler {
       wallMs: Math.floor(this.#ports.clock.wallMs()),
     };
   }
+}
+
+function leaveReasonOf(name: DecidedRequestName, request: unknown): LeaveReason {
+  if (name === "replicas-failed") return () => "its storage has failed, is full or is being moved";
+  if (name !== "alter-partition") return () => `the controller got the request ${name}`;
+  const { partitions } = request as AlterPartition;
+  const byKey = new Map(partitions.map((one) => [partitionKey(one.topicId, one.partition), one]));
+  return (id, key) =>
+    byKey.get(key)?.leaving?.find(({ brokerId }) => brokerId === id)?.reason ??
+    "its leader requested it";
 }

@@ -4,6 +4,7 @@ import type { ControllerRequestName, ControllerRequests } from "../../core/metad
 import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { REASSIGNMENT_LIMITS } from "../../core/model/reassignment-limits.ts";
+import { WAIT_CAUSES } from "../../core/model/set-aside.ts";
 import { BACKUP_SHAPES } from "./backup-shapes.ts";
 import { MIRROR_SHAPES } from "./mirror-shapes.ts";
 import { RESTORE_SHAPES } from "./restore-shapes.ts";
@@ -48,6 +49,30 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
   sentMs: optional(integer(0)),
   echoMs: optional(integer(0)),
   disk: optional(object({ pendingMs: integer(0), stuck: name, slowestMs: optional(integer(0)) })),
+  peers: optional(
+    object({
+      waits: list(
+        object({ brokerId, cause: oneOf(...WAIT_CAUSES), waitMs: integer(0), usualMs: integer(0) }),
+        10_000,
+      ),
+      unreachable: brokerIds,
+      cpuPercent: integer(0),
+      syncMs: optional(integer(0)),
+    }),
+  ),
+  setAside: optional(
+    list(
+      object({
+        brokerId,
+        cause: oneOf(...WAIT_CAUSES, "unreachable"),
+        reason: name,
+        sinceMs: integer(Number.MIN_SAFE_INTEGER),
+        timesCount: integer(1),
+        recovering: boolean,
+      }),
+      1_000,
+    ),
+  ),
   logEnds: optional(
     partitions(
       object({
@@ -234,6 +259,7 @@ const ALTER_PARTITION_ITEM = object({
   partitionEpoch: epoch,
   newIsr: list(object({ brokerId, brokerEpoch: epoch }), 1_000),
   lost: optional(brokerIds),
+  leaving: optional(list(object({ brokerId, reason: name }), 1_000)),
 });
 const TOPIC_REFERENCE = object({ name: optional(name), topicId: optional(identifier) });
 

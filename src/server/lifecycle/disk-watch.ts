@@ -31,7 +31,7 @@ export class DiskWatch {
   readonly #ports: Ports;
   readonly #options: DiskWatchOptions;
   #probe: { readonly sinceMs: number; readonly done: Promise<void> } | undefined;
-  #probed = { atMs: Number.NEGATIVE_INFINITY, succeeded: false };
+  #probed = { atMs: Number.NEGATIVE_INFINITY, succeeded: false, tookMs: 0 };
   #window = { number: 0, slowestMs: 0, slowestBeforeMs: 0 };
   #reportedMs: number | undefined;
   #delays: { readonly atMs: number; readonly lateMs: number }[] = [];
@@ -61,6 +61,15 @@ export class DiskWatch {
     return { pendingMs, stuck, slowestMs: isProven ? slowestMs : undefined };
   }
 
+  /** The time for one sync, from a test write that is running or has just ended. */
+  get syncMs(): number | undefined {
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (this.#probe === undefined && nowMs - this.#probed.atMs > PROOF_MS) return undefined;
+    const probingMs = nowMs - (this.#probe?.sinceMs ?? nowMs);
+    // A test write syncs the file and then its directory.
+    return Math.round(Math.max(this.#probed.tookMs, probingMs) / 2);
+  }
+
   /** Starts a test write to each directory, unless one is running or has just ended. */
   probe(): void {
     const { clock, files } = this.#ports;
@@ -73,7 +82,11 @@ export class DiskWatch {
     const done = Promise.allSettled(writes).then((results) => {
       const atMs = clock.monotonicMs();
       this.#remember(atMs - sinceMs);
-      this.#probed = { atMs, succeeded: results.some(({ status }) => status === "fulfilled") };
+      this.#probed = {
+        atMs,
+        tookMs: atMs - sinceMs,
+        succeeded: results.some(({ status }) => status === "fulfilled"),
+      };
       this.#probe = undefined;
     });
     this.#probe = { sinceMs, done };

@@ -18,6 +18,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
 import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
+import type { SetAsideBroker } from "../../core/model/set-aside.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Controller } from "../controller/controller.ts";
@@ -48,6 +49,7 @@ import {
   missingAddress,
   ownAddressState,
 } from "./endpoints.ts";
+import { PeerWatch } from "./peer-watch.ts";
 import { LogScrubber } from "./scrub/log-scrubber.ts";
 import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discovery.ts";
 
@@ -94,7 +96,9 @@ export class Lifecycle {
   readonly #scrubber: LogScrubber;
   readonly #discovery: VoterDiscovery;
   readonly #diskWatch: DiskWatch;
+  readonly #peerWatch: PeerWatch;
   readonly #agreedTime: AgreedTimeFile | undefined;
+  #setAside: readonly SetAsideBroker[] = [];
   #listener: PeerListener | undefined;
 
   /** The logs are recovered, and the session has not started yet. */
@@ -141,7 +145,16 @@ export class Lifecycle {
       clockOffsetMaxMs: config.clockOffsetMaxMs,
       agreedTime: opened.agreedTime,
       registration: () => this.#registration(),
-      condition: () => this.#condition(),
+      condition: () => ({
+        peers: this.#peerWatch.report,
+        setAside: this.#setAside,
+        ...this.#condition(),
+      }),
+      onActiveStatus: ({ setAside = [] }) => {
+        this.#setAside = setAside;
+        this.replicas.onSetAside(setAside);
+        if (setAside.some(({ cause }) => cause !== "unreachable")) this.#diskWatch.probe();
+      },
       onProbeWanted: () => this.#diskWatch.probe(),
       isForeign: (id) => this.metadataLog.isForeign(id),
       onRegistered: (brokerEpoch, index) => {
@@ -178,6 +191,13 @@ export class Lifecycle {
       },
       mayLead: (replica) => this.mayLead(replica),
       onLeaderStarted: (leader) => this.onLeaderStarted(leader),
+    });
+    this.#peerWatch = new PeerWatch(ports, {
+      disk: this.#diskWatch,
+      self: config.nodeId,
+      image: () => loader.image,
+      interBrokerListenerName: config.interBrokerListenerName,
+      replicas: this.replicas,
     });
     const setting = (key: string): number =>
       configNumber("broker", key, {
@@ -235,6 +255,7 @@ export class Lifecycle {
     } catch (error) {
       if (lifecycle !== undefined) {
         lifecycle.#discovery.close();
+        lifecycle.#peerWatch.close();
         lifecycle.session.close();
         await lifecycle.replicas.close();
         await lifecycle.#listener?.close();
@@ -268,7 +289,12 @@ export class Lifecycle {
     return own?.incarnationId === this.incarnationId;
   }
 
-  /** Returns "" once this incarnation is registered and unfenced. */
+  /** The cluster's brokers that are set aside, as the active controller last reported them. */
+  get setAside(): readonly SetAsideBroker[] {
+    return this.#setAside;
+  }
+
+  /** Returns "" while this incarnation is registered, unfenced and reachable by its peers. */
   notReadyBecause(): string {
     const { image } = this.loader;
     const own = image.brokers.get(this.config.nodeId);
@@ -281,7 +307,9 @@ export class Lifecycle {
     if (!this.#replicasStarted) return "replicas are being opened";
     if (this.#waitsForItsVote())
       return "the broker is not a voter of the metadata quorum again yet";
-    return own.fenced ? "the controller keeps the broker fenced" : "";
+    if (own.fenced) return "the controller keeps the broker fenced";
+    const aside = this.#setAside.find(({ brokerId }) => brokerId === own.id);
+    return aside?.cause === "unreachable" && !aside.recovering ? aside.reason : "";
   }
 
   #condition(): ReturnType<ControllerSessionOptions["condition"]> {
@@ -450,6 +478,7 @@ export class Lifecycle {
     }
     if (controlled) await this.onHandover();
     const { brokerEpoch } = session;
+    this.#peerWatch.close();
     await this.replicas.close();
     await this.#diskWatch.close();
     await this.#agreedTime?.close();
@@ -501,6 +530,7 @@ async function openMetadata(
       ...configuredVoters(config),
       electionTimeoutMs: config.electionTimeoutMs,
       reconnectGraceMs: config.sessionReconnectMs,
+      sessionTimeoutMs: config.sessionTimeoutMs,
       snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
       clusterId: logs.clusterId,
       stateMachine: loader,

@@ -40,7 +40,12 @@ export interface ControllerSessionOptions {
   /** Returns the registration request. Called for each attempt. */
   readonly registration: () => RegisterBroker;
   /** Returns the broker state to report. Called for each heartbeat. */
-  readonly condition: () => Pick<Heartbeat, "appliedIndex" | "wantFence" | "disk" | "logEnds">;
+  readonly condition: () => Omit<
+    Heartbeat,
+    "type" | "brokerId" | "incarnationId" | "brokerEpoch" | "wantShutdown"
+  >;
+  /** Called for each status of the active controller. */
+  readonly onActiveStatus?: (status: NonNullable<VoterLink["status"]>) => void;
   /** Called for each status in which a voter asks for a test write. */
   readonly onProbeWanted?: () => void;
   /** Whether the voter keeps another metadata log than this broker. Default: false. */
@@ -280,7 +285,7 @@ export class ControllerSession {
     const stalled = lateMs > this.#options.heartbeatIntervalMs;
     this.#lastTickMs = nowMs;
     if (!stalled) {
-      for (const link of this.#links) link.dropIfSilent(this.#options.sessionTimeoutMs);
+      for (const link of this.#links) link.dropIfSilent(this.#allowedSilenceMs(link));
       this.sendHeartbeats();
       return;
     }
@@ -291,6 +296,12 @@ export class ControllerSession {
       () => this.sendHeartbeats(),
       (error: unknown) => this.#ports.fatal("a heartbeat failed", error),
     );
+  }
+
+  /** Requests to a frozen controller must not wait for a long session timeout once it is replaced. */
+  #allowedSilenceMs(link: VoterLink): number {
+    const isReplaced = link.status?.active === true && link !== (this.#active() ?? link);
+    return isReplaced ? 2 * this.#options.heartbeatIntervalMs : this.#options.sessionTimeoutMs;
   }
 
   /**
@@ -333,6 +344,7 @@ export class ControllerSession {
     if (active === undefined) return;
     this.#wakeWaiters();
     if (active !== link || active.status === undefined) return;
+    this.#options.onActiveStatus?.(active.status);
     // Only the registration reply carries the broker epoch. That reply may have timed out, or a
     // deposed controller may have refused a registration that its successor then committed. In both
     // cases the broker registers again.

@@ -39,6 +39,7 @@ import { EarlyCampaigns } from "./early-campaigns.ts";
 import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./metadata-log.ts";
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
 import { RaftProposals } from "./raft-proposals.ts";
+import { RaftReach } from "./raft-reach.ts";
 import { SnapshotSender } from "./raft-snapshot-sender.ts";
 import { type SnapshotSettings, SnapshotWriter } from "./raft-snapshot-writer.ts";
 import { TICK_MS } from "./raft-tick.ts";
@@ -48,6 +49,8 @@ export interface RaftDriverOptions extends ConfiguredVotersOptions, SnapshotSett
   readonly electionTimeoutMs: number;
   /** A leader is considered dead if its streams break and do not reconnect within this time. */
   readonly reconnectGraceMs: number;
+  /** `broker.session.timeout.ms`. A leader keeps the streams of a node that pauses for less. */
+  readonly sessionTimeoutMs?: number;
   /** The cluster that the data directory belongs to, or undefined if there is none yet. */
   readonly clusterId: ClusterId | undefined;
   readonly stateMachine: MetadataStateMachine;
@@ -62,7 +65,7 @@ const STALL_MS = 250;
  * link, because an interrupted message is resent from its start.
  */
 const SILENCE_MS = 10_000;
-/** After this time, a node that still has no metadata logs the reason. */
+/** After this time, a node that still has no leader logs the reason. */
 const NO_LEADER_WARNING_MS = 10_000;
 /** Limit on the messages that are buffered until this node has persisted its cluster formation. */
 const EARLY_MESSAGES_COUNT = 1_000;
@@ -77,6 +80,7 @@ export class RaftDriver implements MetadataLog {
   readonly #snapshots: SnapshotWriter;
   readonly #voters: ConfiguredVoters;
   readonly #campaigns: EarlyCampaigns;
+  readonly #reach: RaftReach;
   readonly #turns: OncePerTurn;
   readonly #tickTimer: Timer;
   #raft: Raft;
@@ -94,6 +98,8 @@ export class RaftDriver implements MetadataLog {
 
   readonly #openedMs: number;
   #loggedNoLeader = false;
+  /** The last tick at which this node knew a leader, or could not have one yet. */
+  #ledMs: number | undefined;
   #lastTickMs: number;
   /** The last tick at which this node was a follower with a working stream to its leader. */
   #followedMs = Number.NEGATIVE_INFINITY;
@@ -134,13 +140,17 @@ export class RaftDriver implements MetadataLog {
         observer: !this.#voters.mayVote,
         recoveries: options.stateMachine.recoveries ?? [],
         committed: committedDigest(this.#raft, ports.codecs.crc32c),
+        reach: this.#reach.reach,
       }),
       recoveries: () => options.stateMachine.recoveries,
       contradicts: (digest) => contradicts(this.#raft, digest, ports.codecs.crc32c),
+      isLeaderless: () =>
+        this.#lastTickMs - (this.#ledMs ?? this.#openedMs) >= NO_LEADER_WARNING_MS,
       onHello: () => this.#onHello(),
       onMessage: (message) => this.#onMessage(message),
       onLost: (node) => this.#onLost(node),
     });
+    this.#reach = new RaftReach(ports.logger, this.#peers);
     const core = { raft: () => this.#raft, isClosing: () => this.#closing !== undefined };
     this.#snapshots = new SnapshotWriter(ports, log, { ...options, ...core });
     this.#campaigns = new EarlyCampaigns(ports, {
@@ -360,6 +370,7 @@ export class RaftDriver implements MetadataLog {
     const elapsedMs = nowMs - this.#lastTickMs;
     this.#lastTickMs = nowMs;
     if (this.#closing !== undefined) return;
+    if (this.#raft.leader !== undefined || this.#membership !== "joined") this.#ledMs = nowMs;
     if (!this.#loggedNoLeader && nowMs - this.#openedMs >= NO_LEADER_WARNING_MS)
       this.#logWhyNoLeader();
     if (this.#membership !== "joined") return;
@@ -405,6 +416,7 @@ export class RaftDriver implements MetadataLog {
         this.#voters.maybeReplaceVoter(this.#raft, this.#peers);
       }
     }
+    this.#reach.tick(this.#raft, nowMs);
     this.#endSilentStreams(nowMs);
     this.#sender.forgetIdle(nowMs);
     this.#scheduleIfNeeded();
@@ -435,7 +447,9 @@ export class RaftDriver implements MetadataLog {
     // nodes first get time to answer.
     if (nowMs - this.#followedMs < this.#options.electionTimeoutMs) return;
     if (role === "leader") {
-      this.#peers.endSilent(sinceMs, (node) =>
+      // The other voters keep a paused node until the keepalive fails, and would seem better connected.
+      const pausedSinceMs = nowMs - 2 * (this.#options.sessionTimeoutMs ?? 0);
+      this.#peers.endSilent(Math.min(sinceMs, pausedSinceMs), (node) =>
         followers.some((follower) => sameNode(follower.node, node)),
       );
     } else {

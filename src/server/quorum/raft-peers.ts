@@ -16,6 +16,7 @@ import {
   sameNode,
 } from "../../core/raft/messages.ts";
 import { compareNodes, nodeKey } from "../../core/raft/node.ts";
+import type { Contact } from "../../core/raft/reach.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -50,6 +51,8 @@ export interface RaftPeersOptions {
   readonly recoveries?: () => readonly string[] | undefined;
   /** Whether this node has committed other entries than a peer. Default: false. */
   readonly contradicts?: (digest: CommittedDigest) => boolean;
+  /** Whether elections have been failing for a long time. Default: false. */
+  readonly isLeaderless?: () => boolean;
   readonly onHello: () => void;
   readonly onMessage: (message: RaftMessage) => void;
   /** The last stream with the node ended. */
@@ -136,6 +139,17 @@ export class RaftPeers {
     return nodes.sort(compareNodes);
   }
 
+  contacts(): readonly Contact[] {
+    return this.connected().map((node) => {
+      const links = this.#byNode.get(nodeKey(node)) ?? [];
+      const inbound = links.some(({ voter }) => voter === undefined);
+      // While the voters change, this node may have no address for one. That is no failed link.
+      const hasAddress = this.#reconnects.has(node.id);
+      const outbound = !hasAddress || links.some(({ voter }) => voter !== undefined);
+      return { node, inbound, outbound };
+    });
+  }
+
   isConnected(node: RaftNode): boolean {
     return this.#byNode.has(nodeKey(node));
   }
@@ -198,6 +212,11 @@ export class RaftPeers {
     }
   }
 
+  sayHelloTo(node: RaftNode): void {
+    for (const { stream } of this.#byNode.get(nodeKey(node)) ?? [])
+      stream.send(this.#options.hello());
+  }
+
   close(): void {
     this.#phase = "closed";
     for (const { timer } of this.#reconnects.values()) timer?.cancel();
@@ -245,7 +264,8 @@ export class RaftPeers {
     if (link.hello !== undefined && sameNode(link.hello.node, message.from)) {
       this.#heardMs.set(nodeKey(message.from), this.#ports.clock.monotonicMs());
       if (message.type === "vote-request" && this.lacksCommitted(message.lastIndex)) {
-        this.#reportShortLog(message.from);
+        // A voter that merely lags is refused too, and another one is then elected.
+        if (this.#options.isLeaderless?.()) this.#reportShortLog(message.from);
         return;
       }
       const lineage = this.#lineageOf(link.hello.recoveries);

@@ -63,6 +63,12 @@ export class ReplicationFetchers {
     return lost;
   }
 
+  /** Since when the partitions that this broker follows from the leader have had no stream. */
+  brokenSinceMs(leaderId: BrokerId): number | undefined {
+    const fetcher = this.#fetchers.get(leaderId);
+    return fetcher?.size === 0 ? undefined : fetcher?.brokenSinceMs;
+  }
+
   /** Reopens a stream if the leader's address or this broker's epoch has changed. */
   onMetadata(image: MetadataImage): void {
     const brokersChanged = this.#image?.brokers !== image.brokers;

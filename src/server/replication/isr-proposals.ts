@@ -20,6 +20,8 @@ export interface IsrProposalsOptions {
   readonly brokerEpoch: () => BrokerEpoch;
   /** Returns the broker's current epoch, or undefined if it is not eligible for an ISR. */
   readonly epochOf: (id: BrokerId) => BrokerEpoch | undefined;
+  /** The brokers that are set aside as slow. */
+  readonly slow: () => ReadonlySet<BrokerId>;
   readonly send: (
     request: AlterPartition,
   ) => Promise<ControllerRequests["alter-partition"]["reply"]>;
@@ -75,13 +77,14 @@ export class IsrProposals {
       if (partitions.length >= LIMITS.partitionsPerReportCount) break;
       this.#due.delete(replica);
       if (replica.closed || nowMs < replica.isrNotBeforeMs) continue;
-      const newIsr = replica.proposeIsr(this.#options.epochOf);
+      const newIsr = replica.proposeIsr(this.#options.epochOf, this.#options.slow());
       if (newIsr === undefined) continue;
       const { topicId, partition } = replica.name;
       replicas.set(partitionKey(topicId, partition), replica);
-      const { leaderEpoch, partitionEpoch } = replica;
+      const { leaderEpoch, partitionEpoch, leaving } = replica;
       const lost = lostOf(replica, newIsr);
-      partitions.push({ topicId, partition, leaderEpoch, partitionEpoch, newIsr, ...lost });
+      const why = leaving.length === 0 ? {} : { leaving };
+      partitions.push({ topicId, partition, leaderEpoch, partitionEpoch, newIsr, ...lost, ...why });
     }
     if (partitions.length === 0) return;
     this.#inFlight = true;

@@ -10,13 +10,16 @@ import type { PartitionState } from "../../core/metadata/records.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset } from "../../core/model/ids.ts";
+import type { Wait } from "../../core/model/set-aside.ts";
 import { type Batch, placeBatch } from "../../core/record/batch.ts";
 import { FollowersCleaned, SHORTEST_ABSENCE_MS } from "../../core/replica/cleaned-offsets.ts";
 import {
   type FollowerProgress,
   type IsrMember,
+  type Leaving,
   PartitionLeader,
 } from "../../core/replica/partition-leader.ts";
+import { WriteWaits } from "../../core/replica/write-waits.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { PartitionLog, ReplicaName } from "../storage/log-api.ts";
@@ -62,6 +65,7 @@ export class LeaderReplica implements ReadableReplica {
   readonly epochStartOffset: Offset;
   readonly #ports: Ports;
   readonly #core: PartitionLeader;
+  readonly #waits: WriteWaits;
   readonly #cleaned: FollowersCleaned;
   readonly #onIsrDue: (replica: LeaderReplica) => void;
   readonly #onDiskFull: () => void;
@@ -104,6 +108,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#onDiskFull = options.onDiskFull;
     this.#onDeleted = options.onDeleted;
     this.diskMovedMs = ports.clock.monotonicMs();
+    this.#waits = new WriteWaits(options.self);
     this.#cleaned = new FollowersCleaned(options.self, state.replicas, log.compaction);
     log.compaction.onCleaned = () => this.#announceCleaned();
     this.#core = new PartitionLeader({
@@ -190,7 +195,9 @@ export class LeaderReplica implements ReadableReplica {
       throw thrown;
     }
     this.tap?.onAppended(baseOffset, this.log.logEndOffset);
-    this.#core.onAppend(this.log.logEndOffset, this.#ports.clock.monotonicMs());
+    const nowMs = this.#ports.clock.monotonicMs();
+    this.#core.onAppend(this.log.logEndOffset, nowMs);
+    this.#waits.onAppend(this.log.logEndOffset, nowMs);
     for (const feed of this.#feeds.values()) feed.onAppended();
     return baseOffset;
   }
@@ -213,6 +220,7 @@ export class LeaderReplica implements ReadableReplica {
   onDurable(): void {
     this.tap?.onReached("durable", this.log.durableEndOffset);
     this.diskMovedMs = this.#ports.clock.monotonicMs();
+    this.#waits.onDurable(this.#state.leader, this.log.durableEndOffset, this.diskMovedMs);
     this.#durable.release(this.log.durableEndOffset);
     if (this.#core.onOwnDurable(this.log.durableEndOffset)) this.#onHighWatermark();
   }
@@ -263,6 +271,7 @@ export class LeaderReplica implements ReadableReplica {
     assert(!this.#closed, "a follower fetches only from a replica that leads");
     this.#feeds.set(id, feed);
     this.#matched.add(id);
+    this.#waits.start(id);
     // The follower may have lost its log since its last report.
     this.#cleaned.onReport(id, 0);
     this.#core.onStreamStarted(id, start, this.#ports.clock.monotonicMs());
@@ -271,6 +280,7 @@ export class LeaderReplica implements ReadableReplica {
   detachFollower(id: BrokerId, feed: FollowerListener): void {
     if (this.#feeds.get(id) !== feed) return;
     this.#feeds.delete(id);
+    this.#waits.stop(id);
     if (this.#core.onStreamBroken(id, this.#ports.clock.monotonicMs())) this.#onHighWatermark();
   }
 
@@ -283,9 +293,9 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#closed || this.#feeds.get(id) !== feed) return;
     this.tap?.onReached("replicated", progress.durableEnd, id);
     if (this.#cleaned.onReport(id, cleanedOffset)) this.#announceCleaned();
-    if (this.#core.onProgress(id, progress, this.#ports.clock.monotonicMs())) {
-      this.#onHighWatermark();
-    }
+    const nowMs = this.#ports.clock.monotonicMs();
+    this.#waits.onDurable(id, progress.durableEnd, nowMs);
+    if (this.#core.onProgress(id, progress, nowMs)) this.#onHighWatermark();
     this.#onLowWatermark();
     if (this.#core.isr.includes(id)) return;
     this.#onIsrDue(this);
@@ -324,8 +334,28 @@ export class LeaderReplica implements ReadableReplica {
     this.#readers.delete(reader);
   }
 
-  proposeIsr(epochOf: (id: BrokerId) => BrokerEpoch | undefined): readonly IsrMember[] | undefined {
-    return this.#core.proposeIsr(this.#ports.clock.monotonicMs(), epochOf);
+  proposeIsr(
+    epochOf: (id: BrokerId) => BrokerEpoch | undefined,
+    slow: ReadonlySet<BrokerId>,
+  ): readonly IsrMember[] | undefined {
+    return this.#core.proposeIsr(this.#ports.clock.monotonicMs(), epochOf, slow);
+  }
+
+  laggingMembers(nowMs: number): readonly BrokerId[] {
+    return this.#core.laggingMembers(nowMs);
+  }
+
+  get leaving(): readonly Leaving[] {
+    return this.#core.leaving;
+  }
+
+  /** A replica that is catching up delays no write. One that is set aside is timed for its return. */
+  takeWaits(nowMs: number, slow: ReadonlySet<BrokerId>): readonly Wait[] {
+    const { adding, isr } = this.#state;
+    return this.#waits.take(
+      nowMs,
+      (id) => isr.includes(id) || (slow.has(id) && !adding.includes(id)),
+    );
   }
 
   onProposalRefused(): void {

@@ -105,7 +105,11 @@ export class PartitionFeed implements FollowerListener {
         const from = Math.max(this.#nextOffset, log.logStartOffset);
         const read =
           mayReadDisk || !this.#onDisk
-            ? log.read(from, { maxBytes: availableBytes, upTo: log.logEndOffset })
+            ? log.read(from, {
+                maxBytes: availableBytes,
+                upTo: log.logEndOffset,
+                isForFollower: true,
+              })
             : undefined;
         this.#onDisk = read === undefined || read instanceof Promise;
         if (read === undefined) next = "behind";

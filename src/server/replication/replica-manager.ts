@@ -24,6 +24,7 @@ import {
   type TopicId,
   type TopicPartition,
 } from "../../core/model/ids.ts";
+import type { SetAsideBroker, Wait } from "../../core/model/set-aside.ts";
 import type { ReplicationDown, ReplicationUp } from "../../core/replica/messages.ts";
 import { ProducerHistory } from "../../core/replica/producer-history.ts";
 import { runningBackupOf } from "../../core/tier/backup-cut.ts";
@@ -71,6 +72,7 @@ export interface ReplicaManagerOptions {
 }
 
 const ISR_CHECK_MS = 500;
+const LAG_WARNING_MS = 15_000;
 /** While a disk is full, a lower retention applies this soon, and failed deletions are retried. */
 const FULL_DISK_CHECK_MS = 5_000;
 const LOCAL_RETENTIONS_AT_ONCE_COUNT = 4;
@@ -105,6 +107,7 @@ export class ReplicaManager implements ReplicaOwner {
   readonly #throttledLeaders = new Map<BrokerId, number>();
   #throttledOf: MetadataImage | undefined;
   readonly #jobThrottle = new JobThrottle();
+  #slow: ReadonlySet<BrokerId> = new Set();
   #lastCheckMs = 0;
   /** The last retention check fell into a backup, and is repeated when that ends. */
   #isRetentionPostponed = false;
@@ -137,6 +140,7 @@ export class ReplicaManager implements ReplicaOwner {
       self,
       brokerEpoch,
       epochOf: (id) => this.#isrEpochOf(id),
+      slow: () => this.#slow,
       send: (body) => request("alter-partition", body),
       onFenced: (leader) => this.get(leader.name.topicId, leader.name.partition)?.resign(leader),
     });
@@ -165,6 +169,34 @@ export class ReplicaManager implements ReplicaOwner {
   /** Returns the leaders that this broker follows and whose stream has just broken. */
   justLostLeaders(): ReadonlySet<BrokerId> {
     return this.#fetchers.justLost();
+  }
+
+  fetchBrokenSinceMs(leaderId: BrokerId): number | undefined {
+    return this.#fetchers.brokenSinceMs(leaderId);
+  }
+
+  /** The longest wait for each broker since the last call, in the partitions that this one leads. */
+  takeWaits(): readonly Wait[] {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const longest = new Map<BrokerId, Wait>();
+    for (const { leader } of this.hosts()) {
+      for (const wait of leader?.takeWaits(nowMs, this.#slow) ?? []) {
+        const { brokerId, cause, waitMs, usualMs } = longest.get(wait.brokerId) ?? wait;
+        longest.set(brokerId, {
+          brokerId,
+          cause,
+          waitMs: Math.max(waitMs, wait.waitMs),
+          usualMs: Math.max(usualMs, wait.usualMs),
+        });
+      }
+    }
+    return [...longest.values()];
+  }
+
+  /** An unreachable broker that can still fetch delays nothing, so it stays in the ISRs. */
+  onSetAside(brokers: readonly SetAsideBroker[]): void {
+    const slow = brokers.filter(({ cause }) => cause !== "unreachable");
+    this.#slow = new Set(slow.map(({ brokerId }) => brokerId));
   }
 
   /** Accepts a replication stream from a follower. */
@@ -332,6 +364,7 @@ export class ReplicaManager implements ReplicaOwner {
     this.#lastCheckMs = this.#ports.clock.monotonicMs();
     this.#timers.push(
       this.#ports.timers.every(ISR_CHECK_MS, () => this.#checkIsrs()),
+      this.#ports.timers.every(LAG_WARNING_MS, () => this.#warnOfLag()),
       this.#ports.timers.every(retentionCheckIntervalMs, () => this.#startRetention()),
       this.#ports.timers.every(FULL_DISK_CHECK_MS, () => this.#checkFullDisks()),
     );
@@ -504,6 +537,22 @@ export class ReplicaManager implements ReplicaOwner {
     }
   }
 
+  /** A lagging follower that the ISR needs causes no ISR change, so nothing else would name it. */
+  #warnOfLag(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const counts = new Map<BrokerId, number>();
+    for (const { leader } of this.hosts()) {
+      for (const id of leader?.laggingMembers(nowMs) ?? [])
+        counts.set(id, (counts.get(id) ?? 0) + 1);
+    }
+    for (const [broker, partitionsCount] of counts) {
+      this.#ports.logger.warn("writes are waiting for a lagging follower", {
+        broker,
+        partitionsCount,
+      });
+    }
+  }
+
   #checkFullDisks(): void {
     if (this.logs.fullDirectories.length > 0) this.#startRetention();
     const waiting = [...this.#waitingForSpace];
@@ -544,6 +593,8 @@ export class ReplicaManager implements ReplicaOwner {
 
   #onRetentionFailed({ name: { topic, partition } }: ReplicaHost, thrown: unknown): void {
     const { code, message } = toOttlaError(thrown);
+    // The replica was deleted or moved meanwhile.
+    if (code === "CLOSED") return;
     this.#ports.logger.warn("failed to apply retention", { topic, partition, code, message });
   }
 

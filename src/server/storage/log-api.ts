@@ -204,6 +204,8 @@ export interface PartitionLog {
    * second.
    */
   saveHighWatermark(highWatermark: Offset): void;
+  /** A hint that followers still need the batches from `offset` on. Infinity withdraws it. */
+  keepCachedFrom?(offset: Offset): void;
   /**
    * Rolls by `segment.ms`, and drops segments below `highWatermark` that exceed `limits`. Default: the
    * topic's retention.ms and .bytes.
@@ -250,6 +252,8 @@ export interface ReadLimits {
   readonly includesKept?: boolean;
   /** The reader only passes the bytes on, so the result may have runs (record/runs.ts). */
   readonly takesRuns?: boolean;
+  /** A follower's read does not queue behind those of consumers. Its stream limits such reads. */
+  readonly isForFollower?: boolean;
 }
 
 export interface TimestampedOffset {

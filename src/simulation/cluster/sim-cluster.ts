@@ -84,6 +84,7 @@ export class SimCluster {
     broker.wanted = true;
     if (broker.node.incarnation !== undefined) return;
     const config = this.#configOf(broker.id);
+    this.network.keepaliveTimeoutsMs.set(broker.node.name, config.sessionTimeoutMs);
     const bucket = config.remote && SimBucket.at(this.world, config.remote.location.url);
     const process = createIncarnation(broker.node, this.network, bucket);
     const { incarnation } = process;

@@ -61,6 +61,35 @@ test("what a slow network has under way is there soon after it has healed", asyn
   expect(heard.numbers).toEqual([1, 2, 3, 4]);
 });
 
+test("a firewall affects only connections from one side, and may spare existing ones", async () => {
+  const { left, heard, open } = await twoMachines({ answers: true });
+  const { world, network } = left;
+  network.firewall(["right", "left"], "reset", "all");
+  const { stream, answers } = open();
+  await world.runFor(10);
+  network.firewall(["left", "right"], "reset", "new");
+  stream.send(numbered(1));
+  open().stream.send(numbered(2));
+  await world.runFor(100);
+  const end = network.firewall(["left", "right"], "hold", "all");
+  stream.send(numbered(3));
+  await world.runFor(100);
+  expect(heard.numbers).toEqual([1]);
+  end();
+  await world.runFor(100);
+  expect(answers).toEqual([1, 3]);
+});
+
+test("a machine's bandwidth delays what it sends", async () => {
+  const { left, heard, open } = await twoMachines();
+  left.network.limitBandwidth("left", 100_000);
+  for (const number of [1, 2]) open().stream.send(numbered(number, 100_000));
+  await left.world.runFor(1_500);
+  expect(heard.numbers).toHaveLength(1);
+  await left.world.runFor(1_000);
+  expect(heard.numbers).toHaveLength(2);
+});
+
 test("bandwidth is shared by the streams of a link, pushes back, and a better one applies at once", async () => {
   const { left, heard, open } = await twoMachines();
   const { world, network } = left;

@@ -60,6 +60,16 @@ describe("ClusterChanges", () => {
     ]);
   });
 
+  it("tells when a broker is set aside, and when it is back", () => {
+    const news = new ClusterChanges();
+    const healthy = cluster(1, "alive", "alive");
+    const problem = { severity: "warning", sentence: "", topics: [], brokerId: 2 } as const;
+    const problems = [{ kind: "broker-set-aside", ...problem }] as const;
+    news.update(healthy, []);
+    expect(news.update({ ...healthy, problems }, [])).toEqual(["broker 2 is alive, set aside"]);
+    expect(news.update(healthy, [])).toEqual(["broker 2 is alive"]);
+  });
+
   it("counts what would fill the screen", () => {
     const news = new ClusterChanges();
     const partitions = (leader: number, epoch: number) =>

@@ -591,3 +591,26 @@ it("fails only the record that is too large after decompression", () => {
   expect(() => whole.offsetOf(1)).toThrow(message);
   expect(whole.queue.batchSizeBytes).toBe(5_000);
 });
+
+describe("after a stream has ended", () => {
+  it.each([
+    ["LIMIT_EXCEEDED", 2],
+    ["REQUEST_TIMED_OUT", 2],
+    ["NETWORK_EXCEPTION", 8],
+  ] as const)("with %s, %i of 8 batches are sent again at once", (code, count) => {
+    const bench = new Bench({ bufferBytes: 1e6 }, 8);
+    for (let partition = 0; partition < 8; partition++) bench.append("x".repeat(1e5), partition);
+    bench.drain(0, true);
+    const cause = new OttlaError(code, "ended");
+    bench.core.onBrokerLost(1, new OttlaError("NETWORK_EXCEPTION", "ended", { cause }), 0);
+    bench.core.onBrokerUp(1);
+    bench.sent.length = 0;
+    bench.drain(500);
+    expect(bench.sent).toHaveLength(count);
+    for (const { batch } of bench.sent) {
+      bench.answer(batch, 0);
+      bench.drain();
+    }
+    expect(bench.settled).toHaveLength(8);
+  });
+});

@@ -124,6 +124,20 @@ describe("with acks 0", () => {
     expect((await stuck).code).toBe("CLOSED");
   });
 
+  it("reports that records may be lost when it gives up on a stream", async () => {
+    const cluster = new MemoryCluster();
+    cluster.createTopic("t", 1);
+    const producer = producerOf(cluster, { acks: 0, requestTimeoutMs: 200 });
+    const messages: string[] = [];
+    producer.on("error", ({ error }) => void messages.push(error.message));
+    await producer.send({ topic: "t", value: "warm" });
+    for (const id of cluster.brokerIds) cluster.frozen.add(id);
+    const stuck = errorOf(producer.send({ topic: "t", value: "stuck" }));
+    await expect.poll(() => messages.join()).toMatch(/acks 0 may be lost: broker . did not answer/);
+    await producer.close({ timeoutMs: 0 });
+    await stuck;
+  });
+
   it("leaves a broker that refuses what it does not lead", async () => {
     const cluster = new MemoryCluster();
     cluster.createTopic("t", 1);

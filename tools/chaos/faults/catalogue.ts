@@ -1,6 +1,7 @@
 /** Every kind of fault, by its name. */
 import { CLOCK_FAULTS } from "./clock-faults.ts";
 import type { FaultKind } from "./fault-kind.ts";
+import { LASTING_FAULTS } from "./lasting-faults.ts";
 import { NETWORK_FAULTS } from "./network-faults.ts";
 import { PROCESS_FAULTS } from "./process-faults.ts";
 import { PROXY_FAULTS } from "./proxy-faults.ts";
@@ -14,6 +15,7 @@ export const FAULTS: readonly FaultKind[] = [
   ...RESOURCE_FAULTS,
   ...STORAGE_FAULTS,
   ...CLOCK_FAULTS,
+  ...LASTING_FAULTS,
 ];
 
 export const FAULT_GROUPS: readonly string[] = [...new Set(FAULTS.map(({ group }) => group))];

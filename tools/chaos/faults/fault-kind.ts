@@ -8,13 +8,15 @@ export interface InjectedFault {
   readonly detail: string;
   /** How long it stays before it is healed. */
   readonly holdMs: number;
+  /** Checks the cluster while the fault lasts, which is until this settles. Returns what went wrong. */
+  readonly watch?: () => Promise<string | undefined>;
   /** Ends it; what has been seen of it, for a person. Called once. */
   readonly heal: () => Promise<string | undefined>;
 }
 
 export interface FaultKind {
   readonly name: string;
-  readonly group: "process" | "network" | "proxy" | "resources" | "storage" | "clock";
+  readonly group: "process" | "network" | "proxy" | "resources" | "storage" | "clock" | "lasting";
   /** The fault slows all brokers alike, so no send may fail and no leader may move. */
   readonly onlySlows?: true;
   /** Why this machine cannot make it; undefined if it can. */

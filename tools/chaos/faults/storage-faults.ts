@@ -60,7 +60,7 @@ function damaged(name: string, damage: (on: FaultStage, data: string) => string)
   };
 }
 
-function slowSyncs(
+export function slowSyncs(
   { cluster }: FaultStage,
   fault: { readonly targets: readonly number[]; readonly delayMs: number; readonly holdMs: number },
 ): InjectedFault {

@@ -20,6 +20,8 @@ export const JOURNAL_SIZES: readonly number[] = [0, 16_000, 200_000, 2 ** 26, 2 
 export interface ClusterShape {
   readonly brokersCount: number;
   readonly votersCount: number;
+  /** The voters hold no partitions. Default false. */
+  readonly dedicatedControllers?: boolean;
   readonly properties: ReadonlyMap<string, string>;
   /** Bytes of metadata records between two snapshots: small ones exercise snapshots. */
   readonly snapshotBytes: number;
@@ -115,6 +117,8 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
   const internal: Listener = { name: "INTERNAL", protocol: "INTERNAL", host, port: INTERNAL_PORT };
   const own = shape.propertiesOf?.get(id) ?? new Map<string, string>();
   const properties = new Map([...shape.properties, ...own]);
+  if (shape.dedicatedControllers && id <= shape.votersCount)
+    properties.set("process.roles", "controller");
   const grpc: Listener = { name: "GRPC", protocol: "GRPC", host, port: GRPC_PORT };
   const kafka = { name: "PLAINTEXT", protocol: "PLAINTEXT", host, port: KAFKA_PORT } as const;
   const listeners = [internal, grpc, ...(shape.kafkaListener === true ? [kafka] : [])];
@@ -133,7 +137,7 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
     interBrokerListenerName: "INTERNAL",
     voters,
     heartbeatIntervalMs: 250,
-    sessionTimeoutMs: SESSION_TIMEOUT_MS,
+    sessionTimeoutMs: Number(properties.get("broker.session.timeout.ms") ?? SESSION_TIMEOUT_MS),
     sessionReconnectMs: 300,
     // Clocks jump here as they like, and brokers start with any: nothing may depend on what they show.
     clockOffsetMaxMs: 0,

@@ -10,11 +10,13 @@ import { FENCING_MUTANTS } from "./fencing-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
+import { LINK_MUTANTS } from "./link-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import { MIRROR_COPIER_MUTANTS } from "./mirror-copier-mutants.ts";
 import { MIRRORED_LOG_MUTANTS } from "./mirrored-log-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
+import { OVERLOAD_MUTANTS } from "./overload-mutants.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import { QUEUE_OPERATION_MUTANTS } from "./queue-operation-mutants.ts";
 import { QUEUE_WORKER_MUTANTS } from "./queue-worker-mutants.ts";
@@ -23,6 +25,7 @@ import { REAL_STORE_MUTANTS } from "./real-store-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
+import { SET_ASIDE_MUTANTS } from "./set-aside-mutants.ts";
 import { STORAGE_MUTANTS } from "./storage-mutants.ts";
 import { STREAMS_CONTINUITY_MUTANTS } from "./streams-continuity-mutants.ts";
 import { STREAMS_MUTANTS } from "./streams-mutants.ts";
@@ -34,8 +37,11 @@ import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
+  ...LINK_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...OVERLOAD_MUTANTS,
   ...FENCING_MUTANTS,
+  ...SET_ASIDE_MUTANTS,
   ...METADATA_MUTANTS,
   ...STORAGE_MUTANTS,
   ...REAL_STORE_MUTANTS,

@@ -4,13 +4,14 @@ import type { TimelineLine } from "../../../src/simulation/world/world.ts";
 import type { FaultPlan } from "../faults/plan.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
 import { runSimulation } from "../simulations/cluster-simulation.ts";
+import { runLastingSimulation } from "../simulations/lasting-simulation.ts";
 import { runLogSimulation } from "../simulations/log-simulation.ts";
 import { runMirrorSimulation } from "../simulations/mirror-simulation.ts";
 import { runQuorumSimulation } from "../simulations/quorum-simulation.ts";
 import { runRaftSimulation } from "../simulations/raft-simulation.ts";
 import type { SimulationResult } from "../simulations/run-world.ts";
 
-export const KINDS = ["cluster", "quorum", "raft", "log", "mirror"] as const;
+export const KINDS = ["cluster", "quorum", "raft", "log", "mirror", "lasting"] as const;
 export type Kind = (typeof KINDS)[number];
 
 export interface SeedJob {
@@ -53,6 +54,7 @@ export async function playJob(job: Job, options: PlayOptions): Promise<Simulatio
   };
   if (kind === "quorum") return runQuorumSimulation(common);
   if (kind === "mirror") return runMirrorSimulation({ ...common, verbose });
+  if (kind === "lasting") return runLastingSimulation({ ...common, verbose });
   if (kind === "raft") {
     return runRaftSimulation({
       seed,

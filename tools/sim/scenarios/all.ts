@@ -25,6 +25,7 @@ import { reassignmentGivenUp, reassignmentUnderDeaths } from "./controller/reass
 import { JOB_SCENARIOS } from "./controller/reassignment-jobs.ts";
 import { rebornBroker } from "./controller/reborn-broker.ts";
 import { recreatedTopic } from "./controller/recreated-topic.ts";
+import { SET_ASIDE_SCENARIOS } from "./controller/set-aside.ts";
 import { stalledController } from "./controller/stalled-controller.ts";
 import { stalls } from "./controller/stalls.ts";
 import { uncleanRestart } from "./controller/unclean-restart.ts";
@@ -38,6 +39,7 @@ import { rebalanceStorm } from "./groups/rebalance-storm.ts";
 import { zombieMember } from "./groups/zombie-member.ts";
 import { clockJump } from "./quorum/clock-jump.ts";
 import { corruptedSnapshot } from "./quorum/corrupted-snapshot.ts";
+import { FAILED_LINKS } from "./quorum/failed-links.ts";
 import { GOLDEN } from "./quorum/golden.ts";
 import { hungController } from "./quorum/hung-controller.ts";
 import { lostMetadataTail } from "./quorum/lost-metadata-tail.ts";
@@ -66,6 +68,7 @@ import { MIRRORED_LOG_SCENARIOS } from "./replication/mirrored-log.ts";
 import { readBound } from "./replication/read-bound.ts";
 import { staleIsrProposal } from "./replication/stale-isr-proposal.ts";
 import { wipedEligibleReplica } from "./replication/wiped-eligible-replica.ts";
+import { writeFlood } from "./replication/write-flood.ts";
 import { zombieLeader } from "./replication/zombie-leader.ts";
 import type { Scenario } from "./scenario.ts";
 import { bitFlip } from "./storage/bit-flip.ts";
@@ -105,6 +108,7 @@ export const SCENARIOS: readonly Scenario[] = [
   fallenLeader,
   isolatedLeader,
   leaderWithoutFollowers,
+  writeFlood,
   isrChangeUnderWay,
   isrChangeWithoutAnswer,
   staleIsrProposal,
@@ -125,6 +129,7 @@ export const SCENARIOS: readonly Scenario[] = [
   wipedVoter,
   oneWayVoter,
   partialPartition,
+  ...FAILED_LINKS,
   voteAndPowerLoss,
   lostMetadataTail,
   corruptedSnapshot,
@@ -183,6 +188,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...MIRRORED_LOG_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,
+  ...SET_ASIDE_SCENARIOS,
   ...BACKUP_SCENARIOS,
   ...QUEUE_OPERATION_SCENARIOS,
   ...QUEUE_SCENARIOS,

@@ -21,6 +21,7 @@ import { type ClusterShape, drawProperties, JOURNAL_SIZES } from "../cluster/clu
 import { watchLogLines } from "../cluster/log-lines.ts";
 import { FAULTS } from "../faults/catalogue.ts";
 import { ExcessLoss } from "../faults/excess-loss.ts";
+import { drawLasting } from "../faults/lasting-faults.ts";
 import { Nemesis } from "../faults/nemesis.ts";
 import { drawPlan, type FaultPlan } from "../faults/plan.ts";
 import { fetchAheadOfLeader } from "../final-steps/consumer-ahead-of-leader.ts";
@@ -32,6 +33,7 @@ import {
 import { registerDuplicateBroker } from "../final-steps/duplicate-broker.ts";
 import type { FinalStep, WaitUntil } from "../final-steps/final-step.ts";
 import { outliveRecords, passHours, returnLate } from "../final-steps/idle-producer.ts";
+import { outlastFault } from "../final-steps/lasting-fault.ts";
 import { Liveness } from "../final-steps/liveness.ts";
 import { watchForStaleCommit } from "../final-steps/stale-generation-commit.ts";
 import { sendStaleIsrProposal } from "../final-steps/stale-isr-proposal.ts";
@@ -83,6 +85,8 @@ const TAKEOVER_MS = 15_000;
 const REFUSED_MS = 1_000;
 /** For sends that were open when their leader fell silent, once another one leads. */
 const SETTLE_MS = 20_000;
+const LONG_RUN_MS = 30_000;
+const STEADY_MS = 5_000;
 const AGE_LOOKS = 20;
 const AGE_LOOK_MS = 200;
 
@@ -233,6 +237,7 @@ class Run implements Play {
     const jobs = this.#jobs;
     if (jobs !== undefined) await this.#waitUntil("J5 the reassignment job ends", () => jobs.ended);
     await this.#loseLeader();
+    await this.#outlastFault(waitUntil);
     await this.#deduplication?.end(waitUntil);
     await this.#schedules?.drain(waitUntil);
     this.#deduplication?.judge();
@@ -359,6 +364,19 @@ class Run implements Play {
     const isSettled = this.#workload.openSends();
     await this.#waitUntil(`L12 producers leave who ${how}`, isSettled, SETTLE_MS);
     mend();
+  }
+
+  /** L13, beside the run's workload. It adds up to a virtual minute, so short or heavy runs skip it. */
+  async #outlastFault(waitUntil: WaitUntil): Promise<void> {
+    const cluster = this.#cluster;
+    const prng = this.#own("lasting fault");
+    if (this.#nemesis.plan.durationMs < LONG_RUN_MS) return;
+    if (!this.#drawn.features.has("transactions") || !this.#drawn.features.has("light")) return;
+    const fault = drawLasting(
+      prng,
+      cluster.brokers.map(({ id }) => id),
+    );
+    await outlastFault({ cluster, waitUntil, fault, forMs: STEADY_MS });
   }
 
   /**

@@ -3,10 +3,13 @@
 import type { MessageType } from "../../../adapters/grpc/messages.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
+import type { ReportSource } from "../../services/gateway/cluster-facts.ts";
 
 export interface AdminCall {
   readonly broker: CallerApi;
-  readonly ports: Pick<Ports, "hashes" | "random" | "turns">;
+  readonly ports: Pick<Ports, "clock" | "hashes" | "random" | "turns">;
+  /** Reaches the other brokers. A forwarded or simulated call has none. */
+  readonly gateway?: { load(): Promise<ReportSource> } | undefined;
   /** The time until the client's deadline, at most `request.timeout.ms`. */
   readonly timeoutMs: number;
 }

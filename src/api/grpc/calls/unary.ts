@@ -8,8 +8,9 @@ import type { Admitted } from "../../../server/concurrency/admission.ts";
 import type { AdminMethod } from "../methods/admin.ts";
 import { type AdmissionPorts, admit } from "./admit.ts";
 import type { Received } from "./decoder.ts";
+import type { AdminCall } from "./method.ts";
 
-export interface UnaryContext {
+export interface UnaryContext extends Pick<AdminCall, "gateway"> {
   readonly broker: CallerApi;
   readonly ports: AdmissionPorts & Pick<Ports, "clock" | "hashes" | "meter" | "random">;
   readonly config: Pick<BrokerConfig, "requestTimeoutMs">;
@@ -29,7 +30,7 @@ export interface UnaryRequest {
 
 /** Returns the response message. A rejection becomes the call's status. */
 export async function answerUnary(context: UnaryContext, call: UnaryRequest): Promise<object> {
-  const { broker, config, ports } = context;
+  const { broker, config, gateway, ports } = context;
   const { leftMs, method, name, signal } = call;
   let admitted: Admitted<object> | undefined;
   const startedMs = ports.clock.monotonicMs();
@@ -39,7 +40,7 @@ export async function answerUnary(context: UnaryContext, call: UnaryRequest): Pr
     admitted = admitting instanceof Promise ? await admitting : admitting;
     call.check?.();
     const timeoutMs = Math.min(config.requestTimeoutMs, Math.max(1, leftMs));
-    return await method.handle(admitted.request, { broker, ports, timeoutMs });
+    return await method.handle(admitted.request, { broker, gateway, ports, timeoutMs });
   } catch (thrown) {
     const error = toOttlaError(thrown).code;
     ports.meter.count("kafka_network_requestmetrics_errors_total", { request: name, error }, 1);

@@ -12,6 +12,8 @@ import { ottla } from "../../../gen/ottla.js";
 import { inTurns } from "../../../server/concurrency/in-turns.ts";
 import type { ConfigResourceName } from "../../../server/operations/admin/admin-api.ts";
 import type { IsolationLevel } from "../../../server/operations/fetch/fetch-api.ts";
+import { brokerReports, clusterFacts, PATIENCE_MS } from "../../services/gateway/cluster-facts.ts";
+import { clusterProblems } from "../../services/inspect/cluster-problems.ts";
 import { checkCount, checkName, checkNumber, checkRepeats } from "../calls/checks.ts";
 import { type AdminCall, type AdminMethod, method } from "../calls/method.ts";
 import { errorMessage, invalid } from "../calls/status.ts";
@@ -118,19 +120,34 @@ async function metadata(
 
 /** Lists the brokers even without a quorum, which is when an operator needs them most. */
 async function describeCluster(
-  _request: ottla.v1.DescribeClusterRequest.$Properties,
-  { broker }: AdminCall,
+  { includeProblems }: ottla.v1.DescribeClusterRequest.$Properties,
+  { broker, gateway, ports, timeoutMs }: AdminCall,
 ): Promise<ottla.v1.DescribeClusterResponse.$Properties> {
-  const quorum = await broker
-    .forListing()
-    .describeQuorum()
-    .catch(() => undefined);
+  const askBrokers = async () =>
+    brokerReports(broker, await gateway?.load(), Math.min(PATIENCE_MS, Math.ceil(timeoutMs / 2)));
+  const [quorum, reports] = await Promise.all([
+    broker
+      .forListing()
+      .describeQuorum()
+      .catch(() => undefined),
+    includeProblems ? askBrokers() : undefined,
+  ]);
+  const known = { hasQuorum: quorum !== undefined, nowMs: ports.clock.wallMs() };
+  const problems = (reports && clusterProblems(clusterFacts(broker, { reports, ...known })))?.map(
+    ({ brokerId = NONE, cause = "", topics, ...rest }) => ({
+      brokerId,
+      cause,
+      topics: [...topics],
+      ...rest,
+    }),
+  );
   const image = broker.image();
   return {
     clusterId: image.clusterId ?? "",
     controllerId: broker.controllerId(),
     brokers: broker.describeBrokers().map(clusterBrokerMessage),
     quorum: quorum === undefined ? null : quorumMessage(quorum),
+    health: problems === undefined ? null : { problems },
     metadataVersion: image.metadataVersion,
   };
 }

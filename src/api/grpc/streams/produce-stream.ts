@@ -12,10 +12,14 @@ import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import { THROTTLE_CHECK_MS } from "../../../server/access/quota-meter.ts";
-import type { ProduceResult } from "../../../server/operations/produce/produce-api.ts";
+import type {
+  ProduceResult,
+  ProduceSender,
+} from "../../../server/operations/produce/produce-api.ts";
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
 import { errorMessage } from "../calls/status.ts";
+import { GRPC_LIMITS } from "../limits.ts";
 import { hintMessage } from "../messages/image-messages.ts";
 
 const v1 = ottla.v1;
@@ -36,12 +40,14 @@ export function serveProduce(options: ProduceStreamOptions): void {
   options.stream.handle(() => new ProduceStream(options));
 }
 
-class ProduceStream {
+class ProduceStream implements ProduceSender {
+  closed = false;
   readonly #broker: CallerApi;
   readonly #ports: Ports;
   readonly #stream: BidiStream<Request>;
   readonly #inFlight = new Set<Promise<void>>();
   #waitingBytes = 0;
+  #hasBackpressure = false;
   #paused: boolean = false;
   /** Set while the caller is above its quota. */
   #throttle: Timer | undefined;
@@ -72,6 +78,11 @@ class ProduceStream {
     this.#checkQuota();
   }
 
+  setBackpressure(isOn: boolean): void {
+    this.#hasBackpressure = isOn;
+    this.#adjustReading();
+  }
+
   #checkQuota(): void {
     this.#throttle?.cancel();
     const waitMs = Math.min(this.#broker.throttleMs("producer_byte_rate"), THROTTLE_CHECK_MS);
@@ -85,6 +96,7 @@ class ProduceStream {
   }
 
   onEnd(): void {
+    this.closed = true;
     this.#throttle?.cancel();
   }
 
@@ -117,6 +129,7 @@ class ProduceStream {
         acks,
         timeoutMs: request.timeoutMs ?? 0,
         refuseForgotten: true,
+        sender: this,
         ...about,
         ...(transactionalId ? { transaction: { transactionalId, version: 2 } } : undefined),
       });
@@ -157,8 +170,10 @@ class ProduceStream {
   }
 
   #adjustReading(): void {
+    // A paused stream still receives its window, and risks a reset. Pausing earlier saves no memory.
+    const limitBytes = this.#hasBackpressure ? GRPC_LIMITS.windowBytes : WAITING_BYTES;
     const pause =
-      this.#throttle !== undefined || this.#stream.full || this.#waitingBytes > WAITING_BYTES;
+      this.#throttle !== undefined || this.#stream.full || this.#waitingBytes > limitBytes;
     if (pause === this.#paused) return;
     this.#paused = pause;
     if (pause) this.#stream.pause();

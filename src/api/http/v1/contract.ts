@@ -98,10 +98,17 @@ export const Problem = z.object({
     "diverged-replicas",
     "mirror-stopped",
     "mirror-stale",
+    "broker-set-aside",
+    "broker-saturated",
   ]),
   severity: z.enum(["error", "warning"]),
   sentence: z.string(),
   topics: z.array(z.string()).describe("Up to five of the affected topics"),
+  brokerId: int.optional().describe("The broker that is set aside or saturated"),
+  cause: z
+    .string()
+    .optional()
+    .describe("Set aside: disk, replication, response or unreachable. Saturated: commits or cpu"),
 });
 export type Problem = z.infer<typeof Problem>;
 

@@ -1,25 +1,9 @@
 /** Says in sentences what is wrong with a cluster, the most serious problem first. */
-import type { MirrorDescription } from "../../../client/index.ts";
+import type { ClusterProblem, MirrorDescription } from "../../../client/index.ts";
 import { compareText, count } from "../../../core/base/text.ts";
+import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
+import { saturationProblem, setAsideProblem } from "./broker-conditions.ts";
 import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
-
-export interface ClusterProblem {
-  readonly kind:
-    | "no-controller"
-    | "disk-full"
-    | "diverged-replicas"
-    | "broker-fenced"
-    | "broker-shutting-down"
-    | "offline-partitions"
-    | "under-min-isr"
-    | "mirror-stopped"
-    | "mirror-stale"
-    | "under-replicated";
-  readonly severity: "error" | "warning";
-  readonly sentence: string;
-  /** The first few affected topics. */
-  readonly topics: readonly string[];
-}
 
 export interface ClusterState {
   readonly hasController: boolean;
@@ -37,6 +21,9 @@ interface BrokerReport {
   /** The log directories that refuse appends. */
   readonly fullDirectories?: readonly string[];
   readonly divergedCount?: number;
+  readonly saturation?: "commits" | "cpu" | undefined;
+  /** Every broker reports all that are set aside. */
+  readonly setAside?: readonly SetAsideBroker[];
 }
 
 const NAMED_COUNT = 5;
@@ -103,6 +90,13 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
       ? `${isBroker ? "Broker" : "Controller"} ${id} is fenced: it has stopped, is starting, or cannot reach the controller.`
       : `Broker ${id} is handing its partitions to other brokers: it is shutting down, or its disk is stuck.`;
     problems.push({ kind, severity: "warning", sentence, topics: [] });
+  }
+  const setAside = [...(state.reports?.values() ?? [])].flatMap((report) => report?.setAside ?? []);
+  for (const { id } of state.brokers.filter(({ fenced }) => !fenced)) {
+    const aside = setAside.find(({ brokerId }) => brokerId === id);
+    if (aside !== undefined) problems.push(setAsideProblem(aside));
+    const saturation = state.reports?.get(id)?.saturation;
+    if (saturation !== undefined) problems.push(saturationProblem(id, saturation));
   }
   partitions(
     { kind: "under-replicated", severity: "warning" },

@@ -40,7 +40,7 @@ export function grpcTarget(cluster: ClusterClient, timeoutMs: number): RestoreTa
     ask: (name, request) => asks[name](request),
     async metadataVersion() {
       try {
-        return (await call("DescribeCluster", {})).metadataVersion;
+        return (await call("DescribeCluster", { includeProblems: false })).metadataVersion;
       } catch (thrown) {
         if (toOttlaError(thrown).code === "CLUSTER_AUTHORIZATION_FAILED") return 0;
         throw thrown;

@@ -21,6 +21,7 @@ import { PartitionQueue } from "./partition-queue.ts";
 import { RoundRobin, UnkeyedChoice } from "./partitioner.ts";
 import { type BatchQueue, ProducerBatch, type Written } from "./producer-batch.ts";
 import type { ProducerIdentity } from "./producer-identity.ts";
+import { OVERLOAD_ENDS, SendLimits } from "./send-limits.ts";
 
 export interface ProducerCoreOptions {
   readonly idempotent: boolean;
@@ -177,6 +178,7 @@ export class ProducerCore<Attachment> {
   readonly #active = new Set<BatchQueue<Attachment>>();
   readonly #unsettled = new Set<ProducerBatch<Attachment>>();
   readonly #down = new Set<BrokerId>();
+  readonly #limits = new SendLimits((brokerId) => this.#unansweredBytes(brokerId));
   #settled: ProducerBatch<Attachment>[] = [];
   #compress: ProducerBatch<Attachment>[] = [];
   #identity: ProducerIdentity | undefined;
@@ -345,6 +347,9 @@ export class ProducerCore<Attachment> {
   /** The broker's stream broke, so its unanswered batches are retried. */
   onBrokerLost(brokerId: BrokerId, error: OttlaError, nowMs: number): void {
     this.#down.add(brokerId);
+    if (error.cause instanceof OttlaError && OVERLOAD_ENDS.has(error.cause.code)) {
+      this.#limits.onOverloaded(brokerId, nowMs);
+    }
     for (const queue of this.#active) {
       for (const batch of [...queue.inFlight]) {
         if (batch.sentTo === brokerId) this.#retryLater(batch, error, true, nowMs);
@@ -372,6 +377,7 @@ export class ProducerCore<Attachment> {
       queue.lastError = undefined;
       queue.leaderSuspect = false;
       if (batch.place.order > queue.uncertainOrder) queue.uncertainOrder = -1;
+      this.#limits.onAcknowledged(batch.sentTo, batch.bytes?.length ?? 0);
       const { baseOffset, logAppendTimeMs } = outcome;
       if (outcome.duplicates?.length) batch.duplicates = new Set(outcome.duplicates);
       this.#settle(batch, { baseOffset, logAppendTimeMs });
@@ -402,6 +408,8 @@ export class ProducerCore<Attachment> {
     } else if (batch.recordsCount > 1 && concernsOneRecord(queue.topic, refusal)) {
       this.#split(batch);
     } else if (refusal.retriable) {
+      if (error.code === "THROTTLING_QUOTA_EXCEEDED")
+        this.#limits.onOverloaded(batch.sentTo, nowMs);
       this.#retryLater(batch, refusal, AMBIGUOUS.has(error.code), nowMs);
     } else {
       this.#fail(batch, refusal, true);
@@ -533,16 +541,20 @@ export class ProducerCore<Attachment> {
   #collect(queues: readonly BatchQueue<Attachment>[], nowMs: number): SendEffect<Attachment>[] {
     const sends: SendEffect<Attachment>[] = [];
     if (queues.length === 0) return sends;
-    const first = this.#rotation++ % queues.length;
+    const free = this.#limits.freeBytes(nowMs);
+    // Under a limit, only some calls send, so a rotation could skip the same partitions each time.
+    const first = free ? this.#below(queues.length) : this.#rotation++ % queues.length;
     for (let again = true; again; ) {
       again = false;
       const requests = new Map<BrokerId, { batches: ProducerBatch<Attachment>[]; bytes: number }>();
       for (let step = 0; step < queues.length; step++) {
         const queue = queues[(first + step) % queues.length] as BatchQueue<Attachment>;
-        const batch = this.#takeSendable(queue, nowMs);
+        const freeBytes = free?.get(queue.leader) ?? Infinity;
+        const batch = freeBytes > 0 ? this.#takeSendable(queue, nowMs) : undefined;
         if (batch === undefined) continue;
         again = true;
         const size = batch.bytes?.length ?? 0;
+        free?.set(queue.leader, freeBytes - size);
         let request = requests.get(queue.leader);
         if (
           request !== undefined &&
@@ -562,6 +574,14 @@ export class ProducerCore<Attachment> {
       for (const [brokerId, { batches }] of requests) sends.push({ brokerId, batches });
     }
     return sends;
+  }
+
+  #unansweredBytes(brokerId: BrokerId): number {
+    let sum = 0;
+    for (const { bytes, sentTo, state } of this.#unsettled) {
+      if (state === "in-flight" && sentTo === brokerId) sum += bytes?.length ?? 0;
+    }
+    return sum;
   }
 
   #takeSendable(

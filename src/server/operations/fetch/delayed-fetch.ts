@@ -150,7 +150,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     const waitMs = Math.min(Math.max(0, options.maxWaitMs), WAIT_MOST_MS);
     this.#startedMs = ports.clock.monotonicMs();
     this.#waitsUntilMs = this.#startedMs + waitMs;
-    this.#wake = new OncePerTurn(ports, () => this.#gather());
+    this.#wake = new OncePerTurn(ports, () => this.#gatherInTurn());
     this.done = new Promise((resolve) => {
       this.#resolve = resolve;
     });
@@ -209,6 +209,13 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
     }
     if (outside !== undefined) return this.#end(part, { error: outside });
     return divergence === undefined ? undefined : this.#end(part, divergence);
+  }
+
+  /** One commit may wake thousands of fetches. */
+  #gatherInTurn(): void {
+    const { turns } = this.#ports;
+    if (this.#settled || this.#reading || turns.admits(this)) this.#gather();
+    else this.#gatherAfter([turns.next("small")]);
   }
 
   #gatherAfter(checks: readonly Promise<void>[]): void {

@@ -23,7 +23,7 @@ import type { Ports } from "../../../ports/ports.ts";
 const STEP_COUNT = 131_072;
 /** Correcting a record's offset takes longer than scanning it. */
 const RENUMBER_STEP_COUNT = 16_384;
-/** A batch up to this size is scanned even in a turn of the event loop that is spent. */
+/** A batch up to this size is scanned even in a turn of the event loop that is far too long. */
 const TINY_BATCH_BYTES = 2_048;
 const LZ4_MAGIC = [0x04, 0x22, 0x4d, 0x18];
 const LZ4_INDEPENDENT_BLOCKS = 0x20;
@@ -67,7 +67,7 @@ export class BatchValidator {
 
   #mayScanNow({ bytes, header }: Batch): boolean {
     if (bytes.length <= TINY_BATCH_BYTES) return true;
-    return header.recordsCount <= STEP_COUNT && !this.#ports.turns.isSpent;
+    return header.recordsCount <= STEP_COUNT && this.#ports.turns.admits(header);
   }
 
   async #validate({ batch, rules, source, target, level }: Job, maxBytes: number): Promise<Batch> {

@@ -6,6 +6,14 @@ import type { Batch } from "../../../core/record/batch.ts";
 import type { Caller } from "../caller.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 
+/** A client's connection or stream. Senders share a saturated broker equally. */
+export interface ProduceSender {
+  /** Once it is true, the client may repeat its unanswered batches through another sender. */
+  readonly closed: boolean;
+  /** While it is on, the listener stops reading this sender as soon as its protocol allows. */
+  setBackpressure(isOn: boolean): void;
+}
+
 export interface ProduceOne {
   readonly topic: string;
   readonly partition: PartitionIndex;
@@ -27,6 +35,8 @@ export interface ProduceOne {
   readonly transaction?: ProduceTransaction | undefined;
   /** `CallerApi` sets it if the listener has not. Absent from the batches that brokers write. */
   readonly caller?: Caller;
+  /** Absent from the batches that brokers write, which do not wait behind those of clients. */
+  readonly sender?: ProduceSender;
   /** For `__scheduled`, set by the guard: why the caller may not write to a record's target. */
   readonly writeRefusal?: (topic: string) => ItemError | undefined;
   /**

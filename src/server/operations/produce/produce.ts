@@ -21,9 +21,11 @@ import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 import { itemError, type Partitions } from "../partitions.ts";
 import type { Traffic } from "../traffic.ts";
-import type { AppendPermits } from "../transactions/append-permits.ts";
+import { type AppendPermits, endedSince } from "../transactions/append-permits.ts";
 import { BatchValidator } from "./batch-validator.ts";
+import { CommitGate } from "./commit-gate.ts";
 import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
+import { WaitingBatches } from "./waiting-batches.ts";
 
 export interface ProduceServiceOptions {
   readonly partitions: Partitions;
@@ -50,6 +52,11 @@ interface PlacedProduce {
 
 /** The batch as it is to be stored, or why it is refused. */
 type Verdict = Batch | OttlaError;
+
+/** The promise is wrapped, so that later batches do not wait for the acknowledgement. */
+interface Placed {
+  readonly result: Promise<ProduceResult>;
+}
 
 class PendingProduce implements AckWaiter {
   readonly service: ProduceService;
@@ -90,16 +97,18 @@ export class ProduceService {
   readonly #clockJumpMs: (() => number) | undefined;
   readonly #permits: AppendPermits | undefined;
   readonly #validator: BatchValidator;
-  /**
-   * The last batch of each partition that waits for validation or for the disk. Batches are validated
-   * concurrently, but each is appended only after the one that arrived before it.
-   */
-  readonly #opening = new Map<LeaderReplica, Promise<void>>();
+  readonly #gate: CommitGate;
+  readonly #waiting = new WaitingBatches();
   #inFlightBytes = 0;
 
   /** Bytes of batches that wait for acknowledgement, for validation or for the disk. */
   get inFlightBytes(): number {
     return this.#inFlightBytes;
+  }
+
+  /** Why batches are held back, if any are. */
+  get waitsFor(): CommitGate["waitsFor"] {
+    return this.#gate.waitsFor;
   }
 
   constructor(ports: Ports, options: ProduceServiceOptions) {
@@ -109,6 +118,7 @@ export class ProduceService {
     this.#clockJumpMs = options.clockJumpMs;
     this.#permits = options.permits;
     this.#validator = new BatchValidator(ports);
+    this.#gate = new CommitGate(ports);
   }
 
   /** Never rejects. */
@@ -176,9 +186,7 @@ export class ProduceService {
     }
     // Checked before validation starts, so that a refused batch leaves no work behind.
     if (!this.#fitsInFlight(one.batch.length)) {
-      const duplicate = leader.log.producers.findDuplicate(batch.header);
-      if (duplicate === undefined) throw this.#tooMuchInFlight();
-      return this.#repeated(leader, one, batch, duplicate, startedMs);
+      return this.#refuseUnlessWritten(leader, one, batch, this.#tooMuchInFlight(), startedMs);
     }
     if (isTransactional(batch.header) && !this.#permits?.mayJoin(leader, batch.header)) {
       return this.#submitWhenPermitted(leader, one, batch, rules, startedMs);
@@ -220,7 +228,10 @@ export class ProduceService {
     rules: ProduceRules,
     startedMs: number,
   ): Promise<ProduceResult> {
-    const mustWait = isFull(leader, one) || this.#opening.has(leader);
+    const mustWait =
+      isFull(leader, one) ||
+      this.#waiting.hasEarlier(leader, one) ||
+      !this.#gate.admits(leader, one);
     const verdict = this.#validate(leader, batch, rules);
     if (one.admit === undefined && !mustWait && !(verdict instanceof Promise)) {
       return this.#settleVerdict(leader, one, batch, verdict, startedMs);
@@ -283,7 +294,8 @@ export class ProduceService {
       return valid;
     };
     const counted = Promise.resolve(verdict).then(count);
-    return this.#inTurn(leader, one, async () => {
+    const arrivalOffset = leader.log.logEndOffset;
+    const appended = this.#waiting.run(leader, one, async () => {
       let valid = await counted;
       let admitted: Admitted | undefined;
       if (one.admit !== undefined && !(valid instanceof OttlaError) && !leader.closed) {
@@ -292,18 +304,37 @@ export class ProduceService {
         valid = outcome instanceof OttlaError ? outcome : count(outcome.batch);
         if (admitted?.mustCommit === true && one.acks === 1) held = { ...held, acks: -1 };
       }
-      try {
-        if (!(valid instanceof OttlaError)) await this.#waitForQueueSpace(leader, held, startedMs);
-      } finally {
+      const place = (refusal: OttlaError | undefined): Placed => {
         // The append counts the batch again. Counted twice, it could exceed the limit.
         this.#inFlightBytes -= held.batch.length;
-      }
-      if (leader.closed) throw leadershipChanged();
-      const { logEndOffset } = leader.log;
-      const placed = this.#settleVerdict(leader, held, sent, valid, startedMs);
-      if (leader.log.logEndOffset > logEndOffset) admitted?.onAppended();
-      return { placed };
+        if (leader.closed) throw leadershipChanged();
+        // During the wait, the transaction may have ended or the topic may have been demoted.
+        const isClassic = one.transaction?.version === 1;
+        const ended = isClassic ? endedSince(leader, sent.header, arrivalOffset) : undefined;
+        const late = ended ?? refusal ?? this.#partitions.writeRefusal(leader);
+        if (late !== undefined) {
+          return { result: this.#refuseUnlessWritten(leader, held, sent, late, startedMs) };
+        }
+        const { logEndOffset } = leader.log;
+        const result = this.#settleVerdict(leader, held, sent, valid, startedMs);
+        if (leader.log.logEndOffset > logEndOffset) admitted?.onAppended();
+        return { result };
+      };
+      if (valid instanceof OttlaError) return place(undefined);
+      return await new Promise<Placed>((resolve, reject) => {
+        this.#whenSpace(leader, held, startedMs, (refusal) => {
+          try {
+            resolve(place(refusal));
+          } catch (thrown) {
+            reject(thrown);
+          }
+        });
+      });
     });
+    return appended.then(
+      ({ result }) => result,
+      (thrown: unknown) => this.#failed(leader, one, thrown),
+    );
   }
 
   /**
@@ -320,37 +351,20 @@ export class ProduceService {
   ): Promise<ProduceResult> {
     if (!(verdict instanceof OttlaError)) return this.#place(leader, one, verdict, startedMs);
     const byRule = verdict instanceof RecordsRefused || verdict.code === "MESSAGE_TOO_LARGE";
-    const duplicate = byRule ? leader.log.producers.findDuplicate(sent.header) : undefined;
-    if (duplicate === undefined) throw verdict;
-    return this.#repeated(leader, one, sent, duplicate, startedMs);
+    if (!byRule) throw verdict;
+    return this.#refuseUnlessWritten(leader, one, sent, verdict, startedMs);
   }
 
-  /**
-   * Runs `work` after the partition's earlier batches. The wait for acknowledgement does not block
-   * later ones.
-   */
-  async #inTurn(
+  #refuseUnlessWritten(
     leader: LeaderReplica,
     one: ProduceOne,
-    work: () => Promise<{ readonly placed: Promise<ProduceResult> }>,
+    sent: Batch,
+    refusal: OttlaError,
+    startedMs: number,
   ): Promise<ProduceResult> {
-    const turn = (this.#opening.get(leader) ?? Promise.resolve()).then(work);
-    const over = turn
-      .then(
-        () => undefined,
-        () => undefined,
-      )
-      .then(() => {
-        if (this.#opening.get(leader) === over) this.#opening.delete(leader);
-      });
-    this.#opening.set(leader, over);
-    let placed: Promise<ProduceResult>;
-    try {
-      ({ placed } = await turn);
-    } catch (thrown) {
-      return this.#failed(leader, one, thrown);
-    }
-    return placed;
+    const duplicate = leader.log.producers.findDuplicate(sent.header);
+    if (duplicate === undefined) throw refusal;
+    return this.#repeated(leader, one, sent, duplicate, startedMs);
   }
 
   #place(
@@ -376,6 +390,7 @@ export class ProduceService {
       stamped = stampLogAppendTime(batch, logAppendTimeMs, this.#ports.codecs.crc32c);
     }
     const baseOffset = leader.append(stamped);
+    this.#gate.onAppended(leader, one);
     const traffic = this.#traffic.of(topic);
     traffic.messagesIn += batch.header.recordsCount;
     traffic.bytesIn += batch.header.sizeBytes;
@@ -424,30 +439,30 @@ export class ProduceService {
   }
 
   /**
-   * Waits for space in the append queue. As in Kafka, this applies backpressure, because the
-   * listener limits a client's in-flight requests. Refusing the batch instead could reorder it
+   * Waits for space in the commit window and in the append queue. As in Kafka, this applies
+   * backpressure to the client. Refusing the batch instead could reorder it
    * behind a later one that fits, and an acks=0 producer would not notice the loss.
    */
-  async #waitForQueueSpace(
+  #whenSpace(
     leader: LeaderReplica,
     one: ProduceOne,
     startedMs: number,
-  ): Promise<void> {
-    while (!leader.closed && isFull(leader, one)) {
+    proceed: (refusal: OttlaError | undefined) => void,
+  ): void {
+    const untilMs = one.acks === 0 ? Infinity : startedMs + timeoutOf(one);
+    const waitsForDisk = (): boolean => !leader.closed && isFull(leader, one);
+    this.#gate.enter(leader, one, untilMs, (isLate) => {
+      if (isLate && !startsSequence(leader, one)) return proceed(saturated(one));
+      if (!waitsForDisk()) return proceed(undefined);
       const deadlineMs =
-        one.acks === 0
-          ? Math.max(startedMs, leader.diskMovedMs) + DISK_MOVES_MS
-          : startedMs + timeoutOf(one);
-      const error = await new Promise((settle: AckWaiter["settle"]) => {
+        one.acks === 0 ? Math.max(startedMs, leader.diskMovedMs) + DISK_MOVES_MS : untilMs;
+      void new Promise((settle: AckWaiter["settle"]) => {
         leader.wait(1, { endOffset: leader.log.durableEndOffset + 1, deadlineMs, settle });
+      }).then((error) => {
+        if (error !== undefined && waitsForDisk()) proceed(diskBehind(leader, one));
+        else this.#whenSpace(leader, one, startedMs, proceed);
       });
-      if (error !== undefined && !leader.closed && isFull(leader, one)) {
-        throw new OttlaError(
-          "THROTTLING_QUOTA_EXCEEDED",
-          `${leader.log.queuedBytes} bytes wait for the disk of ${one.topic}-${one.partition}; the limit is ${LIMITS.appendQueueBytes}`,
-        );
-      }
-    }
+    });
   }
 
   #failed(leader: LeaderReplica, one: ProduceOne, thrown: unknown): ProduceResult {
@@ -510,6 +525,30 @@ function checkSequence(
   return isTransactional(batch.header)
     ? log.producers.checkTransactional(batch.header, transactionOf(one).version)
     : log.producers.check(batch.header, one.refuseForgotten);
+}
+
+/**
+ * A Kafka producer's first batch in a partition is appended even after its timeout, as in Kafka. Without
+ * it, the next batch would overtake it or get UNKNOWN_PRODUCER_ID, and either can be fatal to the client.
+ * The same holds for the first batch after its state has expired.
+ */
+function startsSequence({ log }: LeaderReplica, { batch, refuseForgotten }: ProduceOne): boolean {
+  const { producerId } = readBatchHeader(batch);
+  return producerId >= 0 && refuseForgotten !== true && !log.producers.isCurrent(producerId);
+}
+
+function saturated({ partition, timeoutMs, topic }: ProduceOne): OttlaError {
+  return new OttlaError(
+    "THROTTLING_QUOTA_EXCEEDED",
+    `${topic}-${partition}: not appended within ${timeoutMs} ms, because the in-sync replicas are busy with earlier batches`,
+  );
+}
+
+function diskBehind({ log }: LeaderReplica, one: ProduceOne): OttlaError {
+  return new OttlaError(
+    "THROTTLING_QUOTA_EXCEEDED",
+    `${log.queuedBytes} bytes wait for the disk of ${one.topic}-${one.partition}; the limit is ${LIMITS.appendQueueBytes}`,
+  );
 }
 
 function leadershipChanged(): OttlaError {

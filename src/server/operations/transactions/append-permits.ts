@@ -8,6 +8,7 @@ import { type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import {
   type LeaderEpoch,
   NONE,
+  type Offset,
   type ProducerEpoch,
   type ProducerId,
 } from "../../../core/model/ids.ts";
@@ -143,6 +144,20 @@ export class AppendPermits {
     permits?.delete(permit);
     if (permits?.size === 0) producers?.delete(producerId);
   }
+}
+
+/**
+ * Refuses a batch that a marker at or after `offset` has overtaken. In version 1 the next transaction has
+ * the same epoch, so `check` would let the batch join it.
+ */
+export function endedSince(
+  leader: LeaderReplica,
+  { producerId, producerEpoch }: BatchHeader,
+  offset: Offset,
+): OttlaError | undefined {
+  const state = leader.log.producers.get(producerId);
+  const hasEnded = state?.epoch === producerEpoch && (state.lastMarker?.offset ?? NONE) >= offset;
+  return hasEnded ? ended(producerId) : undefined;
 }
 
 /** Settles when the batches no longer need the permit. */

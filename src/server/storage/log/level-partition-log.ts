@@ -267,6 +267,10 @@ export class LevelPartitionLog implements PartitionLog {
     this.#state.saveHighWatermark(Math.min(highWatermark, this.durableEndOffset));
   }
 
+  keepCachedFrom(offset: Offset): void {
+    this.#state.cache.keepFrom(offset);
+  }
+
   configure(config: TopicConfig): void {
     this.#state.config = config;
     if (this.isCompacted) this.#shared.onCompacted();

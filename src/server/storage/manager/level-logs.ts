@@ -33,6 +33,7 @@ import { defaultJournalBytes } from "../journal/default-size.ts";
 import type { LevelPartitionLog } from "../log/level-partition-log.ts";
 import type { SharedResources } from "../log/log-context.ts";
 import { ReadAhead } from "../log/read/read-ahead.ts";
+import { ReadPace } from "../log/read/read-pace.ts";
 import { SegmentIndexes } from "../log/read/segment-indexes.ts";
 import { TailBudget } from "../log/read/tail-cache.ts";
 import type {
@@ -123,7 +124,7 @@ export class LevelLogs implements Logs {
           options.producerStatesMaxCount ?? defaultProducerStatesCount(ports.heapLimitBytes),
         activeMs: options.producerActiveMs ?? PRODUCER_ACTIVE_MS,
       }),
-      readAhead: new ReadAhead(),
+      readAhead: new ReadAhead(undefined, new ReadPace(ports)),
       indexes: new SegmentIndexes(),
       jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
       onCompacted: () => this.#cleaner.begin(),

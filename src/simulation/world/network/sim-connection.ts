@@ -26,6 +26,7 @@ export interface Carrier {
   link(from: string, to: string): Link;
   delayMs(): number;
   arrivalMs(link: Link, nowMs: number): number;
+  transmittedMs(link: Link, sizeBytes: number): number;
   drawKeepaliveMs(): number;
   losesAt(link: Link): boolean;
   faultOf(message: InFlightMessage): MessageAction | undefined;
@@ -46,6 +47,8 @@ export class Connection {
   acceptor: StreamEnd | undefined;
   /** How long it outlasts a freeze or a cut, if not as long as the network's keepalive. */
   keepaliveMs: number | undefined;
+  /** A firewall drops its packets in both directions. */
+  isDropped = false;
 
   constructor(network: Carrier, opener: Incarnation, host: string, channel: PeerChannel) {
     this.network = network;
@@ -259,15 +262,16 @@ export class StreamEnd implements PeerStream<unknown, unknown> {
     const item = this.#incoming[0];
     if (item === undefined) return;
     const { link } = this;
-    if (!item.kept && link.state !== "open") return;
-    const { world } = this.#connection.network;
-    const dueMs = Math.max(item.dueMs, link.transmittedMs(world.nowMs, item.sizeBytes));
+    if (!item.kept && !this.#passes) return;
+    const { network } = this.#connection;
+    const { world } = network;
+    const dueMs = Math.max(item.dueMs, network.transmittedMs(link, item.sizeBytes));
     const { deliverLabel } = this.#connection;
     this.#delivery = this.incarnation.later(dueMs - world.nowMs, "network", deliverLabel, () => {
       this.#delivery = undefined;
       if (this.ended) return;
       // The link may have closed while the message was on its way: then it waits with the others.
-      if (item.kept || link.state === "open") this.#deliver();
+      if (item.kept || this.#passes) this.#deliver();
       this.pump();
     });
   }
@@ -314,6 +318,10 @@ export class StreamEnd implements PeerStream<unknown, unknown> {
     if (peer === undefined) return;
     for (const item of this.#early) peer.#enqueue(item);
     this.#early = [];
+  }
+
+  get #passes(): boolean {
+    return this.link.state === "open" && !this.#connection.isDropped;
   }
 
   #deliver(): void {

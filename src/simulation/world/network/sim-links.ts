@@ -64,6 +64,8 @@ export class Link {
   readonly to: string;
   /** Undefined: as the network in general. */
   quality: LinkQuality | undefined;
+  /** What happens when `from` connects to `to`. Existing connections are not affected. */
+  connects: LinkState = "open";
   #set: LinkState = "open";
   readonly #cuts = new Set<Cut>();
   #busyUntilMs = 0;
@@ -99,6 +101,7 @@ export class Link {
 
   heal(nowMs: number): boolean {
     this.#cuts.clear();
+    this.connects = "open";
     this.quality = undefined;
     this.#busyUntilMs = 0;
     this.#lastArrivalMs = Math.min(this.#lastArrivalMs, nowMs + HEALED_MS);

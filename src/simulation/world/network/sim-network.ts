@@ -13,6 +13,8 @@
  *   connection; queues are bounded by `queueBytesMax`, beyond which a stream ends;
  * - `setLink`, `cut(links, state)`: hold or reset a direction, shapes in `partitions.ts`;
  *   `clog(links, ms)`: a hold that ends by itself;
+ * - `firewall`: one machine cannot connect to another, while connections the other way work;
+ * - `limitBandwidth`: everything that a machine sends shares one rate;
  * - `halfOpen`: one side of the streams between two machines is gone, the other sees nothing;
  * - `resetConnections`: all streams between two machines break, with prefixes delivered;
  * - `onMessage(fault)`: one message is lost, answered in vain, damaged or comes minutes late, see
@@ -76,6 +78,8 @@ export class SimNetwork {
   delays: NetworkDelays = QUIET_DELAYS;
   /** How long a side that hears nothing takes to give a connection up. */
   keepaliveMs: readonly [number, number] = [2_000, 4_000];
+  /** By machine: the keepalive timeout of the connections that it opens, if that is longer. */
+  readonly keepaliveTimeoutsMs = new Map<string, number>();
   /** Queued beyond this, a peer is given up. */
   queueBytesMax = QUEUE_BYTES_MAX;
   /** Whether streams of one link cannot overtake each other. */
@@ -97,6 +101,7 @@ export class SimNetwork {
   readonly #links = new SimLinks();
   readonly #listeners = new Map<string, Listening>();
   readonly #connections = new Set<Connection>();
+  readonly #bandwidths = new Map<string, { bytesPerSecond: number; busyUntilMs: number }>();
   #nextPort = FIRST_PORT;
 
   constructor(world: World, prng: Prng) {
@@ -149,6 +154,47 @@ export class SimNetwork {
     };
   }
 
+  /**
+   * Drops (`hold`) or refuses (`reset`) the connections that `from` opens to `to`, until the returned
+   * function is called. A stateful firewall or a stale DNS name affects only the `new` ones.
+   */
+  firewall([from, to]: LinkName, state: "hold" | "reset", which: "all" | "new"): () => void {
+    this.link(from, to).connects = state;
+    const existing = [...this.#connections].filter(
+      ({ ends }) => which === "all" && ends.from === from && ends.to === to,
+    );
+    for (const connection of existing) {
+      connection.isDropped = true;
+      const delayMs = state === "reset" ? 0 : this.#keepaliveOf(connection);
+      this.world.schedule(delayMs, "firewall", () => {
+        if (connection.isDropped) connection.breakBoth(() => this.delayMs(), "connection lost");
+      });
+    }
+    return () => {
+      this.link(from, to).connects = "open";
+      for (const connection of existing) {
+        connection.isDropped = false;
+        connection.pump();
+      }
+    };
+  }
+
+  /** Limits what the machine sends to all others together, until the returned function is called. */
+  limitBandwidth(name: string, bytesPerSecond: number): () => void {
+    this.#bandwidths.set(name, { bytesPerSecond, busyUntilMs: 0 });
+    return () => this.#bandwidths.delete(name);
+  }
+
+  /** When a message has passed through the bandwidths of its machine and its link. */
+  transmittedMs(link: Link, sizeBytes: number): number {
+    const { nowMs } = this.world;
+    const shared = this.#bandwidths.get(link.from);
+    if (shared === undefined || link.from === link.to) return link.transmittedMs(nowMs, sizeBytes);
+    shared.busyUntilMs =
+      Math.max(nowMs, shared.busyUntilMs) + (sizeBytes * 1_000) / shared.bytesPerSecond;
+    return link.transmittedMs(shared.busyUntilMs, sizeBytes);
+  }
+
   /** What is sent over the links queues up, and is delivered at once after that time. */
   clog(links: readonly LinkName[], durationMs: number): void {
     const open = this.cut(links, "hold");
@@ -198,6 +244,8 @@ export class SimNetwork {
 
   healAll(): void {
     this.#faults.clear();
+    this.#bandwidths.clear();
+    for (const connection of this.#connections) connection.isDropped = false;
     this.delays = QUIET_DELAYS;
     for (const link of this.#links.all()) link.heal(this.world.nowMs);
     for (const connection of [...this.#connections]) connection.hurry(this.world.nowMs + HEALED_MS);
@@ -208,7 +256,7 @@ export class SimNetwork {
     const { incarnation: boot, pausesCount } = node;
     for (const connection of this.#connections) {
       if (!connection.touches(node.name)) continue;
-      this.world.schedule(connection.keepaliveMs ?? this.drawKeepaliveMs(), "keepalive", () => {
+      this.world.schedule(this.#keepaliveOf(connection), "keepalive", () => {
         if (!node.paused || node.incarnation !== boot || node.pausesCount !== pausesCount) return;
         const frozen = connection.endOf(node.name);
         frozen?.peer?.breakAfter(0, "keepalive timed out");
@@ -300,7 +348,11 @@ export class SimNetwork {
     const host = hostOf(to, connection.opener.incarnation);
     this.world.schedule(this.delayMs(), "connect", () => {
       if (connection.opener.ended) return;
-      const states = [this.linkState(from, host), this.linkState(host, from)];
+      const states = [
+        this.linkState(from, host),
+        this.linkState(host, from),
+        this.link(from, host).connects,
+      ];
       if (states.includes("reset")) {
         connection.opener.breakAfter(this.delayMs(), "connection refused");
         return;
@@ -385,7 +437,7 @@ export class SimNetwork {
     const { from, to } = connection.ends;
     const sinceMs = this.world.nowMs;
     const expire = (end: StreamEnd): void => {
-      this.world.schedule(connection.keepaliveMs ?? this.drawKeepaliveMs(), "keepalive", () => {
+      this.world.schedule(this.#keepaliveOf(connection), "keepalive", () => {
         const there = this.link(from, to).heldSince(sinceMs);
         const back = this.link(to, from).heldSince(sinceMs);
         if (there || back) end.breakAfter(0, "keepalive timed out");
@@ -393,6 +445,11 @@ export class SimNetwork {
     };
     expire(connection.opener);
     if (connection.acceptor !== undefined) expire(connection.acceptor);
+  }
+
+  #keepaliveOf({ ends, keepaliveMs }: Connection): number {
+    const raisedByMs = (this.keepaliveTimeoutsMs.get(ends.from) ?? 0) - this.keepaliveMs[0];
+    return keepaliveMs ?? this.drawKeepaliveMs() + Math.max(0, raisedByMs);
   }
 
   #draw([low, high]: readonly [number, number]): number {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { type ConnectionOptions, connect } from "node:tls";
 import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { listenTcp } from "../../../../src/adapters/network/tcp-listener.ts";
 import { GrpcPeerNetwork } from "../../../../src/adapters/peers/grpc-peer-network.ts";
 import { systemClock } from "../../../../src/adapters/system/system-clock.ts";
 import { systemTimers } from "../../../../src/adapters/system/system-timers.ts";
@@ -83,6 +84,12 @@ function answerOf(socket: Socket): Promise<string> {
     socket.on("error", () => undefined);
     socket.once("data", (bytes) => resolve(String(bytes)));
     socket.once("close", () => resolve("refused"));
+  });
+}
+
+function clientHello(): Promise<Buffer> {
+  return new Promise((resolve) => {
+    connect({ socket: new Duplex({ read: () => undefined, write: resolve }) });
   });
 }
 
@@ -185,9 +192,7 @@ describe("a TLS listener", () => {
       "ssl.max.pending.handshakes": "2",
       "ssl.handshake.timeout.ms": "600000",
     });
-    const hello = await new Promise<Buffer>((resolve) => {
-      connect({ socket: new Duplex({ read: () => undefined, write: resolve }) });
-    });
+    const hello = await clientHello();
     const sockets = [1, 2, 3, 4].map(() => connectTcp(port, HOST));
     for (const socket of sockets) socket.write(hello);
     await Promise.all(sockets.map(answerOf));
@@ -204,6 +209,53 @@ describe("a TLS listener", () => {
     for (let count = 0; count < 20; count++) void answerOf(connectTcp(port, HOST));
     await expect.poll(() => failures("overload")).toBe(16);
     expect(await answerOf(open())).toBe("anonymous");
+  });
+
+  it("spends no handshake on a client that has left, and bounds what a queued one may send", async () => {
+    const { port, failures, ports } = await serve();
+    // The queue begins no handshake without a turn.
+    ports.timers = { ...systemTimers, yield: () => new Promise(() => undefined) };
+    const hello = await clientHello();
+    expect(await answerOf(connectTcp(port, HOST).end(hello))).toBe("refused");
+    const talkative = connectTcp(port, HOST);
+    talkative.write(Buffer.concat([hello, Buffer.alloc(20_000)]));
+    expect(await answerOf(talkative)).toBe("refused");
+    expect([failures("overload"), failures("protocol")]).toEqual([1, 1]);
+  });
+
+  it("keeps a handshake that has begun when silent connections reach the limit", async () => {
+    const { port, failures } = await serve({ "ssl.max.pending.handshakes": "4" });
+    const begun = connectTcp(port, HOST);
+    begun.write(await clientHello());
+    expect(await answerOf(begun)).not.toBe("refused");
+    const silent = Array.from({ length: 10 }, () => connectTcp(port, HOST));
+    for (const socket of silent) void answerOf(socket);
+    await expect.poll(() => silent.filter(({ destroyed }) => destroyed).length).toBe(7);
+    expect([failures("overload"), begun.destroyed]).toEqual([7, false]);
+  });
+
+  it("serves a burst that pauses its port", async () => {
+    const { open } = await serve();
+    const answers = await Promise.all(Array.from({ length: 50 }, () => answerOf(open())));
+    expect(new Set(answers)).toEqual(new Set(["anonymous"]));
+  });
+
+  it("leaves connections in the backlog while its port is paused, on Linux", async () => {
+    const { logger } = createMemoryPorts({ auto: false }).ports;
+    const options = { logger, backlogCount: 8, canPause: true };
+    let answer = "paused";
+    const listen = (port: number) =>
+      listenTcp({ host: HOST, port }, (socket) => socket.end(answer), options);
+    const [paused, other] = [await listen(0), await listen(0)];
+    onTestFinished(paused.close);
+    onTestFinished(other.close);
+    await expect(listen(paused.port)).rejects.toMatchObject({ code: "PORT_IN_USE" });
+    paused.setAccepting(false);
+    const waiting = answerOf(connectTcp(paused.port, HOST));
+    await answerOf(connectTcp(other.port, HOST));
+    answer = "resumed";
+    paused.setAccepting(true);
+    expect(await waiting).toMatch(process.platform === "linux" ? "resumed" : /paused|resumed/);
   });
 
   it("keeps its certificate until the files hold a good one", async () => {

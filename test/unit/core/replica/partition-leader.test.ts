@@ -297,3 +297,52 @@ describe("deleted records", () => {
     expect(leader.proposeIsr(2, allEligible)?.map((m) => m.brokerId)).toEqual([1, 2, 3]);
   });
 });
+
+describe("followers that are needed", () => {
+  it("keeps lagging followers until dropping one lets a write commit", () => {
+    const leader = leaderOf();
+    for (const id of [2, 3]) connect(leader, id, 100);
+    leader.onAppend(200, 0);
+    expect(leader.proposeIsr(2 * LAG_MS, allEligible)).toBeUndefined();
+    expect(leader.laggingMembers(2 * LAG_MS)).toEqual([2, 3]);
+    leader.onProgress(2, { durableEnd: 200, logStartOffset: 0 }, 2 * LAG_MS);
+    expect(leader.proposeIsr(2 * LAG_MS, allEligible)?.map((m) => m.brokerId)).toEqual([1, 2]);
+    expect(leader.leaving).toEqual([{ brokerId: 3, reason: expect.stringContaining("lagged") }]);
+  });
+
+  it.each([
+    { minIsr: 3, isr: [1, 2, 3] },
+    { minIsr: 1, isr: [1, 2] },
+  ])("keeps a slow follower in $isr with min.insync.replicas=$minIsr", ({ minIsr, isr }) => {
+    const leader = leaderOf({ minIsr, state: stateOf({ isr }) });
+    for (const id of isr) connect(leader, id, 100);
+    expect(leader.proposeIsr(1, allEligible, new Set([2]))).toBeUndefined();
+  });
+});
+
+describe("a follower that is set aside and 500 ms behind steady writes", () => {
+  const move = { replicas: [1, 2, 3, 4], adding: [4], removing: [3] };
+  it.each<[string, Partial<PartitionState>, boolean]>([
+    ["stays out while there are two copies", { isr: [1, 3] }, false],
+    ["joins a leader that is alone", { isr: [1] }, true],
+    ["stays out while a reassignment copies", { ...move, isr: [1, 3] }, false],
+    ["joins to complete a reassignment", { ...move, isr: [1, 3, 4] }, true],
+  ])("%s", (_name, overrides, joins) => {
+    const state = stateOf(overrides);
+    const leader = leaderOf({ minIsr: 1, state });
+    for (const id of state.isr) connect(leader, id, 100);
+    connect(leader, 2, 95);
+    const proposed: number[] = [];
+    for (let end = 101, nowMs = 100; end < 130; end++, nowMs += 100) {
+      leader.endJoining(nowMs);
+      leader.onAppend(end, nowMs);
+      leader.onOwnDurable(end);
+      for (const id of [...state.isr, 2]) {
+        leader.onProgress(id, { durableEnd: id === 2 ? end - 5 : end, logStartOffset: 0 }, nowMs);
+      }
+      const members = leader.proposeIsr(nowMs, allEligible, new Set([2])) ?? [];
+      proposed.push(...members.map(({ brokerId }) => brokerId));
+    }
+    expect(proposed.includes(2)).toBe(joins);
+  });
+});

@@ -16,9 +16,11 @@ function fixture() {
 test("a spent turn admits a few requests of each client, and the next turn is fresh", async () => {
   const { turns, work } = fixture();
   expect(turns.isSpent).toBe(false);
-  work(100);
+  work(10);
   const admitted = Array.from({ length: 20 }, () => turns.admits("a")).filter(Boolean);
   expect([turns.isSpent, admitted.length, turns.admits("b")]).toEqual([true, 5, true]);
+  work(100);
+  expect(turns.admits("c")).toBe(false);
   await systemTimers.yield();
   expect([turns.isSpent, turns.admits("a")]).toEqual([false, true]);
 });

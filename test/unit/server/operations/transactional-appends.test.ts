@@ -169,6 +169,24 @@ describe("a transaction's first batch", () => {
     expect(openCount()).toBe(0);
   });
 
+  test("does not join the next transaction if its own is aborted while it waits", async () => {
+    const log = fixture.cluster.log(1);
+    log.autoSync = false;
+    await fixture.produce(fixture.batch("plain"), { acks: 0 });
+    log.queuedBytes = LIMITS.appendQueueBytes;
+    const aborted = send(0);
+    permit();
+    await fixture.cluster.run(10);
+    log.queuedBytes = 0;
+    void mark({ commit: false });
+    const next = send(0);
+    permit();
+    await fixture.cluster.run(10);
+    log.autoSync = true;
+    log.sync();
+    expect([await codeOf(aborted), await codeOf(next)]).toEqual(["INVALID_TXN_STATE", "ok"]);
+  });
+
   test("outlives the marker of the previous transaction in version 2", async () => {
     await openTransaction();
     const next = send(0, { producerEpoch: 1, version: 2 });

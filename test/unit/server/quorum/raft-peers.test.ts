@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { RaftNode, RaftStreamMessage } from "../../../../src/core/raft/messages.ts";
 import type { RaftHello } from "../../../../src/server/quorum/cluster-formation.ts";
 import { RaftPeers, type RaftStream } from "../../../../src/server/quorum/raft-peers.ts";
@@ -56,4 +56,42 @@ test("a piece of a snapshot, which is sent again anyway, does not queue behind a
   stream.onDrain();
   piece();
   expect(sent).toEqual(["snapshot-request", "snapshot-request"]);
+});
+
+test("a candidate that lags is refused, with a warning only if elections keep failing", () => {
+  const { ports } = createMemoryPorts({ auto: false });
+  const warn = vi.spyOn(ports.logger, "warn");
+  const onMessage = vi.fn();
+  const ignore = () => undefined;
+  let isLeaderless = false;
+  const peers = new RaftPeers(ports, {
+    self: SELF,
+    voters: [],
+    hello: () => hello(SELF),
+    isLeaderless: () => isLeaderless,
+    onHello: ignore,
+    onMessage,
+    onLost: ignore,
+  });
+  const connect = (node: RaftNode, upTo: number): RaftStream => {
+    const stream: RaftStream = {
+      send: () => true,
+      close: ignore,
+      onMessage: ignore,
+      onDrain: ignore,
+      onEnd: ignore,
+    };
+    peers.accept(stream);
+    stream.onMessage({ ...hello(node), committed: { after: 0, upTo, crc: 0 } });
+    return stream;
+  };
+  connect({ id: 3, directoryId: "c" }, 3);
+  const candidate = connect(PEER, 1);
+  const request = { from: PEER, to: SELF, term: 1, lastIndex: 1, lastTerm: 1, transfer: false };
+  candidate.onMessage({ type: "vote-request", preVote: true, ...request });
+  expect(warn).not.toHaveBeenCalled();
+  isLeaderless = true;
+  candidate.onMessage({ type: "vote-request", preVote: true, ...request });
+  expect(warn).toHaveBeenCalledOnce();
+  expect(onMessage).not.toHaveBeenCalled();
 });

@@ -2,6 +2,7 @@ import fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { type Batch, lastOffset } from "../../../../src/core/record/batch.ts";
 import { type ChunkSource, ReadAhead } from "../../../../src/server/storage/log/read/read-ahead.ts";
+import { ReadPace } from "../../../../src/server/storage/log/read/read-pace.ts";
 import type { PartitionLog, ReadLimits } from "../../../../src/server/storage/log-api.ts";
 import { LevelLogs } from "../../../../src/server/storage/manager/level-logs.ts";
 import { Segment } from "../../../../src/server/storage/segments/segment.ts";
@@ -117,6 +118,24 @@ describe("a log that is read ahead", () => {
     return await logs.open(replica, { ...TOPIC_CONFIG, segmentBytes: 2 ** 30 });
   }
 
+  test("serves followers from memory, or ahead of the consumers' disk reads", async () => {
+    memory = createMemoryPorts();
+    const log = await open();
+    log.keepCachedFrom?.(10);
+    appendRecords(log, 30, { valueBytes: 100_000 });
+    await log.flush();
+    const limits = { maxBytes: 1, upTo: 30 };
+    expect(log.read(10, limits)).toHaveLength(1);
+    let servedCount = 0;
+    const consumers = Array.from({ length: 200 }, async () => {
+      await log.read(0, limits);
+      servedCount++;
+    });
+    await log.read(5, { isForFollower: true, ...limits });
+    expect(servedCount).toBeLessThan(100);
+    await Promise.all(consumers);
+  });
+
   test("never returns batches that a truncation has replaced", async () => {
     memory = createMemoryPorts();
     const log = await open();
@@ -135,6 +154,21 @@ describe("a log that is read ahead", () => {
       [5, 1],
     ]);
   });
+});
+
+test("a turn starts few reads, and the next turn more, although none has ended", async () => {
+  const turns: (() => void)[] = [];
+  const pace = new ReadPace({
+    clock: { monotonicMs: () => 0 },
+    timers: { yield: () => new Promise((resolve) => turns.push(resolve)) },
+  });
+  const read = vi.fn(() => new Promise<never>(() => {}));
+  for (let count = 0; count < 10; count++) void pace.run(2 ** 20, read);
+  for (const startedCount of [2, 4]) {
+    await vi.waitUntil(() => turns.length > 0);
+    expect(read).toHaveBeenCalledTimes(startedCount);
+    turns.pop()?.();
+  }
 });
 
 test("few reads run at once in logs whose batches may be large", () => {

@@ -148,6 +148,8 @@ const followsKey = scheduleScenario(
     );
     await stage.done(stage.producer.send(record("after")));
     await stage.done(producer.close());
+    // A commit is answered before its markers are written.
+    await script.wait(200);
     const { schedules } = await stage.done(stage.admin.listSchedules());
     script.expectEqual(
       "listed",

@@ -25,7 +25,7 @@ export const hungController = scenario(
       error === undefined || error === "TOPIC_ALREADY_EXISTS",
       error,
     );
-    script.expect("another voter is the controller", script.controller !== old);
+    await script.until("another voter is the controller", () => script.controller !== old, 500);
     await script.wait(20_000);
   },
 );

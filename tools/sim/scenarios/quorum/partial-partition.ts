@@ -3,15 +3,18 @@ import { scenario } from "../script/script.ts";
 
 export const partialPartition = scenario(
   "partial-partition",
-  "two of five voters lose their link to the leader only: it stays; then it is deaf: another one leads at once",
+  "five voters form a ring, so two do not hear the leader: it stays; then it is deaf: another one leads at once",
   { brokers: 5, voters: 5, replicas: [2, 3], minIsr: 1 },
   async (script) => {
     const before = [script.image.term, script.controller];
     const [leader, others] = [1, [2, 3, 4, 5]];
     script.expectEqual("broker 1 is the controller", script.controller, leader);
-    script.cut([leader], [4, 5]);
+    // No voter is connected to more nodes than the leader, which would make it hand over.
+    script.cut([leader, 2], [4]);
+    script.cut([leader, 3], [5]);
+    script.cut([2], [3]);
     await script.wait(20_000);
-    script.join([leader], [4, 5]);
+    script.cluster.network.healAll();
     await script.wait(5_000);
     script.expectEqual("term and leader", [script.image.term, script.controller], before);
     // It speaks and hears no answer: its heartbeats must not keep others from leading for ever.

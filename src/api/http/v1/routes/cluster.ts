@@ -4,9 +4,13 @@ import { formatAddress } from "../../../../core/base/text.ts";
 import type { ListenerProtocol } from "../../../../core/config/broker-config.ts";
 import { isLoopback } from "../../../../core/config/quorum-bootstrap.ts";
 import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
-import { configuredMinIsr } from "../../../../core/metadata/image-configs.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { TrafficTotals } from "../../../../ports/gateway-messages.ts";
+import {
+  brokerReports,
+  clusterFacts,
+  PATIENCE_MS,
+} from "../../../services/gateway/cluster-facts.ts";
 import { clusterProblems, underMinIsr } from "../../../services/inspect/cluster-problems.ts";
 import { lagOf, stateOf, tally } from "../../../services/inspect/cluster-tally.ts";
 import { hostName } from "../../browser-checks.ts";
@@ -15,11 +19,8 @@ import type { Exchange } from "../../exchange.ts";
 import { Cluster, LogDirs, Settings } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
 import { type Call, type Route, route } from "../route.ts";
-import { mirrorsAmong } from "./mirrors.ts";
 import { settingsOf } from "./settings.ts";
 
-/** Operators look at the cluster during an outage, so a silent peer may cost only this long. */
-const PATIENCE_MS = 1_000;
 const BROKER_CALL_MS = 5_000;
 
 export const CLUSTER_ROUTES: readonly Route[] = [
@@ -80,13 +81,11 @@ function liveBroker({ broker }: Exchange, text: string): number {
 }
 
 async function describeCluster({ exchange, gateway }: Call<never>) {
-  const { broker, caller, context } = exchange;
-  const trafficOf = async ({ id }: BrokerRegistration) =>
-    [id, await gateway.traffic(caller, id, PATIENCE_MS)] as const;
+  const { broker, context } = exchange;
   const seesAll = broker.allows("describe", "cluster");
-  const [quorum, totals] = await Promise.all([
+  const [quorum, reports] = await Promise.all([
     seesAll ? quorumOf(exchange) : null,
-    seesAll ? Promise.all(broker.liveBrokers().map(trafficOf)) : [],
+    brokerReports(broker, gateway),
   ]);
   const knownController = broker.controllerId() < 0 ? null : broker.controllerId();
   const controllerId = seesAll ? (quorum?.leaderId ?? null) : knownController;
@@ -95,16 +94,14 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     const message = `broker ${broker.brokerId} has no cluster metadata yet: ${context.broker.health().reason}`;
     throw new OttlaError("BROKER_NOT_AVAILABLE", message);
   }
-  const reports = new Map(totals);
-  const topics = [...image.topics.values()];
-  const brokers = [...image.brokers.values()].sort((left, right) => left.id - right.id);
+  const nowMs = context.ports.clock.wallMs();
+  const state = clusterFacts(broker, { reports, hasQuorum: quorum !== null, nowMs });
+  const { brokers, topics } = state;
   const counted = tally(topics);
-  const minIsrOf = (topic: string) => configuredMinIsr(image, topic);
-  const state = { hasController: controllerId !== null, brokers, topics, minIsrOf };
   return {
     clusterId: image.clusterId,
     answeredBy: broker.brokerId,
-    timeMs: context.ports.clock.wallMs(),
+    timeMs: nowMs,
     controllerId,
     metadataVersion: image.metadataVersion,
     brokers: broker.describeBrokers().map((each) => {
@@ -130,7 +127,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
       underMinIsrPartitions: underMinIsr(state).partitionsCount,
       offlinePartitions: counted.offlineCount,
     },
-    problems: clusterProblems({ reports, mirrors: mirrorsAmong(exchange, topics), ...state }),
+    problems: clusterProblems(state),
     bootstrap: {
       kafka: addresses(exchange, brokers, "PLAINTEXT"),
       grpc: addresses(exchange, brokers, "GRPC"),

@@ -6,6 +6,7 @@ import { type MetadataImage, topicByName } from "../../../../core/metadata/image
 import { configuredMinIsr, topicSources } from "../../../../core/metadata/image-configs.ts";
 import { isReadOnly } from "../../../../core/metadata/mirrors.ts";
 import { remoteLogOf } from "../../../../core/metadata/remote-logs.ts";
+import { mirrorsAmong } from "../../../services/gateway/cluster-facts.ts";
 import { noSuchPartition } from "../../../services/gateway/no-such-partition.ts";
 import { tally } from "../../../services/inspect/cluster-tally.ts";
 import { fetchUsage, totalUsage } from "../../../services/inspect/topic-usage.ts";
@@ -28,7 +29,6 @@ import {
 import { countsAsInternal } from "../internal.ts";
 import { matches, pageOf } from "../paging.ts";
 import { type Call, type Route, route } from "../route.ts";
-import { mirrorsAmong } from "./mirrors.ts";
 import { settingsOf } from "./settings.ts";
 
 /** How long a change may take to reach this broker's metadata before the response leaves anyway. */
@@ -232,7 +232,10 @@ async function summaries(call: Call<never>, names: readonly string[]): Promise<r
   const topics = await describe(call, names);
   const usageOf = await call.gateway.withAdmin(caller, (admin) => fetchUsage(admin, topics));
   const image = broker.image();
-  const mirrors = new Map(mirrorsAmong(call.exchange, topics).map((each) => [each.topic, each]));
+  const nowMs = call.exchange.context.ports.clock.wallMs();
+  const mirrors = new Map(
+    mirrorsAmong(call.exchange.broker, topics, nowMs).map((each) => [each.topic, each]),
+  );
   return topics.map((topic) => {
     const { id, name, partitions } = topic;
     const { offlineCount, underReplicatedCount } = tally([topic]);

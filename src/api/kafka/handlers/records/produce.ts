@@ -41,7 +41,7 @@ const COMPRESSION_MASK = 7;
 const ZSTD = 4;
 
 export const produce: Handler<"Produce"> = async (request, context) => {
-  const { ports, version } = context;
+  const { connection: sender, ports, version } = context;
   const acks = request.acks as -1 | 0 | 1;
   const { transactionalId } = request;
   const transaction: ProduceTransaction | undefined =
@@ -75,7 +75,10 @@ export const produce: Handler<"Produce"> = async (request, context) => {
       const timeoutMs = timeoutFor(request, context, name, partition);
       const { caller } = context.broker;
       pending.push(
-        submit({ topic: name, partition, batch, acks, timeoutMs, transaction, caller }, context),
+        submit(
+          { topic: name, partition, batch, acks, timeoutMs, transaction, caller, sender },
+          context,
+        ),
       );
     }
   }

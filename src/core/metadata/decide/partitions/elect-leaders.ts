@@ -81,7 +81,7 @@ function electOne(
   if (type === "preferred") {
     throw new OttlaError(
       "PREFERRED_LEADER_NOT_AVAILABLE",
-      `broker ${preferred} is not a live member of the ISR ${state.isr.join(", ")}`,
+      `broker ${preferred} is not a live member of the ISR ${state.isr.join(", ")}${state.isr.includes(preferred ?? NONE) ? ": it is shutting down or set aside" : ""}`,
     );
   }
   throw new OttlaError(

@@ -12,6 +12,7 @@ import { Semaphore } from "../../../concurrency/semaphore.ts";
 import type { ReadLimits } from "../../log-api.ts";
 import { takeWithin } from "../../segments/batch-reader.ts";
 import type { Segment } from "../../segments/segment.ts";
+import type { ReadPace } from "./read-pace.ts";
 import { cost } from "./tail-cache.ts";
 
 /** For all logs of a broker. A reader that finds it used up reads without read-ahead. */
@@ -64,9 +65,11 @@ export class ReadAhead {
   readonly #parked = new Map<Segment, Map<Offset, Cursor>>();
   readonly #reads = new Semaphore(READS_COUNT);
   readonly #largeReads = new Semaphore(LARGE_READS_COUNT);
+  readonly #pace: ReadPace | undefined;
   #bytes = 0;
 
-  constructor(limitBytes: number = BUDGET_BYTES) {
+  constructor(limitBytes: number = BUDGET_BYTES, pace?: ReadPace) {
+    this.#pace = pace;
     this.#limitBytes = limitBytes;
   }
 
@@ -79,8 +82,9 @@ export class ReadAhead {
     segment: Segment,
     from: Offset,
     limits: ReadLimits,
-    source: ChunkSource,
+    given: ChunkSource,
   ): Promise<readonly Batch[]> {
+    const source = limits.isForFollower === true ? given : this.#paced(segment, given);
     const found = this.#take(segment, from);
     const cursor = found ?? newCursor();
     const end = Math.min(limits.upTo, segment.endOffset);
@@ -90,7 +94,8 @@ export class ReadAhead {
     if (!suffices(cursor.ready, limits.maxBytes, end)) {
       const reads =
         (source.maxBatchBytes ?? 0) > LARGE_BATCH_BYTES ? this.#largeReads : this.#reads;
-      cursor.ready = await reads.run(() => source.read(from, limits, cursor.ready));
+      const read = () => source.read(from, limits, cursor.ready);
+      cursor.ready = await (limits.isForFollower === true ? read() : reads.run(read));
     }
     const { taken: batches, rest } = takeWithin(cursor.ready, limits);
     cursor.ready = rest;
@@ -110,6 +115,20 @@ export class ReadAhead {
         else cursor.isIdle = true;
       }
     }
+  }
+
+  #paced(segment: Segment, source: ChunkSource): ChunkSource {
+    const pace = this.#pace;
+    if (pace === undefined) return source;
+    return {
+      ...source,
+      read: (from, limits, known) =>
+        pace.run(Math.max(0, expectedBytes(segment, from, limits) - costOf(known)), () =>
+          source.read(from, limits, known),
+        ),
+      readAhead: (from, limits) =>
+        pace.run(expectedBytes(segment, from, limits), () => source.readAhead(from, limits)),
+    };
   }
 
   #take(segment: Segment, offset: Offset): Cursor | undefined {
@@ -162,6 +181,14 @@ export class ReadAhead {
     this.#bytes += bytes - cursor.heldBytes;
     cursor.heldBytes = bytes;
   }
+}
+
+/** The size of a read, judging by the segment's average record. */
+function expectedBytes(segment: Segment, from: Offset, { maxBytes, upTo }: ReadLimits): number {
+  const { baseOffset, endOffset, sizeBytes } = segment;
+  const recordBytes = sizeBytes / Math.max(1, endOffset - baseOffset);
+  const unreadCount = Math.max(0, Math.min(upTo, endOffset) - from);
+  return Math.min(Math.max(maxBytes, recordBytes), unreadCount * recordBytes);
 }
 
 function newCursor(): Cursor {

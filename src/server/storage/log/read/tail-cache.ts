@@ -80,6 +80,7 @@ export class TailCache {
   #first = 0;
   #bytes = 0;
   #writtenEnd: Offset = 0;
+  #keptOffset: Offset = Infinity;
 
   constructor(budget: TailBudget, limitBytes: number = LIMITS.tailCachePartitionBytes) {
     this.#budget = budget;
@@ -98,7 +99,7 @@ export class TailCache {
     this.#batches.push(batch);
     this.#bytes += cost(batch);
     this.#budget.grow(cost(batch));
-    if (this.#bytes > this.#limitBytes) this.evict(this.#bytes - this.#limitBytes);
+    this.#trim();
   }
 
   /** Records that all batches below `offset` are in the store and may be evicted. */
@@ -109,7 +110,20 @@ export class TailCache {
     const written = this.#batches.slice(index, this.#find(offset)) as Batch[];
     for (const batch of unpinned(written)) this.#batches[index++] = batch;
     this.#budget.written(this);
-    if (this.#bytes > this.#limitBytes) this.evict(this.#bytes - this.#limitBytes);
+    this.#trim();
+  }
+
+  /**
+   * Batches from `offset` on may exceed this cache's limit, though not the shared budget. Earlier ones
+   * stay until the next write, because consumers are about to read them.
+   */
+  keepFrom(offset: Offset): void {
+    this.#keptOffset = offset;
+  }
+
+  #trim(): void {
+    if (this.#bytes <= this.#limitBytes) return;
+    this.evict(this.#bytes - this.#limitBytes, Math.min(this.#writtenEnd, this.#keptOffset));
   }
 
   /** Forgets the batches below `offset`, which are written. */
@@ -119,11 +133,11 @@ export class TailCache {
   }
 
   /** Evicts the oldest written batches, until `bytes` are freed or none is left. */
-  evict(bytes: number): void {
+  evict(bytes: number, below: Offset = this.#writtenEnd): void {
     let freed = 0;
     while (freed < bytes && this.#first < this.#batches.length) {
       const batch = this.#batches[this.#first] as Batch;
-      if (lastOffset(batch.header) >= this.#writtenEnd) break;
+      if (lastOffset(batch.header) >= below) break;
       this.#batches[this.#first] = undefined;
       this.#first++;
       freed += cost(batch);

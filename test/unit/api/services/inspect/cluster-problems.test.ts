@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { conditionOf } from "../../../../../src/api/services/inspect/broker-conditions.ts";
 import { clusterProblems } from "../../../../../src/api/services/inspect/cluster-problems.ts";
 
 const broker = (id: number, fenced = false) => ({ id, fenced, inControlledShutdown: false });
@@ -56,4 +57,37 @@ test("the topics of applications are named before internal ones", () => {
     minIsrOf: () => 2,
   });
   expect(problem?.topics).toEqual(["orders", "__consumer_offsets", "_schemas"]);
+});
+
+test("a broker that is set aside or saturated is named once, with advice, unless it is fenced", () => {
+  const slow = { cause: "disk", reason: "its disk is slow", sinceMs: 0, timesCount: 1 } as const;
+  const setAside = [2, 3, 4].map((brokerId) => ({ brokerId, recovering: brokerId === 3, ...slow }));
+  const problems = clusterProblems({
+    hasController: true,
+    brokers: [broker(1), broker(2), broker(3), broker(4, true)],
+    topics: [],
+    minIsrOf: () => 2,
+    reports: new Map([
+      [1, { setAside, saturation: "cpu" }],
+      [2, undefined],
+      [3, { setAside }],
+    ]),
+  });
+  const saying = (pattern: RegExp) => ({ sentence: expect.stringMatching(pattern) });
+  expect(problems).toMatchObject([
+    { kind: "broker-fenced" },
+    { kind: "broker-saturated", brokerId: 1, cause: "cpu", ...saying(/^Broker 1 .*add brokers/) },
+    {
+      kind: "broker-set-aside",
+      brokerId: 2,
+      cause: "disk",
+      ...saying(/is slow. Check its volume/),
+    },
+    { kind: "broker-set-aside", brokerId: 3, ...saying(/returns by itself/) },
+  ]);
+  expect([1, 2, 4].map((id) => conditionOf(id, problems))).toEqual([
+    "saturated",
+    "set aside",
+    undefined,
+  ]);
 });

@@ -1,0 +1,62 @@
+/** Gathers what `clusterProblems` needs, as far as the caller may see it. */
+import { configuredMinIsr } from "../../../core/metadata/image-configs.ts";
+import { mirrorOf } from "../../../core/metadata/mirrors.ts";
+import { mirrorStatus } from "../../../core/model/mirror-status.ts";
+import type { TrafficTotals } from "../../../ports/gateway-messages.ts";
+import type { CallerApi } from "../../../server/access/caller-api.ts";
+import type { Caller } from "../../../server/operations/caller.ts";
+
+/** Operators look at the cluster during an outage, so a silent peer may cost only this long. */
+export const PATIENCE_MS = 1_000;
+
+/** The part of the gateway that asks a broker about itself. */
+export interface ReportSource {
+  traffic(caller: Caller, id: number, timeoutMs: number): Promise<TrafficTotals | undefined>;
+}
+
+/** Undefined for a broker that did not answer in time. */
+type Reports = ReadonlyMap<number, TrafficTotals | undefined>;
+
+export async function brokerReports(
+  broker: CallerApi,
+  source: ReportSource | undefined,
+  timeoutMs = PATIENCE_MS,
+): Promise<Reports> {
+  const asked = broker.allows("describe", "cluster") ? broker.liveBrokers() : [];
+  const reports = asked.map(
+    async ({ id }) => [id, await source?.traffic(broker.caller, id, timeoutMs)] as const,
+  );
+  return new Map(await Promise.all(reports));
+}
+
+export function clusterFacts(
+  broker: CallerApi,
+  known: { readonly reports: Reports; readonly hasQuorum: boolean; readonly nowMs: number },
+) {
+  const { hasQuorum, nowMs, reports } = known;
+  const image = broker.image();
+  const topics = [...image.topics.values()];
+  return {
+    // Only a caller that may describe the cluster can ask the quorum.
+    hasController: broker.allows("describe", "cluster") ? hasQuorum : broker.controllerId() >= 0,
+    brokers: [...image.brokers.values()].sort((left, right) => left.id - right.id),
+    topics,
+    minIsrOf: (topic: string) => configuredMinIsr(image, topic),
+    reports,
+    mirrors: mirrorsAmong(broker, topics, nowMs),
+  };
+}
+
+/** Reads this broker's metadata, so that topics and problems can be listed without a controller. */
+export function mirrorsAmong(
+  broker: CallerApi,
+  topics: readonly { readonly id: string; readonly name: string }[],
+  nowMs: number,
+) {
+  if (!broker.allows("describe", "cluster")) return [];
+  const image = broker.image();
+  return topics.flatMap(({ id, name }) => {
+    const mark = mirrorOf(image, id);
+    return mark === undefined ? [] : [{ topic: name, ...mirrorStatus(mark, nowMs) }];
+  });
+}

@@ -1,0 +1,43 @@
+/** Names the brokers that run but are set aside or saturated, and says what to do about each. */
+import type { ClusterProblem } from "../../../client/index.ts";
+import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
+
+const SET_ASIDE_ADVICE: Readonly<Record<SetAsideBroker["cause"], string>> = {
+  disk: "Check its volume's load, IOPS limit and burst credits.",
+  replication: "Check its disk, CPU limit and bandwidth.",
+  response: "Check its CPU limit, pauses and network latency.",
+  unreachable: "Check the firewall, DNS and its advertised internal listener.",
+};
+
+const SATURATION_ADVICE = {
+  commits:
+    "writes arrive faster than they can be stored and replicated. Check the disks and the network, add brokers, or set quotas.",
+  cpu: "requests wait for its CPU. Spread the leaders, add brokers, batch more in the producers, or set quotas.",
+} as const;
+
+export function setAsideProblem(broker: SetAsideBroker): ClusterProblem {
+  const { brokerId, cause, reason, recovering } = broker;
+  const advice = recovering
+    ? "It looks healthy again, and returns by itself if it stays so."
+    : SET_ASIDE_ADVICE[cause];
+  const sentence = `Broker ${brokerId} is set aside: ${reason}. ${advice} See OttlaBrokerSetAside in the runbook.`;
+  return { kind: "broker-set-aside", severity: "warning", sentence, topics: [], brokerId, cause };
+}
+
+export function saturationProblem(
+  brokerId: number,
+  cause: keyof typeof SATURATION_ADVICE,
+): ClusterProblem {
+  const sentence = `Broker ${brokerId} is saturated and slows its clients down: ${SATURATION_ADVICE[cause]} See OttlaBrokerSaturated in the runbook.`;
+  return { kind: "broker-saturated", severity: "warning", sentence, topics: [], brokerId, cause };
+}
+
+/** The more serious condition of a broker, in a word. */
+export function conditionOf(
+  id: number,
+  problems: readonly Pick<ClusterProblem, "brokerId" | "kind">[] = [],
+): "set aside" | "saturated" | undefined {
+  const kinds = problems.filter(({ brokerId }) => brokerId === id).map(({ kind }) => kind);
+  if (kinds.includes("broker-set-aside")) return "set aside";
+  return kinds.includes("broker-saturated") ? "saturated" : undefined;
+}

@@ -1,0 +1,269 @@
+/**
+ * Decides from the brokers' reports which live brokers are set aside, and when they are taken back.
+ * A broker is set aside if its peers keep waiting much longer for it than for each other, or if it is
+ * at one end of a failed link. The verdict only steers ordinary ISR changes and clean elections, so a
+ * wrong one loses no committed record.
+ */
+import type { BrokerId, IncarnationId } from "../model/ids.ts";
+import {
+  type PeerReport,
+  type SetAsideBroker,
+  usualWaitMs,
+  type Wait,
+} from "../model/set-aside.ts";
+import { isMuchFaster } from "../model/slow-disk.ts";
+
+/** Waits are averaged over rounds of this length. */
+const ROUND_MS = 5_000;
+/** This many slow rounds out of twice as many set a broker aside. As many good ones bring it back. */
+const ROUNDS_COUNT = 4;
+/** Each repeat doubles the good rounds that are needed, up to this many times. */
+const DOUBLINGS_MAX = 4;
+/** A broker's repeats are forgotten after it has been back for this long. */
+const FORGET_MS = 30 * 60_000;
+/** A link must be reported as failed for this long, while both of its ends send heartbeats. */
+const FAILED_LINK_MS = 8_000;
+/** A broker that uses this much CPU, and this much more than its peers, is busy and not faulty. */
+const BUSY = { cpuPercent: 20, times: 1.25 };
+
+/** The most specific one comes first: a broker that answers late also writes late. */
+const MEASURES = ["response", "disk", "test", "replication"] as const;
+type Measure = (typeof MEASURES)[number];
+type Sample = Omit<Wait, "cause"> & { readonly cause: Measure };
+
+const WAITED_FOR: Readonly<Record<Measure, string>> = {
+  test: "its disk stores a test write",
+  disk: "its disk stores a write",
+  replication: "it replicates a write",
+  response: "it answers its peers",
+};
+
+/** An unfenced broker whose heartbeats are arriving. */
+export interface LiveBroker {
+  readonly incarnationId: IncarnationId;
+  readonly report: PeerReport;
+}
+
+type Finding = Pick<SetAsideBroker, "cause" | "reason">;
+type Link = { readonly from: BrokerId; readonly to: BrokerId; readonly sinceMs: number };
+type Now = { readonly monotonicMs: number; readonly wallMs: number };
+
+/** The sums of one broker's measurements in the current round. */
+class Round {
+  readonly waits = new Map<Measure, { waitMs: number; usualMs: number; count: number }>();
+  cpuPercent = 0;
+  samplesCount = 0;
+  /** The broker was silent, fenced or at a failed link for a part of the round. */
+  isDisturbed = false;
+  hasHung = false;
+}
+
+class History {
+  round = new Round();
+  /** Whether each of the latest rounds was slow. */
+  slowRounds: boolean[] = [];
+  goodRoundsCount = 0;
+  incarnationId: IncarnationId | undefined;
+  aside: SetAsideBroker | undefined;
+  lastReturn = { atMs: Number.NEGATIVE_INFINITY, timesCount: 0 };
+}
+
+export class BrokerVerdicts {
+  readonly #thresholdMs: number;
+  readonly #brokers = new Map<BrokerId, History>();
+  #links = new Map<string, Link>();
+  #failedLinks: ReadonlySet<string> = new Set();
+  #roundEndMs: number;
+
+  /** `thresholdMs` is `broker.slow.threshold.ms`. */
+  constructor(thresholdMs: number, nowMs: number) {
+    this.#thresholdMs = thresholdMs || Number.POSITIVE_INFINITY;
+    this.#roundEndMs = nowMs + ROUND_MS;
+  }
+
+  get setAside(): readonly SetAsideBroker[] {
+    return [...this.#brokers.values()].flatMap(({ aside }) => aside ?? []);
+  }
+
+  /** Whether the link has failed. One that was reported only a moment ago has not yet. */
+  hasFailed(from: BrokerId, to: BrokerId): boolean {
+    return this.#failedLinks.has(linkKey(from, to));
+  }
+
+  /** Whether nothing is reported against the link. */
+  reaches(from: BrokerId, to: BrokerId): boolean {
+    return !this.#links.has(linkKey(from, to));
+  }
+
+  /** Takes over the verdicts of the previous controller. */
+  adopt(verdicts: readonly SetAsideBroker[]): void {
+    for (const verdict of verdicts) this.#historyOf(verdict.brokerId).aside ??= verdict;
+  }
+
+  /** The broker is fenced for a hung disk. Its peers cannot time it, but the round counts as slow. */
+  onHungDisk(id: BrokerId): void {
+    this.#historyOf(id).round.hasHung = true;
+  }
+
+  /** Takes one sample of the reports. `registered` are all brokers that can hold partitions. */
+  observe(
+    registered: readonly BrokerId[],
+    live: ReadonlyMap<BrokerId, LiveBroker>,
+    now: Now,
+  ): void {
+    for (const id of this.#brokers.keys()) if (!registered.includes(id)) this.#brokers.delete(id);
+    for (const id of registered) this.#sample(id, live);
+    this.#judgeLinks(live, now);
+    if (now.monotonicMs < this.#roundEndMs) return;
+    this.#roundEndMs = now.monotonicMs + ROUND_MS;
+    for (const id of registered) this.#judgeRound(id, now);
+    for (const history of this.#brokers.values()) history.round = new Round();
+  }
+
+  #sample(id: BrokerId, live: ReadonlyMap<BrokerId, LiveBroker>): void {
+    const history = this.#historyOf(id);
+    const broker = live.get(id);
+    if (broker === undefined) {
+      history.round.isDisturbed = true;
+      return;
+    }
+    if (broker.incarnationId !== (history.incarnationId ?? broker.incarnationId)) {
+      // A restart is the usual repair, and a rolling restart waits for the broker's return.
+      history.aside &&= { ...history.aside, timesCount: 1, recovering: true };
+      history.slowRounds = [];
+    }
+    history.incarnationId = broker.incarnationId;
+    history.round.cpuPercent += broker.report.cpuPercent;
+    history.round.samplesCount++;
+    const tested = testWriteOf(id, live);
+    for (const { brokerId, cause, waitMs, usualMs } of [...broker.report.waits, ...tested]) {
+      // Only one end of a slow link is blamed.
+      if (history.aside !== undefined && brokerId !== id) continue;
+      const waits = this.#brokers.get(brokerId)?.round.waits;
+      if (waits === undefined) continue;
+      const sum = waits.get(cause) ?? { waitMs: 0, usualMs: 0, count: 0 };
+      sum.waitMs += waitMs;
+      sum.usualMs += usualMs;
+      sum.count++;
+      waits.set(cause, sum);
+    }
+  }
+
+  /** Sets one end of each failed link aside, so that all other brokers can talk to each other. */
+  #judgeLinks(live: ReadonlyMap<BrokerId, LiveBroker>, now: Now): void {
+    const links = new Map<string, Link>();
+    const counts = new Map<BrokerId, number>();
+    for (const [from, { report }] of live) {
+      for (const to of report.unreachable.filter((id) => live.has(id))) {
+        const key = linkKey(from, to);
+        links.set(key, this.#links.get(key) ?? { from, to, sinceMs: now.monotonicMs });
+        for (const id of [from, to]) counts.set(id, (counts.get(id) ?? 0) + 1);
+      }
+    }
+    this.#links = links;
+    const failed = [...links].filter(([, one]) => now.monotonicMs - one.sinceMs >= FAILED_LINK_MS);
+    this.#failedLinks = new Set(failed.map(([key]) => key));
+    // The end with more failed links is blamed. Of equals, one that is set aside already stays so.
+    const blame = (id: BrokerId): number =>
+      2 * (counts.get(id) ?? 0) + (this.#historyOf(id).aside === undefined ? 0 : 1);
+    for (const [, { from, to }] of failed) {
+      const id = blame(from) > blame(to) ? from : to;
+      this.#historyOf(id).round.isDisturbed = true;
+      const reason = `broker ${from} cannot reach the internal listener of broker ${to}`;
+      this.#convict(id, { cause: "unreachable", reason }, now);
+    }
+  }
+
+  #judgeRound(id: BrokerId, now: Now): void {
+    const history = this.#historyOf(id);
+    const { aside, round } = history;
+    if (aside === undefined) {
+      const finding = slownessIn(round, this.#thresholdMs, this.#isBusy(id));
+      history.slowRounds = [...history.slowRounds, finding !== undefined].slice(-2 * ROUNDS_COUNT);
+      const isLasting = history.slowRounds.filter(Boolean).length >= ROUNDS_COUNT;
+      const isMinority = 2 * (this.setAside.length + 1) <= this.#brokers.size;
+      if (finding !== undefined && isLasting && isMinority) this.#convict(id, finding, now);
+      return;
+    }
+    // The lower threshold keeps a broker that is on the edge from going back and forth.
+    const finding = slownessIn(round, this.#thresholdMs / 2);
+    if (round.isDisturbed) history.goodRoundsCount = 0;
+    else if (finding !== undefined) this.#convict(id, finding, now);
+    else if (++history.goodRoundsCount < goodRoundsNeeded(aside)) {
+      history.aside = { ...aside, recovering: true };
+    } else {
+      history.aside = undefined;
+      history.lastReturn = { atMs: now.monotonicMs, timesCount: aside.timesCount };
+    }
+  }
+
+  #convict(brokerId: BrokerId, finding: Finding, now: Now): void {
+    const history = this.#historyOf(brokerId);
+    const { atMs, timesCount } = history.lastReturn;
+    history.aside = {
+      brokerId,
+      sinceMs: Math.floor(now.wallMs),
+      timesCount: now.monotonicMs - atMs < FORGET_MS ? timesCount + 1 : 1,
+      ...history.aside,
+      ...finding,
+      recovering: false,
+    };
+    history.goodRoundsCount = 0;
+    history.slowRounds = [];
+  }
+
+  /** The clients that saturate a broker would saturate its successor too. */
+  #isBusy(id: BrokerId): boolean {
+    const cpuOf = ({ round }: History): number => round.cpuPercent / (round.samplesCount || 1);
+    const own = this.#historyOf(id);
+    const others = [...this.#brokers.values()].filter((other) => other !== own).map(cpuOf);
+    const usual = others.sort((left, right) => left - right)[(others.length - 1) >> 1] ?? 0;
+    return cpuOf(own) >= Math.max(BUSY.cpuPercent, BUSY.times * usual);
+  }
+
+  #historyOf(id: BrokerId): History {
+    const history = this.#brokers.get(id) ?? new History();
+    this.#brokers.set(id, history);
+    return history;
+  }
+}
+
+/** Test writes show that a disk is slow while its partitions are idle or out of sync. */
+function testWriteOf(
+  brokerId: BrokerId,
+  live: ReadonlyMap<BrokerId, LiveBroker>,
+): readonly Sample[] {
+  const syncs = new Map<BrokerId, number>();
+  for (const [id, { report }] of live)
+    if (report.syncMs !== undefined) syncs.set(id, report.syncMs);
+  const [waitMs, usualMs] = [syncs.get(brokerId), usualWaitMs(syncs, brokerId)];
+  if (waitMs === undefined || usualMs === undefined) return [];
+  return [{ brokerId, cause: "test", waitMs, usualMs }];
+}
+
+function linkKey(from: BrokerId, to: BrokerId): string {
+  return `${from}>${to}`;
+}
+
+function goodRoundsNeeded({ timesCount }: SetAsideBroker): number {
+  return ROUNDS_COUNT * 2 ** Math.min(timesCount - 1, DOUBLINGS_MAX);
+}
+
+function slownessIn(
+  { waits, samplesCount, hasHung }: Round,
+  thresholdMs: number,
+  isBusy = false,
+): Finding | undefined {
+  // One long pause is left to the session timeout.
+  if (samplesCount === 0) return undefined;
+  if (hasHung && !isBusy) return { cause: "disk", reason: "its disk keeps hanging" };
+  // A leader times its disk and its followers on one event loop, so a lack of CPU delays both alike.
+  for (const measure of isBusy ? (["disk"] as const) : MEASURES) {
+    const { waitMs = 0, usualMs = 0, count = 1 } = waits.get(measure) ?? {};
+    if (waitMs / count <= thresholdMs || !isMuchFaster(usualMs, waitMs)) continue;
+    const [own, usual] = [Math.round(waitMs / count), Math.round(usualMs / count)];
+    const reason = `${WAITED_FOR[measure]} in ${own} ms, and the others take ${usual} ms`;
+    return { cause: measure === "test" ? "disk" : measure, reason };
+  }
+  return undefined;
+}

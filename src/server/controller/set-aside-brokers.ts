@@ -1,0 +1,104 @@
+/** Feeds the heartbeats of one term to `BrokerVerdicts`, logs its verdicts and moves the leaders. */
+import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { configNumber } from "../../core/config/values.ts";
+import { BrokerVerdicts, type LiveBroker } from "../../core/metadata/broker-verdicts.ts";
+import { decideHandOver, withoutPreference } from "../../core/metadata/decide/brokers/hand-over.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
+import { partitionHosts } from "../../core/metadata/node-roles.ts";
+import type { Heartbeat } from "../../core/metadata/session-messages.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
+import type { SetAsideBroker } from "../../core/model/set-aside.ts";
+import type { Ports } from "../../ports/ports.ts";
+import type { ActiveTerm } from "./active-term.ts";
+import type { BrokerLiveness } from "./broker-liveness.ts";
+import type { MetadataChanges } from "./metadata-changes.ts";
+import { STEP_PARTITIONS } from "./partition-moves.ts";
+
+export interface SetAsideBrokersOptions {
+  readonly config: BrokerConfig;
+  readonly active: ActiveTerm;
+  readonly liveness: BrokerLiveness;
+  readonly changes: MetadataChanges;
+  /** The last heartbeat of each session. */
+  readonly heartbeats: () => readonly Heartbeat[];
+}
+
+/** A broker that has missed this many heartbeats neither reports nor is judged. */
+const MISSED_HEARTBEATS_COUNT = 4;
+/** The pause between scans of all partitions. */
+const SCAN_MS = 1_000;
+
+export class SetAsideBrokers {
+  readonly #ports: Ports;
+  readonly #options: SetAsideBrokersOptions;
+  readonly #verdicts: BrokerVerdicts;
+  #scanAtMs = 0;
+
+  constructor(ports: Ports, options: SetAsideBrokersOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    const thresholdMs = configNumber("broker", "broker.slow.threshold.ms", options.config);
+    this.#verdicts = new BrokerVerdicts(thresholdMs, options.active.sinceMs);
+    for (const heartbeat of options.heartbeats()) this.onFirstHeartbeat(heartbeat);
+  }
+
+  get all(): readonly SetAsideBroker[] {
+    return this.#verdicts.setAside;
+  }
+
+  /** The verdicts are not stored. A new controller learns them from the brokers. */
+  onFirstHeartbeat({ setAside = [] }: Heartbeat): void {
+    const { active, config } = this.#options;
+    const isNew = this.#ports.clock.monotonicMs() - active.sinceMs <= config.sessionTimeoutMs;
+    if (isNew) this.#verdicts.adopt(setAside);
+  }
+
+  forElections(image: MetadataImage): MetadataImage {
+    return withoutPreference(
+      image,
+      this.all.map(({ brokerId }) => brokerId),
+    );
+  }
+
+  tick(): void {
+    const { active, changes, heartbeats } = this.#options;
+    const { clock } = this.#ports;
+    const now = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
+    const before = this.all;
+    const registered = partitionHosts(active.image).map(({ id }) => id);
+    for (const { brokerId: id, disk } of heartbeats()) {
+      if (disk?.stuck && active.image.brokers.get(id)?.fenced) this.#verdicts.onHungDisk(id);
+    }
+    this.#verdicts.observe(registered, this.#live(now.monotonicMs), now);
+    this.#report(before, this.all);
+    if (this.all.length === 0 || now.monotonicMs < this.#scanAtMs) return;
+    const records = decideHandOver(active.image, this.#verdicts, STEP_PARTITIONS);
+    if (records.length < STEP_PARTITIONS) this.#scanAtMs = now.monotonicMs + SCAN_MS;
+    changes.start(active, "replace a slow or unreachable leader", records);
+  }
+
+  #live(nowMs: number): ReadonlyMap<BrokerId, LiveBroker> {
+    const { active, config, heartbeats, liveness } = this.#options;
+    const sinceMs = nowMs - MISSED_HEARTBEATS_COUNT * config.heartbeatIntervalMs;
+    const live = new Map<BrokerId, LiveBroker>();
+    for (const { brokerId, incarnationId, peers: report } of heartbeats()) {
+      const broker = active.image.brokers.get(brokerId);
+      if (report === undefined || broker?.incarnationId !== incarnationId) continue;
+      if (broker.fenced || !liveness.isHeardSince(brokerId, incarnationId, sinceMs)) continue;
+      live.set(brokerId, { incarnationId, report });
+    }
+    return live;
+  }
+
+  #report(before: readonly SetAsideBroker[], after: readonly SetAsideBroker[]): void {
+    const { logger } = this.#ports;
+    for (const { brokerId: broker, cause, reason, timesCount } of after) {
+      if (before.some(({ brokerId }) => brokerId === broker)) continue;
+      logger.warn("setting a broker aside", { broker, cause, reason, timesCount });
+    }
+    for (const { brokerId: broker } of before) {
+      if (after.some(({ brokerId }) => brokerId === broker)) continue;
+      logger.info("taking a broker back", { broker });
+    }
+  }
+}

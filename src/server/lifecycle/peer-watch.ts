@@ -1,0 +1,141 @@
+/**
+ * Measures the other brokers for this broker's heartbeats: how long they take to answer a ping and
+ * to replicate a write, and which of them cannot be reached.
+ */
+import { partitionHosts } from "../../core/metadata/node-roles.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
+import { type PeerReport, usualWaitMs, type Wait } from "../../core/model/set-aside.ts";
+import type { Timer } from "../../ports/clock.ts";
+import type { Ports } from "../../ports/ports.ts";
+import { CallChannel, type CallProtocol, type Peers } from "../links/call-channel.ts";
+import type { ReplicaManager } from "../replication/replica-manager.ts";
+import type { DiskWatch } from "./disk-watch.ts";
+
+export interface PeerWatchOptions extends Peers {
+  readonly disk: Pick<DiskWatch, "syncMs">;
+  readonly replicas: Pick<ReplicaManager, "takeWaits" | "fetchBrokenSinceMs">;
+}
+
+/** Not a round number, so that the pings do not keep step with a periodic pause. */
+const TICK_MS = 470;
+/** In a larger cluster the peers take turns, which bounds the pings and the size of a heartbeat. */
+const PEERS_PER_TICK_COUNT = 4;
+const UNREACHABLE_MS = 2_000;
+
+/** A ping is a query for the offsets of no partitions, which every release answers. */
+const PING: CallProtocol<"offsets", undefined, boolean> = {
+  channel: "offsets",
+  sender: (send) => (id) => send({ id, partitions: [] }),
+  receive: ({ id }, settle) => settle(id, true),
+  unanswered: () => false,
+  answerHere: () => Promise.resolve(true),
+};
+
+interface Pings {
+  isInFlight: boolean;
+  /** When the first ping after the last answer was sent. */
+  unansweredSinceMs: number | undefined;
+  /** The longest of these counts, because most pings miss a short pause. */
+  latest: readonly { readonly sentMs: number; readonly tookMs: number }[];
+}
+
+export class PeerWatch {
+  readonly #ports: Ports;
+  readonly #options: PeerWatchOptions;
+  readonly #channel: CallChannel<"offsets", undefined, boolean>;
+  /** In the order of their next turns. */
+  readonly #peers = new Map<BrokerId, Pings>();
+  readonly #timer: Timer;
+  #last: { readonly atMs: number; readonly cpuMs: number };
+  #report: PeerReport | undefined;
+
+  constructor(ports: Ports, options: PeerWatchOptions) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#channel = new CallChannel(ports, options, PING);
+    this.#last = { atMs: ports.clock.monotonicMs(), cpuMs: ports.cpuMs?.() ?? 0 };
+    this.#timer = ports.timers.every(TICK_MS, () => this.#tick());
+  }
+
+  /** Undefined while this node is fenced, or if it holds no partitions. */
+  get report(): PeerReport | undefined {
+    return this.#report;
+  }
+
+  close(): void {
+    this.#timer.cancel();
+    this.#channel.close();
+  }
+
+  #tick(): void {
+    const { disk, image, replicas, self } = this.#options;
+    const nowMs = this.#ports.clock.monotonicMs();
+    const cpuPercent = this.#cpuPercent(nowMs);
+    const unfenced = partitionHosts(image()).flatMap(({ id, fenced }) => (fenced ? [] : id));
+    const isServing = unfenced.includes(self);
+    const turn = this.#nextTurn(isServing ? unfenced.filter((id) => id !== self) : []);
+
+    const unreachable: BrokerId[] = [];
+    const responses = new Map<BrokerId, number>();
+    for (const [id, { unansweredSinceMs = nowMs, latest }] of this.#peers) {
+      const lastMs = Math.max(0, ...latest.map(({ tookMs }) => tookMs));
+      const sinceMs = Math.min(unansweredSinceMs, replicas.fetchBrokenSinceMs(id) ?? nowMs);
+      if (nowMs - sinceMs > UNREACHABLE_MS) unreachable.push(id);
+      else responses.set(id, Math.max(lastMs, nowMs - unansweredSinceMs));
+    }
+    const waits = replicas.takeWaits().filter(({ brokerId: id }) => id === self || turn.has(id));
+    for (const [brokerId, pings] of turn) {
+      const [waitMs, usualMs] = [responses.get(brokerId), usualWaitMs(responses, brokerId)];
+      if (waitMs !== undefined && usualMs !== undefined) {
+        waits.push({ brokerId, cause: "response", waitMs, usualMs });
+      }
+      this.#ping(brokerId, pings).catch((error) => this.#ports.fatal("a ping failed", error));
+    }
+    this.#report = isServing
+      ? { waits: waits.map(rounded), unreachable, cpuPercent, syncMs: disk.syncMs }
+      : undefined;
+  }
+
+  #nextTurn(ids: readonly BrokerId[]): ReadonlyMap<BrokerId, Pings> {
+    const peers = this.#peers;
+    this.#channel.onMetadata();
+    for (const id of peers.keys()) if (!ids.includes(id)) peers.delete(id);
+    for (const id of ids) {
+      if (!peers.has(id))
+        peers.set(id, { isInFlight: false, unansweredSinceMs: undefined, latest: [] });
+    }
+    const turn = new Map([...peers].slice(0, PEERS_PER_TICK_COUNT));
+    for (const [id, pings] of turn) {
+      peers.delete(id);
+      peers.set(id, pings);
+    }
+    // A peer that did not answer is asked again at once, or one lost ping would be a failed link.
+    for (const [id, pings] of peers) if (pings.unansweredSinceMs !== undefined) turn.set(id, pings);
+    return turn;
+  }
+
+  async #ping(id: BrokerId, pings: Pings): Promise<void> {
+    if (pings.isInFlight) return;
+    const { clock } = this.#ports;
+    const sentMs = clock.monotonicMs();
+    pings.unansweredSinceMs ??= sentMs;
+    pings.isInFlight = true;
+    const isAnswered = await this.#channel.call(id, undefined);
+    pings.isInFlight = false;
+    if (!isAnswered) return;
+    const nowMs = clock.monotonicMs();
+    const all = [...pings.latest, { sentMs, tookMs: nowMs - sentMs }];
+    pings.latest = all.filter((ping) => nowMs - ping.sentMs <= UNREACHABLE_MS);
+    pings.unansweredSinceMs = undefined;
+  }
+
+  #cpuPercent(nowMs: number): number {
+    const { atMs, cpuMs } = this.#last;
+    this.#last = { atMs: nowMs, cpuMs: this.#ports.cpuMs?.() ?? 0 };
+    return Math.round((100 * (this.#last.cpuMs - cpuMs)) / Math.max(TICK_MS, nowMs - atMs));
+  }
+}
+
+function rounded({ brokerId, cause, waitMs, usualMs }: Wait): Wait {
+  return { brokerId, cause, waitMs: Math.round(waitMs), usualMs: Math.round(usualMs) };
+}

@@ -1,0 +1,77 @@
+/**
+ * The batches that wait for validation, for the commit gate or for the disk. A sender's batches for a
+ * partition are appended in the order of their arrival, and do not delay those of other clients.
+ */
+import { LIMITS } from "../../../core/model/limits.ts";
+import { readBatchHeader } from "../../../core/record/batch.ts";
+import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { ProduceOne, ProduceSender } from "./produce-api.ts";
+
+/** A sender with more than an equal share of this is not read, so its backlog stays in the client. */
+const WAITING_BYTES = LIMITS.produceInFlightBytes / 8;
+
+interface LastBatch {
+  readonly one: ProduceOne;
+  /** Settles when the batch is appended or refused. */
+  readonly over: Promise<void>;
+}
+
+export class WaitingBatches {
+  /** For each partition and order. */
+  readonly #last = new Map<LeaderReplica, Map<unknown, LastBatch>>();
+  readonly #bytes = new Map<ProduceSender, number>();
+
+  hasEarlier(leader: LeaderReplica, one: ProduceOne): boolean {
+    const orders = this.#last.get(leader);
+    return orders !== undefined && earlierThan(one, orders).length > 0;
+  }
+
+  /** Runs `work` after that of the earlier batches. */
+  run<Result>(
+    leader: LeaderReplica,
+    one: ProduceOne,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
+    const order = orderOf(one);
+    const orders = this.#last.get(leader) ?? new Map<unknown, LastBatch>();
+    const result = Promise.all(earlierThan(one, orders)).then(work);
+    const leave = (): void => {
+      if (orders.get(order)?.over === over) orders.delete(order);
+      if (orders.size === 0) this.#last.delete(leader);
+      this.#count(one.sender, -one.batch.length);
+    };
+    const over = result.then(leave, leave);
+    this.#last.set(leader, orders.set(order, { one, over }));
+    this.#count(one.sender, one.batch.length);
+    return result;
+  }
+
+  #count(sender: ProduceSender | undefined, addedBytes: number): void {
+    if (sender === undefined) return;
+    const bytes = (this.#bytes.get(sender) ?? 0) + addedBytes;
+    if (bytes === 0) this.#bytes.delete(sender);
+    else this.#bytes.set(sender, bytes);
+    const isOver = bytes * this.#bytes.size > WAITING_BYTES;
+    // A request that started while a batch is being added could overtake the next one.
+    if (isOver || addedBytes < 0) sender.setBackpressure(isOver);
+  }
+}
+
+/**
+ * A batch without sequences also follows those of its client's closed connections. Otherwise one of them
+ * could be appended after its own retry and after newer records, and bring back a key's old value.
+ */
+function earlierThan(one: ProduceOne, orders: ReadonlyMap<unknown, LastBatch>): Promise<void>[] {
+  const own = orders.get(orderOf(one));
+  const earlier = own === undefined ? [] : [own.over];
+  if (one.caller === undefined || readBatchHeader(one.batch).producerId >= 0) return earlier;
+  for (const { one: other, over } of orders.values()) {
+    if (other.sender?.closed && other.caller?.clientId === one.caller.clientId) earlier.push(over);
+  }
+  return earlier;
+}
+
+/** `admit` decides by all earlier batches of the partition, so those batches share one order. */
+function orderOf({ admit, sender }: ProduceOne): unknown {
+  return admit === undefined ? sender : undefined;
+}

@@ -1,0 +1,55 @@
+/**
+ * Limits the bytes of consumers' disk reads that start in one turn of the event loop. Reads that start
+ * together end together, and checking and sending them all would delay replication. An idle loop turns
+ * at once, so this limits neither the rate of a quiet broker nor the reads that wait for a slow disk.
+ */
+import type { Batch } from "../../../../core/record/batch.ts";
+import type { Clock, Timers } from "../../../../ports/clock.ts";
+
+const TURN_BYTES = 2 * 1024 * 1024;
+/** A longer turn counts as several, so that other work cannot starve the consumers. */
+const TURN_MS = { usual: 16, longest: 64 } as const;
+
+interface PacePorts {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly timers: Pick<Timers, "yield">;
+}
+
+export class ReadPace {
+  readonly #ports: PacePorts;
+  #earnedCount = 0;
+  #last: Promise<void> | undefined;
+  #startedBytes = 0;
+
+  constructor(ports: PacePorts) {
+    this.#ports = ports;
+  }
+
+  /** Starts the reads in the order of the calls. */
+  async run(bytes: number, read: () => Promise<readonly Batch[]>): Promise<readonly Batch[]> {
+    const reading = this.#last?.then(read) ?? read();
+    this.#count(bytes);
+    const batches = await reading;
+    // A read returns its first batch whatever its limit.
+    this.#count(Math.max(0, (batches[0]?.bytes.length ?? 0) - bytes));
+    return batches;
+  }
+
+  #count(bytes: number): void {
+    this.#startedBytes += bytes;
+    for (; this.#startedBytes >= TURN_BYTES; this.#startedBytes -= TURN_BYTES) {
+      this.#last = (this.#last ?? Promise.resolve()).then(() => this.#nextTurn());
+    }
+  }
+
+  async #nextTurn(): Promise<void> {
+    const { clock, timers } = this.#ports;
+    if (this.#earnedCount < 1) {
+      const sinceMs = clock.monotonicMs();
+      await timers.yield();
+      const turnMs = Math.min(TURN_MS.longest, clock.monotonicMs() - sinceMs);
+      this.#earnedCount += Math.max(1, turnMs / TURN_MS.usual);
+    }
+    this.#earnedCount--;
+  }
+}

@@ -1,0 +1,84 @@
+import { expect, test } from "vitest";
+import { BrokerVerdicts } from "../../../../src/core/metadata/broker-verdicts.ts";
+import type { PeerReport } from "../../../../src/core/model/set-aside.ts";
+
+/** Null stands for a silent broker. */
+type Reports = Record<number, Partial<PeerReport> | null>;
+
+/** Returns a function that repeats the reports for some seconds, and names who is then set aside. */
+function judge(thresholdMs = 50) {
+  const verdicts = new BrokerVerdicts(thresholdMs, 0);
+  let nowMs = 0;
+  return (seconds: number, reports: Reports = {}, incarnationId = "first"): number[] => {
+    const live = [1, 2, 3]
+      .filter((id) => reports[id] !== null)
+      .map((id) => {
+        const report = { waits: [], unreachable: [], cpuPercent: 5, ...reports[id] };
+        return [id, { incarnationId, report }] as const;
+      });
+    for (let second = 0; second < seconds; second++) {
+      nowMs += 1_000;
+      verdicts.observe([1, 2, 3], new Map(live), { monotonicMs: nowMs, wallMs: nowMs });
+    }
+    return verdicts.setAside.map(({ brokerId }) => brokerId);
+  };
+}
+
+const waits = (brokerId: number, waitMs: number, usualMs = 2): Partial<PeerReport> => ({
+  waits: [{ brokerId, cause: "replication", waitMs, usualMs }],
+});
+const SLOW = { 1: waits(3, 100) };
+
+test.each<[string, Reports, number[]]>([
+  ["one is slow", SLOW, [3]],
+  ["all are slow", { 1: waits(3, 900, 400) }, []],
+  ["the wait is short", { 1: waits(3, 40) }, []],
+  ["the slow one is busy", { ...SLOW, 3: { cpuPercent: 60 } }, []],
+  [
+    "a busy leader's own disk is slow",
+    { 3: { cpuPercent: 60, waits: [{ brokerId: 3, cause: "disk", waitMs: 500, usualMs: 9 }] } },
+    [3],
+  ],
+  ["only test writes show a slow disk", { 1: { syncMs: 2 }, 3: { syncMs: 700 } }, [3]],
+  [
+    "a busy one's test writes are slow",
+    { 1: { syncMs: 2 }, 3: { syncMs: 700, cpuPercent: 60 } },
+    [],
+  ],
+  ["one is in a long pause", { 1: { ...waits(3, 9_000), unreachable: [3] }, 3: null }, []],
+  ["both ends of a slow link complain", { ...SLOW, 3: waits(1, 100) }, [1]],
+  ["one cannot be reached", { 1: { unreachable: [2] }, 3: { unreachable: [2] } }, [2]],
+  ["one cannot reach the others", { 2: { unreachable: [1, 3] } }, [2]],
+  ["one link is down both ways", { 1: { unreachable: [2] }, 2: { unreachable: [1] } }, [2]],
+])("the verdict when %s", (_name, reports, expected) => {
+  const run = judge();
+  expect([run(5, reports), run(15, reports), run(90, reports)]).toEqual([[], expected, expected]);
+});
+
+test("a threshold of 0 sets no slow broker aside", () => {
+  expect(judge(0)(60, SLOW)).toEqual([]);
+});
+
+test("a broker just below the threshold is not taken back", () => {
+  const run = judge();
+  expect([run(20, SLOW), run(60, { 1: waits(3, 40) })]).toEqual([[3], [3]]);
+});
+
+test("each repeat doubles the time until the return, and a restart resets it", () => {
+  const run = judge();
+  for (const seconds of [20, 40, 80, 160, 320, 320]) {
+    expect([run(20, SLOW), run(seconds - 5), run(5)]).toEqual([[3], [3], []]);
+  }
+  expect([run(20, SLOW), run(15, {}, "second"), run(5, {}, "second")]).toEqual([[3], [3], []]);
+});
+
+test("a disk that hangs again and again is set aside", () => {
+  const verdicts = new BrokerVerdicts(50, 0);
+  const report = { waits: [], unreachable: [], cpuPercent: 0 };
+  const live = new Map([[3, { incarnationId: "first", report }]]);
+  for (const nowMs of [5_000, 10_000, 15_000, 20_000]) {
+    verdicts.onHungDisk(3);
+    verdicts.observe([1, 2, 3], live, { monotonicMs: nowMs, wallMs: nowMs });
+  }
+  expect(verdicts.setAside).toMatchObject([{ brokerId: 3, cause: "disk", sinceMs: 20_000 }]);
+});

@@ -1,0 +1,155 @@
+import { beforeEach, expect, test } from "vitest";
+import { WINDOW_BYTES } from "../../../../src/core/replica/commit-window.ts";
+import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
+import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
+import { BrokerFixture } from "../broker/broker-fixture.ts";
+import { image, partition } from "../replication/cluster-image.ts";
+
+const WITHOUT_2 = partition({ replicas: [1, 3], isr: [1, 3] });
+/** Batches that fill a new window. */
+const FULL = 5;
+
+let fixture: BrokerFixture;
+let large: Uint8Array;
+
+beforeEach(async () => {
+  fixture = await BrokerFixture.start(image([partition(), WITHOUT_2]));
+  large ??= fixture.batch("x".repeat(WINDOW_BYTES.first / FULL));
+  fixture.cluster.log(2).autoSync = false;
+});
+
+class Client {
+  /** Offsets and errors, in the order of the requests. */
+  readonly results: (number | string)[] = [];
+  isMuted = false;
+  closed = false;
+  #sentCount = 0;
+
+  setBackpressure(isOn: boolean): void {
+    this.isMuted = isOn;
+  }
+
+  send(count: number, change: Partial<ProduceOne> = {}): this {
+    for (let left = count; left > 0; left--) {
+      const at = this.#sentCount++;
+      const one = fixture.one(large.slice(), { sender: this, timeoutMs: 8_000, ...change });
+      void fixture.producers.produce(one).then(({ baseOffset, error }) => {
+        this.results[at] = error?.code ?? baseOffset;
+      });
+    }
+    return this;
+  }
+
+  async answers(): Promise<(number | string)[]> {
+    await fixture.cluster.until(() => Object.keys(this.results).length === this.#sentCount);
+    return this.results;
+  }
+}
+
+async function appendedCount(): Promise<number> {
+  await fixture.cluster.run(200);
+  return fixture.cluster.log(1).logEndOffset;
+}
+
+function recover(): void {
+  fixture.cluster.log(2).autoSync = true;
+  fixture.cluster.log(2).sync();
+}
+
+test.each([-1, 0, 1] as const)("acks=%i waits for a slow follower, in order", async (acks) => {
+  const client = new Client().send(FULL + 1, { acks }).send(1, { acks, batch: fixture.batch("a") });
+  expect([await appendedCount(), fixture.producers.waitsFor]).toEqual([FULL, "commits"]);
+  recover();
+  expect(await client.answers()).toEqual([0, 1, 2, 3, 4, 5, 6]);
+  expect([fixture.producers.inFlightBytes, fixture.producers.waitsFor]).toEqual([0, undefined]);
+});
+
+test("a small client, the broker itself and other replicas' partitions pass a flood", async () => {
+  const flood = new Client().send(FULL + 2);
+  await appendedCount();
+  new Client().send(1, { batch: fixture.batch("a") });
+  void fixture.producers.produce(fixture.one(large.slice()));
+  flood.send(1, { partition: 1 });
+  expect([await appendedCount(), flood.results[FULL + 2]]).toEqual([FULL + 2, 0]);
+});
+
+test("a later client does not wait for an earlier one's backlog", async () => {
+  const first = new Client().send(FULL + 4);
+  const second = new Client().send(3);
+  await appendedCount();
+  recover();
+  expect((await second.answers()).at(-1)).toBeLessThan(Number((await first.answers()).at(-1)));
+});
+
+test("only acks=all waits for a follower that has stopped, and times out unwritten", async () => {
+  const all = new Client().send(FULL + 1, { timeoutMs: 4_000 });
+  await appendedCount();
+  expect(await new Client().send(3, { acks: 1 }).answers()).toEqual([5, 6, 7]);
+  expect((await all.answers()).at(-1)).toBe("THROTTLING_QUOTA_EXCEEDED");
+  expect([await appendedCount(), fixture.producers.inFlightBytes]).toEqual([FULL + 3, 0]);
+});
+
+test("a producer's first batch is appended at its timeout, so that the next can follow", async () => {
+  fixture.cluster.log(1).producers.boundLostIds(8, 8);
+  new Client().send(FULL);
+  const client = new Client();
+  for (const [baseSequence, timeoutMs] of [50, 8_000].entries()) {
+    const producer = { producerId: 7, producerEpoch: 0, baseSequence };
+    client.send(1, { batch: fixture.batch("x".repeat(WINDOW_BYTES.least), producer), timeoutMs });
+  }
+  await appendedCount();
+  recover();
+  expect((await client.answers())[1]).toBe(FULL + 1);
+});
+
+test("so is the next batch of an expired producer, whose sequence may skip", async () => {
+  const { producers } = fixture.cluster.log(1);
+  const batchAt = (baseSequence: number, bytes: number = WINDOW_BYTES.least) =>
+    fixture.batch("x".repeat(bytes), { producerId: 7, producerEpoch: 0, baseSequence });
+  await fixture.produce(batchAt(0, 1), { acks: 1 });
+  producers.boundLostIds(8, 8);
+  producers.expire(Infinity);
+  new Client().send(FULL);
+  await appendedCount();
+  const client = new Client().send(1, { batch: batchAt(1), timeoutMs: 50 });
+  client.send(1, { batch: batchAt(2) });
+  await appendedCount();
+  recover();
+  expect((await client.answers())[1]).toBe(FULL + 2);
+});
+
+test("a client that reconnects does not overtake the batch of its closed connection", async () => {
+  const small = (clientId: string) =>
+    ({ acks: 1, batch: fixture.batch("a"), caller: anonymousCaller("", "", clientId) }) as const;
+  const old = new Client().send(FULL, { acks: 1 });
+  await old.answers();
+  old.send(1, small("app"));
+  await appendedCount();
+  old.closed = true;
+  const reconnected = new Client().send(1, small("app")).send(1, small("app"));
+  const other = new Client().send(1, small("other"));
+  await other.answers();
+  recover();
+  const offsets = [other.results[0], (await old.answers())[FULL], ...(await reconnected.answers())];
+  expect(offsets).toEqual([5, 6, 7, 8]);
+});
+
+test.each([
+  [{ isr: [1, 3] }, FULL],
+  [{ isr: [1] }, "NOT_ENOUGH_REPLICAS"],
+  [{ leader: 3, leaderEpoch: 2 }, "NOT_LEADER_OR_FOLLOWER"],
+])("a waiting batch follows the change %j", async (change, result) => {
+  const client = new Client().send(FULL + 1);
+  await appendedCount();
+  await fixture.publish(image([partition({ partitionEpoch: 2, ...change }), WITHOUT_2]));
+  await fixture.cluster.run(200);
+  expect(client.results[FULL]).toBe(result);
+});
+
+test("a client is muted while it has more than its share of the waiting bytes", async () => {
+  const modest = new Client().send(FULL + 1, { timeoutMs: 100 });
+  const greedy = new Client().send(24, { timeoutMs: 100 });
+  expect([modest.isMuted, greedy.isMuted]).toEqual([false, true]);
+  await greedy.answers();
+  expect(greedy.isMuted).toBe(false);
+});

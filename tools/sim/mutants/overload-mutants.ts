@@ -1,0 +1,21 @@
+/** Mutants of the admission of writes. */
+import type { Mutant } from "./mutant.ts";
+
+export const OVERLOAD_MUTANTS: readonly Mutant[] = [
+  {
+    name: "uncommitted-bytes-not-counted",
+    file: "src/server/operations/produce/produce.ts",
+    find: "this.#gate.onAppended(leader, one);",
+    replace: "",
+    scenario: "write-flood",
+    seeds: "cluster",
+  },
+  {
+    name: "batch-overtakes-waiting-ones",
+    file: "src/server/operations/produce/produce.ts",
+    find: "this.#waiting.hasEarlier(leader, one) ||",
+    replace: "",
+    scenario: "write-flood",
+    seeds: "cluster",
+  },
+];

@@ -1,0 +1,125 @@
+/** One broker is slow or unreachable, and the other two do the work. */
+import type { BrokerId } from "../../../../src/core/model/ids.ts";
+import { beginLasting } from "../../faults/lasting-faults.ts";
+import type { Scenario } from "../scenario.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
+
+const [A, B, C] = [2, 3, 4];
+const BALANCING = { autoLeaderRebalanceEnable: true, leaderImbalanceCheckIntervalMs: 1_000 };
+
+/** Writes about twice a second for `durationMs`, or until `isDone`. Returns the slowest write. */
+async function write(script: Script, durationMs: number, isDone = () => false): Promise<number> {
+  const { world } = script;
+  const producer = script.clients.producer();
+  let slowestMs = 0;
+  for (const endMs = world.nowMs + durationMs; world.nowMs < endMs && !isDone(); ) {
+    const sentMs = world.nowMs;
+    await script.deliver(script.clients.prepare(`at ${sentMs}`, { producer }));
+    slowestMs = Math.max(slowestMs, world.nowMs - sentMs);
+    await script.wait(400);
+  }
+  return slowestMs;
+}
+
+async function expectSetAside(script: Script, id: BrokerId): Promise<void> {
+  const isOut = (): boolean =>
+    script.said(/^setting a broker aside/).length > 0 && !script.partition.isr.includes(id);
+  await write(script, 45_000, isOut);
+  script.expect(`broker ${id} is set aside`, isOut());
+  await expectCalm(script);
+}
+
+async function expectCalm(script: Script): Promise<void> {
+  await script.wait(1_000);
+  const before = script.partition;
+  script.expect("writes are quick", (await write(script, 6_000)) < 80);
+  script.expectEqual("nothing moves", script.partition, before);
+}
+
+const slowLeader = scenario(
+  "slow-disk-is-set-aside",
+  "a leader's syncs take 100 ms: it is set aside, steps in for a dead broker, and returns when well",
+  { ...DEDICATED_CONTROLLER, overrides: BALANCING },
+  async (script) => {
+    const heal = beginLasting(script.cluster, { kind: "slow-disk", on: A, syncMs: 100 });
+    await expectSetAside(script, A);
+    script.kill(B);
+    script.expect("it is used again at once", (await write(script, 4_000)) < 4_000);
+    script.expectEqual("as a follower", [script.leader, script.isr], [C, `${A},${C}`]);
+    script.start(B);
+    await script.untilIsr(B, C);
+    script.kill(1);
+    script.start(1);
+    // Neither a new controller nor a time without writes brings it back.
+    await script.wait(27_000);
+    await expectCalm(script);
+    heal();
+    await script.untilLeader(A, 30_000);
+  },
+);
+
+const pausingController = scenario(
+  "pausing-controller-is-set-aside",
+  "the controller, which also leads, pauses for 400 ms every 1.5 s: it sets itself aside",
+  { voters: 1 },
+  async (script) => {
+    const heal = beginLasting(script.cluster, {
+      kind: "pauses",
+      on: 1,
+      pauseMs: 400,
+      runMs: 1_100,
+    });
+    await expectSetAside(script, 1);
+    heal();
+  },
+);
+
+const fencedAgainAndAgain = scenario(
+  "often-fenced-broker-is-set-aside",
+  "a follower is fenced for a pause every 7 s: it stops rejoining the ISR in between",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const heal = beginLasting(script.cluster, {
+      kind: "pauses",
+      on: C,
+      pauseMs: 3_000,
+      runMs: 4_000,
+    });
+    await expectSetAside(script, C);
+    heal();
+  },
+);
+
+const unreachableLeader = scenario(
+  "unreachable-leader-hands-over",
+  "nobody can connect to the leader: the follower with every record takes over, and keeps the lead",
+  { ...DEDICATED_CONTROLLER, overrides: BALANCING },
+  async (script) => {
+    const block = (from: BrokerId) =>
+      beginLasting(script.cluster, {
+        kind: "link",
+        links: [[from, A]],
+        what: "connections",
+        how: "refused",
+      });
+    const isReady = (): boolean => script.broker(A).running?.api.health().ready === true;
+    const heals = [block(B)];
+    await script.wait(300);
+    script.send("not on B");
+    await script.wait(700);
+    heals.push(block(C));
+    await script.untilLeader(C, 15_000);
+    await script.untilIsr(A, B, C);
+    await expectCalm(script);
+    script.expect("it is not ready", !isReady());
+    for (const heal of heals) heal();
+    await script.until("it is ready again", isReady);
+  },
+);
+
+export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
+  slowLeader,
+  pausingController,
+  fencedAgainAndAgain,
+  unreachableLeader,
+];

@@ -17,6 +17,7 @@ export interface Totals {
   writtenBytes: number;
   readBytes: number;
   failuresCount: number;
+  disconnectsCount: number;
 }
 
 export function produceFrame(name: string, index: number, records: Uint8Array): Buffer {
@@ -34,7 +35,7 @@ export async function write(client: RawKafkaClient, frame: Uint8Array): Promise<
   return response.ok && response.value.body.responses[0]?.partitionResponses[0]?.errorCode === 0;
 }
 
-/** Returns a function that stops the producer. A lost connection counts as a failure. */
+/** Returns a function that stops the producer. */
 export function startProducer(address: string, frame: Buffer, totals: Totals): () => void {
   const client = connectionTo(address);
   const run = async (): Promise<never> => {
@@ -47,7 +48,7 @@ export function startProducer(address: string, frame: Buffer, totals: Totals): (
       }
     }
   };
-  run().catch(() => totals.failuresCount++);
+  run().catch(() => totals.disconnectsCount++);
   return () => client.close();
 }
 
@@ -88,7 +89,7 @@ export function startReader(backlog: Backlog, totals: Totals): () => void {
   };
   const { hostname: host, port } = new URL(`tcp://${address}`);
   const socket = connect({ host, port: Number(port), onread: { buffer: DISCARDED, callback } });
-  socket.on("error", () => undefined).on("close", () => totals.failuresCount++);
+  socket.on("error", () => undefined).on("close", () => totals.disconnectsCount++);
   fetch();
   return () => socket.destroy();
 }

@@ -38,6 +38,7 @@ interface Step {
   readonly writtenRate: number;
   readonly readRate: number;
   readonly failuresCount: number;
+  readonly disconnectsCount: number;
   readonly changesCount: number;
   readonly smallWriteMs: number;
 }
@@ -87,6 +88,7 @@ function figuresOf(side: string, results: readonly Result[]): Figure[] {
       [
         ["ISR and leader changes", "", overloaded.changesCount],
         ["failed requests", "", overloaded.failuresCount],
+        ["lost connections", "", overloaded.disconnectsCount],
         ["acknowledged", "MB/s", overloaded.writtenRate],
         ["acknowledged, against saturation", "x", overloaded.writtenRate / saturated.writtenRate],
         ["read", "MB/s", overloaded.readRate],
@@ -165,7 +167,7 @@ async function step(
   const writer = new Worker(new URL("small-writer.js", import.meta.url), { workerData });
   await once(writer, "message");
   const frames = loaded.map((index) => produceFrame(topic, index, batchOf(recordsCount, 1_000)));
-  const totals = { writtenBytes: 0, readBytes: 0, failuresCount: 0 };
+  const totals = { writtenBytes: 0, readBytes: 0, failuresCount: 0, disconnectsCount: 0 };
   const other = addresses.find((each) => each !== address) as string;
   const changes = countChanges(other, topic, STEP_MS.ramp + ms);
   const stops = [
@@ -184,6 +186,7 @@ async function step(
     writtenRate: rateOf(totals.writtenBytes - before.writtenBytes),
     readRate: rateOf(totals.readBytes - before.readBytes),
     failuresCount: totals.failuresCount,
+    disconnectsCount: totals.disconnectsCount,
     changesCount,
     smallWriteMs: summarize(writesMs).median,
   };

@@ -275,6 +275,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "token-dated-by-an-unconfirmed-clock",
+    file: "src/server/tiering/sweep/sweeper.ts",
+    find: "clock.isUnconfirmed ?",
+    replace: "false ?",
+    scenario: "sole-voter-keeps-tiered-records",
+    seeds: "cluster",
+  },
+  {
     name: "sole-voter-ignores-its-stored-time",
     file: "src/server/quorum/clock-check.ts",
     find: "if (behindMs > toleranceMs)",

@@ -43,6 +43,7 @@ const WARN_EVERY_MS = 60_000;
 export class Rejoiner {
   readonly #ports: Ports;
   readonly #options: RejoinerOptions;
+  /** Monotonic, because the wall clock may be corrected after the start. */
   readonly #startedMs: number;
   readonly #checks = new WeakMap<PartitionLog, Check>();
   readonly #turns = new StoreTurns();
@@ -52,7 +53,7 @@ export class Rejoiner {
   constructor(ports: Ports, options: RejoinerOptions) {
     this.#ports = ports;
     this.#options = options;
-    this.#startedMs = ports.clock.wallMs();
+    this.#startedMs = ports.clock.monotonicMs();
   }
 
   /** If it returns false, it calls `replica.retry` later. */
@@ -127,7 +128,7 @@ export class Rejoiner {
         ...options,
         ports: this.#ports,
         bucket: bucket(),
-        startedMs: this.#startedMs,
+        startedMs: this.#ports.clock.wallMs() - (this.#ports.clock.monotonicMs() - this.#startedMs),
       };
       check.checkedEpoch = await rejoin(
         { ...shared, highWatermark, log, name, isIdleSinceStart, hold },

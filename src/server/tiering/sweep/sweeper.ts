@@ -18,7 +18,7 @@ import type { ImageWatch } from "../image-watch.ts";
 import { Deletions } from "./deletions.ts";
 import { keepObjects, keptNotes, markFork, unaccountedTopics } from "./kept.ts";
 import { sweep } from "./sweep.ts";
-import { isSoleOwner, readForeignTokens, storedTokens } from "./tokens.ts";
+import { isSoleOwner, readForeignTokens, storedTokens, timeByStore } from "./tokens.ts";
 
 export interface SweeperOptions {
   /** `remote.log.manager.task.interval.ms` */
@@ -180,7 +180,9 @@ export class Sweeper {
     const { watch, addToken, properties } = this.#options;
     const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
     const stored = await storedTokens(bucket);
-    const token = tokenName(this.#ports.clock.wallMs(), this.#ports.random.bytes(8));
+    const { clock, random } = this.#ports;
+    const storeMs = clock.isUnconfirmed ? await timeByStore(bucket, watch.image) : undefined;
+    const token = tokenName(storeMs ?? clock.wallMs(), random.bytes(8));
     await addToken(token, stored);
     const image = await watch.until(({ remoteTokens }) => remoteTokens.includes(token));
     const folder = tokensFolder(bucket.clusterId);
@@ -192,7 +194,7 @@ export class Sweeper {
     const topics = catalogTopics(image, properties);
     const tiered = new Set(topics.map(({ topicId }) => topicId));
     const untiered = topicIds.filter((topicId) => !tiered.has(topicId));
-    const createdMs = Math.floor(this.#ports.clock.wallMs());
+    const createdMs = Math.floor(storeMs ?? clock.wallMs());
     await bucket.writeDocument("catalog", folder + token, { createdMs, topics, untiered });
     this.#token = { topics: JSON.stringify(topics), ageIntervals: 0 };
     this.#keptCount = (await bucket.names(keptFolder(bucket.clusterId))).length;

@@ -7,7 +7,7 @@
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import type { Catalog, CatalogTopic } from "../../../core/tier/catalog.ts";
-import { tokensFolder } from "../../../core/tier/keys.ts";
+import { timeOfToken, tokensFolder } from "../../../core/tier/keys.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
 import type { Bucket } from "../bucket.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
@@ -29,6 +29,18 @@ const READS_AT_ONCE_COUNT = 16;
 
 export function storedTokens(bucket: Bucket): Promise<string[]> {
   return bucket.names(tokensFolder(bucket.clusterId));
+}
+
+/**
+ * The time of a token from a broker whose clock may be ahead: when the store received the previous one.
+ * The cluster ran at that time too, and the tokens stay in order.
+ */
+export async function timeByStore(bucket: Bucket, image: () => MetadataImage): Promise<number> {
+  const folder = tokensFolder(bucket.clusterId);
+  const receivedMs = new Map<string, number>();
+  for await (const { key, modifiedMs } of bucket.list(folder)) receivedMs.set(key, modifiedMs);
+  const previous = image().remoteTokens.at(-1) ?? "";
+  return Math.max(timeOfToken(previous) + 1, receivedMs.get(folder + previous) ?? 0);
 }
 
 /** If no token is foreign, the cluster's own newest catalog says which topics are not tiered. */

@@ -1,7 +1,9 @@
 /** One machine's clock is wrong by a year. Nothing may expire early, there or on the others. */
 import { SCHEDULED_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { timeOfToken } from "../../../../src/core/tier/keys.ts";
 import { Stage, TARGET } from "../clients/schedules.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
+import { simBucket } from "../script/scripted-backups.ts";
 import { GROUP_OVERRIDES, ScriptedGroup } from "../script/scripted-members.ts";
 import { STORE_PROPERTIES, UploadedLog } from "../tiering/uploaded-log.ts";
 
@@ -176,6 +178,11 @@ const soleVoterTiered = scenario(
     await stage.done(stage.admin.alterConfigs([{ type: "topic", name: TOPIC, changes }]));
     await stage.done(Promise.all([stage.admin.close(), stage.producer.close()]));
     await log.write(3);
+    const tokensMs: number[] = [];
+    simBucket(script).onChange.push(({ key, kind }) => {
+      const [, token] = key.split("/tokens/");
+      if (kind === "put" && token !== undefined) tokensMs.push(timeOfToken(token));
+    });
     for (const id of [3, 2, 1]) await script.stop(id);
     script.broker(1).node.wallOffsetMs = YEAR_MS;
     script.start(1);
@@ -184,6 +191,14 @@ const soleVoterTiered = scenario(
     script.start(2, 3);
     await script.untilIsr(1, 2, 3);
     await expectRecords(script, 9);
+    const count = tokensMs.length;
+    await script.until(
+      "a confirmed clock dates a token",
+      () => tokensMs.length > count + 1,
+      30_000,
+    );
+    const aheadMs = Math.max(...tokensMs.slice(0, count)) - Math.max(...tokensMs.slice(count));
+    script.expect("the earlier tokens are a little older", aheadMs < 0 && aheadMs > -5_000);
   },
 );
 

@@ -15,7 +15,10 @@ export interface ClientOptions extends ObservabilityOptions, SecurityOptions {
   readonly clientId?: string | undefined;
   /** Timeout of one request, in ms. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined;
-  /** Timeout of the first connection only, in ms. It causes NO_BROKER_REACHABLE. Default 5,000. */
+  /**
+   * Timeout of the first connection only, in ms. It causes NO_BROKER_REACHABLE. Default 5,000, or the
+   * request's timeout if TCP connects and the broker is too busy to answer.
+   */
   readonly connectTimeoutMs?: number | undefined;
   /** Replaces the clock, timers, network and codecs. Intended for simulations. */
   readonly environment?: Partial<ClientEnvironment> | undefined;

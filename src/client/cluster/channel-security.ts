@@ -30,6 +30,7 @@ const DROPPED_HANDSHAKES_COUNT = 3;
 export class ChannelSecurity extends ChannelCredentials {
   readonly #address: BrokerAddress;
   readonly #shared: SharedSecurity;
+  #socket: Socket | undefined;
   #handshakesCount = 0;
   #probe: "none" | "sent" | "found TLS" = "none";
 
@@ -37,6 +38,10 @@ export class ChannelSecurity extends ChannelCredentials {
     super();
     this.#address = address;
     this.#shared = shared;
+  }
+
+  get hasOpenSocket(): boolean {
+    return this.#socket?.destroyed === false;
   }
 
   override _isSecure(): boolean {
@@ -87,6 +92,7 @@ export class ChannelSecurity extends ChannelCredentials {
 
   async #connect(socket: Socket): Promise<experimental.SecureConnectResult> {
     const { login, tls } = this.#shared;
+    this.#socket = socket;
     if (tls !== undefined) {
       const secure = await tls.handshake(socket, this.#address.host);
       this.#handshakesCount++;

@@ -63,6 +63,7 @@ export class ClusterClient {
   readonly #topicUses = new TopicUses();
   readonly #closing = new AbortController();
   readonly #bootstrap: readonly BrokerAddress[];
+  readonly #hasConnectTimeout: boolean;
   readonly #connections = new Map<string, Connection>();
   readonly #addressWaiters: (() => void)[] = [];
   /** When each address last failed. A successful call removes the entry. */
@@ -83,6 +84,7 @@ export class ClusterClient {
     const clientId = clientIdOption(options.clientId);
     this.environment = clientEnvironment(options.environment, clientId, options);
     this.options = sharedOptions(options);
+    this.#hasConnectTimeout = options.connectTimeoutMs !== undefined;
     this.#bootstrap = parseBootstrapServers(options.bootstrapServers);
     this.observer = new Observer(options, this.environment.diagnostics ?? systemDiagnostics);
     this.#contacts = new Contacts(this.environment.clock, this.observer);
@@ -150,12 +152,11 @@ export class ClusterClient {
     if (options.hedge) this.#contacts.onAsked();
     // Collected over all rounds, because the deadline may cut the last round short.
     const tried = new Set<string>();
+    let patienceMs = Math.min(options.timeoutMs, connectTimeoutMs);
     for (;;) {
       let triedCount = 0;
       const spentMs = this.nowMs() - startMs;
-      const patienceMs = this.#known
-        ? options.timeoutMs
-        : Math.min(options.timeoutMs, connectTimeoutMs);
+      if (this.#known) patienceMs = options.timeoutMs;
       let lastError: OttlaError | undefined;
       for (const address of this.#candidates()) {
         if (this.#closed) throw closedError("client");
@@ -170,6 +171,8 @@ export class ClusterClient {
           // A change that timed out may have been applied, and a retry would apply it twice.
           const isUnknown = lastError.code === "REQUEST_TIMED_OUT" && !options.hedge;
           if (isUnknown || !isUnreachable(lastError)) throw lastError;
+          if (!this.#hasConnectTimeout && this.#isBusy(address, lastError))
+            patienceMs = options.timeoutMs;
         }
       }
       const waitMs = retryDelayMs(spentMs, RETRY_LIMITS);
@@ -257,6 +260,12 @@ export class ClusterClient {
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
     this.#wakeAddressWaiters();
+  }
+
+  /** The short default timeout is for wrong addresses, not for a broker with a backlog of connections. */
+  #isBusy(address: BrokerAddress, { code }: OttlaError): boolean {
+    const connection = this.#connections.get(formatAddress(address));
+    return code === "REQUEST_TIMED_OUT" && connection?.hasOpenSocket?.() === true;
   }
 
   #wakeAddressWaiters(): void {

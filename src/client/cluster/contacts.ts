@@ -83,6 +83,7 @@ export class Contacts {
         ready.catch(failed);
         return ready;
       },
+      hasOpenSocket: () => connection.hasOpenSocket?.() === true,
       close: () => {
         this.#contacts.delete(address);
         connection.close();

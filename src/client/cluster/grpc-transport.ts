@@ -212,6 +212,10 @@ class GrpcConnection implements Connection {
     });
   }
 
+  hasOpenSocket(): boolean {
+    return this.#channel.hasOpenSocket;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#client.close();

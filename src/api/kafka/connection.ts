@@ -142,6 +142,10 @@ export class Connection implements AnswerReader, ProduceSender {
     return this.#closed;
   }
 
+  get isMemoryLimited(): boolean {
+    return !this.#closed;
+  }
+
   /** Bytes of its requests that are in memory. */
   get heldBytes(): number {
     return this.#heldBytes;

@@ -10,6 +10,8 @@ import type { LeaderHint } from "../leader-hint.ts";
 export interface ProduceSender {
   /** Once it is true, the client may repeat its unanswered batches through another sender. */
   readonly closed: boolean;
+  /** Whether the listener's own memory limit counts this sender's requests until they are answered. */
+  readonly isMemoryLimited?: boolean;
   /** While it is on, the listener stops reading this sender as soon as its protocol allows. */
   setBackpressure(isOn: boolean): void;
 }

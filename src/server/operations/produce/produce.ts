@@ -428,7 +428,8 @@ export class ProduceService {
   }
 
   #fitsInFlight(bytes: number): boolean {
-    return this.#inFlightBytes + bytes <= LIMITS.produceInFlightBytes;
+    const excessBytes = this.#inFlightBytes + bytes - LIMITS.produceInFlightBytes;
+    return excessBytes <= 0 || excessBytes <= this.#waiting.limitedBytes();
   }
 
   #tooMuchInFlight(): OttlaError {

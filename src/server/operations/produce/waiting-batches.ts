@@ -21,6 +21,13 @@ export class WaitingBatches {
   readonly #last = new Map<LeaderReplica, Map<unknown, LastBatch>>();
   readonly #bytes = new Map<ProduceSender, number>();
 
+  /** The waiting bytes that a listener limits by reading no more. */
+  limitedBytes(): number {
+    let sum = 0;
+    for (const [sender, bytes] of this.#bytes) if (sender.isMemoryLimited) sum += bytes;
+    return sum;
+  }
+
   hasEarlier(leader: LeaderReplica, one: ProduceOne): boolean {
     const orders = this.#last.get(leader);
     return orders !== undefined && earlierThan(one, orders).length > 0;

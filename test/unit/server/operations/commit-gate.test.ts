@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import { LIMITS } from "../../../../src/core/model/limits.ts";
 import { WINDOW_BYTES } from "../../../../src/core/replica/commit-window.ts";
 import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
 import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
@@ -23,6 +24,7 @@ class Client {
   readonly results: (number | string)[] = [];
   isMuted = false;
   closed = false;
+  isMemoryLimited = false;
   #sentCount = 0;
 
   setBackpressure(isOn: boolean): void {
@@ -152,4 +154,16 @@ test("a client is muted while it has more than its share of the waiting bytes", 
   expect([modest.isMuted, greedy.isMuted]).toEqual([false, true]);
   await greedy.answers();
   expect(greedy.isMuted).toBe(false);
+});
+
+test("batches that a listener's memory limit counts do not use up the in-flight limit", async () => {
+  const client = new Client().send(FULL);
+  client.isMemoryLimited = true;
+  client.send(Math.ceil(LIMITS.produceInFlightBytes / large.length), { batch: large });
+  await appendedCount();
+  expect(client.results).toEqual([]);
+  client.isMemoryLimited = false;
+  const late = new Client().send(1);
+  await appendedCount();
+  expect(late.results).toEqual(["THROTTLING_QUOTA_EXCEEDED"]);
 });

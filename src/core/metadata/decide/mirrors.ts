@@ -29,6 +29,9 @@ type Asked<Name extends keyof MirrorRequests> = MirrorRequests[Name]["request"];
 type Decided<Name extends keyof MirrorRequests> = Decision<MirrorRequests[Name]["reply"]>;
 type Settings = StoredMark["settings"];
 
+/** A stored time further in the future comes from a controller whose clock was wrong. */
+const CLOCK_SKEW_MS = 20_000;
+
 export function decideDescribeMirrors(
   image: MetadataImage,
   _request: Asked<"describe-mirrors">,
@@ -267,11 +270,12 @@ export function decideReportMirrors(
     if (stop !== undefined)
       records.push({ type: "topic-mirror", topicId, mark: { ...mark, state: "stopped", stop } });
     if (progress === undefined) continue;
-    // The time never falls, so one in the future would hide a stale mirror.
+    // A valid time never falls, so one in the future would hide a stale mirror.
+    const knownMs = (mark.caughtUpMs ?? 0) > reportedMs + CLOCK_SKEW_MS ? null : mark.caughtUpMs;
     const caughtUpMs =
       progress.caughtUpMs === null
-        ? mark.caughtUpMs
-        : Math.max(mark.caughtUpMs ?? 0, Math.min(progress.caughtUpMs, reportedMs));
+        ? knownMs
+        : Math.max(knownMs ?? 0, Math.min(progress.caughtUpMs, reportedMs));
     const topics = byProblem.get(progress.problem) ?? [];
     byProblem.set(progress.problem, topics);
     topics.push([topicId, caughtUpMs, progress.lag]);

@@ -49,10 +49,10 @@ function controller() {
       return cluster.run((image, context) => decideFollowTopics(image, request, context)).errors[0]
         ?.message;
     },
-    report(report: Partial<MirrorReport>) {
+    report(report: Partial<MirrorReport>, wallMs = 900) {
       const reports = [{ topicId: topic().id, ...report }];
       cluster.run((image, context) =>
-        decideReportMirrors(image, { reports }, { ...context, wallMs: 900 }),
+        decideReportMirrors(image, { reports }, { ...context, wallMs }),
       );
     },
     change(action: "promote" | "failover" | "demote", ...names: string[]) {
@@ -124,6 +124,14 @@ test("progress never falls or passes the clock, touches no partition, and outlas
   expect(follow({ topicId, state: "mirroring" })).toContain(STOP.reason);
   follow({ topicId, state: "stopped" });
   expect(topic().mirror).toMatchObject({ state: "mirroring", stop: null, caughtUpMs: 900, lag: 3 });
+});
+
+test.each([800, null])("progress %s replaces that from a clock that was ahead", (caughtUpMs) => {
+  const { follow, report, topic } = controller();
+  follow();
+  report({ progress: { caughtUpMs: 3_600_000, lag: 0, problem: null } }, 3_600_000);
+  report({ progress: { caughtUpMs, lag: 3, problem: null } });
+  expect(topic().mirror?.caughtUpMs).toBe(caughtUpMs);
 });
 
 test("a switch takes all topics or none, can be repeated, and is final", () => {

@@ -40,7 +40,7 @@ export interface Backups {
   readonly failure: (BackupError & { readonly id: string; readonly atMs: number }) | null;
   /** The time of the newest complete point. */
   readonly lastCompleteMs: number | null;
-  /** When the cluster's first backup started, or its last recovery. */
+  /** When the cluster's first backup started. A recovery resets it. */
   readonly firstStartedMs: number | null;
 }
 

@@ -115,7 +115,7 @@ export function recoverImage(
     nextProducerId: Math.max(before.nextProducerId + PRODUCER_IDS_STEP, wallMs),
     uncleanElectionsCount: before.uncleanElectionsCount + uncleanCount,
     // The lost cluster's last point may have the only copy of something, so it must not expire.
-    ...(before.backups && { backups: { ...before.backups, firstStartedMs: wallMs } }),
+    ...(before.backups && { backups: { ...before.backups, firstStartedMs: null } }),
     ...(job !== undefined &&
       isActive(job) && {
         reassignmentJob: { ...job, state: "cancelled", endedMs: wallMs, waiting: [], moving: [] },

@@ -149,7 +149,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "lost-cluster-point-expires",
     file: "src/server/recovery/recovered-image.ts",
-    find: ", firstStartedMs: wallMs",
+    find: ", firstStartedMs: null",
     replace: "",
     scenario: "backup-after-a-recovery",
     seeds: "cluster",

@@ -42,7 +42,16 @@ export function decideFinishBackup(
   }
   const lastCompleteMs = point.incomplete === null ? point.createdMs : backups.lastCompleteMs;
   const last = { ...running, point };
-  return changed({ ...backups, running: null, last, failure: null, lastCompleteMs });
+  // An attempt can start under a clock that is ahead, but only a confirmed clock dates a point.
+  const firstStartedMs = Math.min(backups.firstStartedMs ?? Infinity, point.createdMs);
+  return changed({
+    ...backups,
+    running: null,
+    last,
+    failure: null,
+    lastCompleteMs,
+    firstStartedMs,
+  });
 }
 
 function changed(backups: Backups): Decision<Backups> {

@@ -10,7 +10,7 @@ import {
   decideStartBackup,
 } from "../../../../src/core/metadata/decide/backups.ts";
 import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/delta.ts";
-import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/core/metadata/image.ts";
 import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
 import {
   commitProblems,
@@ -191,4 +191,10 @@ test.each([
   const image = { ...new MetadataCluster().image, metadataVersion, topicIds };
   const problems = ids.map((topicId) => ({ kind: "lost", text: "", topicId }) as const);
   expect(incompleteTopics(problems, image)).toEqual(expected);
+});
+
+test("a point corrects the time of a first attempt whose clock was ahead", () => {
+  const backups = { ...NO_BACKUPS, running: { id: "b", startedMs: 5 }, firstStartedMs: 9_000 };
+  const request = { id: "b", term: EMPTY_IMAGE.term, error: null, point: pointAt(7) };
+  expect(decideFinishBackup({ ...EMPTY_IMAGE, backups }, request, {}).reply.firstStartedMs).toBe(7);
 });

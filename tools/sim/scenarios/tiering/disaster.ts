@@ -127,13 +127,16 @@ export class Disaster {
     return this.#copy(paths, "/copy", "");
   }
 
-  /** On broker 1, which is then started. */
-  async recover(): Promise<RecoveryPlan> {
-    const plan = await this.#onMachine(this.#cluster.broker(1).node, async (ports) => {
+  /** On broker 1, which is then started. Its clock is off by `clockErrorMs` during the command. */
+  async recover(clockErrorMs = 0): Promise<RecoveryPlan> {
+    const { node } = this.#cluster.broker(1);
+    node.wallOffsetMs += clockErrorMs;
+    const plan = await this.#onMachine(node, async (ports) => {
       const planned = await planRecovery(ports, brokerConfig(1, this.#shape));
       await executeRecovery(ports, planned);
       return planned;
     });
+    node.wallOffsetMs -= clockErrorMs;
     await this.start(1);
     return plan;
   }

@@ -247,7 +247,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
   ),
   disaster(
     "backup-after-a-recovery",
-    "the tiered end lacks a commit marker: a later point has the transaction, and the lost cluster's point stays",
+    "the tiered end lacks a commit marker: a later point has the transaction, and the lost cluster's point stays despite a wrong clock",
     1,
     async (it) => {
       await it.configure(TOPIC, { "local.retention.ms": "600000" });
@@ -259,7 +259,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.until("only the marker is not uploaded", () => it.tieredEnd(TOPIC) === 7);
       await it.rollBack(WHOLE_DISK);
       await it.world.runFor(61_000);
-      await it.recover();
+      await it.recover(3_600_000);
       await it.write(TOPIC, 1);
       it.expect("the marker has offset 7 again", [...it.ledger.get(TOPIC)!.keys()].at(-1), 8);
       const notes = await it.expectRestorable(TOPIC);

@@ -119,7 +119,12 @@ export interface RunningRestore {
 export interface RestoreRequests {
   readonly "describe-restores": {
     readonly request: Record<string, never>;
-    readonly reply: { readonly clusterId: ClusterId; readonly restores: readonly RunningRestore[] };
+    readonly reply: {
+      readonly clusterId: ClusterId;
+      /** The cluster time. Missing or 0 before release 0.5.0. */
+      readonly nowMs?: number;
+      readonly restores: readonly RunningRestore[];
+    };
   };
   readonly "start-restore": {
     readonly request: StartRestore;

@@ -283,6 +283,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "restore-trusts-its-own-clock",
+    file: "src/server/backup/restore/restore.ts",
+    find: "nowMs ? clockSetTo(nowMs, clock) : clock",
+    replace: "clock",
+    scenario: "restore-with-wrong-clock",
+    seeds: "cluster",
+  },
+  {
     name: "sole-voter-ignores-its-stored-time",
     file: "src/server/quorum/clock-check.ts",
     find: "if (behindMs > toleranceMs)",

@@ -24,8 +24,8 @@ async function describe(
   { broker, timeoutMs }: AdminCall,
 ): Promise<ottla.v1.DescribeRestoresResponse.$Properties> {
   checkKnownLevel(broker.image(), REMOTE_STORAGE_METADATA_VERSION, "a restore");
-  const { clusterId, restores } = await broker.controller("describe-restores", {}, timeoutMs);
-  return { clusterId, restores: [...restores] };
+  const { restores, ...cluster } = await broker.controller("describe-restores", {}, timeoutMs);
+  return { ...cluster, restores: [...restores] };
 }
 
 async function start(

@@ -44,7 +44,11 @@ type Decided<Name extends keyof RestoreRequests> = Decision<RestoreRequests[Name
 
 const NAMED_TOPICS_COUNT = 5;
 
-export function decideDescribeRestores(image: MetadataImage): Decided<"describe-restores"> {
+export function decideDescribeRestores(
+  image: MetadataImage,
+  _request: object,
+  { wallMs: nowMs = 0 }: DecideContext,
+): Decided<"describe-restores"> {
   requireRestores(image);
   const topics = [...image.topics.values()];
   const ofCluster = topics.find(isOfClusterRestore);
@@ -53,7 +57,7 @@ export function decideDescribeRestores(image: MetadataImage): Decided<"describe-
     .flatMap(({ id, name, restoring }) =>
       restoring === undefined ? [] : [{ source: restoring, name, topicId: id }],
     );
-  return { records: [], reply: { clusterId: image.clusterId ?? "", restores } };
+  return { records: [], reply: { clusterId: image.clusterId ?? "", nowMs, restores } };
 }
 
 export function decideStartRestore(

@@ -14,6 +14,7 @@ import type {
 } from "../../../core/metadata/restores.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { PointSummary } from "../../../core/tier/restore-point.ts";
+import type { Clock } from "../../../ports/clock.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { Semaphore } from "../../concurrency/semaphore.ts";
 import {
@@ -90,11 +91,14 @@ export async function prepareRestore(
   context: RestoreContext,
   options: RestoreOptions,
 ): Promise<PreparedRestore> {
-  const { ports, target } = context;
+  const { target } = context;
   const { allowMissing: allowsMissing = false, configs: changes = {} } = options;
   for (const [key, value] of Object.entries(changes)) validateConfigValue("topic", key, value);
   const store = withReadLimit(context.store);
-  const { clusterId, restores } = await target.ask("describe-restores", {});
+  const { clusterId, nowMs, restores } = await target.ask("describe-restores", {});
+  // The target expires records and group offsets by its own time, whatever this machine's clock says.
+  const { clock, codecs } = context.ports;
+  const ports = { clock: nowMs ? clockSetTo(nowMs, clock) : clock, codecs };
   const running = restoreOf(restores, options)?.source;
   // Newer points may have appeared since an interrupted restore began.
   const isOpen =
@@ -207,6 +211,11 @@ function single(point: ChosenPoint, options: RestoreOptions): PlannedTopic {
 
 function withoutMinIsr(topic: PlannedTopic): PlannedTopic {
   return { ...topic, configs: { ...topic.configs, [MIN_INSYNC_REPLICAS]: "1" } };
+}
+
+function clockSetTo(nowMs: number, clock: Clock): Clock {
+  const originMs = nowMs - clock.monotonicMs();
+  return { monotonicMs: () => clock.monotonicMs(), wallMs: () => originMs + clock.monotonicMs() };
 }
 
 /** Reads wait here and not in the store, where their deadlines would be running. */

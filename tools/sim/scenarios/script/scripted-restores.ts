@@ -27,10 +27,11 @@ export const SHAPE = {
 export function startRestore(
   cluster: Cluster,
   name: string,
-  choice: RestoreOptions,
+  { clockErrorMs = 0, ...choice }: RestoreOptions & { readonly clockErrorMs?: number },
   onAppended: (request: RestoreBatches, command: SimNode) => void = () => undefined,
 ): Promise<RestoreResult & { readonly plan: RestorePlan }> {
   const { node, options, ports } = processOn(cluster, name);
+  node.wallOffsetMs += clockErrorMs;
   const target = grpcTarget(new ClusterClient(options), 60_000);
   const append = async (request: RestoreBatches) => {
     const reply = await target.append(request);

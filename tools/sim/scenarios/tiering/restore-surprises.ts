@@ -142,4 +142,26 @@ const manyBackups = scenario(
   },
 );
 
-export const RESTORE_SURPRISE_SCENARIOS = [otherDefaults, afterWipe, manyBackups];
+const wrongClock = scenario(
+  "restore-with-wrong-clock",
+  "the command runs on a machine whose clock is a month behind, and the groups keep their offsets",
+  SHAPE,
+  async (script) => {
+    await script.produce("m1");
+    const source = new Admin(processOn(script.cluster, "operator").options);
+    const offsets = [{ topic: TOPIC, partition: 0, offset: 1 }];
+    await settle(script, "the offset is committed", source.alterGroupOffsets("idle", offsets));
+    await backUp(script);
+    script.kill(1, 2, 3, 4);
+    const target = await newCluster(script, { "offsets.retention.check.interval.ms": "1000" });
+    const restore = startRestore(target, "command", { clockErrorMs: -30 * DAY_MS });
+    await settle(script, "the restore ends", restore);
+    await script.wait(3_000);
+    const admin = new Admin(processOn(target, "reader").options);
+    const found = await settle(script, "the offsets are listed", admin.listGroupOffsets("idle"));
+    script.expectEqual("the offset is there", found.length, 1);
+    end(target);
+  },
+);
+
+export const RESTORE_SURPRISE_SCENARIOS = [otherDefaults, afterWipe, manyBackups, wrongClock];

@@ -510,8 +510,7 @@ async function openMetadata(
   const { voters, undiscoveredCount } = configuredVoters(config);
   // Any of several bootstrap servers may turn out to be this broker.
   const votes = undiscoveredCount > 1 || voters.some(({ id }) => id === config.nodeId);
-  const isSoleVoter = votes && voters.length + undiscoveredCount === 1;
-  const storesTime = isSoleVoter && config.clockOffsetMaxMs > 0;
+  const storesTime = votes && config.clockOffsetMaxMs > 0;
   const agreedTime = storesTime ? await AgreedTimeFile.open(ports, dataDirectory) : undefined;
   let metadataLog: RaftDriver | undefined;
   const log = (): RaftDriver => {

@@ -1,6 +1,7 @@
 /**
- * `agreed-time` holds the last time on which a sole voter and another node agreed. Such a voter can
- * start alone, and then has nothing else to show that its clock is behind.
+ * `agreed-time` holds the last time on which a voter and another node agreed. A sole voter can start
+ * alone, and then has nothing else to show that its clock is behind. A recovery can make any voter
+ * the sole one.
  */
 import { toOttlaError } from "../../core/model/errors.ts";
 import type { Ports } from "../../ports/ports.ts";

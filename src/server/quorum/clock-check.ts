@@ -18,7 +18,7 @@ export interface ClockCheckOptions {
   readonly toleranceMs: number;
   readonly votersCount: number;
   readonly isVoter: (id: BrokerId) => boolean;
-  /** Only a sole voter has one. */
+  /** Only a voter has one. */
   readonly agreedTime?: AgreedTimeFile | undefined;
 }
 

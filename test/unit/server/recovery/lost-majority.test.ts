@@ -423,3 +423,16 @@ describe("metadata that is restored from an old copy", () => {
     expect(await cluster.readable(1, "late")).toBe(4);
   });
 });
+
+test("a survivor whose clock is behind serves only once that is set", async () => {
+  const cluster = await LostMajority.withOrders();
+  cluster.crash(1, 2, 3);
+  cluster.machine(1).node.wallOffsetMs = -30 * 86_400_000;
+  await cluster.recover(1);
+  await cluster.start(1);
+  await cluster.world.runFor(10_000);
+  expect(cluster.broker(1).health().ready).toBe(false);
+  expect(cluster.logOf(1)).toContain("behind that of the cluster when it last ran");
+  cluster.machine(1).node.wallOffsetMs = 0;
+  expect(await cluster.readable(1, "orders")).toBe(10);
+});

@@ -370,11 +370,17 @@ const movedBack = (crashes: boolean): Scenario =>
       await script.wait(2_000);
       script.join([SCHEDULER], [SUCCESSOR]);
       if (crashes) {
+        const { path, state } = indexOf(script, SUCCESSOR);
         await script.until(
           "it has copied the log anew",
           () => (stage.log(SUCCESSOR, SCHEDULED_TOPIC)?.endOffset ?? 0) > 10,
         );
         script.kill(SUCCESSOR);
+        // The crash comes before the old index is replaced, whenever the broker's next tick was due.
+        const { disk } = script.broker(SUCCESSOR).node;
+        disk.makeDirectories(path);
+        disk.store(path, true);
+        Object.assign(disk.node(path)!, { state });
         script.start(SUCCESSOR);
       }
       await script.untilAtRest();

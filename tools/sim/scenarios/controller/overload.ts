@@ -70,7 +70,7 @@ const hungAmongSlow = scenario(
     await script.produce("m1");
     script.broker(2).node.disk.hang(60_000);
     script.send("m2");
-    await script.until("another broker leads", () => script.leader > 2, 30_000);
+    await script.until("another broker leads", () => script.leader > 2, 15_000);
     setDisks(script, [2, 3, 4], QUIET_LATENCY);
   },
 );

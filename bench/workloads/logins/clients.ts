@@ -86,7 +86,7 @@ async function overHttp(socket: Socket): Promise<void> {
 function attempt(): Promise<boolean> {
   const logIn = { Kafka: overKafka, gRPC: overGrpc, HTTP: overHttp }[storm.protocol];
   const address = { host: HOST, port: storm.port };
-  const socket = tls ? connect({ ...tls, ...address }) : connectTcp(address);
+  let socket = connectTcp(address);
   return new Promise((resolve) => {
     const giveUp = (): void => {
       socket.destroy();
@@ -94,8 +94,15 @@ function attempt(): Promise<boolean> {
     };
     const deadline = setTimeout(giveUp, ATTEMPT_MS);
     socket.setNoDelay().on("error", giveUp).on("close", giveUp);
-    once(socket, tls ? "secureConnect" : "connect")
-      .then(() => logIn(socket))
+    once(socket, "connect")
+      .then(async () => {
+        // TLS begins only now, or the attempts that never connect would take this process's CPU.
+        if (tls) {
+          socket = connect({ ...tls, host: HOST, socket }).on("error", giveUp);
+          await once(socket, "secureConnect");
+        }
+        await logIn(socket);
+      })
       .then(() => resolve(true), giveUp)
       .finally(() => clearTimeout(deadline));
   });

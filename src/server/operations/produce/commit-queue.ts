@@ -1,4 +1,8 @@
-/** Shares one commit window between senders, by bytes. */
+/**
+ * Shares one commit window between senders, by bytes, with worst-case fair queueing (WF2Q+). The virtual
+ * time is the bytes that each sender has earned. It advances with every batch that is served, so a small
+ * batch does not wait for a whole round of large ones.
+ */
 import { Heap } from "../../../core/base/heap.ts";
 import { CommitWindow, WINDOW_BYTES } from "../../../core/replica/commit-window.ts";
 
@@ -10,20 +14,26 @@ export interface Queued {
 interface Share {
   /** The sender's waiting and uncommitted bytes. */
   bytes: number;
-  lastRank: number;
+  lastFinish: number;
+}
+
+/** A waiter and its span of virtual time, which follows that of its sender's previous batch. */
+interface Tagged<Waiter> {
+  readonly waiter: Waiter;
+  readonly start: number;
+  readonly finish: number;
 }
 
 export class CommitQueue<Waiter extends Queued> {
   readonly window = new CommitWindow();
   readonly #shares = new Map<unknown, Share>();
-  /** Self-clocked fair queueing: a batch ranks behind its sender's previous one, by its size. */
-  readonly #waiting = new Heap<{ readonly waiter: Waiter; readonly rank: number }>(
-    (left, right) => left.rank < right.rank,
-  );
-  #servedRank = 0;
+  readonly #early = new Heap<Tagged<Waiter>>((left, right) => left.start < right.start);
+  /** The waiters whose start the virtual time has reached. */
+  readonly #eligible = new Heap<Tagged<Waiter>>((left, right) => left.finish < right.finish);
+  #virtualTime = 0;
 
   get isEmpty(): boolean {
-    return this.#waiting.size === 0;
+    return this.#early.size + this.#eligible.size === 0;
   }
 
   /**
@@ -37,7 +47,7 @@ export class CommitQueue<Waiter extends Queued> {
 
   /** Adds to the sender's bytes, or subtracts from them. */
   count(sender: unknown, bytes: number): Share {
-    const share = this.#shares.get(sender) ?? { bytes: 0, lastRank: 0 };
+    const share = this.#shares.get(sender) ?? { bytes: 0, lastFinish: 0 };
     if (share.bytes === 0) this.#shares.set(sender, share);
     share.bytes += bytes;
     if (share.bytes === 0) this.#shares.delete(sender);
@@ -46,25 +56,33 @@ export class CommitQueue<Waiter extends Queued> {
 
   add(waiter: Waiter): void {
     const share = this.count(waiter.sender, waiter.bytes);
-    share.lastRank = Math.max(share.lastRank, this.#servedRank) + waiter.bytes;
-    this.#waiting.push({ waiter, rank: share.lastRank });
+    const start = Math.max(share.lastFinish, this.#virtualTime);
+    share.lastFinish = start + waiter.bytes;
+    this.#early.push({ waiter, start, finish: share.lastFinish });
   }
 
   /** Removes and returns the next waiter, if the window has space. */
   take(): Waiter | undefined {
-    const next = this.window.isFull ? undefined : this.#waiting.pop();
-    if (next === undefined) return undefined;
-    this.#servedRank = next.rank;
-    this.count(next.waiter.sender, -next.waiter.bytes);
-    return next.waiter;
+    if (this.window.isFull || this.isEmpty) return undefined;
+    for (let next = this.#early.peek(); next !== undefined; next = this.#early.peek()) {
+      if (next.start > this.#virtualTime && this.#eligible.size > 0) break;
+      this.#virtualTime = Math.max(this.#virtualTime, next.start);
+      this.#eligible.push(this.#early.pop()!);
+    }
+    const { waiter } = this.#eligible.pop()!;
+    this.#virtualTime += waiter.bytes / this.#shares.size;
+    this.count(waiter.sender, -waiter.bytes);
+    return waiter;
   }
 
   /** Removes and returns the waiters that match. */
   takeAll(matches: (waiter: Waiter) => boolean): Waiter[] {
     const taken: Waiter[] = [];
-    for (const next of Array.from({ length: this.#waiting.size }, () => this.#waiting.pop()!)) {
-      if (matches(next.waiter)) taken.push(next.waiter);
-      else this.#waiting.push(next);
+    for (const heap of [this.#eligible, this.#early]) {
+      for (const next of Array.from({ length: heap.size }, () => heap.pop()!)) {
+        if (matches(next.waiter)) taken.push(next.waiter);
+        else heap.push(next);
+      }
     }
     for (const { bytes, sender } of taken) this.count(sender, -bytes);
     return taken;

@@ -185,7 +185,7 @@ export class ProduceService {
       return this.#repeated(leader, one, batch, written, startedMs);
     }
     // Checked before validation starts, so that a refused batch leaves no work behind.
-    if (!this.#fitsInFlight(one.batch.length)) {
+    if (!this.#fitsInFlight(one)) {
       return this.#refuseUnlessWritten(leader, one, batch, this.#tooMuchInFlight(), startedMs);
     }
     if (isTransactional(batch.header) && !this.#permits?.mayJoin(leader, batch.header)) {
@@ -288,7 +288,7 @@ export class ProduceService {
     const count = (valid: Verdict): Verdict => {
       if (valid instanceof OttlaError) return valid;
       const grownBytes = valid.bytes.length - held.batch.length;
-      if (grownBytes > 0 && !this.#fitsInFlight(grownBytes)) return this.#tooMuchInFlight();
+      if (grownBytes > 0 && !this.#fitsInFlight(one, grownBytes)) return this.#tooMuchInFlight();
       this.#inFlightBytes += grownBytes;
       held = { ...one, batch: valid.bytes };
       return valid;
@@ -382,7 +382,7 @@ export class ProduceService {
     // If the brokers' disks fill together, that is why the followers have left the ISR.
     if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);
     if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
-    this.#checkInFlight(one);
+    if (this.#mustShed(leader, one)) throw this.#tooMuchInFlight();
     let stamped = batch;
     let logAppendTimeMs = NONE;
     if (config.messageTimestampType === "LogAppendTime") {
@@ -423,11 +423,17 @@ export class ProduceService {
     });
   }
 
-  #checkInFlight({ batch }: ProduceOne): void {
-    if (!this.#fitsInFlight(batch.length)) throw this.#tooMuchInFlight();
+  /**
+   * The limit is exceeded when many connections close, because their listener stops counting their
+   * batches. Only batches whose clients gave up on an acknowledgement are dropped then.
+   */
+  #mustShed(leader: LeaderReplica, one: ProduceOne): boolean {
+    const isAbandoned = one.sender?.closed === true && one.acks !== 0;
+    return isAbandoned && !this.#fitsInFlight(one) && !startsSequence(leader, one);
   }
 
-  #fitsInFlight(bytes: number): boolean {
+  #fitsInFlight(one: ProduceOne, bytes = one.batch.length): boolean {
+    if (this.#waiting.fitsReserve(one, bytes)) return true;
     const excessBytes = this.#inFlightBytes + bytes - LIMITS.produceInFlightBytes;
     return excessBytes <= 0 || excessBytes <= this.#waiting.limitedBytes();
   }

@@ -9,6 +9,8 @@ import type { ProduceOne, ProduceSender } from "./produce-api.ts";
 
 /** A sender with more than an equal share of this is not read, so its backlog stays in the client. */
 const WAITING_BYTES = LIMITS.produceInFlightBytes / 8;
+/** Batches with acks=0 may use this beyond the in-flight limit, because no client retries them. */
+const RESERVE_BYTES = 2 * WAITING_BYTES;
 
 interface LastBatch {
   readonly one: ProduceOne;
@@ -20,6 +22,11 @@ export class WaitingBatches {
   /** For each partition and order. */
   readonly #last = new Map<LeaderReplica, Map<unknown, LastBatch>>();
   readonly #bytes = new Map<ProduceSender, number>();
+  #acksZeroBytes = 0;
+
+  fitsReserve({ acks }: ProduceOne, bytes: number): boolean {
+    return acks === 0 && this.#acksZeroBytes + bytes <= RESERVE_BYTES;
+  }
 
   /** The waiting bytes that a listener limits by reading no more. */
   limitedBytes(): number {
@@ -45,15 +52,16 @@ export class WaitingBatches {
     const leave = (): void => {
       if (orders.get(order)?.over === over) orders.delete(order);
       if (orders.size === 0) this.#last.delete(leader);
-      this.#count(one.sender, -one.batch.length);
+      this.#count(one, -one.batch.length);
     };
     const over = result.then(leave, leave);
     this.#last.set(leader, orders.set(order, { one, over }));
-    this.#count(one.sender, one.batch.length);
+    this.#count(one, one.batch.length);
     return result;
   }
 
-  #count(sender: ProduceSender | undefined, addedBytes: number): void {
+  #count({ acks, sender }: ProduceOne, addedBytes: number): void {
+    if (acks === 0) this.#acksZeroBytes += addedBytes;
     if (sender === undefined) return;
     const bytes = (this.#bytes.get(sender) ?? 0) + addedBytes;
     if (bytes === 0) this.#bytes.delete(sender);

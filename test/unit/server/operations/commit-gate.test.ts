@@ -167,3 +167,22 @@ test("batches that a listener's memory limit counts do not use up the in-flight 
   await appendedCount();
   expect(late.results).toEqual(["THROTTLING_QUOTA_EXCEEDED"]);
 });
+
+test("a flood that disconnects costs other clients no waiting batch, and none with acks=0", async () => {
+  new Client().send(FULL);
+  const waiting = new Client().send(1);
+  const gone = new Client().send(1, { acks: 0 });
+  const flood = new Client();
+  flood.isMemoryLimited = true;
+  const count = Math.ceil(LIMITS.produceInFlightBytes / large.length) + 20;
+  flood.send(count, { batch: large, timeoutMs: 1_000 });
+  await appendedCount();
+  Object.assign(flood, { closed: true, isMemoryLimited: false });
+  gone.closed = true;
+  const late = new Client().send(1, { acks: 0 });
+  recover();
+  for (const client of [waiting, gone, late]) {
+    expect(await client.answers()).toEqual([expect.any(Number)]);
+  }
+  expect(flood.results[0]).toBe("THROTTLING_QUOTA_EXCEEDED");
+});

@@ -171,7 +171,7 @@ export function clientTransportSuite(
       const told: string[] = [];
       const stream = subject.transport.connect(subject.address).openProduce({
         onMessage: () => told.push("answered"),
-        onEnd: ({ code }) => told.push(code),
+        onEnd: ({ code }, isClean) => told.push(`${code}, clean: ${isClean}`),
       });
       for (let number = 1; number <= 20; number++) {
         const unanswered = { ...request(number, new Uint8Array(100_000)), acks: 0 } as const;
@@ -181,7 +181,7 @@ export function clientTransportSuite(
       await subject.until(() => told.length === 21);
       expect(told).toEqual([
         ...Array.from({ length: 20 }, () => "handed over"),
-        "NETWORK_EXCEPTION",
+        "NETWORK_EXCEPTION, clean: true",
       ]);
       expect(taken).toBe(20);
       await subject.dispose();

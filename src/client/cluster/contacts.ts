@@ -62,9 +62,9 @@ export class Contacts {
         answered();
         events.onMessage(response);
       },
-      onEnd: (error) => {
+      onEnd: (error, isClean) => {
         failed(error);
-        events.onEnd(error);
+        events.onEnd(error, isClean);
       },
     });
     return {

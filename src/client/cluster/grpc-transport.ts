@@ -262,10 +262,10 @@ class GrpcConnection implements Connection {
     const generation = login?.generation ?? 0;
     let ended = false;
     let closed = false;
-    const end = (error: OttlaError) => {
+    const end = (error: OttlaError, isClean = false) => {
       if (ended) return;
       ended = true;
-      if (error.code !== "SASL_AUTHENTICATION_FAILED") events.onEnd(error);
+      if (error.code !== "SASL_AUTHENTICATION_FAILED") events.onEnd(error, isClean);
       else {
         login?.refuse(generation);
         void this.#afterLogout(error).then((last) => (closed ? undefined : events.onEnd(last)));
@@ -276,7 +276,7 @@ class GrpcConnection implements Connection {
     });
     call.on("error", (error: ServiceError) => end(this.#onError(error, name)));
     call.on("end", () => {
-      end(new OttlaError("NETWORK_EXCEPTION", `${this.#address} ended the ${name} stream`));
+      end(new OttlaError("NETWORK_EXCEPTION", `${this.#address} ended the ${name} stream`), true);
     });
     return {
       send: (request, handedOver) => {

@@ -16,8 +16,11 @@ import type {
 
 export interface StreamEvents<Response> {
   onMessage(response: Response): void;
-  /** Called once, as the last event. It is not called after the client's own `close`. */
-  onEnd(error: OttlaError): void;
+  /**
+   * Called once, as the last event. It is not called after the client's own `close`. `isClean` means
+   * that the broker ended the stream with the status OK.
+   */
+  onEnd(error: OttlaError, isClean?: boolean): void;
 }
 
 export interface ClientStream<Request> {

@@ -281,6 +281,14 @@ export class ProducerDriver {
           if (this.#cluster.takeHint(topic, partition, leader)) this.#publish(topic);
           // With acks 0, no batch is retried, so nothing else would trigger a refresh.
           else if (acks === 0 && error?.retriable === true) this.#wantMetadata();
+          if (acks !== 0 || error === null) return;
+          // The sends have resolved, so only an event can report the refusal.
+          this.#cluster.observer.emit("error", {
+            operation: "produce",
+            error: errorFrom(error),
+            topic,
+            partition,
+          });
         },
         onResult: (batch, attempt, outcome) => {
           this.core.onResult(batch, attempt, outcome, this.#cluster.nowMs());

@@ -54,7 +54,10 @@ export class BatchStream<Attachment> {
     this.#transaction = transactionalId === undefined ? {} : { transactionalId };
     this.#stream = connection.openProduce({
       onMessage: (response) => this.#onResponse(response),
-      onEnd: (error) => (this.#onTaken === undefined ? events.onEnd(error) : this.#onTaken()),
+      onEnd: (error, isClean) => {
+        if (this.#onTaken === undefined || isClean !== true) events.onEnd(error);
+        this.#onTaken?.();
+      },
     });
   }
 

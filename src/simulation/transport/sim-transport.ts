@@ -223,10 +223,10 @@ class SimConnection implements Connection {
     const deserialize = deserializer(method);
     const what = `${method} to ${this.#address}`;
     let ended = false;
-    const end = (error: OttlaError): void => {
+    const end = (error: OttlaError, isClean = false): void => {
       if (ended) return;
       ended = true;
-      events.onEnd(error);
+      events.onEnd(error, isClean);
     };
     if (this.#restMs() > 0) {
       const refuse = (): void => end(statusError(unavailable(NO_CONNECTION), what));
@@ -248,7 +248,7 @@ class SimConnection implements Connection {
       if (down.code !== status.OK) end(statusError(errorOfStatus(down), what));
       else {
         const message = `${this.#address} ended the ${method} stream`;
-        end(new OttlaError("NETWORK_EXCEPTION", message));
+        end(new OttlaError("NETWORK_EXCEPTION", message), true);
       }
     };
     stream.onEnd = (reason) => {

@@ -285,7 +285,8 @@ export class MemoryCluster implements Transport {
         });
       },
       finish: () => {
-        setImmediate(() => events.onEnd(new OttlaError("NETWORK_EXCEPTION", "the stream's end")));
+        const end = new OttlaError("NETWORK_EXCEPTION", "the stream's end");
+        setImmediate(() => events.onEnd(end, !this.dead.has(brokerId)));
       },
       close: () => this.#produces.delete(stream),
     };

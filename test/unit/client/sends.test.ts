@@ -138,13 +138,30 @@ describe("with acks 0", () => {
     await stuck;
   });
 
+  it.each(["NOT_LEADER_OR_FOLLOWER", "NETWORK_EXCEPTION"])(
+    "reports %s for sends that have resolved, also during close",
+    async (code) => {
+      const cluster = new MemoryCluster();
+      cluster.createTopic("t", 1);
+      const producer = producerOf(cluster, { acks: 0 });
+      const codes: string[] = [];
+      producer.on("error", ({ error }) => void codes.push(error.code));
+      await producer.send({ topic: "t", value: "warm" });
+      if (code === "NOT_LEADER_OR_FOLLOWER") cluster.moveLeaders(1);
+      await producer.send({ topic: "t", value: "lost" });
+      if (code === "NETWORK_EXCEPTION") cluster.dead.add(1);
+      await producer.close();
+      expect(codes).toEqual([code]);
+    },
+  );
+
   it("leaves a broker that refuses what it does not lead", async () => {
     const cluster = new MemoryCluster();
     cluster.createTopic("t", 1);
     await using producer = producerOf(cluster, { acks: 0 });
     await producer.send({ topic: "t", value: "0" });
     cluster.moveLeaders(1);
-    // Nobody tells of the first ones: they are lost, and that is what acks 0 allows.
+    // The first ones are lost, which acks 0 allows.
     await eventually("a record arrives at the new leader", async () => {
       await producer.send({ topic: "t", value: "1" });
       return cluster.partition("t", 0).log.length > 1;

@@ -139,7 +139,8 @@ export class GatewayConnection implements Connection {
         if (name === "Fetch") this.#options.onFetched?.(bytes.length);
         events.onMessage(deserialize(bytes));
       },
-      onEnd: (error) => events.onEnd(error ?? this.#broken(`it ended the ${name} stream`)),
+      onEnd: (error) =>
+        events.onEnd(error ?? this.#broken(`it ended the ${name} stream`), error === undefined),
     });
     return {
       send: (request, handedOver) => call.send(serialize(request), handedOver),

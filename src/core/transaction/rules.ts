@@ -41,7 +41,7 @@ export function initStep(
 export function endStep(
   transaction: Transaction,
   request: EndTransaction,
-  wasAskedToRetry: boolean,
+  earlier: { readonly wasAskedToRetry: boolean; readonly hasRefusedBegin: boolean },
 ): "retry" | "wait" | "decide" | "repeat" | TransactionError {
   const { previous, state } = transaction;
   const raisesEpoch = request.transactionVersion === 2;
@@ -52,9 +52,11 @@ export function endStep(
   if (error !== undefined) return error;
   if (state === "Ongoing") return "decide";
   if (!raisesEpoch) {
-    return state === "Empty" ? nothingOpen(request) : repeatStep(transaction, request);
+    if (state === "Empty") return nothingOpen(request);
+    // librdkafka aborts while its first add is unanswered. That abort is not meant for the last commit.
+    return earlier.hasRefusedBegin && !request.commit ? "repeat" : repeatStep(transaction, request);
   }
-  if (request.commit && !wasAskedToRetry) return "retry";
+  if (request.commit && !earlier.wasAskedToRetry) return "retry";
   if (isCompleting(transaction)) return "wait";
   // A write of the producer may still be in flight, and the new epoch fences it.
   return request.commit ? nothingOpen(request) : "decide";

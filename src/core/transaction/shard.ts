@@ -70,11 +70,14 @@ interface Entry extends Logged, Timed {
   held: Held[];
   /** The last producer that committed nothing and was asked to retry. */
   askedToRetry: ProducerIdentity | undefined;
+  /** The producer has tried to begin its next transaction, and got CONCURRENT_TRANSACTIONS. */
+  hasRefusedBegin: boolean;
 }
 
 interface HeldCall extends Call {
   /** When the call stops waiting for markers. */
   readonly untilMs: number;
+  readonly addsPartitions?: boolean;
 }
 
 interface Held extends Timed {
@@ -220,7 +223,7 @@ export class TransactionShard implements StateMachine {
     partitions: readonly TransactionPartition[],
     now: Now,
   ): void {
-    const call = this.#begin(token, refused, now);
+    const call = { addsPartitions: true, ...this.#begin(token, refused, now) };
     this.#asProducer(call, request, now, (entry, at) => this.#add(call, entry, partitions, at));
   }
 
@@ -345,6 +348,7 @@ export class TransactionShard implements StateMachine {
       sequence: 0,
       held: [],
       askedToRetry: undefined,
+      hasRefusedBegin: false,
       deadlineMs: NEVER,
       queuedMs: NEVER,
       ...transaction,
@@ -440,13 +444,17 @@ export class TransactionShard implements StateMachine {
 
   #beginTransaction(entry: Entry, now: Now): void {
     entry.state = "Ongoing";
+    entry.hasRefusedBegin = false;
     entry.previous = undefined;
     entry.startTimeMs = now.wallMs;
     this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs);
   }
 
   #end(call: HeldCall, entry: Entry, request: EndTransaction, now: Now): void {
-    const step = endStep(entry, request, isSameProducer(request, entry.askedToRetry));
+    const step = endStep(entry, request, {
+      wasAskedToRetry: isSameProducer(request, entry.askedToRetry),
+      hasRefusedBegin: entry.hasRefusedBegin,
+    });
     const { commit, transactionVersion } = request;
     if (typeof step !== "string") this.#refuse(call, step);
     else if (step === "retry") {
@@ -512,6 +520,7 @@ export class TransactionShard implements StateMachine {
   #giveUp(held: Held): void {
     const { call, entry } = held;
     entry.held.splice(entry.held.indexOf(held), 1);
+    if (call.addsPartitions) entry.hasRefusedBegin = true;
     const message = `the markers of the previous transaction of ${entry.transactionalId} are still being written`;
     this.#refuseAtOnce(call, { code: "CONCURRENT_TRANSACTIONS", message });
   }

@@ -122,6 +122,19 @@ describe("partitions", () => {
     }
   });
 
+  test("under version 1, a transaction whose first add was refused can be aborted", () => {
+    const f = new ShardFixture();
+    const producer = f.begun();
+    f.logged(f.end(producer, true, 1));
+    f.add(producer, 1);
+    f.advance(HOLD_MS);
+    expect(f.settled(f.end(producer, false, 1))).toEqual(ok(0));
+    f.settled(f.add(producer, 1));
+    f.settled(f.end(producer, true, 1));
+    expect(f.settled(f.end(producer, false, 1)).error?.code).toBe("INVALID_TXN_STATE");
+    expect(statesOf(f)).not.toContain("PrepareAbort");
+  });
+
   test("a partition is verified only once the record that adds it is committed", () => {
     const f = new ShardFixture();
     const producer = f.logged(f.init());

@@ -104,6 +104,10 @@ export class FakeMetadataLog implements MetadataLog {
     };
   }
 
+  isConnectedOneWay(): boolean {
+    return false;
+  }
+
   transferLeadership(): void {
     this.fall();
   }

@@ -14,6 +14,7 @@ import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import type { BrokerId, LogIndex, TopicId } from "../../core/model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
+import { REACH_SETTLED_MS } from "../quorum/raft-reach.ts";
 import type { ActiveTerm } from "./active-term.ts";
 import type { BrokerLiveness } from "./broker-liveness.ts";
 import { compareDisks, type DiskComparison } from "./disk-comparison.ts";
@@ -158,9 +159,10 @@ export class BrokerFencing {
     for (const { id, incarnationId, fenced } of this.#active.image.brokers.values()) {
       if (fenced) continue;
       const verdict = liveness.verdict(id, incarnationId, atMs);
+      if (verdict === "alive" || this.#isLeftToSuccessor(id, nowMs)) continue;
       if (verdict === "broken") dead.set(id, "its session disconnected and did not reconnect");
       else if (verdict === "silent") dead.set(id, "no heartbeat within the session timeout");
-      else if (verdict === "unheard") unheard.push(id);
+      else unheard.push(id);
     }
     if (unheard.every((id) => liveness.isConnected(id))) {
       for (const id of unheard) dead.set(id, "it has restarted");
@@ -168,6 +170,15 @@ export class BrokerFencing {
       for (const id of unheard) dead.set(id, "it has not connected to this controller");
     }
     return dead;
+  }
+
+  /**
+   * A voter that others cannot connect to can win an election, and then hands over. If it fenced them
+   * meanwhile, it could become the only in-sync replica, from which no follower can fetch.
+   */
+  #isLeftToSuccessor(id: BrokerId, nowMs: number): boolean {
+    const isNew = nowMs - this.#active.sinceMs < REACH_SETTLED_MS;
+    return isNew && this.#options.log.isConnectedOneWay(id);
   }
 
   #hasWaitedForUnheard(nowMs: number): boolean {

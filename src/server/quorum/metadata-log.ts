@@ -15,6 +15,8 @@ export interface MetadataLog {
    */
   propose(term: Term, payload: Uint8Array): Promise<LogIndex>;
   status(): MetadataLogStatus;
+  /** Whether this node has connected to the voter, but the voter has not connected back. */
+  isConnectedOneWay(id: BrokerId): boolean;
   /** Transfers leadership to the most up-to-date voter, for a controlled shutdown. Best effort. */
   transferLeadership(): void;
   close(): Promise<void>;

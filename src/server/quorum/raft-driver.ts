@@ -303,6 +303,10 @@ export class RaftDriver implements MetadataLog {
       : this.#ports.clock.monotonicMs() - this.#writing.sinceMs;
   }
 
+  isConnectedOneWay(id: BrokerId): boolean {
+    return this.#peers.contacts().some(({ node, inbound }) => node.id === id && !inbound);
+  }
+
   transferLeadership(): void {
     if (this.#raft.transferLeadership()) this.#turns.schedule();
   }

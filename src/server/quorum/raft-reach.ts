@@ -10,6 +10,8 @@ import { TICK_MS } from "./raft-tick.ts";
 const CHECK_MS = 500;
 /** Voters notice a dead or returning node at different times, so a difference must last this long. */
 const LASTING_MS = 3_000;
+/** By this time a new leader has handed over, if another voter is better connected. */
+export const REACH_SETTLED_MS = 2 * LASTING_MS;
 
 export class RaftReach {
   readonly #logger: Logger;

@@ -23,6 +23,36 @@ const unreachableController = scenario(
   },
 );
 
+const unreachableSuccessor = scenario(
+  "unreachable-successor",
+  "the controller freezes, and the leader cannot connect to the next one: it keeps its partition",
+  { replicas: [3, 1, 2] },
+  async (script) => {
+    const { cluster } = script;
+    script.expectEqual("broker 1 is the controller", script.controller, 1);
+    beginLasting(cluster, { kind: "link", links: [[3, 2]], what: "connections", how: "refused" });
+    await script.wait(1_000);
+    // Broker 3 misses an entry of the metadata log, so only broker 2 can win the election.
+    script.cut([1], [3]);
+    const { index } = script.image;
+    const topic = {
+      name: "other",
+      partitionsCount: 1,
+      replicationFactor: 1,
+      assignment: [],
+      configs: {},
+    };
+    script.clients.call(1, "create a topic", (api) =>
+      api.controller("create-topics", { topics: [topic], validateOnly: false }, 1_000),
+    );
+    await script.until("the entry is committed", () => script.image.index > index, 200);
+    script.pause(1);
+    await script.until("broker 2 hands over", () => script.said(TRANSFER).length > 0);
+    await script.deliver(script.clients.prepare("m1"), 3_000);
+    script.expectEqual("the leader and the ISR", [script.leader, script.isr], [3, "3,2"]);
+  },
+);
+
 const raisedSessionTimeout = scenario(
   "raised-session-timeout",
   "with a session timeout of 20 s, a leader pauses for 17 s and keeps its partition, but a killed one is replaced at once",
@@ -70,6 +100,7 @@ const transactionsLeaveIsolatedBroker = scenario(
 
 export const FAILED_LINKS = [
   unreachableController,
+  unreachableSuccessor,
   raisedSessionTimeout,
   transactionsLeaveIsolatedBroker,
 ];

@@ -32,10 +32,13 @@ export function decideStuckBroker(
   const available = electableIn(image, new Set([id]));
   const isBetter = (other: BrokerId): boolean => faster.has(other) && available(other) === "yes";
   if (broker === undefined || broker.fenced || ![...faster].some(isBetter)) return [];
-  const canLeave = (state: PartitionState, topic: TopicImage): boolean => {
-    if (![...state.isr, ...state.elr].some(isBetter)) return false;
+  const isSpare = (state: PartitionState, topic: TopicImage): boolean => {
     const minIsr = effectiveMinIsr(configuredMinIsr(image, topic.name), state);
     return pendingMs > HUNG_MS || state.replicas.filter(isBetter).length >= minIsr;
+  };
+  const canLeave = (state: PartitionState, topic: TopicImage): boolean => {
+    if (![...state.isr, ...state.elr].some(isBetter)) return false;
+    return isSpare(state, topic);
   };
   const electable: Electable = (other) =>
     available(other) === "yes" && !faster.has(other) ? "last-resort" : available(other);
@@ -44,7 +47,11 @@ export function decideStuckBroker(
     ...options,
     electable,
     goalOf: (state, topic) => {
-      if (!state.isr.includes(id)) return undefined;
+      if (!state.isr.includes(id)) {
+        // A fenced broker could not join an ISR that is too small without it.
+        isNeeded ||= state.replicas.includes(id) && !isSpare(state, topic);
+        return undefined;
+      }
       if (canLeave(state, topic)) {
         return { isr: state.isr.filter((other) => other !== id), unclean: false };
       }

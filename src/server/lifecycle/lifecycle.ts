@@ -12,6 +12,7 @@ import {
 } from "../../core/config/security/peer-authentication.ts";
 import { configNumber } from "../../core/config/values.ts";
 import type { RegisterBroker } from "../../core/metadata/commands.ts";
+import { awaitsStandIn } from "../../core/metadata/decide/brokers/controlled-shutdown.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { configResource, MIN_INSYNC_REPLICAS } from "../../core/metadata/image-configs.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -19,6 +20,7 @@ import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
 import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import type { SetAsideBroker } from "../../core/model/set-aside.ts";
+import { STUCK_MS } from "../../core/model/slow-disk.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Controller } from "../controller/controller.ts";
@@ -56,6 +58,9 @@ import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discove
 /** How long a stopping Raft leader waits for a successor. */
 const TRANSFER_MS = 500;
 const TRANSFER_POLL_MS = 20;
+/** How long a stopping voter waits for a broker that is set aside to take its place in the ISRs. */
+const STAND_IN_MS = 5_000;
+const STAND_IN_POLL_MS = 100;
 
 export type BrokerPorts = Ports & { readonly clock: ClusterClock };
 
@@ -307,7 +312,13 @@ export class Lifecycle {
     if (!this.#replicasStarted) return "replicas are being opened";
     if (this.#waitsForItsVote())
       return "the broker is not a voter of the metadata quorum again yet";
-    if (own.fenced) return "the controller keeps the broker fenced";
+    // A hung disk keeps the fencing out of the local metadata.
+    const isHung = this.metadataLog.pendingWriteMs() >= STUCK_MS;
+    if (own.fenced || (isHung && this.session.isFenced))
+      return "the controller keeps the broker fenced";
+    // A lost quorum is not enough: it would take every broker out of its load balancer at once.
+    if (this.session.activeId === NONE && this.#peerWatch.isAlone)
+      return "the broker reaches neither a controller nor another broker";
     const aside = this.#setAside.find(({ brokerId }) => brokerId === own.id);
     return aside?.cause === "unreachable" && !aside.recovering ? aside.reason : "";
   }
@@ -464,6 +475,17 @@ export class Lifecycle {
     };
   }
 
+  /** Without this voter, the ISR changes that let writes resume could wait for the slow one's disk. */
+  async #awaitStandIns(): Promise<void> {
+    const { clock, timers } = this.#ports;
+    const { controlledShutdownMaxMs, nodeId } = this.config;
+    const standIns = this.#setAside.map(({ brokerId }) => brokerId);
+    const untilMs = clock.monotonicMs() + Math.min(STAND_IN_MS, controlledShutdownMaxMs);
+    while (clock.monotonicMs() < untilMs && awaitsStandIn(this.loader.image, nodeId, standIns)) {
+      await timers.sleep(STAND_IN_POLL_MS);
+    }
+  }
+
   async #stop(controlled: boolean): Promise<void> {
     const { config, session, logs, metadataLog, controller } = this;
     const { logger, timers, clock } = this.#ports;
@@ -484,6 +506,7 @@ export class Lifecycle {
     await this.#agreedTime?.close();
     await scrubbed;
     await logs.close({ cleanShutdownEpoch: brokerEpoch === NONE ? undefined : brokerEpoch });
+    if (controlled && controller !== undefined) await this.#awaitStandIns();
     if (controlled && metadataLog.status().role === "leader") {
       metadataLog.transferLeadership();
       const untilMs = clock.monotonicMs() + TRANSFER_MS;

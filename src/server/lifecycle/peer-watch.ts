@@ -62,6 +62,11 @@ export class PeerWatch {
     return this.#report;
   }
 
+  /** Whether there are other brokers, and none of them can be reached. */
+  get isAlone(): boolean {
+    return this.#peers.size > 0 && this.#report?.unreachable.length === this.#peers.size;
+  }
+
   close(): void {
     this.#timer.cancel();
     this.#channel.close();

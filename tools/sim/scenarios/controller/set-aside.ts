@@ -117,9 +117,63 @@ const unreachableLeader = scenario(
   },
 );
 
+const neededWhileStuck = scenario(
+  "needed-broker-is-not-fenced",
+  "a disk hangs for 4 s just when its broker has to step in for a dead one: the broker stays unfenced",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const heal = beginLasting(script.cluster, { kind: "slow-disk", on: C, syncMs: 100 });
+    await expectSetAside(script, C);
+    script.broker(C).node.disk.hang(4_000);
+    await script.produce("not on C");
+    script.kill(B);
+    await script.untilIsr(A, C);
+    const fenced = script.said(/^fencing a broker/).map(({ fields }) => fields?.broker);
+    script.expectEqual("the fenced brokers", fenced, [B]);
+    heal();
+  },
+);
+
+const secondBrokerStops = scenario(
+  "stopping-voter-awaits-stand-in",
+  "the controller stops while a broker is set aside: it stays until that broker has joined the ISR",
+  {},
+  async (script) => {
+    const heal = beginLasting(script.cluster, { kind: "slow-disk", on: 3, syncMs: 300 });
+    await expectSetAside(script, 3);
+    await script.stop(1);
+    script.expectEqual("the ISR", script.isr, "2,3");
+    heal();
+  },
+);
+
+const readiness = scenario(
+  "cut-off-broker-is-not-ready",
+  "a broker that cannot learn of its fencing is not ready, but brokers that only lack a quorum are",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const ready = (): string =>
+      [A, B, C].filter((id) => script.broker(id).running?.api.health().ready).join();
+    script.cut([A], [1, B, C]);
+    await script.until("the isolated broker is not ready", () => ready() === `${B},${C}`);
+    script.join([A], [1, B, C]);
+    await script.untilAtRest();
+    script.broker(C).node.disk.hang(8_000);
+    await script.produce("m1");
+    await script.until("the hung broker is not ready", () => ready() === `${A},${B}`, 4_000);
+    await script.untilAtRest();
+    script.kill(1, A);
+    await script.wait(6_000);
+    script.expectEqual("ready without a quorum", ready(), `${B},${C}`);
+  },
+);
+
 export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   slowLeader,
   pausingController,
   fencedAgainAndAgain,
   unreachableLeader,
+  neededWhileStuck,
+  secondBrokerStops,
+  readiness,
 ];

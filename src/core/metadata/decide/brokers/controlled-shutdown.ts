@@ -4,6 +4,7 @@
  */
 import type { BrokerId } from "../../../model/ids.ts";
 import type { MetadataImage } from "../../image.ts";
+import { configuredMinIsr, effectiveMinIsr } from "../../image-configs.ts";
 import { changePartitions, electableIn } from "../../partition-change.ts";
 import type { MetadataRecord, PartitionState } from "../../records.ts";
 
@@ -41,6 +42,27 @@ export function hasLeadersToMove(image: MetadataImage, id: BrokerId): boolean {
   const electable = electableIn(image, new Set([id]));
   for (const topic of image.topics.values()) {
     for (const state of topic.partitions) if (canLeave(state, id, electable)) return true;
+  }
+  return false;
+}
+
+/** Whether a partition of broker `id` takes no writes without it until one of `standIns` joins the ISR. */
+export function awaitsStandIn(
+  image: MetadataImage,
+  id: BrokerId,
+  standIns: readonly BrokerId[],
+): boolean {
+  const electable = electableIn(image, new Set([id]));
+  const able = standIns.filter((other) => electable(other) === "yes");
+  if (able.length === 0) return false;
+  for (const topic of image.topics.values()) {
+    const configured = configuredMinIsr(image, topic.name);
+    for (const state of topic.partitions) {
+      const { isr, replicas } = state;
+      const othersCount = isr.filter((other) => other !== id).length;
+      if (!replicas.includes(id) || othersCount >= effectiveMinIsr(configured, state)) continue;
+      if (able.some((other) => replicas.includes(other) && !isr.includes(other))) return true;
+    }
   }
   return false;
 }

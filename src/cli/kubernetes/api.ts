@@ -12,6 +12,8 @@ export type Log = (line: string) => void;
 
 /** In a path, `{namespace}` stands for the pod's namespace. */
 export interface KubernetesApi {
+  /** The API server's time in its last answer. It shows whether the pod's clock is wrong. */
+  readonly answeredAtMs?: number | undefined;
   /** Resolves to undefined if the object does not exist. */
   get<Result>(path: string): Promise<Result | undefined>;
   create(path: string, object: object): Promise<void>;
@@ -29,7 +31,19 @@ export class KubernetesError extends Error {
 }
 
 export function inClusterApi(): KubernetesApi {
+  let answeredAtMs: number | undefined;
+  const call = async (method: string, path: string, body?: object): Promise<unknown> => {
+    const response = await send(method, path, body);
+    answeredAtMs = Date.parse(response.headers.date ?? "") || undefined;
+    const answer = (await json(response)) as { readonly message?: string };
+    const status = response.statusCode ?? 0;
+    if (status >= 300) throw new KubernetesError(status, `${method} ${path}: ${answer.message}`);
+    return answer;
+  };
   return {
+    get answeredAtMs() {
+      return answeredAtMs;
+    },
     get: <Result>(path: string) =>
       call("GET", path).then(
         (object) => object as Result,
@@ -43,7 +57,7 @@ export function inClusterApi(): KubernetesApi {
   };
 }
 
-async function call(method: string, path: string, body?: object): Promise<unknown> {
+async function send(method: string, path: string, body?: object): Promise<IncomingMessage> {
   // The kubelet rotates the token, so each call reads it again.
   const read = (name: string): string => readFileSync(`${ACCOUNT}/${name}`, "utf8");
   const sent = request({
@@ -62,8 +76,5 @@ async function call(method: string, path: string, body?: object): Promise<unknow
   const [response] = (await once(sent, "response")) as [IncomingMessage];
   // From here on, reading the response reports the error.
   sent.on("error", () => undefined);
-  const answer = (await json(response)) as { readonly message?: string };
-  const status = response.statusCode ?? 0;
-  if (status >= 300) throw new KubernetesError(status, `${method} ${path}: ${answer.message}`);
-  return answer;
+  return response;
 }

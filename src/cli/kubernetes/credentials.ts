@@ -3,7 +3,12 @@ import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { OttlaError } from "../../core/model/errors.ts";
 import { newAuthority, randomPassword } from "../../main/security/directory.ts";
-import { type Credentials, DAY_MS, issueBrokerCertificate } from "../../main/security/issuer.ts";
+import {
+  CLOCK_SKEW_MS,
+  type Credentials,
+  DAY_MS,
+  issueBrokerCertificate,
+} from "../../main/security/issuer.ts";
 import type { KubernetesApi, Log } from "./api.ts";
 
 export interface CredentialsSpec {
@@ -66,18 +71,22 @@ export async function ensureCredentials(
   const authority: Credentials = { cert: stored["tls.crt"] ?? "", key: stored["tls.key"] ?? "" };
   const issuer = new X509Certificate(authority.cert);
   if (!(await read(tls.ca))) await write(tls.ca, { "ca.crt": authority.cert });
+  // Either clock may be wrong, so a certificate is replaced only by one that is valid by both.
+  const times = [nowMs, api.answeredAtMs ?? nowMs];
+  const [earliestMs, latestMs] = [Math.min(...times), Math.max(...times)];
   for (const { hosts, id, secret } of tls.nodes) {
     const before = await read(secret);
     if (before?.["tls.crt"]) {
       const certificate = new X509Certificate(before["tls.crt"]);
       if (!certificate.verify(issuer.publicKey)) throw otherAuthority(secret, tls.authority);
-      if (!isDue(certificate, hosts, nowMs)) continue;
+      if (!isDue(certificate, hosts, earliestMs)) continue;
     }
     const { cert, key } = await issueBrokerCertificate(authority, {
       clusterId: tls.cluster,
       brokerId: id,
       hosts,
-      notAfter: new Date(Math.min(nowMs + tls.days * DAY_MS, Date.parse(issuer.validTo))),
+      notBefore: new Date(earliestMs - CLOCK_SKEW_MS),
+      notAfter: new Date(Math.min(latestMs + tls.days * DAY_MS, Date.parse(issuer.validTo))),
     });
     const texts = { "ca.crt": authority.cert, "tls.crt": cert, "tls.key": key };
     await write(secret, texts, before !== undefined);

@@ -57,7 +57,7 @@ export class Guard {
     this.#log = log;
   }
 
-  async check(nowMs: number): Promise<void> {
+  async check(ownMs: number): Promise<void> {
     const hazard = await this.#hazard().catch(
       ({ message }: Error): Hazard => ({ absent: undefined, reason: message }),
     );
@@ -70,6 +70,8 @@ export class Guard {
     const path = `/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets/${name}/status`;
     const budget = await this.#api.get<Budget>(path);
     if (budget?.status === undefined) return;
+    // Kubernetes would drop an entry at once if it had the time of a clock that is behind.
+    const nowMs = this.#api.answeredAtMs ?? ownMs;
     const { disruptedPods = {}, expectedPods } = budget.status;
     // If the absent broker's pod is not ready either, it uses up the budget only once.
     const { absent = 1 } = hazard ?? {};

@@ -33,7 +33,7 @@ export interface BrokerRequest extends Validity {
 export const DAY_MS = 86_400_000;
 export const CERTIFICATE_DAYS = 365;
 const AUTHORITY_DAYS = 3_650;
-const CLOCK_SKEW_MS = 3_600_000;
+export const CLOCK_SKEW_MS = 3_600_000;
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 
 export async function createAuthority(

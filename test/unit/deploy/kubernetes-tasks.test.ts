@@ -97,6 +97,21 @@ describe("credentials", () => {
     expect(Date.parse(validTo)).toBeGreaterThan(Date.now() + 159 * DAY_MS);
   });
 
+  it.each([-200, 200])("keeps certificates valid if its clock is off by %d days", async (days) => {
+    const { api, objects, patches } = fakeApi();
+    await ensureCredentials(api, spec, quiet);
+    const dated = { ...api, answeredAtMs: Date.now() };
+    const wrongMs = Date.now() + days * DAY_MS;
+    await ensureCredentials(dated, spec, quiet, wrongMs);
+    expect(patches).toHaveLength(0);
+    const moved = { ...tls, nodes: [{ ...nodes[0]!, hosts: ["b.test"] }] };
+    await ensureCredentials(dated, { ...spec, tls: moved }, quiet, wrongMs);
+    const { data } = objects.get("broker-1") as { data: { "tls.crt": string } };
+    const { validFrom, validTo } = new X509Certificate(Buffer.from(data["tls.crt"], "base64"));
+    expect(Date.parse(validFrom)).toBeLessThan(Date.now());
+    expect(Date.parse(validTo)).toBeGreaterThan(Date.now());
+  });
+
   it("makes no new authority beside existing certificates", async () => {
     const { api, objects } = fakeApi({ "broker-1": { data: {} } });
     await expect(ensureCredentials(api, spec, quiet)).rejects.toThrow("was not issued by");
@@ -135,6 +150,15 @@ describe("the eviction guard", () => {
     [[1, 2], [1, 2], true, true],
   ])("with replicas %j, ISR %j and strict %s holds: %s", (replicas, isr, strict, holds) => {
     expect(hazardOf([{ name: "t-0", replicas, isr, minIsr: 2 }], strict) !== undefined).toBe(holds);
+  });
+
+  it("gives its entry the API server's time", async () => {
+    const admin = { listTopics: () => Promise.reject(new Error("no broker answers")) };
+    const { api, patches } = fakeApi({ status: { metadata: {}, status: { expectedPods: 3 } } });
+    const dated = { ...api, answeredAtMs: 600_000 };
+    await new Guard(dated, admin as never, { name: "o", strict: false }, quiet).check(1_000);
+    const disruptedPods = { "o-0": "1970-01-01T00:10:00.000Z" };
+    expect(patches).toMatchObject([{ status: { disruptedPods } }]);
   });
 
   it("counts a lagging broker as disrupted until it has caught up", async () => {

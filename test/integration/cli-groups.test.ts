@@ -237,6 +237,16 @@ describe("resets", () => {
     expect(await committed("batch")).toEqual({ "orders-0": 8, "returns-0": 8 });
   });
 
+  it("count a duration back from the cluster time, not from the command's clock", async () => {
+    const preload = join(directory, "clock-ahead.cjs");
+    await writeFile(preload, "const { now } = Date; Date.now = () => now() + 2 * 86_400_000;");
+    const words = ["reset-offsets", "batch", "-t", "orders:0", "--by-duration", "P1D", "--export"];
+    const { stdout } = await ottla(["group", ...words], {
+      environment: { ...environment, NODE_OPTIONS: `--require ${JSON.stringify(preload)}` },
+    });
+    expect(stdout.trim()).toBe("orders,0,0");
+  });
+
   it("come from a file that an export wrote", async () => {
     const file = join(directory, "offsets.csv");
     const words = ["reset-offsets", "batch", "--all-topics", "--to-current", "--export"];

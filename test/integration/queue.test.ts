@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { clientEnvironment } from "../../src/client/environment.ts";
 import {
   Admin,
   Consumer,
@@ -333,6 +334,27 @@ it.concurrent("describes, pauses and resumes a queue, and sends each dead letter
   await Promise.all([queue.close(), run]);
   expect(again).toEqual(["b", "a", "c"]);
   await expect(queues.pause("nobody")).rejects.toMatchObject({ code: "GROUP_ID_NOT_FOUND" });
+});
+
+it.concurrent("sends a dead letter back with the cluster time, so that the job does not expire", async () => {
+  const options = await queueOf("dated", ["a"]);
+  const clock = {
+    monotonicMs: () => performance.now(),
+    wallMs: () => Date.now() - 30 * 86_400_000,
+  };
+  // gRPC compares its deadlines with the real clock.
+  const environment = { ...clientEnvironment(undefined, "operator", options), clock };
+  await using queues = new QueueAdmin({ bootstrapServers: options.bootstrapServers, environment });
+  await using queue = new QueueConsumer(options);
+  const times: number[] = [];
+  const run = queue.run({
+    eachMessage: ({ reject, timestamp }) => times.push(timestamp) === 1 && reject("bad"),
+  });
+  await deadLetters("dated", 1);
+  await queues.redrive("dated");
+  await eventually("the job comes back", () => times.length === 2);
+  await Promise.all([queue.close(), run]);
+  expect(times[1]).toBeGreaterThanOrEqual(times[0]!);
 });
 
 it("removes a deleted group's settings only on request, from the command and over HTTP", async () => {

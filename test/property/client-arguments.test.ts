@@ -184,6 +184,7 @@ describe("Admin", () => {
     upgradeCluster: [{ ...change, metadataVersion: 1 }],
     describeLogDirs: [1, call],
     alterReplicaLogDirs: [1, [{ topic: "t", partition: 0, path: "/data" }], call],
+    clusterTime: [call],
     describeCluster: [call],
     listGroups: [{ ...call, states: ["Empty"] }],
     listReachableGroups: [{ ...call, states: ["Empty"], patienceMs: 1 }],

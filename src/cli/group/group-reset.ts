@@ -123,7 +123,7 @@ Examples:
 
 async function reset(words: readonly string[], options: ResetOptions): Promise<void> {
   const named = namedGroups(words, options);
-  const target = targetOf(options);
+  const given = targetOf(options);
   if (named.length > 0 === (options.allGroups === true)) {
     throw new UsageError("specify the groups to reset: their names, or --all-groups");
   }
@@ -138,6 +138,11 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
   }
   const file = options.fromFile === undefined ? undefined : await readOffsetsFile(options.fromFile);
   await withAdmin(options, async (admin) => {
+    // By a clock that is ahead, the group would skip the records that it is meant to read.
+    const target: ResetTarget | undefined =
+      given?.type === "duration"
+        ? { type: "timestamp", timestampMs: Math.max(0, (await admin.clusterTime()) - given.ms) }
+        : given;
     const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
     const resetOne = async (groupId: string): Promise<readonly MovedOffset[]> => {
       const execute = options.execute === true;
@@ -178,10 +183,11 @@ async function emptyGroups(admin: Admin): Promise<readonly string[]> {
 }
 
 type MovedOffset = PlannedOffset & { readonly groupId: string };
+type GivenTarget = ResetTarget | { readonly type: "duration"; readonly ms: number };
 
 /** Undefined if the offsets come from a file. */
-function targetOf(options: ResetOptions): ResetTarget | undefined {
-  const given: (ResetTarget | "file")[] = [];
+function targetOf(options: ResetOptions): GivenTarget | undefined {
+  const given: (GivenTarget | "file")[] = [];
   if (options.toEarliest) given.push({ type: "earliest" });
   if (options.toLatest) given.push({ type: "latest" });
   if (options.toCurrent) given.push({ type: "current" });
@@ -189,9 +195,7 @@ function targetOf(options: ResetOptions): ResetTarget | undefined {
   if (options.toDatetime !== undefined) {
     given.push({ type: "timestamp", timestampMs: options.toDatetime });
   }
-  if (options.byDuration !== undefined) {
-    given.push({ type: "timestamp", timestampMs: Math.max(0, Date.now() - options.byDuration) });
-  }
+  if (options.byDuration !== undefined) given.push({ type: "duration", ms: options.byDuration });
   if (options.shiftBy !== undefined) given.push({ type: "shift", by: options.shiftBy });
   if (options.fromFile !== undefined) given.push("file");
   const [target] = given;

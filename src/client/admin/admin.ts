@@ -600,6 +600,21 @@ export class Admin implements AsyncDisposable {
     return quotas.map(security.describedQuota);
   }
 
+  /**
+   * Returns the cluster time, in ms since the Unix epoch. It falls back to this machine's time if the
+   * broker is older than release 0.5.0, or still waits for another node to confirm its clock.
+   */
+  async clusterTime(options: CallOptions = {}): Promise<number> {
+    const request = {
+      topics: [],
+      noTopics: true,
+      allowAutoTopicCreation: false,
+      includeTime: true,
+    };
+    const { nowMs } = await this.#read("Metadata", request, parse.callOptions(options));
+    return nowMs || Math.floor(this.#cluster.environment.clock.wallMs());
+  }
+
   /** Describes the brokers and the quorum, and with `includeProblems` what is wrong. */
   async describeCluster(options: DescribeClusterOptions = {}): Promise<ClusterDescription> {
     const { includeProblems = false, ...checked } = parse.describeClusterOptions(options);

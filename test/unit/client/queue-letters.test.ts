@@ -59,6 +59,7 @@ test.each([1, 7, 1_000])(
 function adminOf(dead: readonly RawRecord[]) {
   let marks: unknown = [];
   return {
+    clusterTime: async () => 1_000,
     describeGroups: async () => [{ type: "share", members: [] }],
     describeGroupConfigs: async () => [{ key: "errors.deadletterqueue.topic.name", value: "dead" }],
     describeTopics: async () => [{ partitions: [{ leader: 1 }] }],

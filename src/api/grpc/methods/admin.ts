@@ -82,7 +82,7 @@ export const ADMIN_METHODS = {
 
 async function metadata(
   request: ottla.v1.MetadataRequest.$Properties,
-  { broker }: AdminCall,
+  { broker, ports }: AdminCall,
 ): Promise<ottla.v1.MetadataResponse.$Properties> {
   const names = checkCount("topics", request.topics);
   for (const name of names) checkName("topics", name);
@@ -115,6 +115,8 @@ async function metadata(
         ? { name: topic.name, error: errorMessage(topic) }
         : topicMessage(topic, liveIds),
     ),
+    nowMs:
+      request.includeTime && !ports.clock.isUnconfirmed ? Math.floor(ports.clock.wallMs()) : null,
   };
 }
 

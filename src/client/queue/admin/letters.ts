@@ -12,7 +12,7 @@ import type { RawRecord } from "../../consumer/core/messages.ts";
 import { headerText } from "../../consumer/headers.ts";
 import type { DeadJob, QueueDeadLetter } from "./types.ts";
 
-export type Job = Pick<DeadJob, "key" | "value" | "headers">;
+export type Job = Pick<DeadJob, "key" | "value" | "headers"> & { readonly timestamp?: number };
 
 export interface LetterRange {
   readonly topic: string;

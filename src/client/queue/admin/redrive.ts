@@ -104,9 +104,11 @@ class Redrive {
     for (const letter of own) jobs.push(await this.#jobOf(letter));
     // A caller who may not store the marks must send nothing, or each try would repeat the jobs.
     if (!this.#hasMarked) await this.#mark(backlog, marksFor(sent));
+    // With the time of a clock that is behind, the jobs would expire while their letters count as sent.
+    const timestamp = await this.#clients.admin.clusterTime();
     const sendOne = async (letter: RawRecord, at: number): Promise<void> => {
       const job = jobs[at];
-      if (job !== undefined) await sendJob(this.#clients, letter, job);
+      if (job !== undefined) await sendJob(this.#clients, letter, { ...job, timestamp });
       this.#counts[job === undefined ? "skipped" : "sent"]++;
       sent.add(letter.offset);
     };

@@ -71,6 +71,8 @@ export interface Subtopology {
   readonly upstreamTopics: readonly string[];
   /** Those of its own and upstream sources that count as input for `closeAfterIdleMs`. */
   readonly wakingTopics: readonly string[];
+  /** Whether one of its sources has `maxAheadMs`. */
+  readonly dropsFutureRecords: boolean;
   createProcessor(options: ProcessorOptions): Processor;
 }
 

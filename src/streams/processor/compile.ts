@@ -67,6 +67,7 @@ function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): 
     ),
     wakingTopics: timing.wakingSources(steps).map((step) => naming.topic(step.source!)),
     upstreamTopics: timing.upstreamSources(steps).map((step) => naming.topic(step.source!)),
+    dropsFutureRecords: steps.some((step) => step.time?.maxAheadMs !== undefined),
     createProcessor: (options) => new TaskProcessor(steps, naming, timing, options),
   };
 }

@@ -7,6 +7,7 @@ import { PartitionFeed } from "../../client/consumer/partition-feed.ts";
 import type { ClientEnvironment } from "../../client/environment.ts";
 import type { ClientOptions } from "../../client/options.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { CheckedClock } from "./checked-clock.ts";
 import type { CopiedTopic, LogEnd } from "./core/checkpoint.ts";
 import type { Committed } from "./core/continuity.ts";
 
@@ -22,6 +23,7 @@ export class Clients {
   readonly admin: Admin;
   readonly feed: PartitionFeed;
   readonly environment: ClientEnvironment;
+  readonly checkedClock: CheckedClock;
   restoredRecords = 0;
   readonly #alerted = new Set<string>();
   #wasReached = false;
@@ -32,6 +34,7 @@ export class Clients {
     this.admin = new Admin(this.options);
     this.feed = new PartitionFeed(this.options);
     this.environment = this.feed.cluster.environment;
+    this.checkedClock = new CheckedClock(this.environment.clock, this.admin);
   }
 
   nowMs(): number {

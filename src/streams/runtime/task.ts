@@ -463,8 +463,10 @@ export class Task {
     await this.#storing;
     const failure = this.inputs.find(({ failed }) => failed)?.lastError;
     if (failure !== undefined) await this.#doubt(explained(failure), signal);
+    const checked = this.subtopology.dropsFutureRecords ? clients.checkedClock : undefined;
     for (;;) {
       try {
+        if (checked) await clients.retrying(signal, () => checked.refresh(signal));
         await clients.retrying(signal, () => this.#restore(signal));
         break;
       } catch (thrown) {
@@ -494,7 +496,7 @@ export class Task {
       addLimit: { timeoutMs: 2 * settings.transactionTimeoutMs, signal },
       alert: (code, fields, message) => clients.alertOnce(code, fields, message),
       collectsFailures: settings.deadLetterTopic !== undefined,
-      clock: clients.environment.clock,
+      clock: checked ?? clients.environment.clock,
       timers: clients.environment.timers,
     });
     this.wake();

@@ -107,6 +107,14 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-time-trusts-its-own-clock",
+    file: "src/streams/runtime/task.ts",
+    find: "clock: checked ?? ",
+    replace: "clock: ",
+    scenario: "streams-time-instance-behind",
+    seeds: "cluster",
+  },
+  {
     name: "streams-time-trusts-a-new-leader",
     file: "src/streams/runtime/idleness.ts",
     find: "epoch > known.epoch",

@@ -415,6 +415,24 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "time-instance-behind",
+    "maxAheadMs drops no current record on an instance whose clock is behind",
+    async (stage) => {
+      await create(stage, 1, "in");
+      const topology = new Topology();
+      topology.stream(numbers("in"), { maxAheadMs: 60_000 }).to(numbers("out"));
+      await stage.send("in", "a", 1);
+      const { node } = stage.start("one", topology);
+      node.wallOffsetMs -= 300_000;
+      await stage.outputIs(1);
+      node.wallOffsetMs -= 300_000;
+      await stage.send("in", "a", 2, (await stage.admin.clusterTime()) + 120_000);
+      await stage.send("in", "a", 3);
+      await stage.outputIs(1, 3);
+    },
+  ),
+
+  streamsScenario(
     "time-new-leader",
     "producers get time to deliver what an outage has held up",
     async (stage) => {

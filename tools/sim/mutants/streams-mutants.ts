@@ -67,6 +67,14 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-state-aged-by-its-own-clock",
+    file: "src/streams/runtime/state/restorer.ts",
+    find: "await clients.admin.clusterTime({ signal })",
+    replace: "0",
+    scenario: "streams-missed-tombstone",
+    seeds: "cluster",
+  },
+  {
     name: "streams-trusts-any-changelog-end",
     file: "src/streams/runtime/state/changelog-check.ts",
     find: "end < committedEnd",

@@ -43,7 +43,7 @@ export class Restorer {
       await copy.open();
       reason =
         copy.failure?.message ??
-        (copy.checkpoint && whyUnusable(copy.checkpoint, topic, ends, this.#clients.wallMs()));
+        (copy.checkpoint && (await this.#whyUnusable(topic, ends, signal)));
       if (reason === undefined) return await this.read(topic, ends, signal);
     } catch (thrown) {
       if (!this.needsRebuild(thrown)) throw thrown;
@@ -84,6 +84,20 @@ export class Restorer {
         feed.remove(state);
       }
     });
+  }
+
+  /** A machine's clock can resume where it stopped, so the cluster time must confirm the copy's age. */
+  async #whyUnusable(
+    topic: CopiedTopic,
+    ends: readonly LogEnd[],
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const clients = this.#clients;
+    const at = (wallMs: number) => whyUnusable(this.#copy.checkpoint!, topic, ends, wallMs);
+    const isUsableAtAnyAge = at(Infinity) === undefined;
+    if (isUsableAtAnyAge) return undefined;
+    const ownMs = clients.wallMs();
+    return at(ownMs) ?? at(Math.max(ownMs, await clients.admin.clusterTime({ signal })));
   }
 
   /** Whether the process was frozen or cut off for so long that tombstones may be gone. */

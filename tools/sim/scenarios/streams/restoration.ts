@@ -118,11 +118,29 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       const table = open();
       assert.equal(await table.get("a"), 1);
       await table.close();
+      const paused = globalTable(numbers("in"), { ...stage.options, stateDir: "/paused" });
+      await paused.get("a");
+      await paused.close();
+      const closedMs = stage.world.nowMs;
       await stage.send("in", "a", null);
       for (let second = 0; second < 8; second++) {
         await stage.sleep(1_000);
         await stage.send("in", "b", second);
       }
+      // The machine's clock has stood still meanwhile.
+      const clock = stage.options.environment!.clock!;
+      const stoppedMs = stage.world.nowMs - closedMs;
+      const late = {
+        monotonicMs: () => clock.monotonicMs(),
+        wallMs: () => clock.wallMs() - stoppedMs,
+      };
+      const environment = { ...stage.options.environment, clock: late };
+      const resumed = globalTable(numbers("in"), {
+        ...stage.options,
+        environment,
+        stateDir: "/paused",
+      });
+      assert.equal(await resumed.get("a"), undefined);
       assert.equal(await open().get("a"), undefined);
     },
   ),

@@ -125,3 +125,20 @@ it("senders that stall in huge requests are disconnected instead of each adding 
   expect(ended.map(({ mock }) => mock.calls.length)).toEqual([1, 0, 0, 0]);
   expect(paused()[1]).toBe(false);
 });
+
+it("a sender whose complete request waits for the broker is not disconnected", async () => {
+  let ready = false;
+  const health = () => ({ live: true, ready, reason: "" });
+  await connect({ "queued.max.request.bytes": "1000" }, { health });
+  const request = Buffer.alloc(40_000_004);
+  request.set(REQUEST);
+  request.writeInt32BE(40_000_000);
+  const [waiting, next] = clients as [MemoryStream, MemoryStream];
+  for (const client of [waiting, next]) client.onData(request.subarray(0, 2_000));
+  waiting.onData(request.subarray(2_000));
+  await memory.world.runFor(6_000);
+  expect([waiting.ended, next.paused]).toEqual([undefined, true]);
+  ready = true;
+  await memory.world.runFor(100);
+  expect([waiting.written.length > 0, next.paused]).toEqual([true, false]);
+});

@@ -39,6 +39,8 @@ export interface ProduceServiceOptions {
 const PRODUCE_LABELS = { request: "Produce" };
 /** How long the disk may stall before an acks=0 batch, which has no timeout, is refused. */
 const DISK_MOVES_MS = 30_000;
+/** Batches with acks=0 may use this beyond the in-flight limit, because no client retries them. */
+const RESERVE_BYTES = LIMITS.produceInFlightBytes / 4;
 
 /** A batch that is in the log and waits for its acknowledgement. */
 interface PlacedProduce {
@@ -100,6 +102,7 @@ export class ProduceService {
   readonly #gate: CommitGate;
   readonly #waiting = new WaitingBatches();
   #inFlightBytes = 0;
+  #acksZeroBytes = 0;
 
   /** Bytes of batches that wait for acknowledgement, for validation or for the disk. */
   get inFlightBytes(): number {
@@ -151,7 +154,7 @@ export class ProduceService {
   /** Called by the pending batch itself, once. */
   settle(pending: PendingProduce, error: ErrorCode | undefined): void {
     const { one, leader, startedMs } = pending;
-    this.#inFlightBytes -= one.batch.length;
+    this.#countInFlight(one, -one.batch.length);
     const seconds = (this.#ports.clock.monotonicMs() - startedMs) / 1_000;
     this.#ports.meter.observe("ottla_request_duration_seconds", PRODUCE_LABELS, seconds);
     const { logStartOffset } = leader.whole;
@@ -202,9 +205,9 @@ export class ProduceService {
     rules: ProduceRules,
     startedMs: number,
   ): Promise<ProduceResult> {
-    this.#inFlightBytes += one.batch.length;
+    this.#countInFlight(one, one.batch.length);
     const submit = async (refusal: OttlaError | undefined): Promise<ProduceResult> => {
-      this.#inFlightBytes -= one.batch.length;
+      this.#countInFlight(one, -one.batch.length);
       try {
         if (leader.closed) throw leadershipChanged();
         if (refusal !== undefined) throw refusal;
@@ -284,12 +287,12 @@ export class ProduceService {
   ): Promise<ProduceResult> {
     // Recompression changes the size of the batch, and the new size counts from then on.
     let held = one;
-    this.#inFlightBytes += one.batch.length;
+    this.#countInFlight(one, one.batch.length);
     const count = (valid: Verdict): Verdict => {
       if (valid instanceof OttlaError) return valid;
       const grownBytes = valid.bytes.length - held.batch.length;
       if (grownBytes > 0 && !this.#fitsInFlight(one, grownBytes)) return this.#tooMuchInFlight();
-      this.#inFlightBytes += grownBytes;
+      this.#countInFlight(one, grownBytes);
       held = { ...one, batch: valid.bytes };
       return valid;
     };
@@ -306,7 +309,7 @@ export class ProduceService {
       }
       const place = (refusal: OttlaError | undefined): Placed => {
         // The append counts the batch again. Counted twice, it could exceed the limit.
-        this.#inFlightBytes -= held.batch.length;
+        this.#countInFlight(one, -held.batch.length);
         if (leader.closed) throw leadershipChanged();
         // During the wait, the transaction may have ended or the topic may have been demoted.
         const isClassic = one.transaction?.version === 1;
@@ -416,7 +419,7 @@ export class ProduceService {
   #wait(placed: PlacedProduce): Promise<ProduceResult> {
     const { acks } = placed.one;
     return new Promise((resolve) => {
-      this.#inFlightBytes += placed.one.batch.length;
+      this.#countInFlight(placed.one, placed.one.batch.length);
       const pending = new PendingProduce(this, placed, resolve);
       if (acks === 0) pending.settle(undefined);
       else placed.leader.wait(acks, pending);
@@ -432,8 +435,13 @@ export class ProduceService {
     return isAbandoned && !this.#fitsInFlight(one) && !startsSequence(leader, one);
   }
 
+  #countInFlight({ acks }: ProduceOne, addedBytes: number): void {
+    this.#inFlightBytes += addedBytes;
+    if (acks === 0) this.#acksZeroBytes += addedBytes;
+  }
+
   #fitsInFlight(one: ProduceOne, bytes = one.batch.length): boolean {
-    if (this.#waiting.fitsReserve(one, bytes)) return true;
+    if (one.acks === 0 && this.#acksZeroBytes + bytes <= RESERVE_BYTES) return true;
     const excessBytes = this.#inFlightBytes + bytes - LIMITS.produceInFlightBytes;
     return excessBytes <= 0 || excessBytes <= this.#waiting.limitedBytes();
   }

@@ -9,8 +9,6 @@ import type { ProduceOne, ProduceSender } from "./produce-api.ts";
 
 /** A sender with more than an equal share of this is not read, so its backlog stays in the client. */
 const WAITING_BYTES = LIMITS.produceInFlightBytes / 8;
-/** Batches with acks=0 may use this beyond the in-flight limit, because no client retries them. */
-const RESERVE_BYTES = 2 * WAITING_BYTES;
 
 interface LastBatch {
   readonly one: ProduceOne;
@@ -22,11 +20,6 @@ export class WaitingBatches {
   /** For each partition and order. */
   readonly #last = new Map<LeaderReplica, Map<unknown, LastBatch>>();
   readonly #bytes = new Map<ProduceSender, number>();
-  #acksZeroBytes = 0;
-
-  fitsReserve({ acks }: ProduceOne, bytes: number): boolean {
-    return acks === 0 && this.#acksZeroBytes + bytes <= RESERVE_BYTES;
-  }
 
   /** The waiting bytes that a listener limits by reading no more. */
   limitedBytes(): number {
@@ -60,8 +53,7 @@ export class WaitingBatches {
     return result;
   }
 
-  #count({ acks, sender }: ProduceOne, addedBytes: number): void {
-    if (acks === 0) this.#acksZeroBytes += addedBytes;
+  #count({ sender }: ProduceOne, addedBytes: number): void {
     if (sender === undefined) return;
     const bytes = (this.#bytes.get(sender) ?? 0) + addedBytes;
     if (bytes === 0) this.#bytes.delete(sender);

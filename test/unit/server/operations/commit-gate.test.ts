@@ -1,7 +1,9 @@
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
+import { readBatchHeader } from "../../../../src/core/record/batch.ts";
 import { WINDOW_BYTES } from "../../../../src/core/replica/commit-window.ts";
 import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
+import { BatchValidator } from "../../../../src/server/operations/produce/batch-validator.ts";
 import type { ProduceOne } from "../../../../src/server/operations/produce/produce-api.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
 import { image, partition } from "../replication/cluster-image.ts";
@@ -185,4 +187,19 @@ test("a flood that disconnects costs other clients no waiting batch, and none wi
     expect(await client.answers()).toEqual([expect.any(Number)]);
   }
   expect(flood.results[0]).toBe("THROTTLING_QUOTA_EXCEEDED");
+});
+
+test("batches with acks=0 that grow by recompression stay within the in-flight limit", async ({
+  onTestFinished,
+}) => {
+  const grown = { bytes: large, header: readBatchHeader(large) };
+  new Client().send(FULL);
+  await appendedCount();
+  const validate = vi.spyOn(BatchValidator.prototype, "validate").mockResolvedValue(grown);
+  onTestFinished(() => validate.mockRestore());
+  const count = 2 * Math.ceil(LIMITS.produceInFlightBytes / large.length);
+  new Client().send(count, { acks: 0, batch: fixture.batch("a") });
+  await appendedCount();
+  expect(validate).toHaveBeenCalledTimes(count);
+  expect(fixture.producers.inFlightBytes).toBeLessThanOrEqual(LIMITS.produceInFlightBytes);
 });

@@ -181,6 +181,9 @@ function encodeControllerUp(message: ControllerUp): Buffer {
             waits: [...peers.waits],
             unreachable: [...peers.unreachable],
             syncMs: peers.syncMs ?? null,
+            uplink: peers.uplink
+              ? { ...peers.uplink, backlogPauseMs: peers.uplink.backlogPauseMs ?? null }
+              : null,
           }
         : null,
       setAside: [...setAside],
@@ -246,6 +249,14 @@ function decodePeerReport(report: ottla.internal.v1.IPeerReport): PeerReport {
     unreachable: report.unreachable ?? [],
     cpuPercent: report.cpuPercent ?? 0,
     syncMs: report.syncMs ?? undefined,
+    uplink: report.uplink ? decodeUplinkReport(report.uplink) : undefined,
+  };
+}
+
+function decodeUplinkReport(report: ottla.internal.v1.IUplinkReport): PeerReport["uplink"] {
+  return {
+    bytesPerSecond: report.bytesPerSecond ?? 0,
+    backlogPauseMs: report.backlogPauseMs ?? undefined,
   };
 }
 

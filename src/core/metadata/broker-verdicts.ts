@@ -23,13 +23,21 @@ const DOUBLINGS_MAX = 4;
 const FORGET_MS = 30 * 60_000;
 /** A link must be reported as failed for this long, while both of its ends send heartbeats. */
 const FAILED_LINK_MS = 8_000;
-/** A broker that uses this much CPU, and this much more than its peers, is busy and not faulty. */
+/** A broker that does this much more work than its peers is busy and not faulty. */
 const BUSY = { cpuPercent: 20, times: 1.25 };
 
 /** The most specific one comes first: a broker that answers late also writes late. */
 const MEASURES = ["response", "disk", "test", "replication"] as const;
 type Measure = (typeof MEASURES)[number];
 type Sample = Omit<Wait, "cause"> & { readonly cause: Measure };
+
+/** The measures that still show a fault in a broker whose CPU or uplink is busy. */
+const MEASURES_IF_BUSY = {
+  // A leader times its disk and its followers on one event loop, so a lack of CPU delays both alike.
+  cpu: ["disk"],
+  uplink: ["disk", "test"],
+} as const;
+type Busy = keyof typeof MEASURES_IF_BUSY;
 
 const WAITED_FOR: Readonly<Record<Measure, string>> = {
   test: "its disk stores a test write",
@@ -52,10 +60,21 @@ type Now = { readonly monotonicMs: number; readonly wallMs: number };
 class Round {
   readonly waits = new Map<Measure, { waitMs: number; usualMs: number; count: number }>();
   cpuPercent = 0;
+  sentBytesPerSecond = 0;
+  readonly backlog = { samplesCount: 0, pauseMs: 0 };
   samplesCount = 0;
   /** The broker was silent, fenced or at a failed link for a part of the round. */
   isDisturbed = false;
   hasHung = false;
+
+  addLoad({ cpuPercent, uplink }: PeerReport): void {
+    this.samplesCount++;
+    this.cpuPercent += cpuPercent;
+    this.sentBytesPerSecond += uplink?.bytesPerSecond ?? 0;
+    if (uplink?.backlogPauseMs === undefined) return;
+    this.backlog.samplesCount++;
+    this.backlog.pauseMs += uplink.backlogPauseMs;
+  }
 }
 
 class History {
@@ -133,8 +152,7 @@ export class BrokerVerdicts {
       history.slowRounds = [];
     }
     history.incarnationId = broker.incarnationId;
-    history.round.cpuPercent += broker.report.cpuPercent;
-    history.round.samplesCount++;
+    history.round.addLoad(broker.report);
     const tested = testWriteOf(id, live);
     for (const { brokerId, cause, waitMs, usualMs } of [...broker.report.waits, ...tested]) {
       // Only one end of a slow link is blamed.
@@ -178,7 +196,7 @@ export class BrokerVerdicts {
     const history = this.#historyOf(id);
     const { aside, round } = history;
     if (aside === undefined) {
-      const finding = slownessIn(round, this.#thresholdMs, this.#isBusy(id));
+      const finding = slownessIn(round, this.#thresholdMs, this.#busyPart(id));
       history.slowRounds = [...history.slowRounds, finding !== undefined].slice(-2 * ROUNDS_COUNT);
       const isLasting = history.slowRounds.filter(Boolean).length >= ROUNDS_COUNT;
       const isMinority = 2 * (this.setAside.length + 1) <= this.#brokers.size;
@@ -213,12 +231,21 @@ export class BrokerVerdicts {
   }
 
   /** The clients that saturate a broker would saturate its successor too. */
-  #isBusy(id: BrokerId): boolean {
-    const cpuOf = ({ round }: History): number => round.cpuPercent / (round.samplesCount || 1);
+  #busyPart(id: BrokerId): Busy | undefined {
     const own = this.#historyOf(id);
-    const others = [...this.#brokers.values()].filter((other) => other !== own).map(cpuOf);
-    const usual = others.sort((left, right) => left - right)[(others.length - 1) >> 1] ?? 0;
-    return cpuOf(own) >= Math.max(BUSY.cpuPercent, BUSY.times * usual);
+    const others = [...this.#brokers.values()].filter((other) => other !== own);
+    const exceeds = (load: "cpuPercent" | "sentBytesPerSecond", rank: number): boolean => {
+      const loadOf = ({ round }: History): number => round[load] / (round.samplesCount || 1);
+      const usual = others.map(loadOf).sort((left, right) => left - right)[rank] ?? 0;
+      return loadOf(own) >= BUSY.times * usual;
+    };
+    const { backlog, cpuPercent, samplesCount } = own.round;
+    const usesCpu = cpuPercent >= BUSY.cpuPercent * samplesCount;
+    if (usesCpu && exceeds("cpuPercent", (others.length - 1) >> 1)) return "cpu";
+    const hasBacklog = 2 * backlog.samplesCount > samplesCount;
+    if (!hasBacklog || backlog.pauseMs / backlog.samplesCount > this.#thresholdMs) return undefined;
+    // Of two peers, one that sends as much without a delay shows that this uplink is worse.
+    return exceeds("sentBytesPerSecond", others.length >> 1) ? "uplink" : undefined;
   }
 
   #historyOf(id: BrokerId): History {
@@ -252,13 +279,12 @@ function goodRoundsNeeded({ timesCount }: SetAsideBroker): number {
 function slownessIn(
   { waits, samplesCount, hasHung }: Round,
   thresholdMs: number,
-  isBusy = false,
+  busy?: Busy,
 ): Finding | undefined {
   // One long pause is left to the session timeout.
   if (samplesCount === 0) return undefined;
-  if (hasHung && !isBusy) return { cause: "disk", reason: "its disk keeps hanging" };
-  // A leader times its disk and its followers on one event loop, so a lack of CPU delays both alike.
-  for (const measure of isBusy ? (["disk"] as const) : MEASURES) {
+  if (hasHung && busy !== "cpu") return { cause: "disk", reason: "its disk keeps hanging" };
+  for (const measure of busy === undefined ? MEASURES : MEASURES_IF_BUSY[busy]) {
     const { waitMs = 0, usualMs = 0, count = 1 } = waits.get(measure) ?? {};
     if (waitMs / count <= thresholdMs || !isMuchFaster(usualMs, waitMs)) continue;
     const [own, usual] = [Math.round(waitMs / count), Math.round(usualMs / count)];

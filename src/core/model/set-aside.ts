@@ -13,6 +13,13 @@ export interface Wait {
   readonly usualMs: number;
 }
 
+/** The replication that a broker sends to its followers. */
+export interface UplinkReport {
+  readonly bytesPerSecond: number;
+  /** The longest pause of the broker's event loop. Undefined unless the replication has a backlog. */
+  readonly backlogPauseMs?: number | undefined;
+}
+
 /** One broker's latest measurements. */
 export interface PeerReport {
   readonly waits: readonly Wait[];
@@ -22,6 +29,7 @@ export interface PeerReport {
   readonly cpuPercent: number;
   /** How long a sync took in the sender's test write, if it has just made one. */
   readonly syncMs?: number | undefined;
+  readonly uplink?: UplinkReport | undefined;
 }
 
 export interface SetAsideBroker {

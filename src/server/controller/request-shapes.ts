@@ -58,6 +58,9 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
       unreachable: brokerIds,
       cpuPercent: integer(0),
       syncMs: optional(integer(0)),
+      uplink: optional(
+        object({ bytesPerSecond: integer(0), backlogPauseMs: optional(integer(0)) }),
+      ),
     }),
   ),
   setAside: optional(

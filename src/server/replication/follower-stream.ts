@@ -46,6 +46,7 @@ export interface FollowerStreamOptions {
   readonly stream: PeerStream<ReplicationDown, ReplicationUp>;
   readonly lookup: (partition: TopicPartition) => Lookup;
   readonly quotas: ReplicationQuotas;
+  readonly onSent: (bytes: number) => void;
   /** Returns whether the stream is accepted. */
   readonly onHello: (hello: Extract<ReplicationUp, { readonly type: "hello" }>) => boolean;
   readonly onClosed: () => void;
@@ -123,6 +124,11 @@ export class FollowerStream implements FeedOwner {
       this.#pump.schedule();
     };
     this.#stream.onEnd = () => this.#end();
+  }
+
+  /** Bytes of batches that were sent, and that the follower has not stored yet. */
+  get inFlightBytes(): number {
+    return LIMITS.replicationWindowBytes - this.#creditBytes;
   }
 
   /** -1 before the hello. */
@@ -441,6 +447,7 @@ export class FollowerStream implements FeedOwner {
     let bytes = 0;
     for (const { batches } of partitions) bytes += batches.length;
     if (bytes > 0) {
+      this.#options.onSent(bytes);
       this.ports.meter.count(
         "kafka_server_brokertopicmetrics_replicationbytesout_total",
         {},

@@ -43,7 +43,7 @@ import { isListed, ReplicationQuotas } from "./quotas.ts";
 import type { ElectedReplica, RemoteTier } from "./remote-part.ts";
 import { type Assignment, ReplicaHost, type ReplicaOwner } from "./replica-host.ts";
 import { ReplicaReports } from "./replica-reports.ts";
-import { ReplicationServer } from "./server.ts";
+import { type Outflow, ReplicationServer } from "./server.ts";
 
 export interface ReplicaManagerOptions {
   readonly self: BrokerId;
@@ -169,6 +169,10 @@ export class ReplicaManager implements ReplicaOwner {
   /** Returns the leaders that this broker follows and whose stream has just broken. */
   justLostLeaders(): ReadonlySet<BrokerId> {
     return this.#fetchers.justLost();
+  }
+
+  get outflow(): Outflow {
+    return this.#server.outflow;
   }
 
   fetchBrokenSinceMs(leaderId: BrokerId): number | undefined {

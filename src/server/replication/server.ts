@@ -19,16 +19,30 @@ export interface ReplicationServerOptions {
   readonly quotas: ReplicationQuotas;
 }
 
+/** The batches sent to all followers. */
+export interface Outflow {
+  /** Since the broker started. */
+  readonly sentBytes: number;
+  readonly inFlightBytes: number;
+}
+
 export class ReplicationServer {
   readonly #ports: Ports;
   readonly #options: ReplicationServerOptions;
   readonly #streams = new Map<BrokerId, FollowerStream>();
   /** All streams, in the order in which they were opened. */
   readonly #all = new Set<FollowerStream>();
+  #sentBytes = 0;
 
   constructor(ports: Ports, options: ReplicationServerOptions) {
     this.#ports = ports;
     this.#options = options;
+  }
+
+  get outflow(): Outflow {
+    let inFlightBytes = 0;
+    for (const follower of this.#streams.values()) inFlightBytes += follower.inFlightBytes;
+    return { sentBytes: this.#sentBytes, inFlightBytes };
   }
 
   accept(stream: PeerStream<ReplicationDown, ReplicationUp>): void {
@@ -36,6 +50,9 @@ export class ReplicationServer {
       stream,
       lookup: this.#options.lookup,
       quotas: this.#options.quotas,
+      onSent: (bytes) => {
+        this.#sentBytes += bytes;
+      },
       onHello: (hello) => this.#admit(follower, hello),
       onClosed: () => this.#forget(follower),
     });

@@ -28,6 +28,9 @@ const waits = (brokerId: number, waitMs: number, usualMs = 2): Partial<PeerRepor
   waits: [{ brokerId, cause: "replication", waitMs, usualMs }],
 });
 const SLOW = { 1: waits(3, 100) };
+const sends = (bytesPerSecond: number, backlogPauseMs?: number): Partial<PeerReport> => ({
+  uplink: { bytesPerSecond, backlogPauseMs },
+});
 
 test.each<[string, Reports, number[]]>([
   ["one is slow", SLOW, [3]],
@@ -44,6 +47,19 @@ test.each<[string, Reports, number[]]>([
     "a busy one's test writes are slow",
     { 1: { syncMs: 2 }, 3: { syncMs: 700, cpuPercent: 60 } },
     [],
+  ],
+  ["the slow one's uplink is full", { ...SLOW, 3: sends(6e6, 5) }, []],
+  ["it sends most, but has no backlog", { ...SLOW, 3: sends(6e6) }, [3]],
+  ["its uplink is full, and it pauses", { ...SLOW, 3: sends(6e6, 80) }, [3]],
+  [
+    "its uplink is full, and a peer sends as much",
+    { ...SLOW, 2: sends(6e6), 3: sends(6e6, 5) },
+    [3],
+  ],
+  [
+    "its uplink is full, and its disk slow",
+    { 1: { syncMs: 2 }, 3: { ...sends(6e6, 5), syncMs: 700 } },
+    [3],
   ],
   ["one is in a long pause", { 1: { ...waits(3, 9_000), unreachable: [3] }, 3: null }, []],
   ["both ends of a slow link complain", { ...SLOW, 3: waits(1, 100) }, [1]],

@@ -134,6 +134,10 @@ describe("a log that is read ahead", () => {
     await log.read(5, { isForFollower: true, ...limits });
     expect(servedCount).toBeLessThan(100);
     await Promise.all(consumers);
+    log.keepCachedFrom?.(Infinity);
+    const fromDisk = log.read(10, limits);
+    expect(fromDisk).toBeInstanceOf(Promise);
+    await fromDisk;
   });
 
   test("never returns batches that a truncation has replaced", async () => {

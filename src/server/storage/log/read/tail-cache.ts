@@ -113,12 +113,10 @@ export class TailCache {
     this.#trim();
   }
 
-  /**
-   * Batches from `offset` on may exceed this cache's limit, though not the shared budget. Earlier ones
-   * stay until the next write, because consumers are about to read them.
-   */
+  /** Batches from `offset` on may exceed this cache's limit, though not the shared budget. */
   keepFrom(offset: Offset): void {
     this.#keptOffset = offset;
+    this.#trim();
   }
 
   #trim(): void {

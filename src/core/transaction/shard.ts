@@ -82,7 +82,7 @@ interface HeldCall extends Call {
 
 interface Held extends Timed {
   readonly entry: Entry;
-  readonly call: Call;
+  readonly call: HeldCall;
   readonly retry: (now: Now) => void;
 }
 

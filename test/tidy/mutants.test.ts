@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { PACKAGE_ROOT } from "../../src/adapters/system/package-root.ts";
 import { MUTANTS } from "../../tools/sim/mutants/all.ts";
-import { applyMutant } from "../../tools/sim/mutants/build.ts";
+import { applyMutant } from "../../tools/sim/mutants/mutant.ts";
+import { withSwitches } from "../../tools/sim/mutants/switches.ts";
 import { SCENARIOS } from "../../tools/sim/scenarios/all.ts";
 
 // Checks that the mutants fit the source and the scenarios. `npm run mutants` runs them.
@@ -24,6 +25,25 @@ describe("mutants", () => {
     expect(() => applyMutant("y = 2;", mutant)).toThrow("has no");
     expect(() => applyMutant("x = 1; x = 1;", mutant)).toThrow("has 2");
     expect(applyMutant("a; x = 1; b;", mutant)).toBe("a; $& b;");
+  });
+
+  test("a switch applies only its own mutant, and a constant gets none", () => {
+    const source = `const µ = 1;
+      function list() { const inner = () => { return 2; }; return [µ, inner(), 3]; }`;
+    const mutants = ["1", "2", "3"].map((find) => ({
+      ...MUTANTS[0]!,
+      name: find,
+      find,
+      replace: "-1",
+    }));
+    const { contents, outside } = withSwitches(source, mutants);
+    const listWith = new Function("MUTANT", `${contents} return list().join();`);
+    expect([undefined, "2", "3"].map((name) => listWith(name))).toEqual([
+      "1,2,3",
+      "1,-1,3",
+      "1,2,-1",
+    ]);
+    expect(outside).toEqual([mutants[0]]);
   });
 
   test.each(MUTANTS)("$name applies to the source and names a scenario", (mutant) => {

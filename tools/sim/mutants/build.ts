@@ -1,30 +1,24 @@
 /**
  * Bundles the player with all mutants in it, because Node loads one file several times faster than a
- * thousand modules. Each mutated file becomes a switch between its versions, on the variable MUTANT.
+ * thousand modules. The variable MUTANT selects a version of a function, or else of a whole file.
  */
 import { readFileSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { parseSync } from "oxc-parser";
-import type { Mutant } from "./mutant.ts";
+import { applyMutant, type Mutant } from "./mutant.ts";
+import { withSwitches } from "./switches.ts";
 
 /** Every process loads these packages, and they have no native code. */
 const BUNDLED = /^(@grpc\/grpc-js|protobufjs|zod)(\/|$)/;
-const UNCHANGED = "?unchanged";
+const SWITCHED = "?switched";
 
-/** Throws unless the mutant's text occurs exactly once, so a mutant never silently changes nothing. */
-export function applyMutant(source: string, { name, file, find, replace }: Mutant): string {
-  const count = source.split(find).length - 1;
-  if (count !== 1) {
-    throw new Error(
-      `mutant ${name}: ${file} has ${count === 0 ? "no" : count} "${find}", and must have it once: fit the mutant to the code`,
-    );
-  }
-  // A function, because the text may contain what `replace` gives a meaning to.
-  return source.replace(find, () => replace);
-}
-
-export async function buildPlayer(root: string, mutants: readonly Mutant[]): Promise<void> {
+/** Returns the mutants that take effect only if a process starts with them. */
+export async function buildPlayer(
+  root: string,
+  mutants: readonly Mutant[],
+): Promise<ReadonlySet<Mutant>> {
+  const atStart = new Set<Mutant>();
   await build({
     entryPoints: [join(root, "tools/sim/mutants/play.ts")],
     outfile: join(root, "dist-tools/mutants/play.cjs"),
@@ -32,14 +26,15 @@ export async function buildPlayer(root: string, mutants: readonly Mutant[]): Pro
     platform: "node",
     // `start.ts` can cache the compiled code only of a script, which cannot call `import()`.
     format: "cjs",
-    banner: { js: '"use strict";' },
+    banner: { js: '"use strict"; var MUTANT = process.env.MUTANT;' },
     supported: { "dynamic-import": false },
     minifyWhitespace: true,
     target: "node20",
     // Mutants are suspicious code on purpose.
     logLevel: "error",
-    plugins: [mutantSwitches(root, mutants), externalPackages],
+    plugins: [mutantSwitches(root, mutants, atStart), externalPackages],
   });
+  return atStart;
 }
 
 const externalPackages: Plugin = {
@@ -52,23 +47,23 @@ const externalPackages: Plugin = {
     ),
 };
 
-function mutantSwitches(root: string, mutants: readonly Mutant[]): Plugin {
+function mutantSwitches(root: string, mutants: readonly Mutant[], atStart: Set<Mutant>): Plugin {
   return {
     name: "mutants",
     setup: ({ onLoad }) =>
       onLoad({ filter: /\.ts$/ }, ({ path, suffix }) => {
         const own = mutants.filter(({ file }) => join(root, file) === path);
-        if (own.length === 0 || suffix === UNCHANGED) return undefined;
+        if (own.length === 0) return undefined;
+        const source = readFileSync(path, "utf8");
         const mutant = own.find(({ name }) => suffix === `?${name}`);
-        if (mutant !== undefined) {
-          return { contents: applyMutant(readFileSync(path, "utf8"), mutant), loader: "ts" };
-        }
+        if (mutant !== undefined) return { contents: applyMutant(source, mutant), loader: "ts" };
+        const { contents, outside } = withSwitches(source, own);
+        if (outside.length === 0 || suffix === SWITCHED) return { contents, loader: "ts" };
+        for (const each of outside) atStart.add(each);
         const load = (query: string): string => `require(${JSON.stringify(path + query)})`;
-        const cases = own.map(
-          ({ name }) => `process.env.MUTANT === "${name}" ? ${load(`?${name}`)} :`,
-        );
+        const cases = outside.map(({ name }) => `MUTANT === "${name}" ? ${load(`?${name}`)} :`);
         const names = exportedNames(path).join();
-        return { contents: `export const { ${names} } = ${cases.join(" ")} ${load(UNCHANGED)};` };
+        return { contents: `export const { ${names} } = ${cases.join(" ")} ${load(SWITCHED)};` };
       }),
   };
 }

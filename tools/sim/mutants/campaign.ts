@@ -1,4 +1,4 @@
-/** Runs each mutant in its own process, a few at a time, and records what caught it. */
+/** Runs the mutants in a few processes at a time, and records what caught each. */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -39,18 +39,20 @@ const SILENT_MS = 60_000;
 
 export async function runCampaign(options: CampaignOptions): Promise<readonly MutantRow[]> {
   const { root, mutants, atOnce } = options;
-  await buildPlayer(root, mutants);
+  const atStart = await buildPlayer(root, mutants);
   const player = join(root, "dist-tools/tools/sim/mutants/start.js");
   const scenarios = [...new Set(mutants.map(({ scenario }) => scenario))];
   const rows: MutantRow[] = [];
-  let next = 0;
+  const switched = mutants.filter((mutant) => !atStart.has(mutant));
   const worker = async (index: number): Promise<void> => {
-    await checkScenarios(
-      player,
-      scenarios.filter((_, at) => at % atOnce === index),
-    );
-    for (let mutant = mutants[next++]; mutant !== undefined; mutant = mutants[next++]) {
-      const row = await runMutant(player, mutant, options);
+    const own = scenarios.filter((_, at) => at % atOnce === index);
+    const failures = await playTogether(player, own, switched);
+    for (const mutant of mutants.filter(({ scenario }) => own.includes(scenario))) {
+      // A switch comes too late for a function that runs while its module loads.
+      const scenarioFailure =
+        failures.get(playName(mutant)) ??
+        (await play(player, [mutant.scenario], mutant))[0]?.failure;
+      const row = { mutant, scenarioFailure, ...(await searchSeeds(player, mutant, options)) };
       rows.push(row);
       options.onRow?.(row);
     }
@@ -59,29 +61,47 @@ export async function runCampaign(options: CampaignOptions): Promise<readonly Mu
   return rows.sort((left, right) => mutants.indexOf(left.mutant) - mutants.indexOf(right.mutant));
 }
 
-/** A scenario that fails anyway would catch every mutant. */
-async function checkScenarios(player: string, names: readonly string[]): Promise<void> {
-  if (names.length === 0) return;
-  for (const line of await play(player, [names.join()])) {
-    if (line.failure === undefined) continue;
-    const name = line.type === "scenario" ? line.name : "a scenario";
-    throw new Error(`without any mutant ${name} fails: ${line.failure}`);
-  }
+function playName({ scenario, name }: Mutant): string {
+  return `${scenario}:${name}`;
 }
 
-async function runMutant(
+/**
+ * Plays each scenario with each of its mutants in one process, where optimized code is several times
+ * faster than in a new one. The scenario must then pass without a mutant: if it fails anyway, or a
+ * mutant has damaged the process, it would catch every mutant. Returns the failures by `playName`.
+ */
+async function playTogether(
+  player: string,
+  scenarios: readonly string[],
+  mutants: readonly Mutant[],
+): Promise<ReadonlyMap<string, string>> {
+  const names = scenarios.flatMap((name) => [
+    ...mutants.filter(({ scenario }) => scenario === name).map(playName),
+    name,
+  ]);
+  const failures = new Map<string, string>();
+  // After an endless loop, a new process continues.
+  while (names.length > 0) {
+    for (const { failure } of await play(player, [names.join()])) {
+      const name = names.shift() as string;
+      if (failure === undefined) continue;
+      if (scenarios.includes(name)) throw new Error(`without any mutant ${name} fails: ${failure}`);
+      failures.set(name, failure);
+    }
+  }
+  return failures;
+}
+
+async function searchSeeds(
   player: string,
   mutant: Mutant,
   { from, seeds }: CampaignOptions,
-): Promise<MutantRow> {
+): Promise<Omit<MutantRow, "mutant" | "scenarioFailure">> {
   const end = from + seeds;
   let next = from;
-  let scenarioFailure: string | undefined;
   let caught: PlayLine | undefined;
-  for (let scenario = mutant.scenario; ; scenario = "-") {
-    const range = [mutant.seeds, String(next), String(end - next)];
-    const lines = await play(player, [scenario, ...range], mutant);
-    if (scenario !== "-") scenarioFailure = lines.find(({ type }) => type === "scenario")?.failure;
+  while (next < end) {
+    const lines = await play(player, ["-", mutant.seeds, String(next), String(end - next)], mutant);
     const failed = lines.find((line) => line.type === "seed" && line.failure !== undefined);
     if (failed?.type !== "seed") {
       next = end;
@@ -96,8 +116,6 @@ async function runMutant(
     }
   }
   return {
-    mutant,
-    scenarioFailure,
     caughtBySeed: caught?.type === "seed" ? caught.seed : undefined,
     seedFailure: caught?.failure,
     seedsRun: next - from,
@@ -139,14 +157,14 @@ function play(
       clearInterval(watch);
       if (isHung) {
         const failure = `no output for ${SILENT_MS / 1000} s: endless loop`;
-        const [name = "-", , from = "1"] = args;
-        const seed = Number(from) + lines.filter(({ type }) => type === "seed").length;
-        const hasPlayed = name === "-" || lines.some(({ type }) => type === "scenario");
+        const [scenarios, , from = "1"] = args;
+        const seed = Number(from) + lines.length;
         lines.push(
-          hasPlayed ? { type: "seed", seed, failure } : { type: "scenario", name, failure },
+          scenarios === "-" ? { type: "seed", seed, failure } : { type: "scenario", failure },
         );
       } else if (code !== 0) {
-        reject(new Error(`${args.join(" ")} ended with ${code}: ${complaint.slice(-2_000)}`));
+        const playing = args[0] === "-" ? args.join(" ") : args[0]?.split(",")[lines.length];
+        reject(new Error(`${playing} ended with ${code}: ${complaint.slice(-2_000)}`));
         return;
       }
       resolve(lines);

@@ -12,3 +12,15 @@ export interface Mutant {
   /** The simulation whose random seeds look for it. */
   readonly seeds: "cluster" | "quorum" | "raft" | "log" | "mirror";
 }
+
+/** Throws unless the mutant's text occurs exactly once, so a mutant never silently changes nothing. */
+export function applyMutant(source: string, { name, file, find, replace }: Mutant): string {
+  const count = source.split(find).length - 1;
+  if (count !== 1) {
+    throw new Error(
+      `mutant ${name}: ${file} has ${count === 0 ? "no" : count} "${find}", and must have it once: fit the mutant to the code`,
+    );
+  }
+  // A function, because the text may contain what `replace` gives a meaning to.
+  return source.replace(find, () => replace);
+}

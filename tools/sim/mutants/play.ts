@@ -1,8 +1,10 @@
 /**
- * The child process of one mutant: `start.js SCENARIOS KIND FROM SEEDS`. It plays the scenarios (a list
- * with commas, or "-"), then seeds until one fails, and prints a line of JSON for each.
+ * The child process: `start.js SCENARIOS KIND FROM SEEDS`. It plays the scenarios (a list with commas,
+ * or "-"), then seeds until one fails, and prints a line of JSON for each. `SCENARIO:MUTANT` switches
+ * a mutant on for one scenario, and the environment variable MUTANT for the whole process.
  */
 import { startProductionBroker as startBroker } from "../../../src/simulation/cluster/production-broker.ts";
+import { microtasks } from "../../../src/simulation/world/microtasks.ts";
 import { SCENARIOS } from "../scenarios/all.ts";
 import { runSimulation, type SimulationResult } from "../simulations/cluster-simulation.ts";
 import { runLogSimulation } from "../simulations/log-simulation.ts";
@@ -11,10 +13,13 @@ import { runQuorumSimulation } from "../simulations/quorum-simulation.ts";
 import { runRaftSimulation } from "../simulations/raft-simulation.ts";
 
 export type PlayLine =
-  | { readonly type: "scenario"; readonly name: string; readonly failure: string | undefined }
+  | { readonly type: "scenario"; readonly failure: string | undefined }
   | { readonly type: "seed"; readonly seed: number; readonly failure: string | undefined };
 
-const [scenarioName = "-", kind = "cluster", from = "1", seeds = "0"] = process.argv.slice(2);
+/** The bundle declares it (build.ts). */
+declare let MUTANT: string | undefined;
+
+const [scenarios = "-", kind = "cluster", from = "1", seeds = "0"] = process.argv.slice(2);
 
 function print(line: PlayLine): void {
   process.stdout.write(`${JSON.stringify(line)}\n`);
@@ -40,11 +45,15 @@ async function runSeed(seed: number): Promise<SimulationResult> {
 }
 
 async function play(): Promise<void> {
-  const scenarios = SCENARIOS.filter(({ name }) => scenarioName.split(",").includes(name));
-  if (scenarios.length === 0 && scenarioName !== "-")
-    throw new Error(`there is no scenario ${scenarioName}`);
-  for (const scenario of scenarios) {
-    print({ type: "scenario", name: scenario.name, failure: summary(await scenario.run()) });
+  for (const name of scenarios === "-" ? [] : scenarios.split(",")) {
+    const [scenarioName, mutant = process.env["MUTANT"]] = name.split(":");
+    const scenario = SCENARIOS.find((each) => each.name === scenarioName);
+    if (scenario === undefined) throw new Error(`there is no scenario ${scenarioName}`);
+    MUTANT = mutant;
+    const failure = summary(await scenario.run());
+    // A late rejection must not count as a failure of the next scenario.
+    await microtasks();
+    print({ type: "scenario", failure });
   }
   for (let seed = Number(from); seed < Number(from) + Number(seeds); seed++) {
     const failure = summary(await runSeed(seed));

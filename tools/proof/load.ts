@@ -13,6 +13,11 @@ export interface LoadOptions {
 }
 
 const TURN_MS = 5;
+/**
+ * A late turn makes up for at most this much time. No response is read during a turn, so longer
+ * turns would only grow the backlog in this process, while the brokers wait.
+ */
+const CATCH_UP_MS = 25;
 /** Records that wait for acknowledgement; with a dead leader the load stands still here. */
 const PENDING_MAX = 400_000;
 
@@ -35,14 +40,12 @@ export class Load {
   /** Sends until `stop`; settles once every record was acknowledged or failed. */
   async run(): Promise<void> {
     const { ledger, lines, producer, recordsPerSecond, topic } = this.#options;
-    const began = performance.now();
-    let sent = 0;
+    let lastTurnMs = performance.now();
     while (!this.#stopped) {
-      const due = Math.min(
-        Math.floor(((performance.now() - began) / 1000) * recordsPerSecond),
-        sent + PENDING_MAX - this.#pending,
-      );
-      for (; sent < due; sent++) {
+      const elapsedMs = Math.min(performance.now() - lastTurnMs, CATCH_UP_MS);
+      lastTurnMs = performance.now();
+      const due = Math.min((elapsedMs / 1000) * recordsPerSecond, PENDING_MAX - this.#pending);
+      for (let sent = 0; sent < due; sent++) {
         const { value: next } = await lines.next();
         const { number, value } = ledger.write(next.line);
         const key = Buffer.from(next.package);

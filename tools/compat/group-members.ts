@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { Consumer, deserializers } from "../../src/client/index.ts";
 import { installPipPython } from "./confluent-kafka.ts";
 import { buildGoProgram } from "./franz-go.ts";
-import { installJars, JAVA } from "./jars.ts";
+import { installJars, JAVA, JAVAC } from "./jars.ts";
 import { PROGRAMS } from "./program-client.ts";
 import { LongRun, run } from "./programs.ts";
 import type { SuiteContext } from "./suite.ts";
@@ -21,7 +21,7 @@ export const INSTALLERS: Readonly<
 > = {
   async Java({ cacheDirectory, directory }) {
     const jars = await installJars("kafka-streams", cacheDirectory);
-    await run(["javac", "-cp", jars, "-d", directory, join(PROGRAMS, "GroupMember.java")]);
+    await run([...JAVAC, "-cp", jars, "-d", directory, join(PROGRAMS, "GroupMember.java")]);
     return [...JAVA, "-cp", `${jars}:${directory}`, "GroupMember"];
   },
   async librdkafka({ cacheDirectory }) {

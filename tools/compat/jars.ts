@@ -16,6 +16,12 @@ export const JAVA: readonly string[] = [
   "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 ];
 
+export const JAVAC: readonly string[] = [
+  "javac",
+  "-J-XX:TieredStopAtLevel=1",
+  "-J-XX:+UseSerialGC",
+];
+
 export function examplePath(example: string, file: string): string {
   return join(PACKAGE_ROOT, "examples", example, file);
 }

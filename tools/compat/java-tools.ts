@@ -171,7 +171,7 @@ function client(command: readonly string[], workshop: Workshop, version: string)
         "auto.commit.interval.ms=500",
       ].flatMap((setting) => ["--command-property", setting]);
       const rest = ["--topic", topic, "--group", group, ...settings, ...printing];
-      return longMember(line(CONSUMER, rest), parse);
+      return longMember(line(CONSUMER, rest), parse, { environment: QUICK_START });
     },
     lag: async (topic, group) => {
       const said = await tool(GROUPS, "--describe", "--group", group);

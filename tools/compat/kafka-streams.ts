@@ -1,7 +1,7 @@
 /** Runs examples/kafka-streams. Each word's counts must be exactly 1, 2, 3 and so on. */
 import { Producer } from "../../src/client/index.ts";
 import { runWithKills, wrongCounts } from "./exactly-once.ts";
-import { examplePath, installJars, JAVA } from "./jars.ts";
+import { examplePath, installJars, JAVA, JAVAC } from "./jars.ts";
 import { run } from "./programs.ts";
 import { check, type Suite, type SuiteContext } from "./suite.ts";
 
@@ -12,7 +12,7 @@ const wordsOf = (line: number): readonly string[] => ["all", `a${line % 7}`, `b$
 
 async function countWords(context: SuiteContext, jars: string): Promise<readonly string[]> {
   const { admin, bootstrapServers, directory, kafkaServers } = context;
-  await run(["javac", "-cp", jars, "-d", directory, examplePath(EXAMPLE, "WordCount.java")]);
+  await run([...JAVAC, "-cp", jars, "-d", directory, examplePath(EXAMPLE, "WordCount.java")]);
   await admin.createTopics(
     ["lines", "word-counts"].map((name) => ({ name, partitions: 3, replicationFactor: 3 })),
   );

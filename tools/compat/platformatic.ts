@@ -27,7 +27,9 @@ export const platformatic: ClientFacts = {
       return { notRun: `npm cannot install it: ${String(thrown).slice(0, 300)}` };
     }
     const { directory, node } = installed;
-    const command = [node, join(PROGRAMS, "platformatic.mjs"), directory];
+    // Each call is a new process, which would compile the client and parse all root certificates.
+    const quick = ["env", `NODE_COMPILE_CACHE=${join(directory, "code")}`, "NODE_EXTRA_CA_CERTS="];
+    const command = [...quick, node, join(PROGRAMS, "platformatic.mjs"), directory];
     const { name } = platformatic;
     const without = { assign: "it consumes in groups only" };
     return { client: await programClient({ name, command, bootstrapServers, without }) };

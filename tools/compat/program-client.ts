@@ -13,7 +13,7 @@ import type {
   ProduceRequest,
   ReadRecord,
 } from "./client.ts";
-import { LongRun, run } from "./programs.ts";
+import { LongRun, type ProgramOptions as RunOptions, run } from "./programs.ts";
 
 /** The programs stay where their source lies; the command runs in the root of the project. */
 export const PROGRAMS: string = join(process.cwd(), "tools", "compat", "clients");
@@ -35,7 +35,7 @@ export function toRecord([partition, offset, key, value]: Row): ReadRecord {
 export function longMember(
   command: readonly string[],
   parse: (line: string) => ReadRecord | undefined,
-  input?: string,
+  options: RunOptions = {},
 ): GroupMember {
   const records: ReadRecord[] = [];
   const program = new LongRun(
@@ -44,7 +44,7 @@ export function longMember(
       const record = parse(line);
       if (record !== undefined) records.push(record);
     },
-    input === undefined ? {} : { input },
+    options,
   );
   return {
     records,
@@ -93,7 +93,7 @@ export async function programClient(options: ProgramOptions): Promise<CompatClie
       longMember(
         [...command, "join"],
         (line) => (line.startsWith("[") ? toRecord(JSON.parse(line) as Row) : undefined),
-        input({ topic, group }),
+        { input: input({ topic, group }) },
       ),
   };
 }

@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { Producer } from "../../src/client/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { buildGoProgram } from "./franz-go.ts";
-import { installJars, JAVA } from "./jars.ts";
+import { installJars, JAVA, JAVAC } from "./jars.ts";
 import { PROGRAMS } from "./program-client.ts";
 import { LongRun, run } from "./programs.ts";
 import { check, difference, type Suite, type SuiteContext } from "./suite.ts";
@@ -118,7 +118,7 @@ function suite(
 export const TRANSACTION_SUITES: readonly Suite[] = [
   suite("Java", async ({ cacheDirectory, directory }) => {
     const jars = await installJars("kafka-streams", cacheDirectory);
-    await run(["javac", "-cp", jars, "-d", directory, join(PROGRAMS, "Transactions.java")]);
+    await run([...JAVAC, "-cp", jars, "-d", directory, join(PROGRAMS, "Transactions.java")]);
     return [...JAVA, "-cp", `${jars}:${directory}`, "Transactions"];
   }),
   suite("librdkafka", async () => {

@@ -30,6 +30,7 @@ const computing = { execArgv: [...playFlags()] };
 const separate = [
   {
     name: "seeds",
+    ...compiled,
     ...computing,
     include: ["test/seeds/**/*.test.ts"],
     // The simulator never waits, so every core gets one worker.

@@ -15,9 +15,12 @@ import {
   type LocalBroker,
   localBrokerProperties,
 } from "../../src/main/local-cluster.ts";
+import { knownNodeFlags, NODE_FLAGS } from "../../src/main/node-flags.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import type { Build } from "./builds.ts";
 
+/** A broker's usual flags. These brokers live for seconds, so V8 optimizes only their hottest code. */
+const BROKER_FLAGS = knownNodeFlags([...NODE_FLAGS, "--interrupt-budget=400000"]);
 const HEALTH_PAUSE_MS = 100;
 const LOG_TAIL_CHARACTERS = 4_000;
 
@@ -100,7 +103,15 @@ export class MixedCluster implements AsyncDisposable {
     const flags = Object.entries(overrides).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
     const child = spawn(
       process.execPath,
-      [build.command, "broker", "--config", "broker.properties", "--exit-with-parent", ...flags],
+      [
+        ...BROKER_FLAGS,
+        build.command,
+        "broker",
+        "--config",
+        "broker.properties",
+        "--exit-with-parent",
+        ...flags,
+      ],
       {
         cwd: this.#pathOf(id, "."),
         stdio: ["ignore", log, log, "ipc"],

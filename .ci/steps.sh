@@ -7,6 +7,8 @@ containers="ottla-ci-$$"
 # `on_idle_cores` sets these: a prefix for each command, and the time that it may wait for a core.
 launcher=(env)
 waiting_seconds=0
+# The output of a lane is printed at its end, but its failures go here at once.
+exec 3>&1
 
 # run SECONDS COMMAND...: runs the command in its own process group, and kills what it leaves behind.
 # A failure is recorded, and fails CI at the end.
@@ -14,7 +16,7 @@ run() {
   local seconds="$(($1 + waiting_seconds))" began="$SECONDS" status=0 group
   shift
   echo "== $*"
-  setsid timeout --kill-after=10 "$seconds" "${launcher[@]}" "$@" &
+  setsid timeout --kill-after=10 "$seconds" "${launcher[@]}" "$@" 3>&- &
   group=$!
   touch "$work/group.$group"
   wait "$group" || status=$?
@@ -25,6 +27,7 @@ run() {
     echo "$step: $*" >>"$work/passed"
   else
     echo "$step: exit code $status from $*" >>"$work/failed"
+    echo "== FAILED $step: $*${lane:+ (output: $work/$lane.log)}" >&3
   fi
 }
 
@@ -42,6 +45,7 @@ steps() {
 
 # in_background LANE NAME...: runs steps beside those that follow. `wait_for LANE` prints their output.
 in_background() {
+  local lane="$1"
   steps "${@:2}" >"$work/$1.log" 2>&1 &
   echo "$!" >"$work/lane.$1"
 }

@@ -4,7 +4,8 @@ import { delimiter, join } from "node:path";
 import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 
-const PROGRAMS = ["chromium", "chromium-browser", "google-chrome"];
+/** The headless shell has the same engine, but builds no browser window around each page. */
+const PROGRAMS = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
 /** This only stops a test that hangs. */
 const TIMEOUT_MS = 45_000;
 

@@ -20,6 +20,12 @@ const SHIMS = new Map(
   }).map(([file, shim]) => [resolve(file), { path: resolve("playground/shims", shim) }]),
 );
 
+/** The descriptions of settings and metrics, by file. The page shows neither. */
+const DESCRIPTIONS = [
+  [/core.config.keys.[\w-]+\.ts$/, /(?<= \| (?:yes|no) \| ).+$/gm],
+  [/core.model.metrics\.ts$/, /(?<=help: ")[^"\\]+(?=")/g],
+];
+
 const worker = await build({
   ...SHARED,
   entryPoints: ["playground/worker.ts"],
@@ -35,6 +41,17 @@ const worker = await build({
       name: "shims",
       setup: ({ onResolve }) =>
         onResolve({ filter: /\.ts$/ }, (each) => SHIMS.get(resolve(each.resolveDir, each.path))),
+    },
+    {
+      name: "without-descriptions",
+      setup({ onLoad }) {
+        for (const [filter, description] of DESCRIPTIONS) {
+          onLoad({ filter }, ({ path }) => ({
+            contents: readFileSync(path, "utf8").replace(description, "-"),
+            loader: "ts",
+          }));
+        }
+      },
     },
   ],
 });

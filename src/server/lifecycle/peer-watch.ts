@@ -10,10 +10,11 @@ import type { Ports } from "../../ports/ports.ts";
 import { CallChannel, type CallProtocol, type Peers } from "../links/call-channel.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
 import type { DiskWatch } from "./disk-watch.ts";
+import { UplinkWatch } from "./uplink-watch.ts";
 
 export interface PeerWatchOptions extends Peers {
   readonly disk: Pick<DiskWatch, "syncMs">;
-  readonly replicas: Pick<ReplicaManager, "takeWaits" | "fetchBrokenSinceMs">;
+  readonly replicas: Pick<ReplicaManager, "takeWaits" | "fetchBrokenSinceMs" | "outflow">;
 }
 
 /** Not a round number, so that the pings do not keep step with a periodic pause. */
@@ -45,6 +46,7 @@ export class PeerWatch {
   readonly #channel: CallChannel<"offsets", undefined, boolean>;
   /** In the order of their next turns. */
   readonly #peers = new Map<BrokerId, Pings>();
+  readonly #uplink: UplinkWatch;
   readonly #timer: Timer;
   #last: { readonly atMs: number; readonly cpuMs: number };
   #report: PeerReport | undefined;
@@ -53,6 +55,7 @@ export class PeerWatch {
     this.#ports = ports;
     this.#options = options;
     this.#channel = new CallChannel(ports, options, PING);
+    this.#uplink = new UplinkWatch(ports);
     this.#last = { atMs: ports.clock.monotonicMs(), cpuMs: ports.cpuMs?.() ?? 0 };
     this.#timer = ports.timers.every(TICK_MS, () => this.#tick());
   }
@@ -69,6 +72,7 @@ export class PeerWatch {
 
   close(): void {
     this.#timer.cancel();
+    this.#uplink.stop();
     this.#channel.close();
   }
 
@@ -76,6 +80,7 @@ export class PeerWatch {
     const { disk, image, replicas, self } = this.#options;
     const nowMs = this.#ports.clock.monotonicMs();
     const cpuPercent = this.#cpuPercent(nowMs);
+    const uplink = this.#uplink.take(replicas.outflow);
     const unfenced = partitionHosts(image()).flatMap(({ id, fenced }) => (fenced ? [] : id));
     const isServing = unfenced.includes(self);
     const turn = this.#nextTurn(isServing ? unfenced.filter((id) => id !== self) : []);
@@ -97,7 +102,7 @@ export class PeerWatch {
       this.#ping(brokerId, pings).catch((error) => this.#ports.fatal("a ping failed", error));
     }
     this.#report = isServing
-      ? { waits: waits.map(rounded), unreachable, cpuPercent, syncMs: disk.syncMs }
+      ? { waits: waits.map(rounded), unreachable, cpuPercent, syncMs: disk.syncMs, uplink }
       : undefined;
   }
 

@@ -18,4 +18,12 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     scenario: "write-flood",
     seeds: "cluster",
   },
+  {
+    name: "full-uplink-counts-as-slow",
+    file: "src/server/lifecycle/uplink-watch.ts",
+    find: "inFlightBytes < WINDOW_BYTES.least",
+    replace: "true",
+    scenario: "full-uplink-moves-nothing",
+    seeds: "cluster",
+  },
 ];

@@ -53,6 +53,7 @@ import { wrongClockScenarios } from "./quorum/wrong-clock.ts";
 import { divergentAfterPowerLoss } from "./replication/divergent-after-power-loss.ts";
 import { failedBesideLost } from "./replication/failed-beside-lost.ts";
 import { fallenLeader } from "./replication/fallen-leader.ts";
+import { fullUplink } from "./replication/full-uplink.ts";
 import { highWatermarkBelowMinIsr } from "./replication/high-watermark-below-min-isr.ts";
 import { highWatermarkTruncation } from "./replication/high-watermark-truncation.ts";
 import { isolatedLeader } from "./replication/isolated-leader.ts";
@@ -109,6 +110,7 @@ export const SCENARIOS: readonly Scenario[] = [
   isolatedLeader,
   leaderWithoutFollowers,
   writeFlood,
+  fullUplink,
   isrChangeUnderWay,
   isrChangeWithoutAnswer,
   staleIsrProposal,

@@ -168,6 +168,10 @@ export class Connection implements AnswerReader, ProduceSender {
     return this.#splitter.heldBytes > 0;
   }
 
+  get isProducing(): boolean {
+    return this.#running[0]?.pipelines === true;
+  }
+
   /** Requests that are not answered, whether they have begun or not. */
   get openRequestsCount(): number {
     return this.#running.length + this.#waiting.length;

@@ -263,7 +263,7 @@ export class KafkaServer implements ConnectionHost, ServerState {
   /**
    * A slow sender must not block the other muted connections. Each turn adds to the memory, so a sender
    * that needs another one is disconnected once the limit is far exceeded. A sender that waits for a
-   * response is not at fault, and keeps its turn until that response frees memory.
+   * write is not at fault, and keeps its turn until that write frees memory.
    */
   #rotateMuted(): void {
     const [first] = this.#muted;
@@ -272,7 +272,7 @@ export class KafkaServer implements ConnectionHost, ServerState {
       this.#muted.delete(first);
       first.onCapacity();
       this.#letNextFinish();
-    } else if (first === this.#continuing && first.openRequestsCount === 0) {
+    } else if (first === this.#continuing && this.#serves && !first.isProducing) {
       first.abort("the client does not finish its request, and the memory for requests is full");
     }
     [this.#continuing] = this.#muted;

@@ -12,7 +12,6 @@ const TOPIC = "orders";
 /** What a cluster without troubles has no sample of, and why. */
 const QUIET: Readonly<Record<string, string>> = {
   ottla_consumergroup_series_dropped: "only where there are too many groups",
-  ottla_controller_broker_set_aside: "only with a slow broker; see controller-metrics.test.ts",
   ottla_scheduled_records: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_stopped_records: "only with scheduled records; see schedules.test.ts",
   ottla_scheduled_overdue_seconds: "only with scheduled records; see schedules.test.ts",

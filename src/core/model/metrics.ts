@@ -490,7 +490,7 @@ export const GAUGES = {
     labels: [],
   },
   ottla_controller_broker_set_aside: {
-    help: "1 for each running broker that is set aside as slow or unreachable.",
+    help: "1 if a running broker is set aside as slow or unreachable; otherwise 0, with the cause none.",
     labels: ["broker", "cause"],
   },
   ottla_controller_pending_requests: {

@@ -29,9 +29,11 @@ export function showCluster(
   set("kafka_controller_kafkacontroller_globalpartitioncount", {}, partitionsCount);
   set("kafka_controller_kafkacontroller_offlinepartitionscount", {}, offlineCount);
   set("kafka_controller_kafkacontroller_preferredreplicaimbalancecount", {}, imbalancedCount);
-  for (const { brokerId, cause } of setAside) {
-    if (brokers.get(brokerId)?.fenced !== false) continue;
-    set("ottla_controller_broker_set_aside", { broker: String(brokerId), cause }, 1);
+  for (const [id, { fenced }] of brokers) {
+    if (fenced) continue;
+    const aside = setAside.find(({ brokerId }) => brokerId === id);
+    const labels = { broker: String(id), cause: aside?.cause ?? "none" };
+    set("ottla_controller_broker_set_aside", labels, aside ? 1 : 0);
   }
   const moves = [...(job?.moving ?? []), ...(job?.waiting ?? [])];
   const bytes = moves.reduce((sum, move) => sum + move.bytes, 0);

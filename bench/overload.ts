@@ -17,6 +17,7 @@ import {
   kafkaSocket,
 } from "../tools/fuzz/cost/senders.ts";
 import { rawBatch } from "../tools/support/raw-client.ts";
+import { fetchFrame } from "./workloads/overload/clients.ts";
 
 const TOPIC = "overload";
 const BROKER_ID = 1;
@@ -84,20 +85,7 @@ function readSlowly(stream: Readable): Promise<string> {
 function consumeWithKafka(led: readonly number[]): Promise<string> {
   const socket = kafkaSocket(kafkaPort);
   const fetch = (): void => {
-    const partitions = led.map((partition) => ({
-      partition,
-      fetchOffset: randomInt(BACKLOG_RECORDS),
-      partitionMaxBytes: 1_048_576,
-    }));
-    const topics = [{ topic: TOPIC, topicId: ZERO_UUID, partitions }];
-    const body = {
-      maxWaitMs: 500,
-      minBytes: 1,
-      maxBytes: 52_428_800,
-      forgottenTopicsData: [],
-      topics,
-    };
-    socket.write(Buffer.concat(encodeRequest({ api: "Fetch", version: 11, body, ...HEADER })));
+    socket.write(fetchFrame(TOPIC, led, () => randomInt(BACKLOG_RECORDS)));
   };
   let missingBytes = 0;
   socket.on("data", (chunk: Buffer) => {

@@ -28,6 +28,28 @@ export function produceFrame(name: string, index: number, records: Uint8Array): 
   );
 }
 
+/** With a consumer's default limits. */
+export function fetchFrame(
+  topic: string,
+  indexes: readonly number[],
+  offset: () => number,
+): Buffer {
+  const partitions = indexes.map((partition) => ({
+    partition,
+    fetchOffset: offset(),
+    partitionMaxBytes: 1_048_576,
+  }));
+  const topics = [{ topic, topicId: ZERO_UUID, partitions }];
+  const body = {
+    maxWaitMs: 500,
+    minBytes: 1,
+    maxBytes: 52_428_800,
+    forgottenTopicsData: [],
+    topics,
+  };
+  return Buffer.concat(encodeRequest({ api: "Fetch", version: 11, body, ...HEADER }));
+}
+
 /** Sends a frame, and tells whether the connection's next response is an acknowledgement. */
 export async function write(client: RawKafkaClient, frame: Uint8Array): Promise<boolean> {
   client.socket.write(frame);
@@ -59,26 +81,13 @@ export interface Backlog extends Leader {
   readonly recordsPerBatch: number;
 }
 
-/** Reads the backlog over and over, with a consumer's default limits. */
+/** Reads the backlog over and over. */
 export function startReader(backlog: Backlog, totals: Totals): () => void {
   const { address, batchesCount, recordsPerBatch, topic } = backlog;
   let position = randomInt(batchesCount);
   const fetch = (): void => {
     const fetchOffset = (position++ % batchesCount) * recordsPerBatch;
-    const partitions = backlog.partitions.map((partition) => ({
-      partition,
-      fetchOffset,
-      partitionMaxBytes: 1_048_576,
-    }));
-    const topics = [{ topic, topicId: ZERO_UUID, partitions }];
-    const body = {
-      maxWaitMs: 500,
-      minBytes: 1,
-      maxBytes: 52_428_800,
-      forgottenTopicsData: [],
-      topics,
-    };
-    socket.write(Buffer.concat(encodeRequest({ api: "Fetch", version: 11, body, ...HEADER })));
+    socket.write(fetchFrame(topic, backlog.partitions, () => fetchOffset));
   };
   let missingBytes = 0;
   const callback = (bytesCount: number): boolean => {

@@ -661,6 +661,8 @@ describe("what people see", () => {
         ["kafka_controller_kafkacontroller_offlinepartitionscount{}", 0],
         // Another replica took over from the broker that fell silent.
         ["kafka_controller_kafkacontroller_preferredreplicaimbalancecount{}", 1],
+        ['ottla_controller_broker_set_aside{broker="2",cause="none"}', 0],
+        ['ottla_controller_broker_set_aside{broker="3",cause="none"}', 0],
         ["ottla_controller_pending_requests{}", 0],
         ["ottla_controller_reassignment_remaining_moves{}", 0],
         ["ottla_controller_reassignment_remaining_bytes{}", 0],

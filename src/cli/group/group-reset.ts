@@ -141,7 +141,10 @@ async function reset(words: readonly string[], options: ResetOptions): Promise<v
     // By a clock that is ahead, the group would skip the records that it is meant to read.
     const target: ResetTarget | undefined =
       given?.type === "duration"
-        ? { type: "timestamp", timestampMs: Math.max(0, (await admin.clusterTime()) - given.ms) }
+        ? {
+            type: "timestamp",
+            timestampMs: Math.max(0, ((await admin.clusterTime()) ?? Date.now()) - given.ms),
+          }
         : given;
     const topics = new Map((await admin.listTopics()).map((topic) => [topic.name, topic]));
     const resetOne = async (groupId: string): Promise<readonly MovedOffset[]> => {

@@ -18,6 +18,7 @@ import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
 import { checkJobOptions } from "../producer/job-options.ts";
 import { Producer } from "../producer/producer.ts";
 import { int32, string } from "../shapes.ts";
+import { confirmedTime } from "./cluster-time.ts";
 import * as parse from "./arguments.ts";
 import * as backups from "./backup-admin.ts";
 import type {
@@ -601,18 +602,18 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
-   * Returns the cluster time, in ms since the Unix epoch. It falls back to this machine's time if the
-   * broker is older than release 0.5.0, or still waits for another node to confirm its clock.
+   * Returns the cluster time, in ms since the Unix epoch, or undefined if the broker is older than
+   * release 0.5.0. Throws CLOCK_OUT_OF_STEP if neither another node nor this machine agrees with it.
    */
-  async clusterTime(options: CallOptions = {}): Promise<number> {
+  async clusterTime(options: CallOptions = {}): Promise<number | undefined> {
     const request = {
       topics: [],
       noTopics: true,
       allowAutoTopicCreation: false,
       includeTime: true,
     };
-    const { nowMs } = await this.#read("Metadata", request, parse.callOptions(options));
-    return nowMs || Math.floor(this.#cluster.environment.clock.wallMs());
+    const reply = await this.#read("Metadata", request, parse.callOptions(options));
+    return confirmedTime(reply, this.#cluster.environment.clock.wallMs());
   }
 
   /** Describes the brokers and the quorum, and with `includeProblems` what is wrong. */

@@ -788,7 +788,7 @@ export const ERRORS = {
     -1,
     false,
     "FAILED_PRECONDITION",
-    "Set the clock of this machine (chronyd, ntpd), and start the broker again.",
+    "Set the wrong clock (chronyd, ntpd). If it is a broker's, start that broker again.",
   ),
   PORT_IN_USE: row(
     -1,

@@ -10,6 +10,7 @@ import {
   isRestoring,
   type PointSummary,
 } from "../../core/metadata/backups.ts";
+import { unconfirmedControllerClock } from "../../core/metadata/decide/decision.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type Term, uuidFrom } from "../../core/model/ids.ts";
@@ -43,8 +44,6 @@ export interface BackupJobOptions {
 const TICK_MS = 1_000;
 const EXPIRY_INTERVAL_MS = 5 * 60_000;
 const MESSAGE_CHARACTERS = 2_000;
-const UNCONFIRMED_CLOCK =
-  "no other node has confirmed the controller's clock; start one, or set broker.clock.offset.max.ms=0";
 
 export class BackupJob {
   readonly #ports: Ports;
@@ -121,7 +120,7 @@ export class BackupJob {
     let point: PointSummary;
     try {
       // A point's id is its time, and decides how long it and earlier points are kept.
-      if (clock.isUnconfirmed) throw new OttlaError("CLOCK_OUT_OF_STEP", UNCONFIRMED_CLOCK);
+      if (clock.isUnconfirmed) throw unconfirmedControllerClock();
       point = await makePoint(this.#ports, this.#clusterIn(term, id, links.ask), bucket());
     } catch (thrown) {
       // The next controller finds the backup running, and makes it again.

@@ -220,6 +220,7 @@ export class RequestHandler {
       topicIds: Array.from({ length: topicsCount }, () => uuidFrom(random.bytes(16))),
       limit: PARTITIONS_PER_DECISION,
       wallMs: Math.floor(this.#ports.clock.wallMs()),
+      isClockUnconfirmed: this.#ports.clock.isUnconfirmed,
     };
   }
 }

@@ -21,7 +21,8 @@ export class CheckedClock implements Clock {
 
   async refresh(signal?: AbortSignal): Promise<void> {
     this.#dueMs = this.monotonicMs() + REFRESH_MS;
-    this.#originMs = (await this.#admin.clusterTime({ signal })) - this.monotonicMs();
+    const clusterMs = await this.#admin.clusterTime({ signal });
+    if (clusterMs !== undefined) this.#originMs = clusterMs - this.monotonicMs();
   }
 
   monotonicMs(): number {

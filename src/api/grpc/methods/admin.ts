@@ -115,8 +115,8 @@ async function metadata(
         ? { name: topic.name, error: errorMessage(topic) }
         : topicMessage(topic, liveIds),
     ),
-    nowMs:
-      request.includeTime && !ports.clock.isUnconfirmed ? Math.floor(ports.clock.wallMs()) : null,
+    nowMs: request.includeTime ? Math.floor(ports.clock.wallMs()) : null,
+    isTimeUnconfirmed: (request.includeTime && ports.clock.isUnconfirmed) || null,
   };
 }
 

@@ -108,7 +108,8 @@ class Redrive {
     const timestamp = await this.#clients.admin.clusterTime();
     const sendOne = async (letter: RawRecord, at: number): Promise<void> => {
       const job = jobs[at];
-      if (job !== undefined) await sendJob(this.#clients, letter, { ...job, timestamp });
+      if (job !== undefined)
+        await sendJob(this.#clients, letter, { ...job, ...(timestamp && { timestamp }) });
       this.#counts[job === undefined ? "skipped" : "sent"]++;
       sent.add(letter.offset);
     };

@@ -6,14 +6,14 @@ import {
 } from "../../model/metadata-version.ts";
 import { type BackupRequests, type Backups, backupRefusal, backupsOf } from "../backups.ts";
 import type { MetadataImage } from "../image.ts";
-import type { DecideContext, Decision } from "./decision.ts";
+import { confirmedWallMs, type DecideContext, type Decision } from "./decision.ts";
 
-type Context = Pick<DecideContext, "wallMs">;
+type Context = Pick<DecideContext, "wallMs" | "isClockUnconfirmed">;
 
 export function decideStartBackup(
   image: MetadataImage,
   { id }: BackupRequests["start-backup"]["request"],
-  { wallMs = 0 }: Context,
+  context: Context,
 ): Decision<Backups> {
   requireMetadataVersion(image.metadataVersion, REMOTE_STORAGE_METADATA_VERSION, "a backup");
   const backups = backupsOf(image);
@@ -21,6 +21,7 @@ export function decideStartBackup(
   if (backups.running !== null || hasEnded) return { records: [], reply: backups };
   const refusal = backupRefusal(image);
   if (refusal !== undefined) throw refusal;
+  const wallMs = confirmedWallMs(context);
   const firstStartedMs = backups.firstStartedMs ?? wallMs;
   return changed({ ...backups, running: { id, startedMs: wallMs }, firstStartedMs });
 }
@@ -42,7 +43,7 @@ export function decideFinishBackup(
   }
   const lastCompleteMs = point.incomplete === null ? point.createdMs : backups.lastCompleteMs;
   const last = { ...running, point };
-  // An attempt can start under a clock that is ahead, but only a confirmed clock dates a point.
+  // The clock of a cluster with one node can have been set back.
   const firstStartedMs = Math.min(backups.firstStartedMs ?? Infinity, point.createdMs);
   return changed({
     ...backups,

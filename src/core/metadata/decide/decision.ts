@@ -20,8 +20,24 @@ export interface DecideContext {
   readonly topicIds: readonly TopicId[];
   /** The maximum number of partitions that change in one part. Default: no limit. */
   readonly limit?: number;
-  /** The controller's wall clock, for the times of a reassignment job. Default 0. */
+  /** The controller's wall clock. Default 0. */
   readonly wallMs?: number;
+  readonly isClockUnconfirmed?: boolean | undefined;
+}
+
+/** A stored time that later decides what is deleted or skipped must come from a confirmed clock. */
+export function confirmedWallMs(
+  context: Pick<DecideContext, "wallMs" | "isClockUnconfirmed">,
+): number {
+  if (context.isClockUnconfirmed) throw unconfirmedControllerClock();
+  return context.wallMs ?? 0;
+}
+
+export function unconfirmedControllerClock(): OttlaError {
+  return new OttlaError(
+    "CLOCK_OUT_OF_STEP",
+    "no other node has confirmed the controller's clock; start one, or set broker.clock.offset.max.ms=0",
+  );
 }
 
 /** The records are ordered so that the image is valid after each one (see `encodeInEntries`). */

@@ -20,7 +20,13 @@ import {
 import type { MetadataRecord } from "../records.ts";
 import { LEADER_EPOCH_STEP } from "../restores.ts";
 import { decideAlterConfigs } from "./alter-configs.ts";
-import { type DecideContext, type Decision, imageAfter, itemErrorOf } from "./decision.ts";
+import {
+  confirmedWallMs,
+  type DecideContext,
+  type Decision,
+  imageAfter,
+  itemErrorOf,
+} from "./decision.ts";
 import { partitionsCountIn } from "./topics/assignment.ts";
 import { addedPartitions } from "./topics/create-partitions.ts";
 import { checkTotal, decideCreateTopics, withMarks } from "./topics/create-topics.ts";
@@ -29,7 +35,7 @@ type Asked<Name extends keyof MirrorRequests> = MirrorRequests[Name]["request"];
 type Decided<Name extends keyof MirrorRequests> = Decision<MirrorRequests[Name]["reply"]>;
 type Settings = StoredMark["settings"];
 
-/** A stored time further in the future comes from a controller whose clock was wrong. */
+/** A time further in the future comes from a controller whose clock was wrong. */
 const CLOCK_SKEW_MS = 20_000;
 
 export function decideDescribeMirrors(
@@ -116,7 +122,7 @@ export function decideFollowTopics(
     const { settings, source, sourceEpoch } = missing.get(name)!;
     const leaderEpoch = sourceEpoch + LEADER_EPOCH_STEP;
     const mark = {
-      ...newMark(source, context.wallMs ?? 0, leaderEpoch),
+      ...newMark(source, confirmedWallMs(context), leaderEpoch),
       settings: { ...settings },
     };
     return { leaderEpoch, marks: [{ type: "topic-mirror", topicId, mark }] };
@@ -185,12 +191,16 @@ function attachedMark(
   image: MetadataImage,
   { name, partitions }: TopicImage,
   wanted: FollowedTopic,
-  { wallMs = 0 }: DecideContext,
+  context: DecideContext,
 ): StoredMark {
   const ownEpoch = Math.max(...partitions.map(({ leaderEpoch }) => leaderEpoch)) + 1;
   const own = [...(image.configs.get(configResource("topic", name)) ?? [])];
   const settings = Object.fromEntries(own.filter(([key]) => key in wanted.settings));
-  return { ...newMark(wanted.source, wallMs, ownEpoch), wasDemoted: true, settings };
+  return {
+    ...newMark(wanted.source, confirmedWallMs(context), ownEpoch),
+    wasDemoted: true,
+    settings,
+  };
 }
 
 /** Throws unless the topic may follow this source. */
@@ -247,13 +257,18 @@ function changedKeys(before: Settings, after: Settings): string[] {
 export function decideReportMirrors(
   image: MetadataImage,
   { reports }: Asked<"report-mirrors">,
-  { wallMs: reportedMs = 0 }: DecideContext,
+  context: DecideContext,
 ): Decided<"report-mirrors"> {
   requireMirrors(image);
   checkDistinct(
     "reports",
     reports.map(({ topicId }) => topicId),
   );
+  // A failover reports only end offsets, and must work with a single node.
+  const reportedMs = reports.some(({ progress }) => progress) ? confirmedWallMs(context) : 0;
+  // A valid time never falls, so one in the future would hide a stale mirror.
+  const valid = (ms: number | null): number | null =>
+    ms === null || ms > reportedMs + CLOCK_SKEW_MS ? null : ms;
   const records: MetadataRecord[] = [];
   const byProblem = new Map<string | null, MirrorProgressRecord["topics"][number][]>();
   for (const { endOffsets, progress, stop, topicId } of reports) {
@@ -270,12 +285,9 @@ export function decideReportMirrors(
     if (stop !== undefined)
       records.push({ type: "topic-mirror", topicId, mark: { ...mark, state: "stopped", stop } });
     if (progress === undefined) continue;
-    // A valid time never falls, so one in the future would hide a stale mirror.
-    const knownMs = (mark.caughtUpMs ?? 0) > reportedMs + CLOCK_SKEW_MS ? null : mark.caughtUpMs;
+    const [knownMs, newMs] = [valid(mark.caughtUpMs), valid(progress.caughtUpMs)];
     const caughtUpMs =
-      progress.caughtUpMs === null
-        ? knownMs
-        : Math.max(knownMs ?? 0, Math.min(progress.caughtUpMs, reportedMs));
+      newMs === null ? knownMs : Math.max(knownMs ?? 0, Math.min(newMs, reportedMs));
     const topics = byProblem.get(progress.problem) ?? [];
     byProblem.set(progress.problem, topics);
     topics.push([topicId, caughtUpMs, progress.lag]);

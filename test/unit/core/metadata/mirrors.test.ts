@@ -216,3 +216,24 @@ test("a bad value or an old metadata.version is named", () => {
     decideReportMirrors({ ...image, metadataVersion: 10 }, { reports: [] }, context),
   ).toThrow("mirroring needs metadata.version 11");
 });
+
+test("no time of an unconfirmed clock gets into a mirror's mark", () => {
+  const { cluster, change, follow, report, topic } = controller();
+  const unconfirmed = (decide, request) =>
+    cluster.run((image, context) =>
+      decide(image, request, { ...context, isClockUnconfirmed: true }),
+    );
+  expect(() => unconfirmed(decideFollowTopics, { topics: [WANTED] })).toThrow("no other node");
+  follow();
+  const topicId = topic().id;
+  const progress = { caughtUpMs: 9_000_000, lag: 0, problem: null };
+  expect(() => unconfirmed(decideReportMirrors, { reports: [{ topicId, progress }] })).toThrow(
+    "no other node",
+  );
+  // The copier repeats its report after the controller's clock was set.
+  report({ progress });
+  expect(topic().mirror?.caughtUpMs).toBeNull();
+  change("failover", "a");
+  unconfirmed(decideReportMirrors, { reports: [{ topicId, endOffsets: [7] }] });
+  expect(topic().mirror?.endOffsets).toEqual([7]);
+});

@@ -166,6 +166,13 @@ describe("a backup in the metadata", () => {
     expect(start(cluster.image, "a")).toEqual([]);
   });
 
+  test("does not start under an unconfirmed clock", () => {
+    const { image } = new MetadataCluster();
+    expect(() => decideStartBackup(image, { id: "a" }, { isClockUnconfirmed: true })).toThrow(
+      "no other node has confirmed",
+    );
+  });
+
   test("survives a snapshot", () => {
     const cluster = new MetadataCluster();
     cluster.apply(start(cluster.image, "a"));

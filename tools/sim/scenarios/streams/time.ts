@@ -426,7 +426,7 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
       node.wallOffsetMs -= 300_000;
       await stage.outputIs(1);
       node.wallOffsetMs -= 300_000;
-      await stage.send("in", "a", 2, (await stage.admin.clusterTime()) + 120_000);
+      await stage.send("in", "a", 2, (await stage.admin.clusterTime())! + 120_000);
       await stage.send("in", "a", 3);
       await stage.outputIs(1, 3);
     },

@@ -1,0 +1,28 @@
+import { expect, test, vi } from "vitest";
+import { confirmedTime } from "../../../src/client/admin/cluster-time.ts";
+import { CheckedClock } from "../../../src/streams/runtime/checked-clock.ts";
+
+const nowMs = Date.UTC(2026, 0, 2);
+
+test.each([-86_400_000, 86_400_000])(
+  "a client's clock that is off by %d ms confirms nothing",
+  (offMs) => {
+    expect(confirmedTime({ nowMs }, nowMs + offMs)).toBe(nowMs);
+    expect(confirmedTime({}, nowMs + offMs)).toBeUndefined();
+    const unconfirmed = { nowMs, isTimeUnconfirmed: true };
+    expect(confirmedTime(unconfirmed, nowMs + 1_000)).toBe(nowMs);
+    expect(() => confirmedTime(unconfirmed, nowMs + offMs)).toThrow(
+      "the broker's clock shows 2026-01-02",
+    );
+  },
+);
+
+test("a streams application keeps its reading when an older broker answers", async () => {
+  const clusterTime = vi.fn().mockResolvedValueOnce(nowMs).mockResolvedValue(undefined);
+  const clock = new CheckedClock({ monotonicMs: () => 0, wallMs: () => 5 }, {
+    clusterTime,
+  } as never);
+  await clock.refresh();
+  await clock.refresh();
+  expect(clock.wallMs()).toBe(nowMs);
+});

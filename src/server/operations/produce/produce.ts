@@ -24,6 +24,7 @@ import type { Traffic } from "../traffic.ts";
 import { type AppendPermits, endedSince } from "../transactions/append-permits.ts";
 import { BatchValidator } from "./batch-validator.ts";
 import { CommitGate } from "./commit-gate.ts";
+import { InFlightLimit } from "./in-flight-limit.ts";
 import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
 import { WaitingBatches } from "./waiting-batches.ts";
 
@@ -39,8 +40,6 @@ export interface ProduceServiceOptions {
 const PRODUCE_LABELS = { request: "Produce" };
 /** How long the disk may stall before an acks=0 batch, which has no timeout, is refused. */
 const DISK_MOVES_MS = 30_000;
-/** Batches with acks=0 may use this beyond the in-flight limit, because no client retries them. */
-const RESERVE_BYTES = LIMITS.produceInFlightBytes / 4;
 
 /** A batch that is in the log and waits for its acknowledgement. */
 interface PlacedProduce {
@@ -101,12 +100,11 @@ export class ProduceService {
   readonly #validator: BatchValidator;
   readonly #gate: CommitGate;
   readonly #waiting = new WaitingBatches();
-  #inFlightBytes = 0;
-  #acksZeroBytes = 0;
+  readonly #inFlight = new InFlightLimit(this.#waiting);
 
   /** Bytes of batches that wait for acknowledgement, for validation or for the disk. */
   get inFlightBytes(): number {
-    return this.#inFlightBytes;
+    return this.#inFlight.bytes;
   }
 
   /** Why batches are held back, if any are. */
@@ -154,7 +152,7 @@ export class ProduceService {
   /** Called by the pending batch itself, once. */
   settle(pending: PendingProduce, error: ErrorCode | undefined): void {
     const { one, leader, startedMs } = pending;
-    this.#countInFlight(one, -one.batch.length);
+    this.#inFlight.count(one, -one.batch.length);
     const seconds = (this.#ports.clock.monotonicMs() - startedMs) / 1_000;
     this.#ports.meter.observe("ottla_request_duration_seconds", PRODUCE_LABELS, seconds);
     const { logStartOffset } = leader.whole;
@@ -188,8 +186,8 @@ export class ProduceService {
       return this.#repeated(leader, one, batch, written, startedMs);
     }
     // Checked before validation starts, so that a refused batch leaves no work behind.
-    if (!this.#fitsInFlight(one)) {
-      return this.#refuseUnlessWritten(leader, one, batch, this.#tooMuchInFlight(), startedMs);
+    if (!this.#inFlight.fits(one)) {
+      return this.#refuseUnlessWritten(leader, one, batch, this.#inFlight.refusal(), startedMs);
     }
     if (isTransactional(batch.header) && !this.#permits?.mayJoin(leader, batch.header)) {
       return this.#submitWhenPermitted(leader, one, batch, rules, startedMs);
@@ -205,9 +203,9 @@ export class ProduceService {
     rules: ProduceRules,
     startedMs: number,
   ): Promise<ProduceResult> {
-    this.#countInFlight(one, one.batch.length);
+    this.#inFlight.count(one, one.batch.length);
     const submit = async (refusal: OttlaError | undefined): Promise<ProduceResult> => {
-      this.#countInFlight(one, -one.batch.length);
+      this.#inFlight.count(one, -one.batch.length);
       try {
         if (leader.closed) throw leadershipChanged();
         if (refusal !== undefined) throw refusal;
@@ -287,12 +285,12 @@ export class ProduceService {
   ): Promise<ProduceResult> {
     // Recompression changes the size of the batch, and the new size counts from then on.
     let held = one;
-    this.#countInFlight(one, one.batch.length);
+    this.#inFlight.count(one, one.batch.length);
     const count = (valid: Verdict): Verdict => {
       if (valid instanceof OttlaError) return valid;
       const grownBytes = valid.bytes.length - held.batch.length;
-      if (grownBytes > 0 && !this.#fitsInFlight(one, grownBytes)) return this.#tooMuchInFlight();
-      this.#countInFlight(one, grownBytes);
+      if (grownBytes > 0 && !this.#inFlight.fits(one, grownBytes)) return this.#inFlight.refusal();
+      this.#inFlight.count(one, grownBytes);
       held = { ...one, batch: valid.bytes };
       return valid;
     };
@@ -309,7 +307,7 @@ export class ProduceService {
       }
       const place = (refusal: OttlaError | undefined): Placed => {
         // The append counts the batch again. Counted twice, it could exceed the limit.
-        this.#countInFlight(one, -held.batch.length);
+        this.#inFlight.count(one, -held.batch.length);
         if (leader.closed) throw leadershipChanged();
         // During the wait, the transaction may have ended or the topic may have been demoted.
         const isClassic = one.transaction?.version === 1;
@@ -385,7 +383,8 @@ export class ProduceService {
     // If the brokers' disks fill together, that is why the followers have left the ISR.
     if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);
     if (isTransactional(batch.header)) this.#permits?.check(leader, batch.header);
-    if (this.#mustShed(leader, one)) throw this.#tooMuchInFlight();
+    if (this.#inFlight.isExcess(one) && !startsSequence(leader, one))
+      throw this.#inFlight.refusal();
     let stamped = batch;
     let logAppendTimeMs = NONE;
     if (config.messageTimestampType === "LogAppendTime") {
@@ -419,38 +418,11 @@ export class ProduceService {
   #wait(placed: PlacedProduce): Promise<ProduceResult> {
     const { acks } = placed.one;
     return new Promise((resolve) => {
-      this.#countInFlight(placed.one, placed.one.batch.length);
+      this.#inFlight.count(placed.one, placed.one.batch.length);
       const pending = new PendingProduce(this, placed, resolve);
       if (acks === 0) pending.settle(undefined);
       else placed.leader.wait(acks, pending);
     });
-  }
-
-  /**
-   * The limit is exceeded when many connections close, because their listener stops counting their
-   * batches. Only batches whose clients gave up on an acknowledgement are dropped then.
-   */
-  #mustShed(leader: LeaderReplica, one: ProduceOne): boolean {
-    const isAbandoned = one.sender?.closed === true && one.acks !== 0;
-    return isAbandoned && !this.#fitsInFlight(one) && !startsSequence(leader, one);
-  }
-
-  #countInFlight({ acks }: ProduceOne, addedBytes: number): void {
-    this.#inFlightBytes += addedBytes;
-    if (acks === 0) this.#acksZeroBytes += addedBytes;
-  }
-
-  #fitsInFlight(one: ProduceOne, bytes = one.batch.length): boolean {
-    if (one.acks === 0 && this.#acksZeroBytes + bytes <= RESERVE_BYTES) return true;
-    const excessBytes = this.#inFlightBytes + bytes - LIMITS.produceInFlightBytes;
-    return excessBytes <= 0 || excessBytes <= this.#waiting.limitedBytes();
-  }
-
-  #tooMuchInFlight(): OttlaError {
-    return new OttlaError(
-      "THROTTLING_QUOTA_EXCEEDED",
-      `${this.#inFlightBytes} bytes wait for acknowledgement in this broker; the limit is ${LIMITS.produceInFlightBytes}`,
-    );
   }
 
   /**

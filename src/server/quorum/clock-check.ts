@@ -32,6 +32,10 @@ export class ClockCheck {
     this.#logger = logger;
     this.#options = options;
     const { agreedTime, clock, toleranceMs } = options;
+    // The controller and the listeners already answer requests before the check has passed.
+    clock.isUnchecked = () =>
+      toleranceMs > 0 &&
+      clock.readings().every(({ aheadMs }) => Math.abs(aheadMs + clock.offsetMs) > toleranceMs);
     if (agreedTime === undefined) return;
     clock.onReading = (otherMs) => {
       if (Math.abs(otherMs - clock.wallMs()) <= toleranceMs) agreedTime.store(clock.wallMs());
@@ -72,6 +76,7 @@ export class ClockCheck {
       if (behindMs > toleranceMs) return this.#wait(behindMs, "the cluster when it last ran");
       clock.awaitConfirmation(toleranceMs);
     }
+    clock.isUnchecked = () => false;
     this.#problem = "";
     return true;
   }

@@ -35,6 +35,8 @@ export function withClusterClock<Given extends Ports>(
 export class ClusterClock implements Clock {
   /** Whether the cluster has only this node. Otherwise it takes two clocks to correct the time. */
   isOnlyNode: () => boolean = () => true;
+  /** Whether the node is starting, and no other clock agrees with its time yet. */
+  isUnchecked: () => boolean = () => false;
   /** Called with each time that another node sends. */
   onReading: (otherMs: number) => void = () => undefined;
   readonly #machine: Clock;
@@ -78,7 +80,7 @@ export class ClusterClock implements Clock {
   }
 
   get isUnconfirmed(): boolean {
-    return this.#confirmWithinMs !== undefined && !this.isOnlyNode();
+    return (this.#confirmWithinMs !== undefined || this.isUnchecked()) && !this.isOnlyNode();
   }
 
   /** For a node that starts without having heard another one's clock. */

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { ClockCheck } from "../../../../src/server/quorum/clock-check.ts";
 import { ClusterClock } from "../../../../src/server/quorum/cluster-clock.ts";
 
 const START = Date.UTC(2026, 0);
@@ -99,6 +100,22 @@ it("stays unconfirmed until another clock agrees with the cluster time", () => {
   expect(own.isUnconfirmed).toBe(true);
   world.offsets[1] = 60_000;
   beat();
+  expect(own.isUnconfirmed).toBe(false);
+});
+
+it("is unconfirmed from the start, before the clock check has passed", () => {
+  const { world, own, links, beat } = cluster(2);
+  links[0].here.close();
+  const options = { clock: own, toleranceMs: 300_000, votersCount: 1, isVoter: () => false };
+  const check = new ClockCheck({} as never, options);
+  expect(own.isUnconfirmed).toBe(true);
+  world.offsets[1] = YEAR;
+  beat();
+  expect([own.isUnconfirmed, check.passes()]).toEqual([true, false]);
+  world.offsets[1] = 0;
+  beat();
+  expect([own.isUnconfirmed, check.passes()]).toEqual([false, true]);
+  links[0].here.close();
   expect(own.isUnconfirmed).toBe(false);
 });
 

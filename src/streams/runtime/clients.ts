@@ -72,7 +72,10 @@ export class Clients {
       try {
         return await call();
       } catch (err) {
-        if (signal.aborted || !this.#wasReached || !isOutage(err)) throw err;
+        if (signal.aborted || !this.#wasReached) throw err;
+        if (err instanceof OttlaError && err.code === "CLOCK_OUT_OF_STEP")
+          this.alertOnce("OTTLA_STREAMS_CLOCK", {}, `waiting for the cluster time: ${err.message}`);
+        else if (!isOutage(err)) throw err;
         this.warn({ err }, "retrying after an error");
         await this.environment.timers.sleep(RETRY_MS, signal);
       }

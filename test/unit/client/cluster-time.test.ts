@@ -1,6 +1,8 @@
 import { expect, test, vi } from "vitest";
+import "../../../src/client/index.ts";
 import { confirmedTime } from "../../../src/client/admin/cluster-time.ts";
 import { CheckedClock } from "../../../src/streams/runtime/checked-clock.ts";
+import { Clients } from "../../../src/streams/runtime/clients.ts";
 
 const nowMs = Date.UTC(2026, 0, 2);
 
@@ -25,4 +27,16 @@ test("a streams application keeps its reading when an older broker answers", asy
   await clock.refresh();
   await clock.refresh();
   expect(clock.wallMs()).toBe(nowMs);
+});
+
+test("a streams application warns and waits until the broker's clock is confirmed", async () => {
+  const clients = new Clients({ bootstrapServers: "127.0.0.1:1" });
+  const { signal } = new AbortController();
+  const alert = vi.spyOn(clients, "alert").mockReturnValue();
+  vi.spyOn(clients.admin, "describeTopics").mockResolvedValue([]);
+  await clients.find("in", signal);
+  const ask = async () =>
+    confirmedTime({ nowMs, isTimeUnconfirmed: alert.mock.calls.length === 0 }, 0);
+  expect(await clients.retrying(signal, ask)).toBe(nowMs);
+  await clients.close();
 });

@@ -18,6 +18,7 @@ import { REMOTE_STORAGE_METADATA_VERSION } from "../../core/model/metadata-versi
 import { isBackupDue } from "../../core/tier/backup-schedule.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { isConfirmedSoon } from "../quorum/clock-confirmation.ts";
 import type { Bucket } from "../tiering/bucket.ts";
 import type { AskBroker, BackupCluster } from "./backup-cluster.ts";
 import { makePoint } from "./make-point.ts";
@@ -120,7 +121,8 @@ export class BackupJob {
     let point: PointSummary;
     try {
       // A point's id is its time, and decides how long it and earlier points are kept.
-      if (clock.isUnconfirmed) throw unconfirmedControllerClock();
+      if (clock.isUnconfirmed && !(await isConfirmedSoon(this.#ports)))
+        throw unconfirmedControllerClock();
       point = await makePoint(this.#ports, this.#clusterIn(term, id, links.ask), bucket());
     } catch (thrown) {
       // The next controller finds the backup running, and makes it again.

@@ -16,6 +16,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type LogIndex, partitionKey, uuidFrom } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { isConfirmedSoon } from "../quorum/clock-confirmation.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
 import type { ActiveTerm } from "./active-term.ts";
 import { type BrokerFencing, PARTITIONS_PER_DECISION } from "./broker-fencing.ts";
@@ -63,7 +64,15 @@ export class RequestHandler {
     this.#requestsInFlight++;
     let reply: ControllerDown;
     try {
-      reply = { type: "reply", id, body: await this.#handle(name, body), error: null };
+      let result: unknown;
+      try {
+        result = await this.#handle(name, body);
+      } catch (thrown) {
+        const needsClock = toOttlaError(thrown).code === "CLOCK_OUT_OF_STEP";
+        if (!needsClock || !(await isConfirmedSoon(this.#ports))) throw thrown;
+        result = await this.#handle(name, body);
+      }
+      reply = { type: "reply", id, body: result, error: null };
     } catch (thrown) {
       reply = { type: "reply", id, body: null, error: this.#errorOf(name, thrown) };
     } finally {

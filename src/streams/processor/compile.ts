@@ -4,7 +4,7 @@ import { invalidArgument } from "../../client/arguments.ts";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
-import { GRAPHS, type GraphTopic, STEPS, type Step } from "./graph.ts";
+import { GRAPHS, type GraphTopic, isSource, STEPS, type Step } from "./graph.ts";
 import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
 import { queryableStore } from "./store-query.ts";
@@ -25,7 +25,7 @@ export function compile(topology: object, applicationId: string): Plan {
   const subtopologies = graph.subtopologies().map((steps) => {
     const subtopology = subtopologyOf(steps, naming, timing);
     for (const step of steps) {
-      if (step.store?.isQueryable !== true) continue;
+      if (step.kind !== "stateful" || !step.store.isQueryable) continue;
       const store = queryableStore(step, subtopology, naming);
       queryable.set(step, store).set(store.name, store);
     }
@@ -62,11 +62,12 @@ function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): 
     isLinked: timing.linkedSources(steps[0]!).length > 0,
     writers: new Map(
       steps
+        .filter(isSource)
         .filter((step) => timing.writerOf(step) && timing.isOrdered(step))
-        .map((step) => [naming.topic(step.source!), naming.topic(timing.writerOf(step)!.keyTopic)]),
+        .map((step) => [naming.topic(step.source), naming.topic(timing.writerOf(step)!.keyTopic)]),
     ),
-    wakingTopics: timing.wakingSources(steps).map((step) => naming.topic(step.source!)),
-    upstreamTopics: timing.upstreamSources(steps).map((step) => naming.topic(step.source!)),
+    wakingTopics: timing.wakingSources(steps).map((step) => naming.topic(step.source)),
+    upstreamTopics: timing.upstreamSources(steps).map((step) => naming.topic(step.source)),
     dropsFutureRecords: steps.some((step) => step.time?.maxAheadMs !== undefined),
     createProcessor: (options) => new TaskProcessor(steps, naming, timing, options),
   };

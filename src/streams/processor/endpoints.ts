@@ -9,7 +9,7 @@ import type { Taken } from "../core/time/input-merge.ts";
 import type { Stamp } from "../core/time/stamps.ts";
 import type { OutputRecord, RecordLimit } from "../plan.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
-import { type GraphTopic, isTableSource, type Step } from "./graph.ts";
+import { type GraphTopic, isTableSource, type SourceStep } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 
 /** For one UTF-16 code unit. */
@@ -21,8 +21,8 @@ export interface BatchInput {
   readonly signal: AbortSignal;
 }
 
-export function source(step: Step, naming: Naming, input: () => BatchInput): Operator {
-  const from = step.source!;
+export function source(step: SourceStep, naming: Naming, input: () => BatchInput): Operator {
+  const from = step.source;
   const topic = naming.topic(from);
   const formats = naming.topicFormats(from);
   const isTable = isTableSource(step);

@@ -39,15 +39,15 @@ export interface GraphStore {
 
 /** What a task gives to the operators that it creates. */
 export interface TaskParts extends AsyncHost {
-  store(step: Step): Store;
+  store(step: StatefulStep): Store;
   time(step: Step): StepTime;
   closeAfterIdleMs(step: Step): number | undefined;
   /** For a join with a table that can be ahead of its stream. */
-  history(join: Step): JoinHistory | undefined;
+  history(join: LookupStep): JoinHistory | undefined;
   /** For a join of tables that holds updates: one side's rows without those. Ask for it in each batch. */
   laggingTable(join: Step, side: number): TableView["rows"] | undefined;
   /** A second value format for the step's store. */
-  otherFormat(step: Step, codec: Codec<unknown>): StateFormat;
+  otherFormat(step: StatefulStep, codec: Codec<unknown>): StateFormat;
   global(topic: GraphTopic): GlobalRows;
 }
 
@@ -56,49 +56,99 @@ export interface SourceTime {
   readonly maxAheadMs?: number | undefined;
 }
 
-export interface StepDefinition {
-  /** The method that defined the step. */
-  readonly label: string;
-  readonly inputs: readonly Step[];
-  readonly source?: GraphTopic;
-  readonly time?: SourceTime;
-  readonly sink?: GraphTopic;
+interface SourceFields {
+  readonly kind: "source";
+  readonly source: GraphTopic;
+  readonly time: SourceTime;
+}
+
+interface SinkFields {
+  readonly kind: "sink";
+  readonly sink: GraphTopic;
+}
+
+interface StatelessFields {
+  readonly kind: "stateless";
   readonly global?: GraphTopic;
-  readonly store?: GraphStore;
   readonly concurrency?: number;
+  readonly operator: (task: TaskParts) => Operator;
+}
+
+/** A join of a stream with a table. */
+interface LookupFields {
+  readonly kind: "lookup";
+  /** Also its second input. */
+  readonly table: StatefulStep;
+  readonly needsOrder: true;
+  readonly operator: (task: TaskParts, step: LookupStep) => Operator;
+}
+
+interface StatefulFields {
+  readonly kind: "stateful";
+  readonly store: GraphStore;
   readonly closeAfterIdleMs?: number | undefined;
   /** Its results depend on the order of its input, or on time. */
   readonly needsOrder?: boolean;
   /** It has windows or timers. */
   readonly usesTime?: boolean;
-  /** Its second input is a table in which it looks rows up. */
-  readonly joinsTable?: boolean;
   /** If time makes it emit to this reader: how far a result's timestamp can be behind its time. */
-  readonly holdsMs?: (reader: Pick<Step, "label">) => number | undefined;
-  /** Sources and sinks have none. */
-  readonly operator?: (task: TaskParts, step: Step) => Operator;
+  readonly holdsMs?: (reader: { readonly label: string }) => number | undefined;
+  readonly operator: (task: TaskParts, step: StatefulStep) => Operator;
 }
 
-export interface Step extends StepDefinition {
+type Fields = SourceFields | SinkFields | StatelessFields | LookupFields | StatefulFields;
+type KeysOf<Union> = Union extends unknown ? keyof Union : never;
+
+/** A field of another kind cannot be set and reads as undefined, so testing it also narrows a step. */
+type Defined<Own> = Own extends unknown
+  ? Own & { readonly [Key in Exclude<KeysOf<Fields>, keyof Own>]?: undefined } & {
+      /** The method that defined the step. */
+      readonly label: string;
+    }
+  : never;
+
+export type StepDefinition = Defined<Fields>;
+export type StatefulDefinition = Defined<StatefulFields>;
+
+/** A step's place in its graph. */
+export interface GraphNode {
   readonly graph: Graph;
   /** Larger than the ids of its inputs. */
   readonly id: number;
+  readonly inputs: readonly Step[];
   readonly outputs: Step[];
   /** The source whose codec encodes this step's keys. */
   readonly keyTopic: GraphTopic;
+}
+
+export type Step = StepDefinition & GraphNode;
+export type SourceStep = Defined<SourceFields> & GraphNode;
+export type LookupStep = Defined<LookupFields> & GraphNode;
+export type StatefulStep = StatefulDefinition & GraphNode;
+
+export function isSource(step: Step): step is SourceStep {
+  return step.kind === "source";
+}
+
+export function isStateful(step: Step): step is StatefulStep {
+  return step.kind === "stateful";
 }
 
 export class Graph {
   readonly steps: Step[] = [];
   readonly globals: GraphTopic[] = [];
 
-  add(definition: StepDefinition): Step {
-    const { inputs, source, store } = definition;
+  add<Definition extends StepDefinition>(
+    inputs: readonly Step[],
+    definition: Definition,
+  ): Definition & GraphNode {
+    const { source, store } = definition;
     if (store !== undefined && this.steps.some((step) => step.store?.name === store.name)) {
       throw invalidArgument("name", store.name, "a name that no other store of the topology has");
     }
     const keyTopic = source ?? inputs[0]!.keyTopic;
-    const step: Step = { graph: this, id: this.steps.length, outputs: [], keyTopic, ...definition };
+    const node: GraphNode = { graph: this, id: this.steps.length, inputs, outputs: [], keyTopic };
+    const step = { ...node, ...definition };
     for (const input of inputs) input.outputs.push(step);
     this.steps.push(step);
     return step;
@@ -128,15 +178,18 @@ export class Graph {
 export const GRAPHS = new WeakMap<object, Graph>();
 export const STEPS = new WeakMap<object, Step>();
 
-export function reachable(from: readonly Step[], next: (step: Step) => readonly Step[]): Step[] {
+export function reachable<Found extends Step = Step>(
+  from: readonly NoInfer<Found>[],
+  next: (step: NoInfer<Found>) => readonly NoInfer<Found>[],
+): NoInfer<Found>[] {
   const found = new Set(from);
   for (const step of found) for (const each of next(step)) found.add(each);
   return [...found];
 }
 
 /** Without a table that is only looked up. */
-export function streamInputsOf({ inputs, joinsTable }: Step): readonly Step[] {
-  return joinsTable ? inputs.slice(0, 1) : inputs;
+export function streamInputsOf({ inputs, table }: Step): readonly Step[] {
+  return table ? inputs.slice(0, 1) : inputs;
 }
 
 export function isTableSource(step: Step): boolean {

@@ -37,7 +37,7 @@ export class IdleOrder {
       .filter((step) => all.includes(step))
       .map((step) => ({
         step,
-        topics: timing.wakingSources([step]).map(({ source }) => naming.topic(source!)),
+        topics: timing.wakingSources([step]).map(({ source }) => naming.topic(source)),
       }));
   }
 

@@ -1,6 +1,6 @@
 /** Finds which state depends on which input, for the checks of offsets and deployments. */
 import type { Lineage, PendingRules, StoreOrigin } from "../plan.ts";
-import { reachable, type Step, stepTitle, streamInputsOf } from "./graph.ts";
+import { isStateful, reachable, type Step, stepTitle, streamInputsOf } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import type { Timing } from "./timing.ts";
 
@@ -17,9 +17,7 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
     for (const step of found) {
       const { sink } = step;
       // A join emits nothing for the updates of a table in which it only looks rows up.
-      const outputs = step.outputs.filter(
-        ({ inputs, joinsTable }) => !joinsTable || inputs[0] === step,
-      );
+      const outputs = step.outputs.filter(({ inputs, table }) => !table || inputs[0] === step);
       const reader = sink && sources.get(naming.topic(sink));
       for (const next of reader ? [reader] : outputs) found.add(next);
     }
@@ -28,7 +26,7 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
   const accumulates = ({ store }: Step): boolean =>
     store !== undefined && origins.get(store.name)?.type === "records";
   const topicsOf = (step: Step): string[] => {
-    if (accumulates(step)) return [naming.changelog(step.store!)];
+    if (isStateful(step) && accumulates(step)) return [naming.changelog(step.store)];
     return step.source?.isRepartition && downstream(step).some(accumulates)
       ? [naming.topic(step.source)]
       : [];
@@ -44,13 +42,13 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
     for (const topic of topicsOf(step)) timelines.set(topic, sharing);
   }
   const isDelayed = (step: Step): boolean =>
-    (step.usesTime === true || step.joinsTable === true) && timing.delayOf(step) > 0;
+    (step.usesTime === true || step.kind === "lookup") && timing.delayOf(step) > 0;
   const pending = new Map<string, PendingRules>();
-  for (const step of steps.filter(({ usesTime }) => usesTime)) {
+  for (const step of steps.filter(isStateful).filter(({ usesTime }) => usesTime)) {
     const held = step.outputs
       .filter((reader) => [reader, ...downstream(reader)].some(isDelayed))
       .flatMap((reader) => step.holdsMs?.(reader) ?? []);
-    pending.set(naming.changelog(step.store!), {
+    pending.set(naming.changelog(step.store), {
       ...sidesOf(step, naming, timing),
       holdsMs: held[0],
     });
@@ -67,7 +65,7 @@ export function lineageOf(steps: readonly Step[], naming: Naming, timing: Timing
 
 function sidesOf({ inputs }: Step, naming: Naming, timing: Timing): PendingRules {
   const [left, right] = inputs.map((input) => [
-    ...timing.recordSources(input).map(({ source }) => naming.topic(source!)),
+    ...timing.recordSources(input).map(({ source }) => naming.topic(source)),
     ...streamSteps(input)
       .filter(({ store }) => store)
       .map(stepTitle),
@@ -89,7 +87,7 @@ function streamSteps(last: Step): Step[] {
 
 function pathTo(last: Step): string {
   const titles = streamSteps(last).map((step) => {
-    const table = step.joinsTable ? step.inputs[1]!.store : step.global;
+    const table = step.table?.store ?? step.global;
     return table ? `${step.label} with "${table.name}"` : stepTitle(step);
   });
   return titles.reverse().join(", ");

@@ -1,7 +1,7 @@
 /** The names of an application's topics, which are those of Kafka Streams, and codecs bound to them. */
 
 import { TopicFormat } from "./formats.ts";
-import type { GraphStore, GraphTopic, Step } from "./graph.ts";
+import type { GraphStore, GraphTopic, StatefulStep } from "./graph.ts";
 import { internalCodec } from "./internal-codec.ts";
 
 export interface Formats {
@@ -30,8 +30,8 @@ export class Naming {
     return { key: new TopicFormat(topic.key, name), value: new TopicFormat(value, name) };
   }
 
-  storeFormats(step: Step): Formats {
-    const store = step.store!;
+  storeFormats(step: StatefulStep): Formats {
+    const { store } = step;
     const value = new TopicFormat(
       internalCodec(store.value),
       store.valueTopic ?? this.changelog(store),

@@ -8,7 +8,7 @@ import type { QueryableStore, StateReader, Subtopology, TimeRange } from "../pla
 import { BufferedRows } from "./buffered-rows.ts";
 import { drive } from "./drive.ts";
 import { binaryOf, bytesOf } from "./formats.ts";
-import type { GraphStore, Step } from "./graph.ts";
+import type { GraphStore, StatefulStep } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 
 type Answer = Binary | null | readonly Windowed<Binary>[];
@@ -17,11 +17,11 @@ const READ_ATTEMPTS = 10;
 const timeRange = object<TimeRange>({ fromMs: optional(int64), toMs: optional(int64) });
 
 export function queryableStore(
-  step: Step,
+  step: StatefulStep,
   subtopology: Subtopology,
   naming: Naming,
 ): QueryableStore {
-  const store = step.store!;
+  const { store } = step;
   const formats = naming.storeFormats(step);
   return {
     name: store.name,

@@ -11,7 +11,7 @@ import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
 import { type Concede, TopicInput } from "../core/time/topic-input.ts";
 import type { AwaitedInput, Inputs, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
-import { isTableSource, type Step } from "./graph.ts";
+import { isTableSource, type LookupStep, type SourceStep, type Step } from "./graph.ts";
 import type { Naming } from "./naming.ts";
 import { timedEntries } from "./record-times.ts";
 import { TimeSlice } from "./time-slice.ts";
@@ -21,7 +21,7 @@ import type { Timing } from "./timing.ts";
 const LEAD_RECORDS = 5_000;
 
 interface TaskSource {
-  readonly step: Step;
+  readonly step: SourceStep;
   readonly input: TopicInput | RepartitionInput;
   readonly clock: TaskClock;
   /** Undefined if a record from the future waits for its time. */
@@ -157,13 +157,13 @@ export class TaskInputs implements Inputs {
     );
   }
 
-  historyReader(join: Step): HistoryReader {
+  historyReader(join: LookupStep): HistoryReader {
     const timing = this.#timing;
     const time = this.timeOf(join);
     const own = [...this.#sources.values()].filter(
       ({ clock }) => clock.timeline === time.clock.timeline,
     );
-    const isBehind = timing.stageOf(join) > timing.stageOf(join.inputs[1]!);
+    const isBehind = timing.stageOf(join) > timing.stageOf(join.table);
     const hasTimers = timing.followsTimers(join);
     return {
       ...time,
@@ -322,7 +322,7 @@ export class TaskInputs implements Inputs {
     use: (entries: Entry[]) => void,
   ): Promise<number> {
     const { input, linked, step } = this.#sources.get(topic)!;
-    const formats = this.#naming.topicFormats(step.source!);
+    const formats = this.#naming.topicFormats(step.source);
     const wallMs = Math.floor(this.#options.clock.wallMs());
     const apply = (entries: Entry[]): void => {
       const { seenMs } = input;
@@ -330,9 +330,9 @@ export class TaskInputs implements Inputs {
       this.#hasNews ||= linked.length > 0 && input.seenMs > seenMs;
     };
     const { addLimit } = this.#options;
-    const slice = addLimit && step.time?.timestamp && new TimeSlice(this.#options, addLimit);
+    const slice = addLimit && step.time.timestamp && new TimeSlice(this.#options, addLimit);
     function* steps(): Generator<unknown, number, unknown> {
-      const entries = yield* timedEntries(records, step.time ?? {}, formats, wallMs, slice);
+      const entries = yield* timedEntries(records, step.time, formats, wallMs, slice);
       apply(entries);
       return entries.length;
     }
@@ -349,10 +349,10 @@ export class TaskInputs implements Inputs {
     return placed;
   }
 
-  #source(step: Step): TaskSource {
+  #source(step: SourceStep): TaskSource {
     const timing = this.#timing;
     const { committed, hasUnfetched, heldBytes = heldBytesOf(1), tasksOf } = this.#options;
-    const topic = this.#naming.topic(step.source!);
+    const topic = this.#naming.topic(step.source);
     const { note = "", offset = 0 } = committed?.get(topic) ?? {};
     const { clockMs, saved, seenMs } = decodeNote(note);
     const { clock } = this.timeOf(step);
@@ -370,10 +370,10 @@ export class TaskInputs implements Inputs {
         );
     input.seenMs = seenMs;
     const linked = timing.linkedSources(step).map((each) => ({
-      topic: this.#naming.topic(each.source!),
+      topic: this.#naming.topic(each.source),
       isOwn: timing.timelineOf(each) === clock.timeline,
     }));
-    const keepsPlace = step.time?.maxAheadMs === undefined && timing.onlyOrders(step);
+    const keepsPlace = step.time.maxAheadMs === undefined && timing.onlyOrders(step);
     const outliers = keepsPlace ? new Outliers(isTableSource(step)) : undefined;
     return { step, input, clock, outliers, linked };
   }

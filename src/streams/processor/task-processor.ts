@@ -27,7 +27,7 @@ import { dropOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
 import { explain, isSetupError, recordName, recordOf, timedName, timedRecord } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
-import type { Step, TaskParts } from "./graph.ts";
+import type { StatefulStep, Step, TaskParts } from "./graph.ts";
 import { HeldEvents } from "./held/held-events.ts";
 import { IdleOrder } from "./idle-order.ts";
 import { internalCodec } from "./internal-codec.ts";
@@ -84,7 +84,7 @@ export class TaskProcessor implements Processor {
     this.#waking = timing
       .wakingSources(steps)
       .filter((step) => steps.includes(step))
-      .map((step) => naming.topic(step.source!));
+      .map((step) => naming.topic(step.source));
     this.#allClosedMs = Math.max(...steps.map(closedMs));
     this.#lastInputMs = options.clock.monotonicMs();
     const parts = this.#parts(naming, timing);
@@ -101,19 +101,7 @@ export class TaskProcessor implements Processor {
       timing,
       options,
     });
-    for (const step of steps) {
-      const operator =
-        step.operator?.(parts, step) ??
-        (step.sink
-          ? sink(
-              step.sink,
-              naming,
-              options.limitOf?.(naming.topic(step.sink)),
-              timing.isStamped(step) ? this.#stamper(step) : undefined,
-            )
-          : source(step, naming, () => this.#input!));
-      this.#operators.set(step, operator);
-    }
+    for (const step of steps) this.#operators.set(step, this.#operatorOf(step, parts, naming));
     this.#idleOrder = new IdleOrder(this.#operators, naming, timing);
     this.#isResuming = this.#stores.size > 0;
     this.#onlyRelaysTime =
@@ -317,6 +305,23 @@ export class TaskProcessor implements Processor {
       : 0;
   }
 
+  #operatorOf(step: Step, parts: TaskParts, naming: Naming): Operator {
+    switch (step.kind) {
+      case "source":
+        return source(step, naming, () => this.#input!);
+      case "sink": {
+        const stamp = this.#timing.isStamped(step) ? this.#stamper(step) : undefined;
+        return sink(step.sink, naming, this.#options.limitOf?.(naming.topic(step.sink)), stamp);
+      }
+      case "stateless":
+        return step.operator(parts);
+      case "lookup":
+        return step.operator(parts, step);
+      case "stateful":
+        return step.operator(parts, step);
+    }
+  }
+
   #stamper(step: Step): (event: Event) => Stamp {
     const { clock } = this.inputs.timeOf(step);
     const { partition } = this.#options;
@@ -342,11 +347,11 @@ export class TaskProcessor implements Processor {
     const options = this.#options;
     const histories = new Map<Step, TableHistory>();
     const onDecode = (bytes: number): void => this.#meter.onDecode(bytes);
-    const checked = ({ store }: Step, format: TopicFormat): CheckedState =>
+    const checked = ({ store }: StatefulStep, format: TopicFormat): CheckedState =>
       new CheckedState(
-        store!.name,
+        store.name,
         format.metered(onDecode),
-        options.limitOf?.(naming.changelog(store!)),
+        options.limitOf?.(naming.changelog(store)),
         (event, error) => this.#input!.fail(event, error),
         options.alert,
       );
@@ -355,13 +360,13 @@ export class TaskProcessor implements Processor {
       signal: () => this.#input!.signal,
       store: (step) => {
         const { key, value } = naming.storeFormats(step);
-        return { rows: this.#stores.get(step.store!.name)!, key, value: checked(step, value) };
+        return { rows: this.#stores.get(step.store.name)!, key, value: checked(step, value) };
       },
       time: (step) => ({ ...this.inputs.timeOf(step), idleReachMs: timing.idleReachMs(step) }),
       closeAfterIdleMs: (step) => timing.closeAfterIdleMs(step),
       laggingTable: (join, side) => this.#held.tableOf(join, side),
       history: (join) => {
-        const table = join.inputs[1]!;
+        const { table } = join;
         const joins = timing.historyReaders(table);
         if (!joins.includes(join)) return undefined;
         const isGrowing = joins.some((each) => timing.needsHistory(each));
@@ -369,7 +374,7 @@ export class TaskProcessor implements Processor {
         const shared =
           histories.get(table) ??
           new TableHistory(
-            this.#stores.get(table.store!.name)!,
+            this.#stores.get(table.store.name)!,
             times,
             timing.delayOf(table),
             isGrowing,
@@ -382,7 +387,7 @@ export class TaskProcessor implements Processor {
       otherFormat: (step, codec) =>
         checked(
           step,
-          new TopicFormat(internalCodec(codec), `${naming.changelog(step.store!)}-other`),
+          new TopicFormat(internalCodec(codec), `${naming.changelog(step.store)}-other`),
         ),
       global: (topic) => ({
         key: naming.topicFormats(topic).key,

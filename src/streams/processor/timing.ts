@@ -1,6 +1,15 @@
 /** Works out from the graph which steps need order, which share a clock, and how far each is behind it. */
 
-import { type Graph, isTableSource, reachable, type Step, streamInputsOf } from "./graph.ts";
+import {
+  type Graph,
+  isSource,
+  isTableSource,
+  type LookupStep,
+  reachable,
+  type SourceStep,
+  type Step,
+  streamInputsOf,
+} from "./graph.ts";
 import { hostOf } from "./held/holders.ts";
 import { assignStages, type StageRule } from "./stages.ts";
 
@@ -108,13 +117,13 @@ export class Timing {
   }
 
   /** The sources whose records keep these steps' windows from closing after `closeAfterIdleMs`. */
-  wakingSources(steps: readonly Step[]): Step[] {
+  wakingSources(steps: readonly Step[]): SourceStep[] {
     const timelines = steps
       .filter((step) => this.#idleMs.has(step))
       .map((step) => this.timelineOf(step));
-    return this.#upstream(steps).filter(
-      (step) => step.source && timelines.includes(this.timelineOf(step)),
-    );
+    return this.#upstream(steps)
+      .filter(isSource)
+      .filter((step) => timelines.includes(this.timelineOf(step)));
   }
 
   /** The windows whose results `closeAfterIdleMs` can send to this one. Their number is its idle depth. */
@@ -138,7 +147,7 @@ export class Timing {
   /** `earlierMs` is how long an earlier deployment let a step hold its results. */
   setDelays(earlierMs: (step: Step) => number): void {
     for (const step of this.#steps) {
-      const inputs = step.joinsTable ? step.inputs.slice(0, 1) : this.#feeders(step);
+      const inputs = step.kind === "lookup" ? step.inputs.slice(0, 1) : this.#feeders(step);
       const delays = inputs.flatMap(
         (input) => this.#delayAfter(input, step, earlierMs(input)) ?? [],
       );
@@ -172,16 +181,16 @@ export class Timing {
   }
 
   /** Whether the table of a join can be ahead of its stream. */
-  needsHistory(join: Step): boolean {
-    return this.#delays.has(join) || this.stageOf(join.inputs[1]!) < this.stageOf(join);
+  needsHistory(join: LookupStep): boolean {
+    return this.#delays.has(join) || this.stageOf(join.table) < this.stageOf(join);
   }
 
   /**
    * The joins that read a table's history. One after a `keyBy` may have been behind the table in an
    * earlier deployment. If no join needs a history, all of them use up what such a deployment left.
    */
-  historyReaders(table: Step): Step[] {
-    const joins = table.outputs.filter(({ joinsTable }) => joinsTable);
+  historyReaders(table: Step): LookupStep[] {
+    const joins = table.outputs.filter((step) => step.kind === "lookup");
     if (!joins.some((join) => this.needsHistory(join))) return joins;
     return joins.filter(
       (join) =>
@@ -190,16 +199,16 @@ export class Timing {
   }
 
   /** The sources whose records reach a step, also through a `keyBy`. */
-  recordSources(step: Step): Step[] {
-    return reachable(streamSourcesOf(step), (source) => {
+  recordSources(step: Step): SourceStep[] {
+    return reachable<SourceStep>(streamSourcesOf(step), (source) => {
       const writer = this.writerOf(source);
       return writer === undefined ? [] : streamSourcesOf(writer);
     });
   }
 
   /** The sources in the order in which they win ties: tables, those that feed a joined table, the rest. */
-  ranked(steps: readonly Step[]): Step[] {
-    return steps.filter(({ source }) => source).sort((one, other) => rankOf(one) - rankOf(other));
+  ranked(steps: readonly Step[]): SourceStep[] {
+    return steps.filter(isSource).sort((one, other) => rankOf(one) - rankOf(other));
   }
 
   /** Held records win a tie, unless it is with a table's row that did not come from their own `keyBy`. */
@@ -212,18 +221,16 @@ export class Timing {
   }
 
   /** The sources whose tasks exchange progress with this step's. Empty without an ordered `keyBy`. */
-  linkedSources(step: Step): Step[] {
-    const sources = this.#steps.filter(
-      (each) => each.source && this.#linked.of(each) === this.#linked.of(step),
-    );
+  linkedSources(step: Step): SourceStep[] {
+    const sources = this.#steps
+      .filter(isSource)
+      .filter((each) => this.#linked.of(each) === this.#linked.of(step));
     return this.isOrdered(step) && sources.some((each) => this.writerOf(each)) ? sources : [];
   }
 
   /** The sources of the subtopologies from which records reach these steps through a `keyBy`. */
-  upstreamSources(steps: readonly Step[]): Step[] {
-    return this.#upstream(steps.flatMap((step) => this.writerOf(step) ?? [])).filter(
-      ({ source }) => source,
-    );
+  upstreamSources(steps: readonly Step[]): SourceStep[] {
+    return this.#upstream(steps.flatMap((step) => this.writerOf(step) ?? [])).filter(isSource);
   }
 
   writerOf({ source }: Step): Step | undefined {
@@ -237,9 +244,7 @@ export class Timing {
     for (const step of this.#steps.toReversed()) {
       const later = this.#steps
         .filter((each) => this.#feeders(each).includes(step))
-        .map((each) =>
-          each.joinsTable && each.inputs[1] === step ? Infinity : allowed.get(each)!,
-        );
+        .map((each) => (each.table === step ? Infinity : allowed.get(each)!));
       const idleMs = step.closeAfterIdleMs ?? (later.length > 0 ? Math.max(...later) : Infinity);
       allowed.set(step, idleMs);
       const isDelaying = step.outputs.some((reader) => step.holdsMs?.(reader) !== undefined);
@@ -249,7 +254,7 @@ export class Timing {
   }
 
   #findApart(): Map<number, Set<number>> {
-    const sources = this.#steps.filter(({ source }) => source);
+    const sources = this.#steps.filter(isSource);
     const timelines = sources.map((step) => this.timelineOf(step));
     const apart = new Map(timelines.map((timeline) => [timeline, new Set(timelines)]));
     // Records also meet in a topic that the topology reads back.
@@ -269,11 +274,11 @@ export class Timing {
     const stages = assignStages(this.#stageRules(strict));
     const earliest = new Map<Step, number>();
     for (const step of this.#steps) {
-      const { inputs, joinsTable } = step;
+      const { inputs, table } = step;
       const stage = Math.max(stages.get(step) ?? 0, ...inputs.map((each) => this.stageOf(each)));
       const first = Math.min(stage, ...streamInputsOf(step).map((each) => earliest.get(each)!));
       this.#stages.set(step, stage);
-      if (strict.includes(step) && first < this.stageOf(joinsTable ? inputs[1]! : step)) {
+      if (strict.includes(step) && first < this.stageOf(table ?? step)) {
         this.#holders.add(step);
         this.#timelines.unite(reachable([step], (each) => this.#timeFeeders(each)));
       }
@@ -288,7 +293,7 @@ export class Timing {
 
   /** A table that time itself changes must follow the time of the stream that looks it up. */
   #timeFeeders(step: Step): readonly Step[] {
-    const isLookup = step.joinsTable && !this.#delays.has(step.inputs[1]!);
+    const isLookup = step.kind === "lookup" && !this.#delays.has(step.table);
     return isLookup ? step.inputs.slice(0, 1) : this.#feeders(step);
   }
 
@@ -314,8 +319,8 @@ export class Timing {
       const writer = this.writerOf(step);
       return writer && this.#upstream([writer]).includes(step) ? rules(writer, step, 1) : [];
     });
-    const lookups = sensitive.flatMap(({ inputs, joinsTable }) =>
-      joinsTable ? rules(inputs[1]!, inputs[0]!, 0) : [],
+    const lookups = sensitive.flatMap(({ inputs, table }) =>
+      table ? rules(table, inputs[0]!, 0) : [],
     );
     const meetings = sensitive.map(streamSourcesOf).flatMap(together);
     // These only save a table's history, so they come last.
@@ -325,13 +330,13 @@ export class Timing {
 }
 
 /** The sources of a step within its subtopology. */
-function sourcesOf(step: Step): Step[] {
-  return reachable([step], ({ inputs }) => inputs).filter(({ source }) => source);
+function sourcesOf(step: Step): SourceStep[] {
+  return reachable([step], ({ inputs }) => inputs).filter(isSource);
 }
 
 /** The same, without the tables that are only looked up. */
-function streamSourcesOf(step: Step): Step[] {
-  return reachable([step], streamInputsOf).filter(({ source }) => source);
+function streamSourcesOf(step: Step): SourceStep[] {
+  return reachable([step], streamInputsOf).filter(isSource);
 }
 
 const RANK = { table: 0, feedsTable: 1, stream: 2 } as const;
@@ -339,7 +344,5 @@ const RANK = { table: 0, feedsTable: 1, stream: 2 } as const;
 function rankOf(source: Step): number {
   if (isTableSource(source)) return RANK.table;
   const after = reachable([source], ({ outputs }) => outputs);
-  return after.some(({ inputs, joinsTable }) => joinsTable && after.includes(inputs[1]!))
-    ? RANK.feedsTable
-    : RANK.stream;
+  return after.some(({ table }) => table && after.includes(table)) ? RANK.feedsTable : RANK.stream;
 }

@@ -4,7 +4,13 @@ import { type Fields, integer, object, type Shape } from "../../client/shapes.ts
 import { TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type Codec, checkCodec, checkFunction, checkTopic } from "../codecs.ts";
-import { type GraphTopic, STEPS, type Step, type StepDefinition } from "../processor/graph.ts";
+import {
+  type GraphNode,
+  type GraphTopic,
+  STEPS,
+  type Step,
+  type StepDefinition,
+} from "../processor/graph.ts";
 
 export type Callback = (first?: unknown, second?: unknown, third?: unknown) => unknown;
 
@@ -59,11 +65,14 @@ export function stepOf(handle: object): Step {
 }
 
 /** Adds a step that reads from the given streams or tables. */
-export function addStep(from: readonly object[], definition: Omit<StepDefinition, "inputs">): Step {
+export function addStep<Definition extends StepDefinition>(
+  from: readonly object[],
+  definition: Definition,
+): NoInfer<Definition> & GraphNode {
   const inputs = from.map(stepOf);
   const { graph } = inputs[0]!;
   if (inputs.some((input) => input.graph !== graph)) throw foreignInput(definition.label);
-  return graph.add({ inputs, ...definition });
+  return graph.add(inputs, definition);
 }
 
 export function foreignInput(call: string): OttlaError {

@@ -1,11 +1,18 @@
 /** Implements the interfaces of types.ts. Each method checks its arguments and adds a step. */
 import { checkArray, invalidArgument } from "../../client/arguments.ts";
 import { integer, optional } from "../../client/shapes.ts";
+import { assert } from "../../core/base/assert.ts";
 import { type Codecs, checkFunction, topic } from "../codecs.ts";
 import type { Mapper, Operator } from "../core/operator.ts";
 import * as stateless from "../core/operators/stateless.ts";
 import { globalJoin, type JoinRule, streamTableJoin } from "../core/operators/tables.ts";
-import { GRAPHS, type GraphTopic, STEPS, type Step } from "../processor/graph.ts";
+import {
+  GRAPHS,
+  type GraphTopic,
+  STEPS,
+  type StatefulStep,
+  type Step,
+} from "../processor/graph.ts";
 import { mapAsync } from "../processor/map-async.ts";
 import {
   addStep,
@@ -45,7 +52,7 @@ function joinRule(joiner: unknown, isLeftJoin: boolean): JoinRule {
 }
 
 function through(from: readonly object[], label: string, operator: Operator): StreamBuilder {
-  return new StreamBuilder(addStep(from, { label, operator: () => operator }));
+  return new StreamBuilder(addStep(from, { kind: "stateless", label, operator: () => operator }));
 }
 
 export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
@@ -75,6 +82,7 @@ export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
     checkFunction("mapper", mapper);
     const { concurrency = 16, timeoutMs = 5_000 } = asyncOptions(options);
     const step = addStep([this], {
+      kind: "stateless",
       label: "mapAsync",
       concurrency,
       operator: (task) => mapAsync({ mapper, concurrency, timeoutMs }, task),
@@ -94,7 +102,9 @@ export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
       throw invalidArgument("name", name, "a name that no other keyBy of the topology has");
     }
     through([this], "keyBy", stateless.selectKey(callback(selector, "selector"))).to(repartition);
-    return new StreamBuilder(graph.add({ label: "source", inputs: [], source: repartition }));
+    return new StreamBuilder(
+      graph.add([], { kind: "source", label: "source", source: repartition, time: {} }),
+    );
   }
 
   aggregate(name: unknown, options: unknown): TableBuilder {
@@ -125,7 +135,7 @@ export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
   }
 
   to(output: unknown): void {
-    addStep([this], { label: "to", sink: graphTopic(output) });
+    addStep([this], { kind: "sink", label: "to", sink: graphTopic(output) });
   }
 
   #join(other: unknown, rule: JoinRule, options: unknown): Step {
@@ -140,12 +150,14 @@ export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
           "none; to join by another key, use keyBy or a global table",
         );
       }
+      const table = stepOf(other);
+      assert(table.kind === "stateful", "a table has a store");
       return addStep([this, other], {
+        kind: "lookup",
         label,
         needsOrder: true,
-        joinsTable: true,
-        operator: (task, step) =>
-          streamTableJoin(task.store(stepOf(other)), rule, task.history(step)),
+        table,
+        operator: (task, step) => streamTableJoin(task.store(table), rule, task.history(step)),
       });
     }
     if (!(other instanceof GlobalTableBuilder)) {
@@ -154,6 +166,7 @@ export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
     if (GRAPHS.get(other.topology) !== stepOf(this).graph) throw foreignInput(label);
     const keyOf: Mapper = globalJoinOptions(options ?? {}).key ?? ((_, { key }) => key);
     return addStep([this], {
+      kind: "stateless",
       label,
       global: other.topic,
       operator: (task) => globalJoin(task.global(other.topic), keyOf, rule),
@@ -164,9 +177,9 @@ export class StreamBuilder implements Untyped<Stream<unknown, unknown>> {
 class StoreBuilder {
   readonly name: string;
 
-  constructor(step: Step) {
+  constructor(step: StatefulStep) {
     STEPS.set(this, step);
-    this.name = step.store!.name;
+    this.name = step.store.name;
   }
 }
 

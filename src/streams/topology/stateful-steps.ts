@@ -13,7 +13,12 @@ import {
   tableTableJoin,
 } from "../core/operators/tables.ts";
 import { findTimeWindows, TimeWindowAggregate } from "../core/operators/time-windows.ts";
-import type { GraphStore, GraphTopic, StepDefinition } from "../processor/graph.ts";
+import {
+  type GraphStore,
+  type GraphTopic,
+  isStateful,
+  type StatefulDefinition,
+} from "../processor/graph.ts";
 import {
   type Callback,
   callback,
@@ -30,8 +35,7 @@ import type {
   TimeWindowOptions,
 } from "./types.ts";
 
-export type Definition = Omit<StepDefinition, "inputs">;
-export type AggregateDefiner = (name: unknown, options: unknown) => Definition;
+export type AggregateDefiner = (name: unknown, options: unknown) => StatefulDefinition;
 
 /** Each record updates `sizeMs / advanceMs` rows. */
 const MAX_WINDOWS_PER_RECORD = 1_000;
@@ -58,8 +62,9 @@ export function joinLabel({ isLeftJoin }: JoinRule): string {
   return isLeftJoin ? "leftJoin" : "join";
 }
 
-export function tableStep({ name, value }: GraphTopic): Definition {
+export function tableStep({ name, value }: GraphTopic): StatefulDefinition {
   return {
+    kind: "stateful",
     label: "table",
     store: { valueTopic: name, ...tableStore(name, value) },
     operator: (task, step) =>
@@ -70,9 +75,10 @@ export function tableStep({ name, value }: GraphTopic): Definition {
   };
 }
 
-export function aggregateStep(name: unknown, options: unknown): Definition {
+export function aggregateStep(name: unknown, options: unknown): StatefulDefinition {
   const aggregator = aggregateOptions(options);
   return {
+    kind: "stateful",
     label: "aggregate",
     needsOrder: options !== COUNT,
     store: tableStore(name, aggregator.value),
@@ -104,6 +110,7 @@ function timeWindowSteps(given: unknown): AggregateDefiner {
   return (name, options) => {
     const aggregator = aggregateOptions(options);
     return {
+      kind: "stateful",
       label: "aggregate",
       closeAfterIdleMs,
       needsOrder: true,
@@ -139,6 +146,7 @@ function sessionSteps(given: unknown): AggregateDefiner {
     if (merge === undefined)
       throw invalidArgument("merge", merge, "a function that combines two sessions");
     return {
+      kind: "stateful",
       label: "aggregate",
       closeAfterIdleMs,
       needsOrder: true,
@@ -165,9 +173,10 @@ const streamJoinOptions = exactly<StreamJoinOptions<unknown, unknown>>("options"
   right: codec,
 });
 
-export function streamJoinStep(rule: JoinRule, options: unknown): Definition {
+export function streamJoinStep(rule: JoinRule, options: unknown): StatefulDefinition {
   const { name, left, right, ...times } = streamJoinOptions(options);
   return {
+    kind: "stateful",
     label: joinLabel(rule),
     needsOrder: true,
     usesTime: true,
@@ -190,14 +199,15 @@ const tableJoinOptions = exactly<TableJoinOptions<unknown>>("options", {
   value: codec,
 });
 
-export function tableJoinStep(rule: JoinRule, options: unknown): Definition {
+export function tableJoinStep(rule: JoinRule, options: unknown): StatefulDefinition {
   const { name, value } = tableJoinOptions(options);
   return {
+    kind: "stateful",
     label: joinLabel(rule),
     needsOrder: true,
     store: tableStore(name, value),
     operator: (task, step) => {
-      const tables = step.inputs.map((input) => task.store(input));
+      const tables = step.inputs.filter(isStateful).map((input) => task.store(input));
       const tableOf = (side: number): TableView => {
         const { rows, value: format } = tables[side]!;
         return { rows: task.laggingTable(step, side) ?? rows, value: format };
@@ -223,9 +233,10 @@ const processResult = exactly<ProcessResult<unknown, unknown>>("the handler's re
   }),
 });
 
-export function processStep(name: unknown, options: unknown): Definition {
+export function processStep(name: unknown, options: unknown): StatefulDefinition {
   const { state, onRecord, onTimer } = processOptions(options);
   return {
+    kind: "stateful",
     label: "process",
     needsOrder: true,
     usesTime: onTimer !== undefined,

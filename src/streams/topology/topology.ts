@@ -37,7 +37,7 @@ export class Topology {
     options: NoInfer<SourceOptions<Key, Value | null>> = {},
   ): Table<Key, NonNullable<Value>> {
     const source = graphTopic(topic);
-    const step = this.#graph.add({ inputs: [this.#source(source, options)], ...tableStep(source) });
+    const step = this.#graph.add([this.#source(source, options)], tableStep(source));
     return new TableBuilder(step) as unknown as Table<Key, NonNullable<Value>>;
   }
 
@@ -58,6 +58,11 @@ export class Topology {
       const allowed = "a topic that the topology does not read yet; reuse its stream or table";
       throw invalidArgument("topic", source.name, allowed);
     }
-    return this.#graph.add({ label: "source", inputs: [], source, time: sourceOptions(options) });
+    return this.#graph.add([], {
+      kind: "source",
+      label: "source",
+      source,
+      time: sourceOptions(options),
+    });
   }
 }

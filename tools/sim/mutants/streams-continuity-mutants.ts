@@ -109,7 +109,7 @@ export const STREAMS_CONTINUITY_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-counts-a-lookup-table",
     file: "src/streams/processor/lineage.ts",
-    find: "!joinsTable",
+    find: "!table",
     replace: "true",
     scenario: "streams-one-input-rewound",
     seeds: "cluster",

@@ -9,7 +9,7 @@ import type { Rows, Steps } from "../../core/operator.ts";
 import type { Taken } from "../../core/time/input-merge.ts";
 import type { BatchResult, InputRecord, ProcessorOptions } from "../../plan.ts";
 import { recordName, recordOf, timedRecord, warnProcess } from "../failures.ts";
-import { type Step, stepTitle } from "../graph.ts";
+import { isStateful, type StatefulStep, type Step, stepTitle } from "../graph.ts";
 import type { Naming } from "../naming.ts";
 import type { TaskInputs } from "../task-inputs.ts";
 import type { Timing } from "../timing.ts";
@@ -164,7 +164,7 @@ export class HeldEvents {
     const { forms, step } = holder;
     if (holder.isUnordered || options.keepsOffsetOrder?.()) return undefined;
     const early: Early[] = [];
-    for (const [side, events] of (step.joinsTable ? sides.slice(0, 1) : sides).entries()) {
+    for (const [side, events] of (step.kind === "lookup" ? sides.slice(0, 1) : sides).entries()) {
       for (const event of events) {
         const origin = this.#originOf(event);
         const stage = timing.stageOf(origin);
@@ -201,11 +201,13 @@ export class HeldEvents {
 
   #add(step: Step): void {
     const { inputs, naming, stores } = this.#parts;
-    const rowsOf = ({ store }: Step): Rows => stores.get(store!.name)!;
-    const isTablesJoin = step.store?.isQueryable === true && step.inputs.length > 1;
-    const tables = (isTablesJoin ? step.inputs : []).map(
-      (table, side) => new LaggingTable(rowsOf(table), rowsOf(step), side),
-    );
+    const rowsOf = ({ store }: StatefulStep): Rows => stores.get(store.name)!;
+    const isTablesJoin = isStateful(step) && step.store.isQueryable && step.inputs.length > 1;
+    const tables = isTablesJoin
+      ? step.inputs
+          .filter(isStateful)
+          .map((table, side) => new LaggingTable(rowsOf(table), rowsOf(step), side))
+      : [];
     this.#holders.set(step, {
       step,
       forms: new ValueForms(step, naming),

@@ -95,13 +95,15 @@ export class ValueForms {
   constructor(holder: Step, naming: Naming) {
     this.#steps = holder.graph.steps;
     for (const step of reachable([holder], ({ inputs }) => inputs)) {
-      const { label, sink, source, store } = step;
-      const topic = sink ?? source;
-      if (topic === undefined && (store === undefined || label === "table")) continue;
-      const name = topic ? naming.topic(topic) : naming.changelog(store!);
-      const formats = topic ? naming.topicFormats(topic) : naming.storeFormats(step);
-      this.#formats.set(name, formats);
-      if (source === undefined || source.isRepartition) this.#written.set(step, name);
+      const topic = step.sink ?? step.source;
+      if (topic !== undefined) {
+        this.#formats.set(naming.topic(topic), naming.topicFormats(topic));
+        if (step.kind === "sink" || topic.isRepartition)
+          this.#written.set(step, naming.topic(topic));
+      } else if (step.kind === "stateful" && step.label !== "table") {
+        this.#formats.set(naming.changelog(step.store), naming.storeFormats(step));
+        this.#written.set(step, naming.changelog(step.store));
+      }
     }
   }
 

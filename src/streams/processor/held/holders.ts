@@ -12,9 +12,9 @@ export interface Address {
 }
 
 /** A lookup uses its table's store. A sink gets a store only if it holds events. */
-export function hostOf({ inputs, joinsTable, keyTopic, sink, store }: Step): string | undefined {
+export function hostOf({ keyTopic, sink, store, table }: Step): string | undefined {
   if (sink) return `${sink.isRepartition ? "" : `${keyTopic.name}.`}${sink.name}${HELD_SUFFIX}`;
-  return (joinsTable ? inputs[1]!.store : store)?.name;
+  return (table?.store ?? store)?.name;
 }
 
 export function addressOf(step: Step, steps: readonly Step[]): Address | undefined {

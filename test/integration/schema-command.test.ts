@@ -3,13 +3,14 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Admin, Consumer, Producer } from "../../src/client/index.ts";
+import { Admin, Consumer, Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
 import {
   avroSerializer,
   SchemaRegistry,
   schemaDeserializer,
 } from "../../src/client/schema/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 import { fakeRegistry, UNAVAILABLE } from "../unit/client/schema/fake-registry.ts";
 
@@ -30,7 +31,9 @@ beforeAll(async () => {
   });
   registry = new SchemaRegistry({ url: cluster.httpUrl });
   await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
-  await admin.createTopics(["orders", "copy", "outage"].map((name) => ({ name, partitions: 1 })));
+  await admin.createTopics(
+    ["orders", "copy", "outage", "jobs"].map((name) => ({ name, partitions: 1 })),
+  );
 });
 
 afterAll(async () => {
@@ -222,5 +225,43 @@ describe("records", () => {
       expect({ isDown, offset, value }).toEqual({ isDown: false, offset: 0, value: { id: 1 } });
       break;
     }
+  });
+});
+
+it("decodes a queue's dead letters, and lists them without a registry too", async () => {
+  const { bootstrapServers } = cluster;
+  await registry.register("jobs-value", { schemaType: "AVRO", schema: avro() });
+  await run("produce jobs --value-subject jobs-value", '{"id":700}\n');
+  await using queue = new QueueConsumer({
+    bootstrapServers,
+    groupId: "work",
+    topics: ["jobs"],
+    autoOffsetReset: "earliest",
+    deadLetterTopic: "jobs.dead",
+  });
+  for await (const job of queue) {
+    await job.reject("no stock");
+    break;
+  }
+  await using queues = new QueueAdmin({ bootstrapServers });
+  await eventually(
+    "the letter is written",
+    async () => (await queues.deadLetters("work")).letters.length === 1,
+  );
+  const [table, bytes, decoded, unknown] = await Promise.all([
+    run("queue dead-letters work"),
+    run("queue dead-letters work --output json"),
+    run("queue dead-letters work --output json --decode"),
+    ottla(["queue", "dead-letters", "work"], {
+      environment: { OTTLA_BOOTSTRAP_SERVERS: bootstrapServers.join() },
+    }),
+  ]);
+  expect(table).toMatchObject({ stdout: expect.stringContaining('{"id":700}'), stderr: "" });
+  expect(JSON.parse(bytes.stdout).letters).toMatchObject([{ valueEncoding: "base64" }]);
+  expect(JSON.parse(decoded.stdout).letters).toMatchObject([{ value: '{"id":700}' }]);
+  expect(unknown).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("no stock"),
+    stderr: expect.stringContaining("give --registry-url"),
   });
 });

@@ -5,7 +5,6 @@ import { shownJob } from "../../api/services/inspect/dead-job.ts";
 import { shownGroup } from "../../api/services/inspect/group-facts.ts";
 import type {
   DeadLetterId,
-  DeadLetterPage,
   DeadLettersOptions,
   QueueAdmin,
   QueueDescription,
@@ -18,7 +17,9 @@ import {
   withOutput,
 } from "../common.ts";
 import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
+import { withRegistry } from "../schema/connection.ts";
 import { adaptAdvice } from "../suggestions.ts";
+import { decodedLetters, printLetters, readableLetters } from "./dead-letters.ts";
 
 type Options = ClusterOptions & OutputOptions;
 
@@ -26,8 +27,6 @@ interface RedriveFlags extends Options {
   readonly all?: true;
   readonly letter?: readonly DeadLetterId[];
 }
-
-const SHOWN_BYTES = 60;
 
 export function registerQueue(program: Command): void {
   const queue = program.command("queue").description("inspect and operate job queues");
@@ -46,22 +45,34 @@ export function registerQueue(program: Command): void {
     },
   );
 
-  command(
-    "dead-letters",
-    "list dead letters with their keys and values, newest first",
-    "mail",
-    "mail --limit 100 --output json",
+  withRegistry(
+    command(
+      "dead-letters",
+      "list dead letters with their keys and values, newest first",
+      "mail",
+      "mail --limit 100 --output json",
+    ),
   )
+    .option("--decode", "decode by schema ids in JSON output too, and fail if the registry does")
     .option("--limit <count>", "letters in a page, at most 1000", parseLimit, 20)
     .option("--cursor <cursor>", "continue after an earlier page")
-    .action(async (groupId: string, options: Options & DeadLettersOptions) => {
-      const { cursor, limit } = options;
-      const page = await withQueues(options, (queues) =>
-        queues.deadLetters(groupId, { cursor, limit }),
-      );
-      if (options.output !== "json") return await printLetters(page);
-      await writeJson({ groupId, ...page, letters: page.letters.map((each) => shownJob(each)) });
-    });
+    .action(
+      async (
+        groupId: string,
+        options: Options & DeadLettersOptions & { readonly decode?: true },
+        self: Command,
+      ) => {
+        const { cursor, limit } = options;
+        const page = await withQueues(options, (queues) =>
+          queues.deadLetters(groupId, { cursor, limit }),
+        );
+        let { letters } = page;
+        if (options.decode) letters = await decodedLetters(letters, self);
+        else if (options.output !== "json") letters = await readableLetters(letters, self);
+        if (options.output !== "json") return await printLetters({ ...page, letters });
+        await writeJson({ groupId, ...page, letters: letters.map((each) => shownJob(each)) });
+      },
+    );
 
   for (const [name, description] of [
     ["pause", "stop delivering jobs to the workers"],
@@ -164,25 +175,4 @@ async function printQueue(queue: QueueDescription): Promise<void> {
     printable(each.reason),
   ]);
   await writeLine(`\n${formatTable(["LETTER", "TOPIC", "DELIVERIES", "ERROR"], errors)}`);
-}
-
-async function printLetters({ cursor, letters }: DeadLetterPage): Promise<void> {
-  const cell = (text: string | null, encoding: string, length = 0): string => {
-    if (text === null) return "-";
-    if (encoding === "base64") return `(binary, ${length} bytes)`;
-    return printable(text) + (length > SHOWN_BYTES ? `... (${length} bytes)` : "");
-  };
-  const rows = letters.map((each) => {
-    const { key, keyEncoding, value, valueEncoding } = shownJob(each, SHOWN_BYTES);
-    return [
-      `${each.partition}:${each.offset}`,
-      printable(each.topic),
-      each.deliveryCount,
-      cell(key, keyEncoding, each.key?.length),
-      cell(value, valueEncoding, each.value?.length),
-      printable(each.reason),
-    ];
-  });
-  await writeLine(formatTable(["LETTER", "TOPIC", "DELIVERIES", "KEY", "VALUE", "ERROR"], rows));
-  if (cursor !== null) note(`For older letters, add --cursor ${cursor}`);
 }

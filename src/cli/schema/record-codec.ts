@@ -163,10 +163,7 @@ export class RecordDecoder {
     const bytes = record[field];
     if (bytes === null) return undefined;
     // Plain keys are usual beside encoded values.
-    const isNamed = (header: { readonly key: string }) => header.key === SCHEMA_ID_HEADERS.key;
-    if (field === "key" && (bytes[0] !== 0 || bytes.length < 5) && !record.headers.some(isNamed)) {
-      return undefined;
-    }
+    if (field === "key" && !hasSchemaId(record, field)) return undefined;
     try {
       const { key, payload } = framedOf(field, bytes, record.headers);
       const schema = await this.#schema(key, `${record.topic}-${field}`, missing);
@@ -204,4 +201,10 @@ export class RecordDecoder {
     if (this.#failures === FAILURES_SHOWN)
       note("further undecodable records are printed without a warning");
   }
+}
+
+export function hasSchemaId(record: PrintableRecord, field: Field): boolean {
+  const bytes = record[field];
+  if (bytes?.[0] === 0 && bytes.length >= 5) return true;
+  return record.headers.some(({ key }) => key === SCHEMA_ID_HEADERS[field]);
 }

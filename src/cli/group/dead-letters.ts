@@ -1,0 +1,63 @@
+/** Shows a queue's dead letters. */
+import type { Command } from "commander";
+import { shownJob } from "../../api/services/inspect/dead-job.ts";
+import type { DeadLetterPage } from "../../client/index.ts";
+import { formatTable, note, printable, writeLine } from "../output.ts";
+import { registryOf } from "../schema/connection.ts";
+
+type Letters = DeadLetterPage["letters"];
+
+const SHOWN_BYTES = 60;
+
+/** Keys and values with a schema id become JSON text. Without any, no registry is needed. */
+export async function decodedLetters(letters: Letters, command: Command): Promise<Letters> {
+  const { hasSchemaId, RecordDecoder } = await import("../schema/record-codec.ts");
+  const encoded = letters.filter((each) => hasSchemaId(each, "key") || hasSchemaId(each, "value"));
+  if (encoded.length === 0) return letters;
+  const decoder = new RecordDecoder(await registryOf(command), {
+    notes: false,
+    bytesLengthPrefix: false,
+  });
+  const records = await decoder.decode(encoded);
+  return letters.map((letter) => {
+    const decoded = records[encoded.indexOf(letter)]?.decoded;
+    const bytesOf = (field: "key" | "value"): Uint8Array | null => {
+      const { error, json } = decoded?.[field] ?? {};
+      if (error !== undefined && hasSchemaId(letter, field))
+        note(
+          `warning: the ${field} of letter ${letter.partition}:${letter.offset} is not decoded: ${printable(error)}`,
+        );
+      return json === undefined ? letter[field] : Buffer.from(json);
+    };
+    return { ...letter, key: bytesOf("key"), value: bytesOf("value") };
+  });
+}
+
+/** The letters' errors are worth seeing even if the registry is down or not known. */
+export function readableLetters(letters: Letters, command: Command): Promise<Letters> {
+  return decodedLetters(letters, command).catch((error: Error) => {
+    note(`warning: the letters are not decoded: ${error.message}`);
+    return letters;
+  });
+}
+
+export async function printLetters({ cursor, letters }: DeadLetterPage): Promise<void> {
+  const cell = (text: string | null, encoding: string, length = 0): string => {
+    if (text === null) return "-";
+    if (encoding === "base64") return `(binary, ${length} bytes)`;
+    return printable(text) + (length > SHOWN_BYTES ? `... (${length} bytes)` : "");
+  };
+  const rows = letters.map((each) => {
+    const { key, keyEncoding, value, valueEncoding } = shownJob(each, SHOWN_BYTES);
+    return [
+      `${each.partition}:${each.offset}`,
+      printable(each.topic),
+      each.deliveryCount,
+      cell(key, keyEncoding, each.key?.length),
+      cell(value, valueEncoding, each.value?.length),
+      printable(each.reason),
+    ];
+  });
+  await writeLine(formatTable(["LETTER", "TOPIC", "DELIVERIES", "KEY", "VALUE", "ERROR"], rows));
+  if (cursor !== null) note(`For older letters, add --cursor ${cursor}`);
+}

@@ -99,6 +99,7 @@ export class Failures {
       if (isSkipped || !isAssigned(parts, state) || state.position !== offset) return;
       isSkipped = true;
       state.paused = wasPaused;
+      state.thrown.delete(offset);
       // A skip during the call keeps the fetched batches, so many bad records cost no refetches.
       if (isReporting && position === end && state.version === version) state.position = end;
       else moveTo(parts, state, end);
@@ -124,6 +125,7 @@ export class Failures {
   callOnError(state: PartitionState, offset: Offset, error: unknown, skip: () => void): void {
     const { partition, topic } = state;
     const { observer } = this.#parts.cluster;
+    if (state.paused) state.thrown.set(offset, error);
     observer.emit("error", { operation: "process", error, topic, partition, offset });
     const raw = error instanceof DeserializationError ? { raw: error.raw } : {};
     const failure = { topic, partition, offset, error, ...raw };

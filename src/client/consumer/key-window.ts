@@ -118,6 +118,7 @@ export class KeyWindow<Key, Value> implements PendingWindow {
   skip(job: Job<Pending<Key, Value>>): void {
     this.refresh();
     if (!this.#failed.delete(job)) return;
+    job.item.state.thrown.delete(job.item.offset);
     if (this.#failed.size === 0) job.item.state.paused = this.#wasPaused;
     this.finish(job);
     this.#parts.driver.touch();

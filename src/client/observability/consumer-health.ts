@@ -1,5 +1,6 @@
 /** The lag and health of a consumer's partitions. */
 import { type BrokerId, NONE, type Offset } from "../../core/model/ids.ts";
+import { describeValue } from "../arguments.ts";
 import {
   type ClusterClient,
   PROBE_INTERVAL_MS,
@@ -75,7 +76,12 @@ export class ConsumerHealth {
     const isKnown = partitions.every(({ lag }) => lag !== null);
     const lag = isKnown ? partitions.reduce((sum, each) => sum + (each.lag ?? 0), 0) : null;
     this.#startProbes(states, nowMs);
-    return { ...withProblems(client, problems), lag, partitions };
+    return {
+      ...withProblems(client, problems),
+      warnings: states.flatMap(warningOf),
+      lag,
+      partitions,
+    };
   }
 
   #statusOf(state: PartitionState): PartitionStatus {
@@ -134,6 +140,14 @@ export class ConsumerHealth {
       probe.unansweredSinceMs = undefined;
     }
   }
+}
+
+function warningOf({ partition, paused, thrown, topic }: PartitionState): string | [] {
+  const [first] = thrown;
+  if (!paused || first === undefined) return [];
+  const [offset, error] = first;
+  const cause = (error as Error | undefined)?.message ?? describeValue(error);
+  return `${topic}-${partition} is paused at offset ${offset} until resume() or skip(): ${cause}`;
 }
 
 function pendingOf({ window }: PartitionState, nowMs: number): PendingStatus | undefined {

@@ -63,6 +63,8 @@ export interface PartitionStatus {
 }
 
 export interface ConsumerStatus extends ClientStatus {
+  /** A sentence for each partition that a throw has paused. They leave `healthy` true. */
+  readonly warnings: readonly string[];
   /** The sum of the partitions' lag; null while that of any partition is unknown. */
   readonly lag: number | null;
   readonly partitions: readonly PartitionStatus[];

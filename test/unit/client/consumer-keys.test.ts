@@ -173,3 +173,27 @@ it("keeps the attempts of other keys while onError has the partition paused", as
   });
   expect([attempts, pausedCalls]).toEqual([Array(20).fill(3), 0]);
 });
+
+it.each([{}, keyed])("warns while a throw keeps a partition paused, with %o", async (options) => {
+  await using topic = new MemoryTopic();
+  await write(topic, ["a", "a"]);
+  const consumer = await topic.consumer();
+  const failures: MessageFailure[] = [];
+  const running = consumer.run({
+    ...options,
+    eachMessage: () => Promise.reject(new Error("no stock")),
+    onError: (failure) => void failures.push(failure),
+  });
+  for (const offset of [0, 1]) {
+    await eventually("the handler has thrown", () => failures.length > offset);
+    expect(consumer.status()).toMatchObject({
+      healthy: true,
+      warnings: [`t-0 is paused at offset ${offset} until resume() or skip(): no stock`],
+    });
+    if (offset === 0) failures[0].skip();
+  }
+  consumer.resume([T0]);
+  consumer.pause([T0]);
+  expect(consumer.status().warnings).toEqual([]);
+  await Promise.all([consumer.close(), running]);
+});

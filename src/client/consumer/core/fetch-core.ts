@@ -153,6 +153,7 @@ export class FetchCore {
 
   resume(state: PartitionState): void {
     state.paused = false;
+    state.thrown.clear();
   }
 
   /**

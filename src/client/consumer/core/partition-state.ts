@@ -50,6 +50,8 @@ export class PartitionState {
   lookedUpFrom: BrokerId = NONE;
   lookedUpMs = 0;
   paused = false;
+  /** The errors that have paused the partition, by offset, until a skip or `resume`. */
+  readonly thrown = new Map<Offset, unknown>();
   /** Set while the group assigns or revokes the partition. Nothing is fetched or delivered. */
   held = false;
   /** Set while a backoff keeps the partition from being read. Nothing is fetched. */

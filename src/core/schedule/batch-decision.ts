@@ -1,7 +1,8 @@
 /** Decides what is stored for each record of a client's batch, given what the partition already has. */
+import { AwaitedDeliveries } from "./awaited-deliveries.ts";
 import { hasSameTimes, recreated } from "./next-run.ts";
 import { mayHaveReceipt, receiptKey, renewedReceipt } from "./receipts.ts";
-import { type Change, pack, type Timing } from "./records.ts";
+import { type Change, type Due, pack, type Timing } from "./records.ts";
 import { type Holder, holderKey, holderOf, placeholder, verdictOf } from "./reservations.ts";
 import type { TimeBounds } from "./steady-clock.ts";
 
@@ -13,6 +14,7 @@ export interface Candidate {
   /** Undefined for a cancellation. */
   readonly timing: Timing | undefined;
   readonly content: Uint8Array;
+  readonly due?: Due | undefined;
   /** An ambiguous zone or expression. A schedule that an older release stored with it may keep it. */
   readonly refusalIfNew?: Error | undefined;
 }
@@ -47,6 +49,7 @@ export class BatchDecision {
   readonly holders = new Map<string, Holder>();
   /** Indexes of records. */
   readonly duplicates: number[] = [];
+  readonly awaited = new AwaitedDeliveries();
   readonly #options: DecisionOptions;
   readonly #timings: Map<string, Timing | undefined>;
 
@@ -78,21 +81,22 @@ export class BatchDecision {
     return [key, timing === undefined ? null : pack(timing, content)];
   }
 
-  #add({ content, key, timing }: Candidate, index: number): Change {
+  #add({ content, due, key, timing }: Candidate, index: number): Change {
     // A cancellation is always named.
     const { lane, reservation } = timing as Timing;
     if (reservation !== undefined) {
       const { holders, now } = this.#options;
       const name = holderKey(lane, reservation.id);
-      const verdict = verdictOf(
-        reservation,
-        this.holders.get(name) ?? holders.get(name),
-        now.earliestMs,
-      );
+      const holder = this.holders.get(name) ?? holders.get(name);
+      const verdict = verdictOf(reservation, holder, now.earliestMs);
       if (verdict === "duplicate") this.duplicates.push(index);
-      if (verdict !== "original") return placeholder(key, verdict);
+      if (holder !== undefined && verdict !== "original") {
+        this.awaited.add(holder.lane, holder.due);
+        return placeholder(key, verdict);
+      }
       this.holders.set(name, holderOf(lane, reservation));
     }
+    this.awaited.add(lane, due);
     return [key, pack(timing as Timing, content)];
   }
 }

@@ -24,6 +24,8 @@ export interface Taken {
   readonly free: readonly PendingRecord[];
   /** The first record that was not taken. */
   readonly next: DuePlace;
+  /** The same, apart from those that clients are changing. */
+  readonly nextFree?: DuePlace;
   /** `stalled`: clients are changing most of the records. */
   readonly outcome: "stalled" | "full" | "complete";
   /** Where more due records begin, which may pass those that clients are changing. */
@@ -81,9 +83,10 @@ export class DueRecords {
     }
     const isFull = this.#next.dueMs <= this.#untilMs;
     // Below the floor every record is left out, also one without an id, whose order must hold.
-    const more = isFull && indexOffset >= writes.floor ? this.#next : undefined;
-    if (2 * free.length < this.#records.length) return { free, next, more, outcome: "stalled" };
-    return { free, next, more, outcome: isFull ? "full" : "complete" };
+    const end = indexOffset >= writes.floor ? this.#next : undefined;
+    const taken = { free, next, nextFree: end ?? next, more: isFull ? end : undefined };
+    if (2 * free.length < this.#records.length) return { ...taken, outcome: "stalled" };
+    return { ...taken, outcome: isFull ? "full" : "complete" };
   }
 }
 

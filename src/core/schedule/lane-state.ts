@@ -64,6 +64,8 @@ export class LaneState {
   readonly #isParking: boolean;
   /** No pending record lies before this place, except those that the running step has read. */
   #from = LAST_PLACE;
+  /** Like `#from`, but past the records that clients are changing. */
+  #freeFrom = LAST_PLACE;
   /** Where the running step began to read. */
   #reading = LAST_PLACE;
   /** Set while the lane reads on past records that clients are changing. It returns to them afterwards. */
@@ -134,6 +136,19 @@ export class LaneState {
     );
   }
 
+  /** Whether the target has the records up to `dueMs`, apart from those that clients are changing. */
+  hasDelivered(dueMs: number): boolean {
+    const unsentMs = this.#claim === "unsent" ? (this.#unsent?.dueMs ?? 0) : NEVER;
+    return dueMs < Math.min(unsentMs, this.#freeFrom.dueMs, this.#reading.dueMs);
+  }
+
+  /** A client waits, so the next claim is not paced. Returns whether the next step may be earlier now. */
+  onAwaited(): boolean {
+    if (this.#failure !== undefined || this.#notBeforeMs === 0) return false;
+    this.#notBeforeMs = 0;
+    return true;
+  }
+
   /** Until the next step. Infinity if there is none. */
   waitMs({ monotonicMs, nowMs, target }: LaneView): number {
     const { dueMs } = this.#from;
@@ -167,6 +182,7 @@ export class LaneState {
   /** Returns whether to log the failure. */
   onStepFailed(monotonicMs: number, cause: string | undefined): boolean {
     this.#from = this.lowerBound;
+    this.#freeFrom = this.#from;
     this.#reading = LAST_PLACE;
     this.#failure ??= { sinceMs: monotonicMs, warnedMs: Number.NEGATIVE_INFINITY, cause };
     this.#failure.cause = cause;
@@ -180,6 +196,7 @@ export class LaneState {
 
   /** Returns whether the next step may be earlier now. */
   onAdded(place: DuePlace): boolean {
+    this.#freeFrom = earlier(this.#freeFrom, place);
     this.#skipTo &&= earlier(this.#skipTo, place);
     if (compareDue(place, this.#from) >= 0) return false;
     this.#from = place;
@@ -205,7 +222,8 @@ export class LaneState {
     return this.#skipTo ?? this.#reading;
   }
 
-  endRead({ more, next, outcome }: Omit<Taken, "free">): void {
+  endRead({ more, next, nextFree = next, outcome }: Omit<Taken, "free">): void {
+    this.#freeFrom = earlier(this.#from, nextFree);
     const hasSkipped = this.#skipTo !== undefined;
     const skips = more !== undefined && (hasSkipped || outcome === "stalled");
     this.#skipTo = skips ? earlier(this.#from, more) : undefined;

@@ -49,7 +49,12 @@ export interface Reservation {
   readonly serial: number;
   /** Identifies the send, if the client gave one. */
   readonly token?: string | undefined;
+  /** Only if the record has no delay. Its duplicates wait for this delivery too. */
+  readonly due?: Due | undefined;
 }
+
+/** The target partition and the due time of a record without a delay. */
+export type Due = readonly [partition: PartitionIndex, dueMs: number];
 
 /** Below metadata.version 11, only `lane`, `dueMs`, `cron` and `timeZone` are written. */
 export interface Timing {

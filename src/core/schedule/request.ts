@@ -25,7 +25,7 @@ type Name = keyof typeof HEADERS;
 
 export type When =
   | { readonly type: "cancel" }
-  /** A deduplicated record without a time. */
+  /** A record without a delay, which is acknowledged once it is in its topic. */
   | { readonly type: "now" }
   /** `isFixed`: the client gave the time, not a delay. */
   | { readonly type: "at"; readonly dueMs: number; readonly isFixed?: true }
@@ -127,7 +127,7 @@ function whenOf(given: Partial<Record<Name, string>>, nowMs: number): When {
   if (timeZone !== undefined && cron === undefined) {
     throw refusal(`${HEADERS.timeZone} needs the header ${HEADERS.cron}`);
   }
-  if (count === 0) return { type: "now" };
+  if (count === 0 || (delayMs === "0" && given.id === undefined)) return { type: "now" };
   if (cancel !== undefined) {
     if (cancel !== "true") throw invalid("cancel", cancel, "true");
     return { type: "cancel" };

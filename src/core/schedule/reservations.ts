@@ -34,8 +34,8 @@ export const holderKey = (lane: string, id: string): string =>
   `u${lane.slice(0, lane.indexOf(" "))} ${id}`;
 export const isExpiryLane = (lane: string): boolean => laneTarget(lane).partition < 0;
 
-export function holderOf(lane: string, { serial, token, untilMs }: Reservation): Holder {
-  return { lane, untilMs, serial, token };
+export function holderOf(lane: string, { due, serial, token, untilMs }: Reservation): Holder {
+  return { lane, untilMs, serial, token, due };
 }
 
 /** `holder` must be of the same topic as the record. `nowMs` is the earliest that it can be. */

@@ -209,9 +209,10 @@ export class Admission {
     const refused = targetRefusal(topic, topicConfig(topic), size);
     if (refused !== undefined) throw refused;
     const lane = laneName({ topic, topicId: target.id, partition, home: replica.topicId });
-    const { refusalIfNew, ...due } = this.#dueOf(when, index);
+    const { refusalIfNew, ...times } = this.#dueOf(when, index);
+    const due = when.type === "now" ? ([partition, times.dueMs] as const) : undefined;
     if (image().metadataVersion < JOBS_METADATA_VERSION) {
-      return { key: logKey, isNamed, timing: { lane, ...due }, content, refusalIfNew };
+      return { key: logKey, isNamed, timing: { lane, ...times }, content, due, refusalIfNew };
     }
     // A record without a time stays in its lane, where no later record of its key can overtake it.
     const byKey =
@@ -222,10 +223,11 @@ export class Admission {
       untilMs: Math.floor(now.latestMs) + 1 + deduplication.ttlMs,
       serial: firstSerial + index,
       token: deduplication.token,
+      due,
     };
     const once = isNamed && when.type === "at" ? when.isFixed : undefined;
-    const timing = { lane, owner: ownerOf(caller, request), byKey, once, reservation, ...due };
-    return { key: logKey, isNamed, timing, content, refusalIfNew };
+    const timing = { lane, owner: ownerOf(caller, request), byKey, once, reservation, ...times };
+    return { key: logKey, isNamed, timing, content, due, refusalIfNew };
   }
 
   #dueOf(

@@ -2,22 +2,26 @@
 import { text } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
-import type { Batch } from "../../core/record/batch.ts";
+import { type Batch, isTransactional } from "../../core/record/batch.ts";
 import { decodeRecords } from "../../core/record/records.ts";
+import { AwaitedDeliveries } from "../../core/schedule/awaited-deliveries.ts";
 import { BatchDecision, lookupsOf } from "../../core/schedule/batch-decision.ts";
 import { isReceiptKey } from "../../core/schedule/receipts.ts";
 import { RecentWrites } from "../../core/schedule/recent-writes.ts";
+import { type Timing, unpack } from "../../core/schedule/records.ts";
 import { isDuplicateKey } from "../../core/schedule/reservations.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Admitted, ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
 import { openBatch } from "../storage/open-batch.ts";
 import { Admission, type AdmissionOptions } from "./admission.ts";
+import type { Scheduler } from "./scheduler.ts";
 import { StoredState, type StoredStateOptions } from "./stored-state.ts";
 
 export interface IntakeOptions
   extends StoredStateOptions,
     Pick<AdmissionOptions, "barrier" | "topicConfig"> {
   readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
+  readonly scheduler: () => Scheduler | undefined;
 }
 
 /** One batch, from its arrival to its result. */
@@ -27,6 +31,7 @@ interface Write {
   /** The ids that lanes must skip until the result. */
   keys: readonly string[];
   duplicates: readonly number[];
+  awaited: AwaitedDeliveries;
   state: "waiting" | "appended" | "timed out";
 }
 
@@ -34,6 +39,7 @@ interface Write {
 const UNACKNOWLEDGED_WAIT_MS = 30_000;
 /** Leaves time for a step that watches the timeout itself, and has the more specific error. */
 const LATE_MS = 500;
+const LOOK_MS = 20;
 /** The most that a timer can wait. */
 const LONGEST_MS = 2 ** 31 - 1;
 
@@ -58,6 +64,7 @@ export class Intake {
       arrivedMs: clock.monotonicMs(),
       keys: [],
       duplicates: [],
+      awaited: new AwaitedDeliveries(),
       state: "waiting",
     };
     if (one.acks === 0) return this.#resultOf(write);
@@ -79,13 +86,39 @@ export class Intake {
     const result = await produce({ admit: (batch) => this.#admit(write, batch), ...one });
     this.writes.end(write.keys, leader.log.logEndOffset);
     if (result.error !== undefined) return result;
-    if (write.state === "appended" || result.baseOffset === NONE)
-      return { duplicates: write.duplicates, ...result };
     try {
-      return { duplicates: await this.#duplicatesAt(result.baseOffset), ...result };
+      if (write.state !== "appended" && result.baseOffset !== NONE)
+        await this.#recall(write, result.baseOffset);
     } catch {
       return timedOut(one, "appended earlier, but the batch cannot be read now");
     }
+    if (one.acks !== 0 && !write.awaited.isEmpty) {
+      const reason = await this.#undelivered(
+        write,
+        result.baseOffset === NONE ? leader.highWatermark : result.baseOffset + 1,
+      );
+      if (reason !== undefined) return timedOut(one, `stored, but not yet in its topic: ${reason}`);
+    }
+    return { duplicates: write.duplicates, ...result };
+  }
+
+  /** If a record without a delay were acknowledged earlier, the client's next record could overtake it. */
+  async #undelivered(
+    { arrivedMs, awaited, one }: Write,
+    endOffset: Offset,
+  ): Promise<string | undefined> {
+    const { clock, timers } = this.#ports;
+    const leftMs = (): number =>
+      Math.min(Math.max(0, arrivedMs + one.timeoutMs - clock.monotonicMs()), LONGEST_MS);
+    while (!this.#options.leader.closed) {
+      const scheduler = this.#options.scheduler();
+      const reason = scheduler
+        ? await scheduler.undelivered(awaited, endOffset, leftMs())
+        : "the index is not open";
+      if (reason === undefined || leftMs() <= LOOK_MS) return reason;
+      await timers.sleep(LOOK_MS);
+    }
+    return "the leader has changed";
   }
 
   /** No other client's batch is appended between this call and the append of its result. */
@@ -122,6 +155,8 @@ export class Intake {
     const rewritten = await admission.rewrite(batch, decision.changes(candidates));
     checkAwaited(write);
     write.duplicates = decision.duplicates;
+    // A transaction's records are delivered only after its commit.
+    if (!isTransactional(batch.header)) write.awaited = decision.awaited;
     return {
       batch: rewritten,
       // A duplicate follows its original in the log, so its commit is the original's too.
@@ -140,11 +175,18 @@ export class Intake {
   }
 
   /** A retried batch gets the answer of its first attempt, whichever ids have expired since. */
-  async #duplicatesAt(baseOffset: Offset): Promise<number[]> {
+  async #recall(write: Write, baseOffset: Offset): Promise<void> {
     const { highWatermark, log } = this.#options.leader;
     const [batch] = await log.read(baseOffset, { maxBytes: 1, upTo: highWatermark });
-    if (batch === undefined || batch.header.baseOffset > baseOffset) return [];
-    return decodeRecords(batch.header, await openBatch(batch, this.#ports.codecs))
+    const isGone = batch === undefined || batch.header.baseOffset > baseOffset;
+    const records = isGone
+      ? []
+      : decodeRecords(batch.header, await openBatch(batch, this.#ports.codecs));
+    for (const { value } of records) {
+      const timing = value && unpack<Timing>(value).head;
+      if (timing) write.awaited.add(timing.lane, timing.reservation?.due);
+    }
+    write.duplicates = records
       .filter(({ key }) => key !== null && (isDuplicateKey(text(key)) || isReceiptKey(text(key))))
       .map(({ offset }) => offset - baseOffset);
   }

@@ -46,6 +46,7 @@ import { parkedOwner, type RouteOptions, route } from "../../core/schedule/routi
 import type { TimeBounds } from "../../core/schedule/steady-clock.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { Condition } from "../concurrency/condition.ts";
 import type { MetadataBarrier } from "../operations/metadata-barrier.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 import type { ScheduleIndex } from "./schedule-index.ts";
@@ -94,12 +95,14 @@ export class Lane {
   readonly #state: LaneState;
   /** Only a parking lane has one. */
   readonly #gate: OwnerGate | undefined;
+  readonly #progress: Condition;
   #timer: Timer | undefined;
   #isRunning = false;
 
   constructor(ports: Ports, host: LaneHost, name: string, hasClaim: boolean) {
     this.#ports = ports;
     this.#host = host;
+    this.#progress = new Condition(ports.timers);
     this.name = name;
     this.target = laneTarget(name);
     const owner = parkedOwner(name);
@@ -137,8 +140,18 @@ export class Lane {
     if (this.#state.onMetadata(this.#view())) this.#arm();
   }
 
+  /** Waits for the indexed records up to `dueMs`. Resolves false at the timeout, or if the lane closes. */
+  delivered(dueMs: number, timeoutMs: number): Promise<boolean> {
+    if (this.#state.onAwaited()) this.#arm();
+    return this.#progress.wait(
+      () => (this.#host.closed ? false : this.#state.hasDelivered(dueMs) || undefined),
+      timeoutMs,
+    );
+  }
+
   close(): void {
     this.#timer?.cancel();
+    this.#progress.onChange();
   }
 
   /** Derives the next step's time from the lane's state, after every change of it. */
@@ -200,6 +213,8 @@ export class Lane {
     } catch (thrown) {
       if (thrown instanceof AssertionError) throw thrown;
       if (!this.#host.closed) this.#onFailure(toOttlaError(thrown));
+    } finally {
+      this.#progress.onChange();
     }
     this.#isRunning = false;
     this.#arm();

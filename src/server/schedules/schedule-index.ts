@@ -32,6 +32,7 @@ import {
 import { type Packed, type Timing, unpack } from "../../core/schedule/records.ts";
 import { type Holder, isExpiryLane } from "../../core/schedule/reservations.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { Condition } from "../concurrency/condition.ts";
 import type { PartitionLog } from "../storage/log-api.ts";
 import { openBatch } from "../storage/open-batch.ts";
 import { IndexStore } from "./index-store.ts";
@@ -62,7 +63,7 @@ export class ScheduleIndex {
   readonly #options: IndexOptions;
   readonly #counts = new Map<string, number>();
   readonly #expiringCounts = new Map<string, number>();
-  readonly #waiters = new Set<() => void>();
+  readonly #progress: Condition;
   readonly #opening: Promise<void>;
   readonly #resetsCount: number;
   #store: IndexStore | undefined;
@@ -78,6 +79,7 @@ export class ScheduleIndex {
   constructor(ports: Ports, options: IndexOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.#progress = new Condition(ports.timers);
     this.#resetsCount = options.log.resetsCount;
     this.#opening = this.#open().catch((thrown: unknown) => this.#onStoreFailure(thrown));
   }
@@ -118,20 +120,10 @@ export class ScheduleIndex {
 
   /** Resolves false at the timeout, or if the index is closed. */
   reach(offset: Offset, timeoutMs: number): Promise<boolean> {
-    const hasReached = (): boolean => this.#isOpen && this.offset >= offset && !this.#closed;
-    if (hasReached() || this.#closed) return Promise.resolve(hasReached());
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        this.#waiters.delete(look);
-        resolve(hasReached());
-      };
-      const look = (): void => {
-        if (hasReached() || this.#closed) end();
-      };
-      const timer = this.#ports.timers.after(timeoutMs, end);
-      this.#waiters.add(look);
-    });
+    return this.#progress.wait(() => {
+      if (this.#closed) return false;
+      return (this.#isOpen && this.offset >= offset) || undefined;
+    }, timeoutMs);
   }
 
   async get<Head>(key: string): Promise<Packed<Head> | undefined> {
@@ -189,7 +181,7 @@ export class ScheduleIndex {
   /** Never rejects. A damaged index is deleted. */
   async close(): Promise<void> {
     this.#closed = true;
-    for (const look of [...this.#waiters]) look();
+    this.#progress.onChange();
     await this.#opening;
     await this.#store?.close().catch(() => undefined);
     if (this.#isDamaged) await this.#ports.files.remove(this.#options.path).catch(() => undefined);
@@ -224,7 +216,7 @@ export class ScheduleIndex {
       await this.#openStore();
     }
     this.#isOpen = true;
-    for (const look of [...this.#waiters]) look();
+    this.#progress.onChange();
     this.follow(this.#committedOffset);
   }
 
@@ -340,7 +332,7 @@ export class ScheduleIndex {
       this.onExpiring(lane, place);
     }
     this.onAdded(draft.added);
-    for (const look of [...this.#waiters]) look();
+    this.#progress.onChange();
   }
 
   #countsOf(lane: string): Map<string, number> {

@@ -6,6 +6,7 @@ import type { BrokerId, Offset, TopicId } from "../../core/model/ids.ts";
 import type { DuePlace, ScheduleStop } from "../../core/model/schedules.ts";
 import { readBatchHeader } from "../../core/record/batch.ts";
 import { BatchBuilder } from "../../core/record/records.ts";
+import type { AwaitedDeliveries } from "../../core/schedule/awaited-deliveries.ts";
 import { boundTopic } from "../../core/schedule/binding.ts";
 import { type Entry, FIRST_PLACE } from "../../core/schedule/index-draft.ts";
 import type { RecentWrites } from "../../core/schedule/recent-writes.ts";
@@ -157,6 +158,25 @@ export class Scheduler implements LaneHost, LeaderListener {
 
   remove(lane: string): void {
     this.#lanes.delete(lane);
+  }
+
+  /** Waits for records that lie below `endOffset`. Returns why they are not delivered, if they are not. */
+  async undelivered(
+    awaited: AwaitedDeliveries,
+    endOffset: Offset,
+    timeoutMs: number,
+  ): Promise<string | undefined> {
+    const isIndexed = await this.index.reach(endOffset, timeoutMs);
+    if (!isIndexed || !this.#isLoaded || this.closed) return "the index is not ready";
+    const reasons = [...awaited].map(async ([name, dueMs]) => {
+      const lane = this.#lanes.get(name);
+      if (lane === undefined || (await lane.delivered(dueMs, timeoutMs))) return undefined;
+      return (
+        lane.stop?.message ??
+        `${lane.target.topic}-${lane.target.partition} has not acknowledged it`
+      );
+    });
+    return (await Promise.all(reasons)).find((reason) => reason !== undefined);
   }
 
   async list(request: ListSchedules): Promise<ScheduleList> {

@@ -168,9 +168,10 @@ export class Schedules implements ScheduleApi {
   #intakeOf(leader: LeaderReplica): Intake {
     const { produce } = this.#options;
     const index = () => this.#replicas.get(leader.name.partition)?.index;
+    const scheduler = () => this.#replicas.get(leader.name.partition)?.scheduler;
     const intake =
       this.#intakes.get(leader) ??
-      new Intake(this.#ports, { leader, index, produce, ...this.#broker });
+      new Intake(this.#ports, { leader, index, scheduler, produce, ...this.#broker });
     this.#intakes.set(leader, intake);
     return intake;
   }

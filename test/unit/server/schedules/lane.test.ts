@@ -138,6 +138,7 @@ describe("a claim", () => {
     expect(due.take(alone)).toEqual({
       free: [records[0]],
       next: place(records[1]!.dueMs),
+      nextFree: place(records[1]!.dueMs),
       more: outcome === "full" ? place(2) : undefined,
       outcome,
     });

@@ -104,7 +104,8 @@ const uncommitted = appScenario(
     await app.expectDuplicates(app.send(["a 1", "a 2"]), ["a 2"]);
     await other.expectDuplicates(other.send(["a 3"]), ["a 3"]);
     script.pause(SUCCESSOR);
-    const first = app.send(["b 1"]);
+    // With a delay, only the commit holds the answers back.
+    const first = app.send(["b 1"], HOUR_MS, { delayMs: 1 });
     await script.wait(100);
     let isAnswered = false;
     const second = other.send(["b 2"]).finally(() => {
@@ -146,6 +147,68 @@ const retried = appScenario(
     await app.expectDuplicates(idempotent, ["b 2"]);
     await other.expectDuplicates(plain, ["a 2"]);
     await expectValues(script, ["a 1", "b 1", "c 1", "d 1"]);
+  },
+);
+
+const ordered = appScenario(
+  "deduplication-keeps-order",
+  "a record without a delay, its retry and its duplicate are acknowledged once it is in its topic",
+  async (script, app) => {
+    const other = new App(script, "other", 1);
+    const expectArrival = async (value: string, sent: Promise<unknown>): Promise<void> => {
+      await sent;
+      const hasArrived = deliveriesIn(script.cluster, TARGET).some((each) => each.value === value);
+      script.expect(`${value} is in its topic when it is acknowledged`, hasArrived);
+    };
+    await app.done(expectArrival("a 1", app.send(["a 1"])));
+    await app.done(
+      expectArrival("b", other.producer.send({ topic: TARGET, value: "b", delayMs: 0 })),
+    );
+
+    // An earlier record of the lane is due, and an open transaction holds it.
+    const held = { topic: TARGET, scheduleId: "tick", value: "held" };
+    const writer = new Producer({ ...app.process.options, transactionalId: "writer" });
+    await app.done(app.producer.send({ ...held, delayMs: 2_000 }));
+    await app.done(
+      writer.transaction(async (transaction) => {
+        await transaction.send({ ...held, delayMs: HOUR_MS });
+        await app.process.ports.timers.sleep(2_000);
+        await expectArrival("c 1", app.send(["c 1"]));
+      }),
+    );
+
+    await script.stop(TARGET_LEADER);
+    const original = expectArrival("d 1", app.send(["d 1"]));
+    await script.wait(200);
+    const answers = Promise.all([original, expectArrival("d 1", other.send(["d 2"]))]);
+    answers.catch(() => undefined);
+    await script.wait(200);
+    script.kill(SCHEDULER);
+    script.start(SCHEDULER);
+    await script.wait(2_000);
+    script.start(TARGET_LEADER);
+    await app.done(answers);
+    await script.untilAtRest();
+
+    // The claim is committed, and the target refuses its batch.
+    await app.done(app.admin.deleteTopics([TARGET]));
+    await app.done(
+      app.admin.createTopics([
+        {
+          name: TARGET,
+          assignment: [[SUCCESSOR, TARGET_LEADER]],
+          configs: { "min.insync.replicas": "2" },
+        },
+      ]),
+    );
+    await script.untilAtRest();
+    await script.stop(TARGET_LEADER);
+    const claimed = expectArrival("e 1", app.send(["e 1"]));
+    claimed.catch(() => undefined);
+    await script.wait(1_000);
+    script.start(TARGET_LEADER);
+    await app.done(claimed);
+    await expectValues(script, ["e 1"]);
   },
 );
 
@@ -293,6 +356,7 @@ const claimed = appScenario(
 export const DEDUPLICATION_SCENARIOS: readonly Scenario[] = [
   uncommitted,
   retried,
+  ordered,
   expiry,
   restored,
   overdue,

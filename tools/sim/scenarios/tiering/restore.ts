@@ -196,7 +196,7 @@ const scheduledRecords = scenario(
     const later = producer.send({ topic: "blocked", value: "later", delayMs: 20_000 });
     await settle(script, "a record is pending", later);
     await script.stop(4);
-    const claimed = producer.send({ topic: "blocked", value: "claimed", delayMs: 0 });
+    const claimed = producer.send({ topic: "blocked", value: "claimed", delayMs: 1 });
     await settle(script, "a record is due", claimed);
     const firstMs = ports.clock.wallMs() + 500;
     const values = Array.from({ length: 400 }, (_, index) => `s${index}`);

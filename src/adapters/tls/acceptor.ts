@@ -99,6 +99,7 @@ export class TlsAcceptor {
     // The reason of a failed handshake is reported just after this event.
     raw.once("close", () => setImmediate(() => this.#settle(raw)));
     raw.once("readable", () => this.#onFirstBytes(raw));
+    this.#queue.onAccepted(raw);
     this.#awaitClient(raw, `silent ${host}`);
   }
 

@@ -8,10 +8,15 @@ import type { Ports } from "../../ports/ports.ts";
 import { SocketGroups } from "./socket-groups.ts";
 
 export const HANDSHAKE_LIMITS = {
-  /** With this many in the queue, the port accepts nothing until the queue is empty. */
+  /** With this many connections waiting, the port accepts nothing until the queue is empty. */
   pauseCount: 32,
-  /** The kernel's backlog then holds this much work. TCP makes the other clients retry. */
-  backlogMs: 2_000,
+  /** This many queued hellos begin or prolong a storm. Silent connections do neither. */
+  stormCount: 16,
+  stormMs: 3_000,
+  /** In a storm, a connection without a hello counts as waiting for this long. */
+  silentMs: 500,
+  /** In a storm, the kernel's backlog holds this much work. TCP makes the other clients retry. */
+  backlogMs: 1_000,
   /** For each such number that the clients are behind, the listener rests for one handshake's time. */
   behindCount: 16,
   /** Distant clients are always behind, and still get a quarter of the full rate. */
@@ -38,6 +43,7 @@ export class HandshakeQueue<Socket> {
   readonly #ports: Pick<Ports, "clock" | "timers">;
   readonly #options: HandshakeQueueOptions<Socket>;
   readonly #queued = new SocketGroups<Socket>();
+  readonly #silent = new Map<Socket, Timer>();
   /** The value of `#begunCount` when each unfinished handshake began. */
   readonly #begun = new Map<Socket, number>();
   #begunCount = 0;
@@ -48,7 +54,8 @@ export class HandshakeQueue<Socket> {
   #hasArrivals = false;
   #isRunning = false;
   #isPaused = false;
-  #restoreBacklog: Timer | undefined;
+  /** Set during a storm. */
+  #stormEnd: Timer | undefined;
 
   constructor(ports: Pick<Ports, "clock" | "timers">, options: HandshakeQueueOptions<Socket>) {
     this.#ports = ports;
@@ -59,14 +66,23 @@ export class HandshakeQueue<Socket> {
     return this.#queued.size;
   }
 
+  /** A busy client sends its hello late. Accepting more of its connections would delay it further. */
+  onAccepted(socket: Socket): void {
+    if (this.#stormEnd === undefined) return;
+    const expiry = this.#ports.timers.after(HANDSHAKE_LIMITS.silentMs, () => this.delete(socket));
+    this.#silent.set(socket, expiry);
+    this.#updatePort();
+  }
+
   add(socket: Socket, host: string): void {
+    this.#endSilence(socket);
     this.#queued.add(socket, host);
     if (this.size > HANDSHAKE_LIMITS.queuedCount) {
       const oldest = this.#queued.oldestOfLargest() as Socket;
       this.#queued.delete(oldest);
       this.#options.refuse(oldest);
     }
-    if (this.size >= HANDSHAKE_LIMITS.pauseCount) this.#setPaused(true);
+    this.#updatePort();
     this.#hasArrivals = true;
     if (!this.#isRunning) void this.#run();
   }
@@ -79,6 +95,13 @@ export class HandshakeQueue<Socket> {
   delete(socket: Socket): void {
     this.#queued.delete(socket);
     this.#begun.delete(socket);
+    this.#endSilence(socket);
+    this.#updatePort();
+  }
+
+  #endSilence(socket: Socket): void {
+    this.#silent.get(socket)?.cancel();
+    this.#silent.delete(socket);
   }
 
   async #run(): Promise<void> {
@@ -93,12 +116,11 @@ export class HandshakeQueue<Socket> {
       const startedMs = clock.monotonicMs();
       this.#queued.delete(socket);
       this.#begun.set(socket, ++this.#begunCount);
-      if (this.size === 0) this.#setPaused(false);
+      this.#updatePort();
       await this.#options.begin(socket);
       await this.#rest(since(startedMs));
       this.#intervalMs += (since(startedMs) - this.#intervalMs) * SMOOTHING;
     }
-    this.#setPaused(false);
     this.#isRunning = false;
   }
 
@@ -120,14 +142,22 @@ export class HandshakeQueue<Socket> {
     }
   }
 
-  #setPaused(isPaused: boolean): void {
+  #prolongStorm(): void {
+    this.#stormEnd?.cancel();
+    this.#stormEnd = this.#ports.timers.after(HANDSHAKE_LIMITS.stormMs, () => {
+      this.#stormEnd = undefined;
+      if (!this.#isPaused) this.#options.setAccepting(true);
+    });
+  }
+
+  #updatePort(): void {
+    const { backlogMs, pauseCount, stormCount } = HANDSHAKE_LIMITS;
+    if (this.size >= stormCount) this.#prolongStorm();
+    const isFull = this.size + this.#silent.size >= pauseCount;
+    const isPaused = isFull || (this.#isPaused && this.size > 0);
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
-    const { backlogMs } = HANDSHAKE_LIMITS;
-    const { setAccepting } = this.#options;
-    setAccepting(!isPaused, Math.ceil(backlogMs / this.#intervalMs));
-    this.#restoreBacklog?.cancel();
-    if (!isPaused)
-      this.#restoreBacklog = this.#ports.timers.after(backlogMs, () => setAccepting(true));
+    const backlogCount = this.#stormEnd && Math.ceil(backlogMs / this.#intervalMs);
+    this.#options.setAccepting(!isPaused, backlogCount);
   }
 }

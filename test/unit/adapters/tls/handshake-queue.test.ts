@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { HANDSHAKE_LIMITS, HandshakeQueue } from "../../../../src/adapters/tls/handshake-queue.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
-const { backlogMs, pauseCount, queuedCount } = HANDSHAKE_LIMITS;
+const { backlogMs, pauseCount, queuedCount, silentMs, stormCount, stormMs } = HANDSHAKE_LIMITS;
 const COST_MS = 10;
 
 /** Without `answerMs`, the clients never finish their handshakes. */
@@ -49,8 +49,46 @@ it("pauses the port until the queue is empty, and shortens the backlog until the
   await world.runFor(pauseCount * COST_MS);
   expect(port.accepts).toBe(true);
   expect(port.backlogCount).toBeLessThanOrEqual((2 * backlogMs) / COST_MS);
-  await world.runFor(backlogMs);
+  await world.runFor(stormMs);
   expect(port).toEqual({ accepts: true, backlogCount: Infinity });
+});
+
+it("waits for late hellos in a storm, but only for a while", async () => {
+  const { arrive, port, queue, world } = open();
+  arrive("a", stormCount);
+  await world.runFor(2 * stormCount * COST_MS);
+  for (let index = 1; index <= pauseCount; index++) queue.onAccepted(`late${index}`);
+  await world.runFor(silentMs - 1);
+  expect(port.accepts).toBe(false);
+  await world.runFor(2);
+  expect(port.accepts).toBe(true);
+});
+
+it("keeps a late hello in the queue for as long as its turn takes", async () => {
+  const { arrive, begun, queue, world } = open();
+  arrive("a", stormCount);
+  queue.onAccepted("a0");
+  queue.add("a0", "a");
+  for (let index = 0; index < (2 * silentMs) / COST_MS; index++) arrive(`b${index}-`, 1);
+  await world.runFor(4 * silentMs);
+  expect(begun).toContain("a0");
+});
+
+it("lets a flood of silent connections neither begin nor prolong a storm", async () => {
+  const { arrive, port, queue, world } = open();
+  let count = 0;
+  const flood = async (forMs: number): Promise<number> => {
+    const before = count;
+    for (let ms = 0; ms < forMs; ms++) {
+      if (port.accepts) queue.onAccepted(`silent${count++}`);
+      await world.runFor(1);
+    }
+    return count - before;
+  };
+  expect(await flood(100)).toBe(100);
+  arrive("a", stormCount);
+  await flood(stormMs + silentMs);
+  expect([await flood(100), port.backlogCount]).toEqual([100, Infinity]);
 });
 
 it("resumes the port when all queued clients have left", async () => {

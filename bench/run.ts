@@ -58,7 +58,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover slow-broker overload overload-mixed logins reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover slow-broker overload overload-mixed logins logins-node reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -124,7 +124,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "slow-broker": slowBroker,
   overload: () => overload(Number(options.scale), options.against?.includes("kafka") === true),
   "overload-mixed": () => mixedOverload(Number(options.scale)),
-  logins: () => logins(runs),
+  logins: () => logins(runs, "light"),
+  "logins-node": () => logins(runs, "node"),
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
   mirror: () => mirror(Number(options.scale)),

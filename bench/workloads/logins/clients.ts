@@ -13,12 +13,13 @@ import { text, utf8 } from "../../../src/core/base/bytes.ts";
 import { KafkaConnection } from "../../../src/mirror/source/kafka-connection.ts";
 import { metadataRequest, Session } from "../../../src/mirror/source/session.ts";
 import { scramClientFinal } from "../../../tools/support/scram-client.ts";
+import { connectLight } from "./light-tls.ts";
 
 export interface Storm {
   readonly protocol: "Kafka" | "gRPC" | "HTTP";
   readonly port: number;
-  /** PEM texts. Without them, the clients do not use TLS. */
-  readonly tls?: { readonly ca: string };
+  /** Node's TLS with this authority in PEM, or the client of `light-tls.ts`. */
+  readonly tls: { readonly ca: string } | "light";
   readonly auth: { readonly username: string; readonly password: string };
   readonly clientsCount: number;
 }
@@ -38,9 +39,10 @@ const STORM_MS = 40_000;
 const [storm] = (await once(process, "message")) as [Storm];
 const { username, password } = storm.auth;
 const authorization = `Basic ${btoa(`${username}:${password}`)}`;
-const tls = storm.tls && {
+const alpn = storm.protocol === "gRPC" ? "h2" : undefined;
+const nodeTls = storm.tls !== "light" && {
   secureContext: createSecureContext(storm.tls),
-  ...(storm.protocol === "gRPC" && { ALPNProtocols: ["h2"] }),
+  ...(alpn && { ALPNProtocols: [alpn] }),
 };
 
 async function overKafka(socket: Socket): Promise<void> {
@@ -97,10 +99,10 @@ function attempt(): Promise<boolean> {
     once(socket, "connect")
       .then(async () => {
         // TLS begins only now, or the attempts that never connect would take this process's CPU.
-        if (tls) {
-          socket = connect({ ...tls, host: HOST, socket }).on("error", giveUp);
-          await once(socket, "secureConnect");
-        }
+        socket = nodeTls
+          ? connect({ ...nodeTls, host: HOST, socket })
+          : (connectLight(socket, alpn) as Socket);
+        await once(socket.on("error", giveUp), "secureConnect");
         await logIn(socket);
       })
       .then(() => resolve(true), giveUp)

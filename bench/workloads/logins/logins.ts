@@ -5,6 +5,7 @@
 import { fork } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { HANDSHAKE_LIMITS } from "../../../src/adapters/tls/handshake-queue.ts";
 import { Admin, Producer } from "../../../src/client/index.ts";
 import { type ClusterSecurity, startCluster } from "../../../src/testing/index.ts";
 import type { Figure } from "../../report.ts";
@@ -15,13 +16,16 @@ const FEW_COUNT = 500;
 const MANY_COUNT = 5_000;
 const WRITE_PAUSE_MS = 50;
 
-export async function logins(runs: number): Promise<Figure[]> {
+/** With Node's TLS, the clients' one process runs out of CPU before the broker. */
+type Clients = "light" | "node";
+
+export async function logins(runs: number, clients: Clients): Promise<Figure[]> {
   const figures: Figure[] = [];
   for (const protocol of ["Kafka", "gRPC", "HTTP"] as const) {
     const results: Awaited<ReturnType<typeof measure>>[] = [];
-    for (let run = 0; run < runs; run++) results.push(await measure(protocol));
+    for (let run = 0; run < runs; run++) results.push(await measure(protocol, clients));
     const add = (name: string, unit: string, of: (result: (typeof results)[number]) => number) =>
-      figures.push({ name: `${protocol}: ${name}`, unit, values: results.map(of) });
+      figures.push({ name: `${protocol}, ${clients} TLS: ${name}`, unit, values: results.map(of) });
     add(`${FEW_COUNT} clients`, "logins/s", ({ few }) => few.perSecond);
     add(`${MANY_COUNT} clients`, "logins/s", ({ many }) => many.perSecond);
     add(`${MANY_COUNT} / ${FEW_COUNT}`, "x", ({ few, many }) => many.perSecond / few.perSecond);
@@ -32,7 +36,7 @@ export async function logins(runs: number): Promise<Figure[]> {
   return figures;
 }
 
-async function measure(protocol: Storm["protocol"]) {
+async function measure(protocol: Storm["protocol"], clients: Clients) {
   const topics = [{ name: TOPIC, assignment: [[1, 2, 3]] }];
   await using cluster = await startCluster({ secure: true, topics });
   await using admin = new Admin(cluster.clientOptions);
@@ -44,9 +48,12 @@ async function measure(protocol: Storm["protocol"]) {
     HTTP: cluster.httpUrlOf(1),
   }[protocol];
   const port = Number(address?.split(":").at(-1));
-  const tls = { ca: readFileSync(caFile, "utf8") };
-  const storm = (clientsCount: number) =>
-    whileWriting(producer, runStorm({ protocol, port, tls, auth, clientsCount }));
+  const tls = clients === "light" ? clients : { ca: readFileSync(caFile, "utf8") };
+  const storm = async (clientsCount: number) => {
+    // The previous storm must not have prepared the listener.
+    await sleep(HANDSHAKE_LIMITS.stormMs);
+    return await whileWriting(producer, runStorm({ protocol, port, tls, auth, clientsCount }));
+  };
   const epoch = async (): Promise<number> =>
     (await admin.describeTopics([TOPIC]))[0]?.partitions[0]?.leaderEpoch ?? Number.NaN;
   const epochBefore = await epoch();

@@ -38,6 +38,7 @@ export async function bundleCommand() {
     plugins: [
       { name: "dependencies", resolveId: resolveDependency, load: loadInstalled },
       { name: "grpc-files", transform: { filter: { id: /grpc-js/ }, handler: withGrpcDirectory } },
+      { name: "level", transform: { filter: { id: /level-package\.js$/ }, handler: withRequire } },
       {
         name: "reflection",
         transform: { filter: { id: /tsyringe.dist.cjs.index\.js$/ }, handler: withReflection },
@@ -90,6 +91,11 @@ function isPackage(name) {
 /** The certificate library needs this loaded first, and any part may be the first to load. */
 function withReflection(code) {
   return `require("reflect-metadata");\n${code}`;
+}
+
+/** Lets the bundler follow the packages that a file keeps out of applications' bundles. */
+function withRequire(code) {
+  return code.replaceAll("loadPackage(", "require(");
 }
 
 function resolveDependency(name, importer) {

@@ -11,12 +11,14 @@ import { rolldown } from "rolldown";
 import { BUNDLE_OPTIONS, bundleCommonJs, copyDeclarations, MANIFEST } from "./bundle.mjs";
 import { npmCommand } from "./npm.mjs";
 
-const EXPORTS = pick(MANIFEST.exports, [".", "./schema"]);
+const EXPORTS = pick(MANIFEST.exports, [".", "./schema", "./streams"]);
 /** Loaded on first use. The application installs those that it needs. */
 const ON_DEMAND = [
   ...["snappy", "lz4-napi", "@bokuweb/zstd-wasm"],
   ...["avsc", "ajv", "ajv-formats", "@bufbuild/protobuf"],
 ];
+/** Only streams need LevelDB. The adapter relies on the internals of this exact version. */
+const PINNED_ON_DEMAND = ["classic-level"];
 /** Every batch has a checksum, so the native one is installed wherever it has a binary. */
 const WITH_FALLBACK = ["@node-rs/crc32"];
 
@@ -81,13 +83,14 @@ function manifestOf(packages) {
   const ranges = Object.entries(pick(MANIFEST.dependencies, ON_DEMAND));
   const peerDependencies = {
     ...MANIFEST.peerDependencies,
+    ...pick(MANIFEST.dependencies, PINNED_ON_DEMAND),
     ...Object.fromEntries(ranges.map(([name, version]) => [name, `^${version}`])),
   };
   return {
     name: "@ottla/client",
     description: "The Node SDK of Ottla, without the broker.",
     ...pick(MANIFEST, ["version", "license", "type", "engines", "main", "types"]),
-    typesVersions: { "*": pick(MANIFEST.typesVersions["*"], ["schema"]) },
+    typesVersions: { "*": pick(MANIFEST.typesVersions["*"], ["schema", "streams"]) },
     exports: { ...EXPORTS, "./package.json": "./package.json" },
     dependencies: pick(MANIFEST.dependencies, packages),
     optionalDependencies: pick(MANIFEST.dependencies, WITH_FALLBACK),

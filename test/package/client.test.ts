@@ -32,6 +32,7 @@ const PROGRAMS = {
   hello: "examples/hello-world.js",
   codecs: "test/package/codecs.js",
   schemas: "test/package/schemas.js",
+  streams: "test/package/streams.js",
   missing: "test/package/missing-packages.js",
 };
 /** The command of each module format. Bundles are built in the tests. */
@@ -69,10 +70,19 @@ async function linesOf(command: readonly string[]): Promise<string[]> {
   return stdout.trim().split("\n");
 }
 
-async function bundle(name: string): Promise<string[]> {
-  const outfile = join(project, `${name}.bundle.cjs`);
-  const entryPoints = [join(project, `${name}.cjs`)];
-  const { warnings } = await build({ entryPoints, outfile, bundle: true, platform: "node" });
+async function bundle(name: string, format: "cjs" | "esm" = "cjs"): Promise<string[]> {
+  const ending = format === "esm" ? "mjs" : "cjs";
+  const outfile = join(project, `${name}.bundle.${ending}`);
+  const entryPoints = [join(project, `${name}.${ending}`)];
+  const js = format === "esm" ? /--banner:js='(.*)'/.exec(textOf("docs/sdk-install.md"))![1]! : "";
+  const { warnings } = await build({
+    entryPoints,
+    outfile,
+    format,
+    banner: { js },
+    bundle: true,
+    platform: "node",
+  });
   expect(warnings).toEqual([]);
   return [process.execPath, outfile];
 }
@@ -116,6 +126,12 @@ describe("alone", () => {
     });
   });
 
+  it("names the version of LevelDB that streams need, as the manual does", async () => {
+    const pinned = `classic-level@${JSON.parse(textOf("package.json")).dependencies["classic-level"]}`;
+    await expect(linesOf(FORMATS.CommonJS("streams"))).rejects.toThrow(`npm install ${pinned}`);
+    expect(textOf("docs/sdk-install.md")).toContain(pinned);
+  });
+
   it("names the package of each schema format, also from a bundle", async () => {
     const missing = (name: string, packages: string) =>
       expect.stringMatching(`^${name}: MISSING_PACKAGE: .*\\(npm install ${packages}\\)$`);
@@ -156,9 +172,22 @@ describe("with the packages that the manual lists", () => {
     expect(await linesOf(await bundle("schemas"))).toEqual(["1 2 3"]);
   });
 
+  it("runs a streams application with state, in both module formats and their bundles", async () => {
+    const commands = [
+      ...Object.values(FORMATS).map((commandOf) => commandOf("streams")),
+      await bundle("streams"),
+      await bundle("streams", "esm"),
+    ];
+    for (const lines of await Promise.all(commands.map(linesOf)))
+      expect(lines).toEqual(["count 1, restored 0", "count 2, restored 0"]);
+  });
+
   it("has complete types for both module formats", async () => {
     const program = `import { Producer } from "@ottla/client";
       import { SchemaRegistry } from "@ottla/client/schema";
+      import { Topology } from "@ottla/client/streams";
+      // @ts-expect-error: the entry has real types
+      export const stream = () => new Topology().stream(1);
       // @ts-expect-error: the entry has real types
       export const connect = () => new Producer({ bootstrapServers: 1 });
       // @ts-expect-error: the entry has real types

@@ -12,10 +12,10 @@ const TYPED_ARRAY = /^(?:Big)?(?:Int|Uint|Float)\d+(?:Clamped)?Array$/;
 
 type Fields = Record<PropertyKey, unknown>;
 
-/** Is told of each object that JSON keeps whole, except for its methods. Without it, those are refused. */
+/** Is told of each instance with methods that is stored as its public fields. Without it, those are refused. */
 type OnMethods = (instance: object) => void;
 
-/** An instance of a class is only its fields, unless it has getters, private fields or another JSON form. */
+/** Whether the object is stored as its fields. Private fields cannot be seen, however they were compiled. */
 function isRecord(value: object, onMethods?: OnMethods): value is Fields {
   if (symbolKeys(value).length > 0) return false;
   let prototype: object | null = Object.getPrototypeOf(value);
@@ -35,20 +35,18 @@ function isRecord(value: object, onMethods?: OnMethods): value is Fields {
     prototype = next;
   }
   if (!hasMethods) return true;
+  // A built-in type, or an instance without public fields, keeps its data where JSON cannot reach it.
+  if (typeOf(value) !== "Object" || Object.keys(value).length === 0) return false;
   const { toJSON } = value as { toJSON?: () => unknown };
   if (toJSON !== undefined && !isDeepStrictEqual(toJSON.call(value), { ...value })) return false;
   onMethods?.(value);
   return true;
 }
 
-/** Only a function's source shows that it uses private fields or internal slots. */
-const HIDDEN_STATE = /\.#|\[native code\]/;
-
 function hasOnlyMethods(prototype: object): boolean {
-  return Reflect.ownKeys(prototype).every((key) => {
-    const member: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
-    return typeof member === "function" && !HIDDEN_STATE.test(String(member));
-  });
+  return Reflect.ownKeys(prototype).every(
+    (key) => typeof Object.getOwnPropertyDescriptor(prototype, key)?.value === "function",
+  );
 }
 
 function symbolKeys(value: object): symbol[] {
@@ -211,7 +209,7 @@ function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethod
   throw refusal(
     key,
     value,
-    "plain data, a Date, Set, Map, BigInt or bytes, or a schema that rebuilds the value",
+    "plain data, a Date, Set, Map, BigInt or bytes, or a codec or schema that rebuilds the value",
   );
 }
 

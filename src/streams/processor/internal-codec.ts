@@ -22,12 +22,12 @@ function parse(bytes: Buffer): unknown {
 
 const warnedClasses = new Set<string>();
 
-/** It only warns, because no data is lost, and a step may rebuild the instance from its fields. */
+/** It only warns, because the public fields may be all the data that the instance has. */
 function warnOfMethods({ constructor: { name } }: object): void {
   if (warnedClasses.has(name)) return;
   warnedClasses.add(name);
   process.emitWarning(
-    `codecs.json reads an instance of ${name} back as a plain object, without its methods; store plain data, or give the codec a schema that rebuilds the instance`,
+    `codecs.json reads an instance of ${name} back as a plain object, without its methods, and any data in private fields is lost; store plain data, or give the class its own codec with codecs.of()`,
     { type: "OttlaWarning", code: "OTTLA_STREAMS_CHANGED_STATE" },
   );
 }

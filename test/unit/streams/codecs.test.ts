@@ -41,7 +41,27 @@ class Secret {
   }
 }
 
+/** What compilers make of a private field for targets before ES2022. */
+const hidden = new WeakMap<object, number>();
+class CompiledSecret {
+  constructor() {
+    hidden.set(this, 5);
+  }
+  cents() {
+    return hidden.get(this);
+  }
+}
+
 describe("state", () => {
+  it.each([Secret, CompiledSecret])("warns that %o loses its private fields", async (Type) => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    expect(await stored(Object.assign(new Type(), { id: 1 }))).toStrictEqual({ id: 1 });
+    expect(warn.mock.calls.map(([text]) => text)).toEqual([
+      expect.stringContaining("private fields is lost"),
+    ]);
+  });
+
   it.each([
     [Infinity],
     [{ low: -Infinity, mean: NaN }],
@@ -87,6 +107,8 @@ describe("state", () => {
     [Object.assign([1], { [Symbol("a")]: 1 })],
     [Object.assign(new Map(), { alice: 1 })],
     [new Secret()],
+    [new CompiledSecret()],
+    [Object.assign(new Error("a"), { code: 1 })],
     [() => 1],
     [Symbol("a")],
     [new URL("http://a")],

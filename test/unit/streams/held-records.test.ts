@@ -51,8 +51,13 @@ it.each([
 });
 
 it("an instance of a class comes back through the codec of its topic or of the keyBy", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   const read = await seenWith((value) => value, { from: topic("in", MONEY) });
+  expect(warn).not.toHaveBeenCalled();
   const made = await seenWith((value) => new Money(value), { moved: MONEY });
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringContaining("private fields"),
+  ]);
   expect([read.join(), made.join()]).toEqual(["1,-1,2,-2,3,-3", "1,-1,2,-2,3,-3"]);
 });
 

@@ -210,7 +210,7 @@ export class HeldEvents {
       : [];
     this.#holders.set(step, {
       step,
-      forms: new ValueForms(step, naming),
+      forms: new ValueForms(step, naming, this.#parts.options.alert),
       tables,
       isUnordered: false,
     });

@@ -5,8 +5,8 @@ import type { Event } from "../../core/batch.ts";
 import type { Steps } from "../../core/operator.ts";
 import type { Binary } from "../../core/rows.ts";
 import { parseJson, taggedJson } from "../../json-values.ts";
-import type { InputRecord } from "../../plan.ts";
-import { isSetupError, timedRecord } from "../failures.ts";
+import type { InputRecord, ProcessorOptions } from "../../plan.ts";
+import { isSetupError, timedRecord, warnProcess } from "../failures.ts";
 import { binaryOf, bytesOf } from "../formats.ts";
 import { reachable, type Step } from "../graph.ts";
 import type { Formats, Naming } from "../naming.ts";
@@ -92,7 +92,11 @@ export class ValueForms {
   readonly #written = new Map<Step, string>();
   readonly #steps: readonly Step[];
 
-  constructor(holder: Step, naming: Naming) {
+  /** Undefined after the first warning. */
+  #alert: ProcessorOptions["alert"];
+
+  constructor(holder: Step, naming: Naming, alert: ProcessorOptions["alert"] = warnProcess) {
+    this.#alert = alert;
     this.#steps = holder.graph.steps;
     for (const step of reachable([holder], ({ inputs }) => inputs)) {
       const topic = step.sink ?? step.source;
@@ -117,7 +121,9 @@ export class ValueForms {
         const isTagged = typeof form === "string";
         if (!isTagged && !isDeepStrictEqual(read, value)) continue;
         const isOriginal = !isTagged && form[1] === undefined;
-        if (isOriginal || hasSameParts(value, read)) return form;
+        if (!isOriginal && !hasSameParts(value, read)) continue;
+        if (!isOriginal && !isTagged) this.#warnOfCodec(form[0], part);
+        return form;
       } catch (error) {
         if (isSetupError(error)) throw error;
       }
@@ -136,6 +142,12 @@ export class ValueForms {
     }
     if (data !== undefined) return format.decode(data);
     return format.decode(binaryOf(record[part] ?? ""), { topic, headers: record.headers });
+  }
+
+  #warnOfCodec(topic: string, part: keyof Formats): void {
+    const message = `a ${part} that is not plain data waits for a keyBy, and is stored with the codec of ${topic}; data in private fields is lost unless that codec keeps it; use plain data there, or pass that side through a keyBy of its own`;
+    this.#alert?.("OTTLA_STREAMS_CHANGED_STATE", { topic }, message);
+    this.#alert = undefined;
   }
 
   *#ways(

@@ -19,11 +19,11 @@ export function hostOf({ keyTopic, sink, store, table }: Step): string | undefin
 
 export function addressOf(step: Step, steps: readonly Step[]): Address | undefined {
   if (step.store) return undefined;
-  const guests = guestsOf(hostOf(step)!, steps);
-  const shared = guests.filter((each) => each !== step).flatMap(targetsOf);
+  const sharing = storelessStepsOf(hostOf(step)!, steps);
+  const shared = sharing.filter((each) => each !== step).flatMap(targetsOf);
   return {
     targets: targetsOf(step).filter((name) => !shared.includes(name)),
-    place: `${step.keyTopic.name} ${guests.indexOf(step)}/${guests.length}`,
+    place: `${step.keyTopic.name} ${sharing.indexOf(step)}/${sharing.length}`,
   };
 }
 
@@ -33,21 +33,21 @@ export function findHolder(
   steps: readonly Step[],
 ): Step {
   if (address === undefined) return steps.find(({ store }) => store?.name === host)!;
-  const guests = guestsOf(host, steps);
-  const leading = guests.filter((step) =>
+  const sharing = storelessStepsOf(host, steps);
+  const leading = sharing.filter((step) =>
     targetsOf(step).some((name) => address.targets.includes(name)),
   );
   const found =
     leading.length === 1
       ? leading[0]
-      : guests.find((step) => addressOf(step, steps)!.place === address.place);
+      : sharing.find((step) => addressOf(step, steps)!.place === address.place);
   if (found !== undefined) return found;
   const before = address.targets.length === 0 ? "" : ` before "${address.targets[0]}"`;
   const message = `the store "${host}" holds records for a step${before}, which this topology lacks or cannot tell from another; run the earlier topology until its lag is 0, or with a filter that lets no record reach that step`;
   throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
 }
 
-function guestsOf(host: string, steps: readonly Step[]): Step[] {
+function storelessStepsOf(host: string, steps: readonly Step[]): Step[] {
   return steps.filter((step) => step.store === undefined && hostOf(step) === host);
 }
 

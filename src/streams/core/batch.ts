@@ -38,6 +38,17 @@ export interface Dropped {
   readonly timeMs: number | undefined;
 }
 
+/** A record was processed, but not against the row, session or timer of its own time. */
+export interface OutOfOrder extends Pick<Dropped, "event" | "step"> {
+  readonly reason: "newer-row" | "slow-row" | "closed-session" | "fired-timer";
+  readonly count: number;
+}
+
+export interface OrderWarning extends Pick<OutOfOrder, "count" | "reason"> {
+  readonly step: string;
+  readonly explain: () => string;
+}
+
 export interface Culprit
   extends Pick<Event, "input" | "isTimed">,
     Partial<Pick<Event, "id" | "record" | "timestamp" | "value">> {
@@ -49,6 +60,7 @@ export const FAILED = Symbol("failed");
 
 export class Batch {
   readonly dropped: Dropped[] = [];
+  readonly outOfOrder: OutOfOrder[] = [];
   /** How long the task has had nothing to read. Zero for a step that awaits an earlier window's results. */
   idleMs: number;
   /** Reports an error that an event caused. It throws unless the record can be dead-lettered. */
@@ -107,6 +119,10 @@ export class Batch {
 
   drop(event: Dropped["event"], reason: Dropped["reason"], timeMs?: number): void {
     this.dropped.push({ event, reason, step: this.#step, timeMs });
+  }
+
+  reportOrder(event: Event, reason: OutOfOrder["reason"], count = 1): void {
+    this.outOfOrder.push({ event, reason, step: this.#step, count });
   }
 
   /** Calls one of the application's functions for an event. */

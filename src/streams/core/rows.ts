@@ -28,6 +28,8 @@ export interface Row {
 export const TIME_ROW: Binary = "mtime";
 /** The row's data is the grace at that time. Its timestamp is how far earlier graces have closed. */
 export const GRACE_ROW: Binary = "mgrace";
+/** The row's data is a join's `withinMs`. Its timestamp is the earliest whose partners were all stored when that was set. */
+export const WITHIN_ROW: Binary = "mwithin";
 /** The row describes the operator that writes the store. */
 export const LAYOUT_ROW: Binary = "mlayout";
 /** The row holds the first key whose final result has not been emitted. */

@@ -15,7 +15,7 @@
 import type { Event } from "./batch.ts";
 import { DueRows } from "./due-rows.ts";
 import type { Rows, Steps } from "./operator.ts";
-import { afterNumbers, type Binary, keyedRow, sortable, timedRow } from "./rows.ts";
+import { afterNumbers, type Binary, keyedRow, type Row, sortable, timedRow } from "./rows.ts";
 import { NO_TIME } from "./time/input.ts";
 import type { StepTime } from "./time/task-clock.ts";
 
@@ -115,15 +115,15 @@ export class TableHistory {
   }
 
   /**
-   * The data of the key's row at the event's time. `latest` is that of its row when the event arrived,
+   * The key's row at the event's time, or the oldest that is kept. `latest` is its row when the event arrived,
    * and `next` is the key's first update after that in the batch.
    */
   *find(
     event: Event,
     { clock, delayMs }: StepTime,
-    latest: Binary | undefined,
+    latest: Row | undefined,
     next: Event | undefined,
-  ): Steps<Binary | undefined> {
+  ): Steps<Row | undefined> {
     const { id, timestamp } = event;
     // An event of an earlier stage is ahead of the clock, by a distance that depends on timing.
     const positionMs = Math.max(clock.startMs, event.positionMs, timestamp);
@@ -145,10 +145,20 @@ export class TableHistory {
       else {
         end = middle;
         const rowAt = data.indexOf(HAS_ROW);
-        found = rowAt < 0 ? undefined : data.slice(rowAt + HAS_ROW.length);
+        found =
+          rowAt < 0
+            ? undefined
+            : { timestamp: replacedMs, data: data.slice(rowAt + HAS_ROW.length) };
       }
     }
-    return found;
+    if (found === undefined || found === latest) return found;
+    // A version has the time at which it was replaced. The row of that time says when it was written.
+    const key = timedRow(found.timestamp, id!);
+    yield* this.#rows.load([key]);
+    return {
+      timestamp: Number(this.#rows.get(key)?.data.split(",")[1] ?? NO_TIME),
+      data: found.data,
+    };
   }
 
   *expire(): Steps {

@@ -82,6 +82,11 @@ export const STREAMS_METRICS: Readonly<Record<string, Definition>> = {
       [records.droppedAhead, { reason: "ahead" }],
     ],
   },
+  ottla_streams_out_of_order_records_total: {
+    type: "Counter",
+    help: "Records that missed the table row, session or timer of their own time.",
+    read: ({ records }) => [[records.outOfOrder]],
+  },
   ottla_streams_dead_letters_total: {
     type: "Counter",
     help: "Records that went to the dead-letter topic.",

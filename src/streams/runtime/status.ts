@@ -17,12 +17,14 @@ export interface TaskStatus {
 /** Records in this instance's committed transactions. */
 export interface RecordCounts {
   processed: number;
-  /** Their window had closed, or they came after a join's grace period. */
+  /** Their window had closed, or a join could no longer give all their pairs. */
   droppedLate: number;
   /** An operator needed their key or value, and it was null. */
   droppedNull: number;
   /** Their time was more than `maxAheadMs` ahead of the clock. */
   droppedAhead: number;
+  /** They were processed, but not against the table's row, the session or the timer of their own time. */
+  outOfOrder: number;
   deadLetters: number;
 }
 
@@ -36,5 +38,12 @@ export interface StreamsStatus {
 }
 
 export function noCounts(): RecordCounts {
-  return { processed: 0, droppedLate: 0, droppedNull: 0, droppedAhead: 0, deadLetters: 0 };
+  return {
+    processed: 0,
+    droppedLate: 0,
+    droppedNull: 0,
+    droppedAhead: 0,
+    outOfOrder: 0,
+    deadLetters: 0,
+  };
 }

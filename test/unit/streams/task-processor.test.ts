@@ -2,6 +2,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { OttlaError } from "../../../src/core/model/errors.ts";
 import { MAX_DUE_ROWS } from "../../../src/streams/core/due-rows.ts";
+import { isStoreFact } from "../../../src/streams/core/rows.ts";
 import type { BatchResult } from "../../../src/streams/plan.ts";
 import { codecs, type Stream, Topology, topic } from "../../../src/streams/topology/index.ts";
 import { StreamTask } from "../../support/stream-task.ts";
@@ -61,8 +62,11 @@ describe("state", () => {
       task.restart();
       const keys = outputsOf([first, ...(await task.drain())]).map(({ key }) => key);
       expect(keys).toEqual(records.map(({ key }) => key));
+      task.add("in", [record(null, "1", 100)]);
+      await task.drain();
       const all = { gte: Uint8Array.of(0), lt: Uint8Array.of(255), limit: 100 };
-      expect((await task.state.scan("s", all)).length).toBeLessThanOrEqual(4);
+      const rows = (await task.state.scan("s", all)).map(({ key }) => Buffer.from(key).toString());
+      expect(rows.filter((key) => !isStoreFact(key))).toEqual([]);
     },
   );
 

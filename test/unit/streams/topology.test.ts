@@ -72,7 +72,7 @@ describe("time", () => {
     },
   );
 
-  it("drops and counts a join's input that is later than the grace", async () => {
+  it("drops and counts a join's input that is later than withinMs and the grace", async () => {
     const options = {
       name: "s",
       withinMs: 50,
@@ -82,8 +82,8 @@ describe("time", () => {
     };
     stream.join(topology.stream(other), () => "pair", options).to(output);
     const driver = new TestDriver(topology);
-    await driver.send(other, at(20));
-    await driver.send(input, [...at(15, 14), { value: "no key" }]);
+    await driver.send(other, at(120));
+    await driver.send(input, [...at(70, 65, 64), { value: "no key" }]);
     expect([await values(driver), driver.dropped]).toEqual([["pair"], { late: 1, null: 1 }]);
   });
 

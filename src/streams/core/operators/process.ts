@@ -15,6 +15,7 @@ import {
   type Steps,
   type Store,
 } from "../operator.ts";
+import { RecentKeys } from "../recent-keys.ts";
 import { afterNumbers, type Binary, keyedRow, numberOf, timedRow } from "../rows.ts";
 import type { StepTime } from "../time/task-clock.ts";
 import { loadKeys } from "./tables.ts";
@@ -59,6 +60,7 @@ export class Process implements Operator {
   readonly #time: EventTime;
   readonly #maxPeriods: number;
   readonly #timers: DueRows;
+  readonly #firedMs = new RecentKeys();
   /** The shortest time from a timer to the one that it set. Undefined until one has fired. */
   #periodMs: number | undefined;
 
@@ -116,6 +118,7 @@ export class Process implements Operator {
       // After a step that holds results back, a record can be ahead of the time.
       while ((this.#timerOf(id) ?? Infinity) <= Math.max(this.#time.nowMs, timestamp))
         yield* this.#fire(batch, event, id);
+      if (timestamp < this.#firedMs.upperBound(id)) batch.reportOrder(event, "fired-timer");
       const state = yield this.#stateOf(event);
       if (state === FAILED) continue;
       const context = { key, timestamp, state, timerMs: this.#timerOf(id) };
@@ -142,6 +145,7 @@ export class Process implements Operator {
 
   *#fire(batch: Batch, cause: Event | undefined, id: Binary): Steps {
     const timestamp = this.#timerOf(id)!;
+    this.#firedMs.set(id, timestamp);
     const owner = dueOwner(id, timestamp, this.#dataOf(id));
     const row = yield* readDue(batch, this.#store.key, this.#store.value, owner);
     if (row === FAILED) return this.#write(id, null);

@@ -19,6 +19,7 @@ import {
   type Store,
   type Windowed,
 } from "../operator.ts";
+import { RecentKeys } from "../recent-keys.ts";
 import { afterNumbers, type Binary, numberOf, sortable, timedRow } from "../rows.ts";
 import type { StepTime } from "../time/task-clock.ts";
 import { Final } from "./stateless.ts";
@@ -51,6 +52,7 @@ export class SessionAggregate implements Operator {
   readonly #time: EventTime;
   readonly #closing: DueRows;
   readonly #spans: KeyLists<Span>;
+  readonly #closedEndMs = new RecentKeys();
 
   constructor(
     store: Store,
@@ -128,6 +130,8 @@ export class SessionAggregate implements Operator {
       batch.drop(event, "late", this.#time.nowMs);
       return;
     }
+    if (event.timestamp - this.#gapMs <= this.#closedEndMs.upperBound(id))
+      batch.reportOrder(event, "closed-session");
     const parts: unknown[] = [];
     for (const span of touched)
       parts.push(yield format.read(rows.get(rowOf(id, span))!.data, event));
@@ -164,6 +168,7 @@ export class SessionAggregate implements Operator {
       const id = afterNumbers(due, 2);
       store.rows.set(due, undefined);
       this.#spans.of(id).shift();
+      this.#closedEndMs.set(id, endMs);
       const row = yield* readDue(batch, store.key, store.value, dueOwner(id, endMs, data));
       if (row === FAILED) continue;
       const result = new Final({ startMs: numberOf(due, 1), endMs, value: row.value });

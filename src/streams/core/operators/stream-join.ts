@@ -1,11 +1,14 @@
 /**
  * Joins two streams within a time difference. An input's row has the key (timestamp, n, side, record
  * key), where n tells equal timestamps apart. Each side of a record key lists its timestamps in order.
+ *
+ * A record is open until event time is `withinMs + graceMs` past it, and is late if it arrives after
+ * that. Its row stays for another `withinMs`, so that every open record finds all its partners.
  */
 
 import { type Arrival, type Batch, type Event, FAILED, interleave } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
-import { EventTime } from "../event-time.ts";
+import { EventTime, storedTime } from "../event-time.ts";
 import { KeyLists } from "../key-lists.ts";
 import {
   dueOwner,
@@ -16,7 +19,7 @@ import {
   type StateFormat,
   type Steps,
 } from "../operator.ts";
-import { afterNumbers, type Binary, sortable, timedRow } from "../rows.ts";
+import { afterNumbers, type Binary, EMITTED_ROW, sortable, timedRow, WITHIN_ROW } from "../rows.ts";
 import type { StepTime } from "../time/task-clock.ts";
 import type { JoinRule } from "./tables.ts";
 
@@ -33,25 +36,33 @@ export interface JoinStore {
   readonly right: StateFormat;
 }
 
-/** A row's data starts with one of these. An unmatched row is joined with null when it expires. */
+/** A row's data starts with one of these. An unmatched row is joined with null when it closes. */
 const UNMATCHED = "u";
 const SETTLED = "s";
+/** The row was joined with null, and no longer has its value. */
+const REPORTED = "r";
 
 const sideOf = (isLeft: boolean, id: Binary): Binary => (isLeft ? "l" : "r") + id;
 
 export class StreamJoin implements Operator {
   readonly #store: JoinStore;
   readonly #rule: StreamJoinRule;
+  readonly #openForMs: number;
   readonly #time: EventTime;
   readonly #expiring: DueRows;
   readonly #timestamps: KeyLists<number>;
+  /** Only a left join has results when records close. */
+  #closing: DueRows | undefined;
+  /** An earlier deployment may have deleted the partners of records before this time. */
+  #completeFromMs = 0;
 
   constructor(store: JoinStore, time: StepTime, rule: StreamJoinRule) {
     this.#store = store;
     this.#rule = rule;
+    this.#openForMs = rule.withinMs + rule.graceMs;
     this.#time = new EventTime(store.rows, time, rule.graceMs, {
       afterMs: rule.closeAfterIdleMs,
-      limitMs: rule.withinMs + rule.graceMs + 1,
+      limitMs: this.#openForMs + 1,
     });
     this.#expiring = new DueRows(store.rows);
     this.#timestamps = new KeyLists(store.rows);
@@ -62,20 +73,21 @@ export class StreamJoin implements Operator {
   }
 
   get hasBacklog(): boolean {
-    return this.#expiring.hasBacklog;
+    return this.#expiring.hasBacklog || this.#closing?.hasBacklog === true;
   }
 
   get isOpen(): boolean {
     return this.#time.isOpen || this.hasBacklog;
   }
 
-  horizon(): Steps<number> {
-    return this.#time.horizon(this.#expiring, this.#rule.withinMs + this.#rule.graceMs + 1);
+  *horizon(): Steps<number> {
+    if (!this.#rule.isLeftJoin) return Infinity;
+    return yield* this.#time.horizon(yield* this.#closingRows(), this.#openForMs + 1);
   }
 
   *nextDue(): Steps<number> {
-    const { graceMs, withinMs } = this.#rule;
-    return this.#time.positionOf((yield* this.#expiring.nextMs()) + withinMs + graceMs + 1);
+    if (this.#closing === undefined) return Infinity;
+    return this.#time.positionOf((yield* this.#closing.nextMs()) + this.#openForMs + 1);
   }
 
   *run(batch: Batch, inputs: readonly (readonly Event[])[]): Steps {
@@ -85,48 +97,82 @@ export class StreamJoin implements Operator {
       arrivals.filter(({ event }) => event.id !== null && event.value !== null),
       batch.idleMs,
     );
+    if (hasDue || arrivals.length > 0) yield* this.#loadCompleteFrom();
     for (const arrival of arrivals) {
       const { event, isLeft } = arrival;
       this.#time.observe(event);
-      yield* this.#expire(batch);
+      yield* this.#close(batch);
       if (event.value === null || (event.id === null && !(isLeft && isLeftJoin))) {
         batch.drop(event, "null");
       } else if (event.id === null) {
         const value = batch.call(event, () => joiner(event.value, null));
         if (value !== FAILED) batch.emit(event, value);
         yield;
-      } else if (event.timestamp < this.#time.earliestMs()) {
-        batch.drop(event, "late", this.#time.nowMs);
       } else {
         yield* this.#join(batch, arrival);
       }
     }
     this.#time.finish(hasDue || arrivals.length > 0);
-    yield* this.#expire(batch);
+    yield* this.#close(batch);
+    this.#expire();
     this.#timestamps.save();
+  }
+
+  *#closingRows(): Steps<DueRows> {
+    const { rows } = this.#store;
+    yield* rows.load([EMITTED_ROW]);
+    this.#closing ??= new DueRows(rows, rows.get(EMITTED_ROW)?.data);
+    return this.#closing;
+  }
+
+  /** The earliest timestamp that can be the partner of an open record. */
+  #keptFromMs(timeMs?: number): number {
+    return this.#time.earliestMs(timeMs) - 2 * this.#rule.withinMs;
   }
 
   /** Returns whether any row is due. */
   *#load(arrivals: readonly Arrival[], idleMs: number): Steps<boolean> {
-    const { graceMs, withinMs } = this.#rule;
     const events = arrivals.map(({ event }) => event);
     const endTimeMs = yield* this.#time.load(idleMs);
-    const due = yield* this.#expiring.load(timedRow(endTimeMs - withinMs - graceMs));
+    let kept = timedRow(this.#keptFromMs(endTimeMs));
+    let closesAny = false;
+    if (this.#rule.isLeftJoin) {
+      const closing = yield* this.#closingRows();
+      closesAny = (yield* closing.load(timedRow(endTimeMs - this.#openForMs))).length > 0;
+      if (closesAny) this.#store.rows.set(EMITTED_ROW, { timestamp: 0, data: closing.end });
+      // A row is never deleted before it has closed.
+      if (closing.end < kept) kept = closing.end;
+    }
+    const due = yield* this.#expiring.load(kept);
     yield* this.#timestamps.load([
       ...events.flatMap(({ id }) => [sideOf(true, id!), sideOf(false, id!)]),
       ...due.map((key) => afterNumbers(key, 2)),
     ]);
     yield* this.#store.rows.load(arrivals.flatMap((arrival) => this.#partnersOf(arrival)));
-    return due.length > 0;
+    return closesAny || due.length > 0;
+  }
+
+  *#loadCompleteFrom(): Steps {
+    const { rows } = this.#store;
+    const data = String(this.#rule.withinMs);
+    yield* rows.load([WITHIN_ROW]);
+    let row = rows.get(WITHIN_ROW);
+    if (row?.data !== data) {
+      row = { timestamp: this.#time.earliestMs((yield* storedTime(rows)).nowMs), data };
+      rows.set(WITHIN_ROW, row);
+    }
+    this.#completeFromMs = row.timestamp;
   }
 
   #partnersOf({ event, isLeft }: Arrival): Binary[] {
     const side = sideOf(!isLeft, event.id!);
     const timestamps = this.#timestamps.of(side);
     const keys: Binary[] = [];
+    const keptFromMs = this.#keptFromMs();
     let nth = 0;
     timestamps.forEach((timestamp, index) => {
-      if (Math.abs(timestamp - event.timestamp) > this.#rule.withinMs) return;
+      if (timestamp < keptFromMs || Math.abs(timestamp - event.timestamp) > this.#rule.withinMs)
+        return;
       nth = timestamp === timestamps[index - 1] ? nth + 1 : 0;
       keys.push(timedRow(timestamp, sortable(nth) + side));
     });
@@ -136,9 +182,15 @@ export class StreamJoin implements Operator {
   *#join(batch: Batch, arrival: Arrival): Steps {
     const { event, isLeft } = arrival;
     const { left, right, rows } = this.#store;
-    const { isLeftJoin, joiner } = this.#rule;
-    const partners = this.#partnersOf(arrival);
-    const mark = isLeft && isLeftJoin && partners.length === 0 ? UNMATCHED : SETTLED;
+    const { isLeftJoin, joiner, withinMs } = this.#rule;
+    const found = this.#partnersOf(arrival);
+    const partners = found.filter((key) => rows.get(key)!.data !== REPORTED);
+    const isOpen =
+      event.timestamp >= Math.max(this.#completeFromMs, this.#time.earliestMs() - withinMs);
+    if (!isOpen || partners.length < found.length) batch.drop(event, "late", this.#time.nowMs);
+    // A late record still joins the partners that are left, which would otherwise be reported as unmatched.
+    if (event.timestamp < this.#keptFromMs()) return;
+    const mark = isOpen && isLeft && isLeftJoin && partners.length === 0 ? UNMATCHED : SETTLED;
     const encoded = yield (isLeft ? left : right).write(event.value, event);
     if (encoded === FAILED) return;
     const timestamps = this.#timestamps.of(sideOf(isLeft, event.id!));
@@ -165,31 +217,32 @@ export class StreamJoin implements Operator {
     const key = timedRow(timestamp, sortable(nth) + side);
     this.#store.rows.set(key, { timestamp, data });
     this.#expiring.add(key);
+    if (data[0] === UNMATCHED) this.#closing?.add(key);
   }
 
-  *#expire(batch: Batch): Steps {
+  #expire(): void {
+    const keptMs = this.#keptFromMs();
+    for (let due = this.#expiring.take(keptMs); due; due = this.#expiring.take(keptMs)) {
+      this.#store.rows.set(due, undefined);
+      this.#timestamps.of(afterNumbers(due, 2)).shift();
+    }
+  }
+
+  *#close(batch: Batch): Steps {
     const store = this.#store;
-    const { graceMs, isLeftJoin, joiner, withinMs } = this.#rule;
+    const { joiner } = this.#rule;
     for (;;) {
-      const due = this.#expiring.take(this.#time.nowMs - withinMs - graceMs);
+      const due = this.#closing?.take(this.#time.nowMs - this.#openForMs);
       if (due === undefined) return;
       const { data, timestamp } = store.rows.get(due)!;
-      const side = afterNumbers(due, 2);
-      store.rows.set(due, undefined);
-      this.#timestamps.of(side).shift();
-      // The row may be from a deployment in which this was a left join.
-      if (data[0] !== UNMATCHED || !isLeftJoin) continue;
-      const owner = dueOwner(side.slice(1), timestamp, data.slice(1));
+      if (data[0] !== UNMATCHED) continue;
+      store.rows.set(due, { timestamp, data: REPORTED });
+      const owner = dueOwner(afterNumbers(due, 2).slice(1), timestamp, data.slice(1));
       const left = yield* readDue(batch, store.key, store.left, owner);
       if (left === FAILED) continue;
       const value = batch.call(owner, () => joiner(left.value, null));
       if (value === FAILED) continue;
-      batch.emitTimed(
-        this.#time.momentOf(timestamp + withinMs + graceMs + 1),
-        value,
-        timestamp,
-        left,
-      );
+      batch.emitTimed(this.#time.momentOf(timestamp + this.#openForMs + 1), value, timestamp, left);
     }
   }
 }

@@ -1,6 +1,7 @@
 /** The operators that write a table with one row for each key, or join with one. */
 
 import { AT_EMISSION, type Batch, type Event, FAILED, interleave } from "../batch.ts";
+import { LookupOrder } from "../lookup-order.ts";
 import {
   type Aggregator,
   type Format,
@@ -79,6 +80,7 @@ export function streamTableJoin(
   { joiner, isLeftJoin }: JoinRule,
   offered: JoinHistory | undefined,
 ): Operator {
+  const order = new LookupOrder();
   return {
     get hasBacklog() {
       return offered?.shared.hasBacklog === true;
@@ -88,19 +90,24 @@ export function streamTableJoin(
       const nextUpdates = yield* updatesAfter(batch, events, table, updates);
       if (history?.isFirst) yield* history.shared.add(updates);
       if (history) yield* history.shared.load(events);
-      for (const event of events) {
+      for (const { event, isLeft } of interleave([events, updates], batch.step, AT_EMISSION)) {
+        if (!isLeft) {
+          order.onUpdate(batch, event);
+          continue;
+        }
         if (event.value === null || (event.id === null && !isLeftJoin)) {
           batch.drop(event, "null");
           continue;
         }
         const next = nextUpdates.get(event);
-        const latest = rowSeenBy(event, table, next)?.data;
-        const data =
+        const latest = rowSeenBy(event, table, next);
+        const row =
           history && event.id !== null
             ? yield* history.shared.find(event, history.time, latest, next)
             : latest;
-        if (data === undefined && !isLeftJoin) continue;
-        const partner = yield data === undefined ? null : table.value.read(data, event);
+        order.onLookup(batch, event, row);
+        if (row === undefined && !isLeftJoin) continue;
+        const partner = yield row === undefined ? null : table.value.read(row.data, event);
         if (partner === FAILED) continue;
         const value = batch.call(event, () => joiner(event.value, partner));
         if (value !== FAILED) batch.emit(event, value);

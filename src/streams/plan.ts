@@ -2,7 +2,7 @@
 
 import type { Clock, Timers } from "../ports/clock.ts";
 import type { Entry } from "../ports/key-value-store.ts";
-import type { Dropped } from "./core/batch.ts";
+import type { Dropped, OrderWarning } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
 import type { InputRecord, Watermark } from "./core/time/input.ts";
 import type { Stamp } from "./core/time/stamps.ts";
@@ -247,6 +247,7 @@ export interface BatchResult {
   readonly outputs: readonly OutputRecord[];
   readonly failures: readonly { readonly record: InputRecord; readonly error: unknown }[];
   readonly drops: readonly Drop[];
+  readonly outOfOrder: readonly OrderWarning[];
 }
 
 /** Also the key and value of the changelog's record. Null deletes the row. */

@@ -53,6 +53,8 @@ const driverOptions = exactly<TestDriverOptions>("options", {
 export class TestDriver {
   /** How many records the operators have skipped: too late, with a null key or value, or past `maxAheadMs`. */
   readonly dropped: { late: number; null: number; ahead?: number } = { late: 0, null: 0 };
+  /** How many records have missed the table's row, the session or the timer of their own time. */
+  outOfOrder = 0;
   readonly #plan: Plan;
   readonly #partitions: number;
   readonly #tasks: MemoryTask[] = [];
@@ -213,6 +215,7 @@ export class TestDriver {
         isBusy = true;
         for (const { reason } of result.drops)
           this.dropped[reason] = (this.dropped[reason] ?? 0) + 1;
+        for (const { count } of result.outOfOrder) this.outOfOrder += count;
         this.#append(result.outputs);
         for (const record of result.outputs) {
           this.#unread

@@ -4,6 +4,7 @@ import { invalidArgument } from "../../client/arguments.ts";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
+import { FutureRecord } from "./drops.ts";
 import { GRAPHS, type GraphTopic, isSource, STEPS, type Step } from "./graph.ts";
 import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
@@ -21,9 +22,10 @@ export function compile(topology: object, applicationId: string): Plan {
   }
   const naming = new Naming(applicationId);
   const timing = new Timing(graph);
+  const future = new FutureRecord();
   const queryable = new Map<unknown, QueryableStore>();
   const subtopologies = graph.subtopologies().map((steps) => {
-    const subtopology = subtopologyOf(steps, naming, timing);
+    const subtopology = subtopologyOf(steps, naming, timing, future);
     for (const step of steps) {
       if (step.kind !== "stateful" || !step.store.isQueryable) continue;
       const store = queryableStore(step, subtopology, naming);
@@ -43,7 +45,12 @@ export function compile(topology: object, applicationId: string): Plan {
   };
 }
 
-function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): Subtopology {
+function subtopologyOf(
+  steps: readonly Step[],
+  naming: Naming,
+  timing: Timing,
+  future: FutureRecord,
+): Subtopology {
   const planned = (topics: readonly GraphTopic[]): PlannedTopic[] =>
     [...new Map(topics.map((each) => [naming.topic(each), each.isRepartition === true]))].map(
       ([topic, isRepartition]) => ({ topic, isRepartition }),
@@ -69,6 +76,6 @@ function subtopologyOf(steps: readonly Step[], naming: Naming, timing: Timing): 
     wakingTopics: timing.wakingSources(steps).map((step) => naming.topic(step.source)),
     upstreamTopics: timing.upstreamSources(steps).map((step) => naming.topic(step.source)),
     dropsFutureRecords: steps.some((step) => step.time?.maxAheadMs !== undefined),
-    createProcessor: (options) => new TaskProcessor(steps, naming, timing, options),
+    createProcessor: (options) => new TaskProcessor(steps, naming, timing, options, future),
   };
 }

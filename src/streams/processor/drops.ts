@@ -51,7 +51,7 @@ export function dropOf(
   { event, reason, timeMs }: Dropped,
   by: Step,
   taken: readonly Taken[],
-  future?: FutureRecord,
+  future: FutureRecord,
 ): Drop {
   const record = event.isTimed ? undefined : recordOf(event, taken);
   const step = stepTitle(by);
@@ -59,7 +59,7 @@ export function dropOf(
     if (reason === "ahead") return toOttlaError(taken[event.input]!.entry.refusal!.error).message;
     if (reason === "null")
       return "it needs a key and a value, and one is null; filter such records out first";
-    const advice = future?.adviceAt(timeMs ?? 0) ?? "a larger graceMs or idleAfterMs accepts more";
+    const advice = future.adviceAt(timeMs ?? 0) ?? "a larger graceMs or idleAfterMs accepts more";
     return `it is late, with the timestamp ${event.timestamp} at event time ${timeMs}; ${advice}`;
   };
   const what = (): string =>

@@ -23,7 +23,7 @@ import { BatchMeter, keepsUpdates } from "./batch-meter.ts";
 import { BufferedRows } from "./buffered-rows.ts";
 import { CheckedState } from "./checked-state.ts";
 import { drive } from "./drive.ts";
-import { dropOf } from "./drops.ts";
+import { dropOf, type FutureRecord, orderWarningOf } from "./drops.ts";
 import { type BatchInput, sink, source } from "./endpoints.ts";
 import { explain, isSetupError, recordName, recordOf, timedName, timedRecord } from "./failures.ts";
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
@@ -42,6 +42,7 @@ export class TaskProcessor implements Processor {
   readonly inputs: TaskInputs;
   readonly #options: ProcessorOptions;
   readonly #timing: Timing;
+  readonly #future: FutureRecord;
   readonly #size: BatchSize;
   readonly #meter: BatchMeter;
   readonly #concurrency: number;
@@ -64,7 +65,14 @@ export class TaskProcessor implements Processor {
   #usedIdleMs = 0;
   #deferredUntilMs = -Infinity;
 
-  constructor(steps: readonly Step[], naming: Naming, timing: Timing, options: ProcessorOptions) {
+  constructor(
+    steps: readonly Step[],
+    naming: Naming,
+    timing: Timing,
+    options: ProcessorOptions,
+    future: FutureRecord,
+  ) {
+    this.#future = future;
     this.#options = options;
     this.#timing = timing;
     this.inputs = new TaskInputs(steps, naming, timing, options);
@@ -194,7 +202,9 @@ export class TaskProcessor implements Processor {
     this.#input = { taken, signal, fail: batch.fail };
     await drive(this.#checkLayouts(records.length > 0 || this.inputs.hasAdvanced()));
     const outputs = await this.#run(batch, signal);
-    const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken));
+    this.#future.observe(taken, clock.wallMs());
+    const outOfOrder = batch.outOfOrder.map((each) => orderWarningOf(each, steps[each.step]!));
+    const drops = batch.dropped.map((each) => dropOf(each, steps[each.step]!, taken, this.#future));
     const failures = [...errors]
       .sort(([, one], [, other]) => one.input - other.input)
       .map(([record, { error }]) => ({ record, error }))
@@ -221,7 +231,7 @@ export class TaskProcessor implements Processor {
     const processed = this.#held.isUsed
       ? taken.filter(({ lane }) => !(lane instanceof HeldLane))
       : taken;
-    return { processed: processed.length, outputs, ...rejects };
+    return { processed: processed.length, outputs, outOfOrder, ...rejects };
   }
 
   /** A batch ends where more rows are due than it can handle, so that no record overtakes them. */

@@ -152,7 +152,7 @@ export class TaskIntake implements Intake<Task> {
   }
 
   /** The commit waits for the sends, and the transaction reports their failures. */
-  #send({ drops, failures, outputs, processed }: BatchResult, output: Output): void {
+  #send({ drops, failures, outOfOrder, outputs, processed }: BatchResult, output: Output): void {
     const { applicationId: group, deadLetterTopic, lateTopic } = this.#parts.settings;
     const byTopic = new Map<string, OutputRecord[]>();
     for (const record of outputs) {
@@ -170,6 +170,10 @@ export class TaskIntake implements Intake<Task> {
           this.#parts.fail(explain(`cannot write the dead letter of ${recordName(record)}`, cause));
         }),
       );
+    }
+    for (const warning of outOfOrder) {
+      this.#counts.outOfOrder += warning.count;
+      this.#parts.warnings.onOutOfOrder(warning);
     }
     // Several steps or windows can drop the same record.
     const setAside = new Set<unknown>();

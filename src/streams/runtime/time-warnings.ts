@@ -1,5 +1,6 @@
 /** Warns of dropped records and of tasks that keep waiting, at a limited rate. */
 
+import type { OrderWarning } from "../core/batch.ts";
 import type { AwaitedInput, Drop, InputRecord } from "../plan.ts";
 import { recordName } from "../processor/failures.ts";
 import type { Clients } from "./clients.ts";
@@ -21,6 +22,11 @@ export class TimeWarnings {
     if (count === 0) return;
     const more = count > 1 ? ` (and ${count - 1} more since the last warning)` : "";
     this.#clients.alert("OTTLA_STREAMS_DROPPED", { step, reason, count }, explain() + more);
+  }
+
+  onOutOfOrder({ explain, reason, step }: OrderWarning): void {
+    if (this.#admit(`${reason} ${step}`) === 0) return;
+    this.#clients.alert("OTTLA_STREAMS_OUT_OF_ORDER", { step, reason }, explain());
   }
 
   onWaiting(task: string, { topic, upstreamTask }: AwaitedInput, waitedMs: number): void {

@@ -182,7 +182,7 @@ export interface StreamJoinOptions<Left, Right> {
   readonly name: string;
   /** The largest difference between the timestamps of a pair. */
   readonly withinMs: number;
-  /** A record that is more than this behind event time is dropped. */
+  /** A record waits for partners until event time is `withinMs` and this much past it. */
   readonly graceMs: number;
   readonly left: Codec<Left>;
   readonly right: Codec<Right>;

@@ -52,6 +52,7 @@ export type StoreOrigin =
       readonly type: "tables";
       /** Names the kind of join and both tables. */
       readonly definition: string;
+      readonly tables: readonly string[];
       /** A key needs a row in each. */
       readonly required: readonly string[];
     }

@@ -48,12 +48,16 @@ export class Instance {
   ) {
     const { clients, directory, settings } = parts;
     const { advertisedUrl: url, applicationId, sessionTimeoutMs } = settings;
-    const outlines = plan.subtopologies.map(({ isLinked, sources, stores }) => ({
+    const outlines = plan.subtopologies.map(({ isLinked, sinks, sources, stores }) => ({
       sources: sources.map(({ topic }) => topic).sort(),
       // 0.3.0 passes on no watermarks. With one more store, this version gets the tasks.
       stores: [
         ...stores.map(({ name }) => name),
         ...(isLinked ? [`${TIME_STORE}${sources.map(({ topic }) => topic).sort()[0]}`] : []),
+        // A version with an added `keyBy` gets the tasks that write to it.
+        ...sinks
+          .filter((each) => each.isRepartition)
+          .map(({ topic }) => `${TIME_STORE}sink ${topic}`),
       ].sort(),
     }));
     this.assignor = new TaskAssignor(id, () => ({ url, outlines, local: directory.names() }));
@@ -136,6 +140,7 @@ export class Instance {
         topic,
         lag: copy.restorer.remaining,
       })),
+      keptTopics: this.parts.topics.kept.names,
       records: { ...this.#counts, restored: clients.restoredRecords },
     };
   }

@@ -62,6 +62,12 @@ export const STREAMS_METRICS: Readonly<Record<string, Definition>> = {
         (lag) => [lag],
       ),
   },
+  ottla_streams_kept_topics: {
+    type: "Gauge",
+    help: "1 for each internal topic that only other versions of the application use.",
+    labels: ["topic"],
+    read: ({ keptTopics }) => keptTopics.map((topic) => [1, { topic }]),
+  },
   ottla_streams_restored_records_total: {
     type: "Counter",
     help: "Records that were read to restore stores and global tables.",

@@ -33,6 +33,8 @@ export interface StreamsStatus {
   readonly state: "starting" | "restoring" | "running" | "stopped";
   readonly tasks: readonly TaskStatus[];
   readonly globalTables: readonly { readonly topic: string; readonly lag: number }[];
+  /** The changelogs and repartition topics that only other versions of the application use. */
+  readonly keptTopics: readonly string[];
   /** `restored` counts the records that were read to bring stores and global tables up to date. */
   readonly records: Readonly<RecordCounts & { restored: number }>;
 }

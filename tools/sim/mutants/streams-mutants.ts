@@ -124,7 +124,7 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "streams-ignores-a-renamed-store",
-    file: "src/streams/runtime/topics.ts",
+    file: "src/streams/runtime/state/kept-topics.ts",
     find: "of decodeStoreNotes(metadata)",
     replace: "of []",
     scenario: "streams-renamed-store",

@@ -5,12 +5,14 @@ import { PROCESSING_SCENARIOS } from "./processing.ts";
 import { PROGRESS_SCENARIOS } from "./progress.ts";
 import { REPLAY_SCENARIOS } from "./replay.ts";
 import { RESTORATION_SCENARIOS } from "./restoration.ts";
+import { ROLLBACK_SCENARIOS } from "./rollback.ts";
 import { TIME_SCENARIOS } from "./time.ts";
 
 export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...RESTORATION_SCENARIOS,
   ...CONTINUITY_SCENARIOS,
   ...REPLAY_SCENARIOS,
+  ...ROLLBACK_SCENARIOS,
   ...MISTAKE_SCENARIOS,
   ...PROCESSING_SCENARIOS,
   ...PROGRESS_SCENARIOS,

@@ -100,6 +100,7 @@ function originOf({ inputs, label }: Step, naming: Naming): StoreOrigin {
   return {
     type: "tables",
     definition: `${left}.${label}(${right})`,
+    tables: [left, right],
     required: label === "leftJoin" ? [left] : [left, right],
   };
 }

@@ -94,6 +94,7 @@ export class Streams implements AsyncDisposable {
       state: "starting",
       tasks: [],
       globalTables: [],
+      keptTopics: [],
       records: { ...noCounts(), restored: 0 },
     };
     return this.#stop.signal.aborted ? { ...status, state: "stopped" } : status;

@@ -8,13 +8,12 @@ import type { InputRecord, Plan, StoreOrigin, Subtopology } from "../plan.ts";
 import { countInstances, withFailovers } from "./admin/application.ts";
 import type { Clients } from "./clients.ts";
 import type { CopiedTopic } from "./core/checkpoint.ts";
-import { decodeStoreNotes, hasNotes } from "./core/commit-notes.ts";
+import { hasNotes } from "./core/commit-notes.ts";
 import {
   type Committed,
   checkNoReset,
   checkRepartitions,
   checkTask,
-  discontinuity,
   type History,
   isBehindMirror,
   knownInputs,
@@ -23,24 +22,22 @@ import {
   storeNotesOf,
   withNotes,
 } from "./core/continuity.ts";
+import { checkGaps, gapRows } from "./core/gaps.ts";
 import { type LedgerRow, ledgerRows, type OwnedTopic } from "./core/ledger-entries.ts";
 import {
   checkDefinitions,
-  checkMissingOffsets,
   checkRewoundTime,
-  checkWithoutLedger,
   definitionOf,
-  handSetInputs,
-  type MissingOffsets,
-  possibleRewind,
   replayedInputs,
   storesOf,
 } from "./core/start-checks.ts";
 import { internalTopics, taskCounts } from "./core/task-counts.ts";
 import { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
+import { sharedCalls } from "./shared-calls.ts";
+import { checkAdoption } from "./state/adoption.ts";
+import { KeptTopics } from "./state/kept-topics.ts";
 import { Ledger } from "./state/ledger.ts";
-import { findMissingOffsets } from "./state/missing-offsets.ts";
 
 /** A restoration reads the whole active segment, which is never compacted. */
 export const CHANGELOG = { "cleanup.policy": "compact", "segment.bytes": 32 * 1024 * 1024 };
@@ -54,6 +51,7 @@ const REPARTITION = {
 
 export class Topics {
   history: History;
+  readonly kept: KeptTopics;
   readonly #clients: Clients;
   readonly #plan: Plan;
   readonly #settings: Settings;
@@ -65,8 +63,6 @@ export class Topics {
   readonly #ids = new Map<string, string>();
   /** The instance's signal. A task's own must not end a refresh that other tasks wait for. */
   #stop: AbortSignal | undefined;
-  #nextRefresh: Promise<void> | undefined;
-  #refreshed: Promise<void> = Promise.resolve();
   #tasks = new Map<Subtopology, number>();
 
   constructor(clients: Clients, plan: Plan, settings: Settings) {
@@ -77,6 +73,7 @@ export class Topics {
     const { applicationId } = settings;
     this.#ledger = new Ledger(clients, applicationId);
     this.history = { applicationId, entries: this.#ledger.entries, ids: this.#ids };
+    this.kept = new KeptTopics(clients, plan, this.history);
     this.#sources = plan.subtopologies.flatMap(({ sources }) => sources.map(({ topic }) => topic));
     this.#internal = plan.subtopologies.flatMap(internalTopics);
   }
@@ -161,7 +158,10 @@ export class Topics {
     checkNoReset(this.history);
     checkDefinitions(this.history, this.#plan);
     // These rows are written only if all checks pass, because they rule out a recovery.
-    const discarded = await this.#discarded(offsets, signal);
+    const discarded = [
+      ...(await this.#discarded(offsets, signal)),
+      ...(await this.kept.outdatedRows(signal)),
+    ];
     const history = { ...this.history, entries: ledger.entries.with(discarded) };
     try {
       this.#checkOffsets(history, offsets, tasks);
@@ -170,23 +170,19 @@ export class Topics {
       offsets = await clients.groupOffsets(applicationId, { requireStable: true, signal });
       this.#checkOffsets(history, offsets, tasks);
     }
-    await this.checkNames(
-      offsets.map((each) => withNotes(this.history, each)),
+    await this.kept.checkDropped(
+      offsets.map((each) => withNotes(history, each)),
+      this.#internal.find((name) => !counts.has(name) || !ledger.entries.topic(name)),
       signal,
     );
-    const doubtful = await this.#unlessLedger(signal, async () => [
-      ...checkWithoutLedger(history, this.#plan, offsets, localStores),
-      ...(await this.#checkHandSet(offsets, signal)),
-      ...(await this.#checkMissing(existing, offsets, signal)),
-    ]);
-    for (const topic of new Set(doubtful)) {
-      clients.alert("OTTLA_STREAMS_OFFSETS", { topic }, possibleRewind(applicationId, topic));
+    if (hasLedger && ledgerTopic === undefined) {
+      const facts = { topics: existing, offsets, localStores };
+      await checkAdoption({ clients, applicationId, plan: this.#plan, signal, ...facts });
     }
     this.#reportAddedStores(offsets);
     this.#reportFailover(offsets);
     this.#keepHolds();
-    if (ledgerTopic !== undefined)
-      await ledger.write([...discarded, ...(await this.#dropped(signal))], signal);
+    if (ledgerTopic !== undefined) await ledger.write(discarded, signal);
     if (hasLedger && ledgerTopic === undefined)
       missing.push(ledger.newTopic(this.#settings.replicationFactor));
     if (missing.length > 0)
@@ -195,19 +191,30 @@ export class Topics {
     if (hasLedger) await this.#register(offsets, sinks, signal);
   }
 
-  /** Checks the topics and reads the ledger, after the call began. Tasks that start together share the work. */
-  refresh(): Promise<void> {
+  /** Reads what a task that starts from these offsets needs from the ledger. */
+  readonly refresh = sharedCalls<readonly Committed[]>(async (tasks) => {
     const signal = this.#stop as AbortSignal;
-    if (!this.hasLedger) return Promise.resolve();
-    this.#nextRefresh ??= this.#refreshed.then(async () => {
-      this.#nextRefresh = undefined;
-      await this.#ledger.read(await this.#describe(this.#ledger.name, signal), signal);
-      checkNoReset(this.history);
-      await this.check(signal);
-    });
-    this.#refreshed = this.#nextRefresh.catch(() => undefined);
-    return this.#nextRefresh;
-  }
+    const topic = await (this.hasLedger
+      ? this.#describe(this.#ledger.name, signal)
+      : this.#findLedger(signal));
+    if (topic === undefined) return;
+    // A reset, a rewind and a deleted topic all leave an input without notes.
+    const withCommits = tasks.flat().some(({ metadata }) => !hasNotes(metadata));
+    await this.#ledger.read(topic, signal, { withCommits });
+    checkNoReset(this.history);
+    await (withCommits ? this.check(signal) : this.kept.report(signal));
+  });
+
+  /** A task calls it before it processes. Rejects if one of its stores cannot continue after a gap. */
+  readonly recordGaps = sharedCalls<readonly Committed[]>(async (tasks) => {
+    const inputs = tasks.flat();
+    for (const { message, store } of inputs.flatMap((each) =>
+      checkGaps(this.history, this.#plan, each),
+    ))
+      this.#clients.alert("OTTLA_STREAMS_MISSED_INPUT", { store }, message);
+    const rows = inputs.flatMap((each) => gapRows(this.history, this.#plan, each));
+    await this.#ledger.write(rows, this.#stop as AbortSignal);
+  });
 
   /** Throws unless the task can continue from these offsets. Returns them with their notes. */
   checkTask(subtopology: Subtopology, committed: readonly Committed[]): Committed[] {
@@ -243,33 +250,10 @@ export class Topics {
       }
       this.#changelogs.set(name, topic);
     }
+    await this.kept.report(signal);
   }
 
-  /** Rejects if committed offsets name a store or a `keyBy` that the topology lacks. */
-  async checkNames(
-    offsets: readonly { readonly topic: string; readonly metadata: string }[],
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { applicationId } = this.#settings;
-    const prefix = `${applicationId}-`;
-    const used = new Map<string, string>();
-    for (const { metadata, topic } of offsets) {
-      for (const { store } of decodeStoreNotes(metadata)) {
-        used.set(`${prefix}${store}-changelog`, `store "${store}"`);
-      }
-      const step =
-        topic.startsWith(prefix) && /^(.+)-repartition$/.exec(topic.slice(prefix.length));
-      if (step) used.set(topic, `keyBy "${step[1]}"`);
-    }
-    for (const [topic, what] of used) {
-      if (this.#internal.includes(topic) || this.#sources.includes(topic)) continue;
-      if ((await this.#clients.find(topic, signal)) === undefined) continue;
-      const message = `${applicationId} has run with the ${what}, which this topology lacks; restore that name, or delete the topic ${topic} to discard its data`;
-      throw new OttlaError("INVALID_ARGUMENT", message, { field: "topology" });
-    }
-  }
-
-  /** A version without internal topics records which ones were dropped, but needs no ACL for a ledger. */
+  /** A version without internal topics uses the ledger of other versions, but needs no ACL for one. */
   #findLedger(signal: AbortSignal): Promise<TopicDescription | undefined> {
     return this.#clients.find(this.#ledger.name, signal).catch((thrown: unknown) => {
       if (this.hasLedger || toOttlaError(thrown).code !== "TOPIC_AUTHORIZATION_FAILED")
@@ -310,6 +294,8 @@ export class Topics {
           ({ topic }) =>
             byName.get(`${topic} ${partition}`) ?? { topic, partition, offset: NONE, metadata: "" },
         );
+        // A missing offset gets a better remedy from `checkTask`.
+        for (const input of inputs) if (input.offset >= 0) checkGaps(history, this.#plan, input);
         checkTask(
           history,
           this.#plan,
@@ -321,74 +307,6 @@ export class Topics {
     checkRewoundTime(history, this.#plan, offsets);
   }
 
-  /**
-   * Runs the checks of a start without a ledger. If another instance has created one meanwhile, it passed
-   * them before it wrote anything, and what they find now is its work.
-   */
-  async #unlessLedger(signal: AbortSignal, check: () => Promise<string[]>): Promise<string[]> {
-    if (this.#ids.has(this.#ledger.name)) return [];
-    const checking = check();
-    const hasPassed = await checking.then(
-      (doubtful) => doubtful.length === 0,
-      () => false,
-    );
-    return hasPassed || (await this.#findLedger(signal)) !== undefined ? [] : await checking;
-  }
-
-  /** Returns the inputs that may have been rewound. */
-  async #checkHandSet(offsets: readonly Committed[], signal: AbortSignal): Promise<string[]> {
-    const doubtful: string[] = [];
-    for (const { changelog, input } of handSetInputs(this.history, this.#plan, offsets)) {
-      const { offset, partition, topic } = input;
-      const [end] = await this.#clients.highWatermarks(changelog, [partition], signal);
-      if (!end?.offset) continue;
-      if (offset === 0) {
-        const problem = `the offset of ${topic}-${partition} was rewound to 0, so records would count twice in ${changelog}`;
-        throw discontinuity(
-          this.#settings.applicationId,
-          problem,
-          "set it back, start once without the input if it is new",
-        );
-      }
-      doubtful.push(topic);
-    }
-    return doubtful;
-  }
-
-  /** Returns the inputs whose offsets may have been deleted. */
-  async #checkMissing(
-    topics: readonly TopicDescription[],
-    offsets: readonly Committed[],
-    signal: AbortSignal,
-  ): Promise<string[]> {
-    const find = (known: readonly Committed[]): Promise<MissingOffsets[]> =>
-      findMissingOffsets({
-        clients: this.#clients,
-        plan: this.#plan,
-        topics,
-        offsets: known,
-        signal,
-      });
-    if ((await find(offsets)).length === 0) return [];
-    // Another instance may have made its first commit meanwhile.
-    const stable = await this.#clients.groupOffsets(this.#settings.applicationId, {
-      requireStable: true,
-      signal,
-    });
-    const missing = await find(stable);
-    for (const each of missing) checkMissingOffsets(this.history, this.#plan, stable, each);
-    return missing.map(({ input }) => input);
-  }
-
-  async #dropped(signal: AbortSignal): Promise<LedgerRow[]> {
-    const rows: LedgerRow[] = [];
-    for (const name of this.#ledger.entries.topics) {
-      const isDropped = !this.#internal.includes(name) && !(await this.#clients.find(name, signal));
-      if (isDropped) rows.push(ledgerRows.topic(name, null));
-    }
-    return rows;
-  }
-
   /** Deleting the group and all changelogs and repartition topics is a reset by hand. */
   async #wasResetByHand(signal: AbortSignal): Promise<boolean> {
     if (this.#internal.some((name) => this.#ids.has(name))) return false;
@@ -397,7 +315,7 @@ export class Topics {
     );
   }
 
-  /** A changelog may be deleted in a reset, if its store is dropped, or if all of its input will be read again. */
+  /** A changelog may be deleted in a reset, if its store is dropped or was kept, or if all of its input will be read again. */
   async #discarded(offsets: readonly Committed[], signal: AbortSignal): Promise<LedgerRow[]> {
     const { history } = this;
     const notes = knownInputs(history, offsets).flatMap((input) => storeNotesOf(history, input));
@@ -413,7 +331,9 @@ export class Topics {
       if (this.#ids.has(topic) || (await this.#clients.find(topic, signal))) continue;
       const store = storesOf(this.#plan).find((each) => each.name === name);
       const inputs =
-        store && !startsOver ? replayedInputs(history, this.#plan, store, offsets) : [];
+        store && !startsOver && !history.entries.hasGap(topic)
+          ? replayedInputs(history, this.#plan, store, offsets)
+          : [];
       if (inputs === undefined) continue;
       const starts = await Promise.all(
         inputs.map((input) => this.#clients.logStart(input.topic, input.partition, signal)),

@@ -9,6 +9,7 @@ const STORED = [
     '{"offset":7,"metadata":"streams/1 n:T:3","fedIds":["T"],"ledgerId":"L","topicId":"I"}',
   ],
   ["intermediate", '["through"]'],
+  ["gap app-n-changelog in 2", "5"],
   ["reset", "true"],
 ] as const;
 
@@ -31,6 +32,7 @@ it("reads the ledger's stored format", () => {
       topicId: "I",
     }),
     ledgerRows.intermediate(["through"]),
+    ledgerRows.gap("app-n-changelog", input, 5),
     ledgerRows.reset(true),
   ];
   expect(rows.filter((row) => !entries.includes(row))).toEqual([]);

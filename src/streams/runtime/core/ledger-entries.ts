@@ -6,6 +6,7 @@
  * |---|---|
  * | `topic NAME` | An `OwnedTopic`, or null once it was dropped |
  * | `input TOPIC PARTITION` | The input's `LastCommit` |
+ * | `gap NAME TOPIC PARTITION` | The offset from which the input was processed without the internal topic NAME, or null |
  * | `intermediate` | The names of other topics that the application both writes and reads |
  * | `discarded ID` | True for a changelog that was deleted on purpose. ID is as in a store note |
  * | `reset` | Whether a reset has begun |
@@ -46,13 +47,21 @@ const INPUT = "input ";
 export const ledgerRows = {
   topic: (name: string, entry: OwnedTopic | null): LedgerRow => [`${TOPIC}${name}`, entry],
   commit: (input: Input, entry: LastCommit): LedgerRow => [inputKey(input), entry],
+  gap: (name: string, input: Input, start: number | null): LedgerRow => [
+    inputKey(input, gapPrefix(name)),
+    start,
+  ],
   intermediate: (names: readonly string[]): LedgerRow => ["intermediate", names],
   discarded: (topicId: string): LedgerRow => [`discarded ${topicId}`, true],
   reset: (hasBegun: boolean): LedgerRow => ["reset", hasBegun],
 } as const;
 
-function inputKey({ partition, topic }: Input): string {
-  return `${INPUT}${topic} ${partition}`;
+function inputKey({ partition, topic }: Input, prefix = INPUT): string {
+  return `${prefix}${topic} ${partition}`;
+}
+
+function gapPrefix(name: string): string {
+  return `gap ${name} `;
 }
 
 export class LedgerEntries {
@@ -90,10 +99,20 @@ export class LedgerEntries {
 
   /** The partitions that have a `LastCommit`. */
   get inputs(): Input[] {
-    return [...this.#values.keys()].flatMap((key) => {
-      const [, topic = "", partition] = key.split(" ");
-      return key.startsWith(INPUT) ? [{ topic, partition: Number(partition) }] : [];
-    });
+    return this.#inputsAfter(INPUT);
+  }
+
+  /** The partitions that were processed without this internal topic. */
+  gapInputs(name: string): Input[] {
+    return this.#inputsAfter(gapPrefix(name));
+  }
+
+  hasGap(name: string): boolean {
+    return this.gapInputs(name).length > 0;
+  }
+
+  gapStart(name: string, input: Input): number | undefined {
+    return this.#values.get(inputKey(input, gapPrefix(name))) as number | undefined;
   }
 
   topic(name: string): OwnedTopic | undefined {
@@ -102,5 +121,12 @@ export class LedgerEntries {
 
   lastCommit(input: Input): LastCommit | undefined {
     return this.#values.get(inputKey(input)) as LastCommit | undefined;
+  }
+
+  #inputsAfter(prefix: string): Input[] {
+    return [...this.#values.keys()].flatMap((key) => {
+      const [topic = "", partition] = key.slice(prefix.length).split(" ");
+      return key.startsWith(prefix) ? [{ topic, partition: Number(partition) }] : [];
+    });
   }
 }

@@ -3,7 +3,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import { NO_TIME } from "../../core/time/input.ts";
 import { decodeNote } from "../../core/time/stamps.ts";
 import type { Plan, PlannedStore } from "../../plan.ts";
-import { hasNotes, LEDGER_NOTES, timeNoteOf } from "./commit-notes.ts";
+import { timeNoteOf } from "./commit-notes.ts";
 import {
   type Committed,
   discontinuity,
@@ -14,7 +14,7 @@ import {
   undoRewind,
   withNotes,
 } from "./continuity.ts";
-import { LEDGER_SUFFIX, type OwnedTopic } from "./ledger-entries.ts";
+import type { OwnedTopic } from "./ledger-entries.ts";
 import { internalTopics } from "./task-counts.ts";
 
 export function storesOf({ subtopologies }: Plan): PlannedStore[] {
@@ -79,99 +79,6 @@ export function replayedInputs(
   return isReplayed ? inputs : undefined;
 }
 
-/**
- * Without a ledger, nothing ties an input to the state after its `keyBy`. `localStores` has the names in
- * the state directory. Returns the inputs that may have been rewound.
- */
-export function checkWithoutLedger(
-  { applicationId, ids }: History,
-  plan: Plan,
-  offsets: readonly Committed[],
-  localStores: readonly string[],
-): string[] {
-  if (ids.has(`${applicationId}${LEDGER_SUFFIX}`)) return [];
-  const hadLedger = offsets.some(({ metadata }) => metadata.startsWith(LEDGER_NOTES));
-  const local = new Set(localStores.map((name) => name.replace(/-\d+$/, "")));
-  const expected = hadLedger
-    ? plan.subtopologies.flatMap(internalTopics)
-    : storesOf(plan)
-        .filter(({ name }) => local.has(name))
-        .map(({ changelogTopic }) => changelogTopic);
-  const lost = expected.filter((name) => !ids.has(name));
-  if (lost.length > 0 && offsets.some(({ metadata }) => hasNotes(metadata))) {
-    const problem = `${applicationId} has committed offsets, but lacks its ledger and ${lost.join(", ")}, so its state would restart from nothing`;
-    throw discontinuity(applicationId, problem, "restore the cluster from a backup");
-  }
-  return [...plan.lineage.fed].flatMap(([source, fed]) => {
-    const own = offsets.filter(({ topic }) => topic === source);
-    const holder = offsets.find(({ offset, topic }) => offset > 0 && fed.includes(topic));
-    if (holder === undefined) return [];
-    // The input may be new or re-created. `checkMissingOffsets` refuses it if its records are old.
-    if (!offsets.some(({ topic }) => plan.lineage.fed.get(topic)?.includes(holder.topic)))
-      return [source];
-    if (own.every(({ metadata }) => hasNotes(metadata))) return [];
-    if (own.some(({ offset }) => offset > 0)) return [source];
-    const problem = `the offsets of ${source} were rewound to 0, so records would count twice after ${holder.topic}`;
-    throw discontinuity(applicationId, problem, "set the offsets back");
-  });
-}
-
-/**
- * The offsets that were set by hand, each with a changelog of its own task that it feeds. Once the other
- * offsets are in a new ledger, a task would take these for new inputs.
- */
-export function handSetInputs(
-  { applicationId, ids }: History,
-  plan: Plan,
-  offsets: readonly Committed[],
-): { input: Committed; changelog: string }[] {
-  const unnoted = offsets.filter(({ metadata }) => !hasNotes(metadata));
-  if (ids.has(`${applicationId}${LEDGER_SUFFIX}`) || unnoted.length === offsets.length) return [];
-  return unnoted.flatMap((input) => {
-    const reader = plan.subtopologies.find(({ sources }) =>
-      sources.some(({ topic }) => topic === input.topic),
-    );
-    return (reader?.stores ?? [])
-      .map(({ changelogTopic }) => ({ input, changelog: changelogTopic }))
-      .filter(
-        ({ changelog }) =>
-          ids.has(changelog) && plan.lineage.fed.get(input.topic)?.includes(changelog),
-      );
-  });
-}
-
-/** Partitions of `input` have no offset, but have a record from before the last write to `holder`. */
-export interface MissingOffsets {
-  readonly input: string;
-  readonly partitions: readonly number[];
-  readonly holder: string;
-  /** False if the content of the internal topics suggests that the partitions are unread. */
-  readonly isLikely: boolean;
-}
-
-/** Throws unless the partitions seem unread, and other offsets can account for the state. */
-export function checkMissingOffsets(
-  { applicationId }: History,
-  plan: Plan,
-  offsets: readonly Committed[],
-  { holder, input, isLikely, partitions }: MissingOffsets,
-): void {
-  const { fed } = plan.lineage;
-  const internal = plan.subtopologies.flatMap(internalTopics);
-  const hasSome = offsets.some(({ topic }) => topic === input);
-  const replacesAnInput = !hasSome && offsets.some(({ topic }) => !fed.has(topic));
-  const hasOthers = offsets.some(
-    ({ topic }) => !internal.includes(topic) && fed.get(topic)?.includes(holder),
-  );
-  const isAccountedFor = replacesAnInput || (hasOthers && !isLikely);
-  if (isAccountedFor) return;
-  const named = hasSome ? `${input}:${partitions.toSorted((one, other) => one - other)}` : input;
-  const problem = `${applicationId} has state but no committed offset for ${named}, so records would count twice in ${holder}`;
-  const ifNew = hasOthers && !hasSome ? ", start once without that input if it is new" : "";
-  const remedy = `set the offsets to the first unprocessed records with "ottla group reset-offsets ${applicationId} --topic ${named}"${ifNew}`;
-  throw discontinuity(applicationId, problem, remedy);
-}
-
 /** An added step that reads a rewound input must not start at the event time of another input. */
 export function checkRewoundTime(
   history: History,
@@ -195,8 +102,4 @@ export function checkRewoundTime(
       throw discontinuity(applicationId, problem, undoRewind(applicationId));
     }
   }
-}
-
-export function possibleRewind(applicationId: string, input: string): string {
-  return `the offsets of ${input} were set by hand or missing before ${applicationId} had a ledger; if they were rewound or deleted, records count twice, so ${startOver(applicationId)}`;
 }

@@ -43,7 +43,7 @@ interface Peer {
   readonly partitions: readonly TopicPartitions[];
 }
 
-/** Starts the name of a store that an outline lists only to outrank the same outline of 0.3.0. */
+/** Starts the name of a store that an outline lists only to outrank the same outline of an older version. */
 export const TIME_STORE = "time of ";
 
 const NO_REPORT: Report = { url: "", outlines: [], local: [] };

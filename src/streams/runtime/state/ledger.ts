@@ -37,10 +37,14 @@ export class Ledger {
   }
 
   /** Reads what is new, without waiting for open transactions. Calls must not overlap. */
-  async read(topic: TopicDescription, signal: AbortSignal): Promise<void> {
+  async read(
+    topic: TopicDescription,
+    signal: AbortSignal,
+    { withCommits = true } = {},
+  ): Promise<void> {
     if (topic.partitions.length <= TRANSACTIONAL) throw this.#foreign("has only one partition");
     const ends = await this.#clients.admin.listOffsets(
-      [PLAIN, TRANSACTIONAL].map((partition) => ({
+      (withCommits ? [PLAIN, TRANSACTIONAL] : [PLAIN]).map((partition) => ({
         topic: this.name,
         partition,
         offset: "end" as const,

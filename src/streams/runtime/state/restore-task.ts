@@ -5,7 +5,6 @@ import type { GroupFeed } from "../../../client/consumer/partition-feed.ts";
 import type { Subtopology } from "../../plan.ts";
 import { hasNotes } from "../core/commit-notes.ts";
 import { type Committed, discontinuity, lastCommitOf, storeNotesOf } from "../core/continuity.ts";
-import { possibleRewind } from "../core/start-checks.ts";
 import type { StateParts, TaskState } from "./task-state.ts";
 
 type Parts = StateParts & { readonly feed: GroupFeed };
@@ -35,11 +34,9 @@ export async function restoreTask(
     offset,
     metadata,
   }));
-  // A reset, a rewind and a deleted topic all leave an input without notes.
-  if (committed.some(({ metadata }) => !hasNotes(metadata)))
-    await abortable(topics.refresh(), signal);
+  await abortable(topics.refresh(committed), signal);
   const inputs = topics.checkTask(subtopology, committed);
-  await topics.checkNames(inputs, signal);
+  await topics.kept.checkDropped(inputs, undefined, signal);
   for (const [at, input] of inputs.entries()) {
     if (input.offset < 0 && subtopology.sources[at]?.isRepartition)
       await checkUnread(parts, input, signal);
@@ -51,8 +48,16 @@ export async function restoreTask(
       topics.originOf(name).type !== "records" && !notes.some(({ store }) => store === name),
   );
   if (added !== undefined) await reportSkippedRows(parts, task, added.name, inputs, signal);
-  if (!inputs.some(({ metadata }) => hasNotes(metadata)))
-    checkUnnoted(parts, task, inputs, await state.filledChangelogs());
+  const isUnread = inputs.every(({ metadata, offset }) => offset < 0 && !hasNotes(metadata));
+  if (isUnread && (await state.hasRows())) {
+    const { applicationId } = topics.history;
+    throw discontinuity(
+      applicationId,
+      `${applicationId} has state but no committed offset for ${task.name}, so records could count twice`,
+      "set the group's offsets if no new keyBy or input has moved keys to other partitions",
+    );
+  }
+  await abortable(topics.recordGaps(inputs), signal);
   return inputs;
 }
 
@@ -89,36 +94,4 @@ async function checkUnread(
     problem,
     "set the group's offsets to continue without them",
   );
-}
-
-/** Judges state for which neither the offsets nor the ledger say how much input it includes. */
-function checkUnnoted(
-  { clients, topics }: Parts,
-  { name, subtopology }: RestoredTask,
-  inputs: readonly Committed[],
-  filledChangelogs: readonly string[],
-): void {
-  if (filledChangelogs.length === 0) return;
-  const { applicationId, entries } = topics.history;
-  if (inputs.every(({ offset }) => offset < 0)) {
-    const problem = `${applicationId} has state but no committed offset for ${name}, so records could count twice`;
-    throw discontinuity(
-      applicationId,
-      problem,
-      "set the group's offsets if no new keyBy or input has moved keys to other partitions",
-    );
-  }
-  const own = subtopology.stores.map(({ changelogTopic }) => changelogTopic);
-  const mayHaveState = (fed: string): boolean =>
-    filledChangelogs.includes(fed) || !own.includes(fed);
-  if (
-    entries.inputs.length > 0 ||
-    !inputs.some(({ topic }) => topics.fedBy(topic).some(mayHaveState))
-  )
-    return;
-  if (inputs.every(({ offset }) => offset <= 0)) {
-    const problem = `${applicationId} has state, but the offsets of ${name} were rewound to 0, so records would count twice`;
-    throw discontinuity(applicationId, problem, "set the offsets back");
-  }
-  clients.alert("OTTLA_STREAMS_OFFSETS", { task: name }, possibleRewind(applicationId, name));
 }

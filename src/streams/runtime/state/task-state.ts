@@ -68,12 +68,9 @@ export class TaskState implements StateReader {
     return (this.#stores.get(store) as Store).local.scan(range);
   }
 
-  /** The changelogs of the stores that have rows. */
-  async filledChangelogs(): Promise<string[]> {
-    const filled: string[] = [];
-    for (const { changelogTopic, local } of this.#all())
-      if (await local.hasRows()) filled.push(changelogTopic);
-    return filled;
+  async hasRows(): Promise<boolean> {
+    for (const { local } of this.#all()) if (await local.hasRows()) return true;
+    return false;
   }
 
   /** `notes` come from stable offsets, so no earlier owner can still commit to the changelogs. */

@@ -365,7 +365,7 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
       await stage.admin.deleteTopics([LEDGER]);
       await setOffset(stage, "in", 0);
       for (const machine of ["one", "two"])
-        await stage.stops(stage.start(machine, topology), /in-0 was rewound to 0/);
+        await stage.stops(stage.start(machine, topology), /offsets of in were rewound to 0/);
       await setOffset(stage, "in", 2);
       const warnings: string[] = [];
       stage.start("one", topology, collecting(warnings));
@@ -398,19 +398,12 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "lost-ledger-and-offsets",
-    "without a ledger, missing offsets before a keyBy are refused unless the records are new",
+    "without a ledger, state without any offset is refused",
     async (stage) => {
       await runOnce(stage, rekeyed());
       await stage.admin.deleteTopics([LEDGER]);
-      await stage.admin.deleteGroupOffsets("app", [{ topic: "in", partition: 0 }]);
+      await stage.admin.deleteGroups(["app"]);
       await stage.stops(stage.start("one", rekeyed()), /no committed offset for in, so/);
-      await stage.sleep(5_000);
-      await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
-      await stage.send("in", "a", 2);
-      const warnings: string[] = [];
-      stage.start("one", rekeyed(), collecting(warnings));
-      await stage.until(() => /offsets of in were .* deleted/.test(warnings.join()), true);
-      await stage.outputIs(1, 3);
     },
   ),
 

@@ -1,7 +1,8 @@
 /** Input that would be read again, because its offsets were rewound or are missing. */
+import assert from "node:assert/strict";
 import { resetApplication, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
-import { collecting, LEDGER, REPARTITION, setOffset } from "./continuity.ts";
+import { collecting, LEDGER, setOffset } from "./continuity.ts";
 import { numbers, type Running, type Stage, SUM, streamsScenario } from "./stage.ts";
 import { create, write } from "./time.ts";
 
@@ -46,12 +47,6 @@ async function runAndRewind(stage: Stage, topology: Topology, ...more: number[])
   await setOffset(stage, "in", 0);
 }
 
-/** Release 0.3.0 kept no ledger, and committed no offset for a partition that it had not read. */
-async function forget(stage: Stage, topic: string, partition: number): Promise<void> {
-  await stage.admin.deleteTopics([LEDGER]);
-  await stage.admin.deleteGroupOffsets("app", [{ topic, partition }]);
-}
-
 export const REPLAY_SCENARIOS: readonly Scenario[] = [
   streamsScenario(
     "rewind-through-a-key-by",
@@ -90,54 +85,36 @@ export const REPLAY_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "some-offsets-missing",
-    "without a ledger, a partition that lacks its offset is read only if it left no trace",
+    "missing offsets cause a warning at the first start without a ledger, and an error afterwards",
     async (stage) => {
       const topology = new Topology();
       topology
         .stream(numbers("in"))
-        .filter((each) => each !== 5)
+        .merge(topology.stream(numbers("more")))
         .keyBy("all", () => "a", { key, value })
         .aggregate("sums", SUM)
         .toStream()
         .to(numbers("out"));
-      const readsAnew = async (partition: number, times: number[], sum: number): Promise<void> => {
-        await forget(stage, "in", partition);
-        await write(stage, "in", partition, times);
-        await runUntil(stage, topology, sum);
-      };
-      await create(stage, 4, "in");
+      await create(stage, 3, "in", "more");
       await write(stage, "in", 0, [10]);
       await runUntil(stage, topology, 10);
-      // The number of repartitioned records shows that this one is unread, and then their timestamps do.
-      await readsAnew(1, [5, 10], 20);
-      await readsAnew(2, [7], 27);
-      const read = (await stage.admin.listGroupOffsets("app")).filter(
-        ({ topic }) => topic === REPARTITION,
-      );
-      await stage.admin.deleteRecords(
-        read.map(({ offset, partition, topic }) => ({ topic, partition, beforeOffset: offset })),
-      );
-      // Only the state's event time is left to show it.
-      await readsAnew(3, [20], 47);
-      await forget(stage, "in", 1);
-      await stage.stops(start(stage, topology), /count twice.*reset-offsets app --topic in:1"/);
-      await stage.admin.alterGroupOffsets("app", [{ topic: "in", partition: 1, offset: 2 }]);
-      await write(stage, "in", 1, [30]);
-      await runUntil(stage, topology, 77);
-    },
-  ),
-
-  streamsScenario(
-    "one-input-missing",
-    "without a ledger, another input's offsets do not vouch for a task's state",
-    async (stage) => {
-      await create(stage, 1, "in", "more");
-      await write(stage, "in", 0, [10, 110]);
-      await write(stage, "more", 0, [20]);
-      const topology = versioned("stateless", 2);
-      await runUntil(stage, topology, 2);
-      await forget(stage, "more", 0);
-      await stage.stops(start(stage, topology), /no committed offset for more.*if it is new/);
+      // Release 0.3.0 kept no ledger, and committed no offset for a partition that it had not read.
+      const unread = [
+        ...[1, 2].map((partition) => ({ topic: "in", partition })),
+        ...[0, 1, 2].map((partition) => ({ topic: "more", partition })),
+      ];
+      await stage.admin.deleteTopics([LEDGER]);
+      await stage.admin.deleteGroupOffsets("app", unread);
+      await write(stage, "in", 1, [20]);
+      await write(stage, "more", 0, [30]);
+      const warnings: string[] = [];
+      const { app } = stage.start("one", topology, collecting(warnings));
+      await stage.until(() => stage.output.at(-1), 60);
+      await app.close();
+      assert.match(warnings.join("\n"), /offsets of in were .* partitions 1 before/);
+      assert.match(warnings.join("\n"), /offsets of more were .* partitions 0 before/);
+      await stage.admin.deleteGroupOffsets("app", unread);
+      await stage.stops(start(stage, topology), /no committed offset for .*--offsets/);
     },
   ),
 ];

@@ -5,8 +5,8 @@ import type { Entry } from "../ports/key-value-store.ts";
 import type { Dropped, OrderWarning } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
 import type { InputRecord, Watermark } from "./core/time/input.ts";
-import type { Stamp } from "./core/time/stamps.ts";
-import type { Concede } from "./core/time/topic-input.ts";
+import type { OpenStep, OutputNote, Quiet, Stamp } from "./core/time/stamps.ts";
+import type { MarkIdle } from "./core/time/topic-input.ts";
 
 export type { InputRecord };
 
@@ -66,6 +66,10 @@ export interface Subtopology {
   readonly stores: readonly PlannedStore[];
   /** Whether it passes on or follows watermarks. */
   readonly isLinked: boolean;
+  /** Whether one of its steps emits results when time passes. */
+  readonly holdsResults: boolean;
+  /** The output topics that it leads to, also through a `keyBy`. */
+  readonly outputs: readonly OutputNote[];
   /** For each source that needs watermarks, the upstream source whose offsets' notes carry them. */
   readonly writers: ReadonlyMap<string, string>;
   /** The sources from which records reach it through repartition topics. */
@@ -160,12 +164,11 @@ export interface RecordLimit {
  */
 export interface Processor {
   readonly inputs: Inputs;
-  /** Whether a window with `closeAfterIdleMs` needs `onQuiet`. */
+  /** Whether a step with `closeAfterIdleMs` needs `onQuiet`. */
   readonly awaitsQuiet: boolean;
-  /** At this monotonic time, neither this task nor any before it had unprocessed input. */
-  onQuiet(atMs: number, openDepth?: number): void;
-  /** The least idle depth of this input's open windows that feed others. `onQuiet` gets the upstream tasks' least. */
-  openDepth(topic: string): number;
+  onQuiet(quiet: Quiet): void;
+  /** Read it between batches. */
+  readonly openSteps: readonly OpenStep[];
   /** Whether `process` would make progress. */
   readonly hasWork: boolean;
   /** Between batches: advances the watermarks, if no step has to run for that. Returns whether it did. */
@@ -197,7 +200,7 @@ export interface Inputs {
   /** Queues records in offset order, between batches. Their bytes must stay unchanged. Returns how many. */
   add(topic: string, records: readonly InputRecord[]): Promise<number>;
   /** Raises `seenMs` with records of an input topic that will be added later. */
-  foresee(topic: string, records: readonly InputRecord[]): Promise<void>;
+  preview(topic: string, records: readonly InputRecord[]): Promise<void>;
   /** The offset of the first unprocessed record. Undefined if all that were added are processed. */
   pendingOffset(topic: string): number | undefined;
   /** Between batches: the first record of each queue that waits for a later stage. A timed result has no topic. */
@@ -215,7 +218,7 @@ export interface Inputs {
     topic: string,
     seen: ReadonlyMap<string, number>,
     ends: ReadonlyMap<string, number>,
-  ): Concede | undefined;
+  ): MarkIdle | undefined;
   /** How far the batches so far have written each repartition topic. */
   readonly outlets: readonly { readonly topic: string; readonly watermark: Watermark }[];
   /** Passes each upstream task's watermark, between batches, after all records that preceded it. */

@@ -6,6 +6,7 @@ import { integer, optional } from "../client/shapes.ts";
 import { partitionOfKey } from "../core/base/murmur2.ts";
 import type { Topic } from "./codecs.ts";
 import type { Watermark } from "./core/time/input.ts";
+import type { OpenStep } from "./core/time/stamps.ts";
 import type { OutputRecord, Plan } from "./plan.ts";
 import { compile } from "./processor/compile.ts";
 import { binaryOf } from "./processor/formats.ts";
@@ -67,6 +68,8 @@ export class TestDriver {
   #lastRun: Promise<void> = Promise.resolve();
   #timestamp = 0;
   #clockMs = 0;
+  /** It stands still during a run, so that the run ends. */
+  #wallMs = 0;
   #keyless = 0;
   #isPaused = false;
 
@@ -83,7 +86,7 @@ export class TestDriver {
             tasksOf: () => partitions,
             readGlobal: (topic, keys) => this.#globals.getMany(topic, keys),
             collectsFailures: false,
-            clock: { monotonicMs: () => this.#clockMs, wallMs: () => Date.now() + this.#clockMs },
+            clock: { monotonicMs: () => this.#clockMs, wallMs: () => this.#wallMs },
             timers: systemTimers,
           }),
       );
@@ -149,7 +152,7 @@ export class TestDriver {
     };
   }
 
-  /** Lets time pass without input, for windows with `closeAfterIdleMs`. */
+  /** Lets time pass without input, for steps with `closeAfterIdleMs`. */
   idle(durationMs: number): Promise<void> {
     return this.#inTurn(() => {
       this.#clockMs += duration(durationMs, "durationMs");
@@ -182,11 +185,16 @@ export class TestDriver {
   #run(): Promise<void> {
     this.#lastRun = this.#lastRun.then(async () => {
       if (this.#isPaused) return;
+      this.#wallMs = Date.now() + this.#clockMs;
       await this.#settle();
       for (let isBusy = true; isBusy; ) {
         isBusy = false;
         for (const task of this.#tasks) {
-          task.processor.onQuiet(this.#clockMs, this.#openDepth(task));
+          task.processor.onQuiet({
+            atMs: this.#clockMs,
+            limitMs: Infinity,
+            open: this.#openBefore(task),
+          });
           if (!task.processor.hasWork) continue;
           isBusy = true;
           await this.#settle();
@@ -196,13 +204,10 @@ export class TestDriver {
     return this.#lastRun;
   }
 
-  #openDepth({ subtopology: { upstreamTopics, wakingTopics } }: MemoryTask): number {
-    const depths = upstreamTopics
-      .filter((topic) => wakingTopics.includes(topic))
-      .flatMap((topic) =>
-        this.#readers.get(topic)!.map(({ processor }) => processor.openDepth(topic)),
-      );
-    return Math.min(...depths);
+  #openBefore({ subtopology }: MemoryTask): OpenStep[] {
+    return subtopology.upstreamTopics
+      .flatMap((topic) => this.#readers.get(topic)!)
+      .flatMap(({ processor }) => processor.openSteps);
   }
 
   /** Runs all tasks until nothing is left, and treats the inputs that they wait for as idle. */
@@ -223,16 +228,16 @@ export class TestDriver {
             ?.push({ ...record, key: copy(record.key), value: copy(record.value) });
         }
       }
-      isBusy ||= this.#concede();
+      isBusy ||= this.#markIdle();
     }
   }
 
-  #concede(): boolean {
+  #markIdle(): boolean {
     const seen = new Map<string, number>();
     for (const [topic, tasks] of this.#readers) {
       seen.set(topic, Math.max(...tasks.map(({ processor }) => processor.inputs.seenMs(topic))));
     }
-    return this.#tasks.map((task) => task.concede(seen)).includes(true);
+    return this.#tasks.map((task) => task.markIdle(seen)).includes(true);
   }
 
   #append(records: readonly OutputRecord[]): void {

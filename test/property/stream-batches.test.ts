@@ -98,9 +98,9 @@ function* task(
       const from = inputs.wanted(topic);
       if (from === undefined) continue;
       if (from !== "next") inputs.seek(topic, positions.set(topic, from).get(topic)!);
-      const concede = hasUnfetched(topic) ? undefined : inputs.demand(topic, seen, ends);
-      concede?.();
-      isBusy ||= concede !== undefined || hasUnfetched(topic);
+      const markIdle = hasUnfetched(topic) ? undefined : inputs.demand(topic, seen, ends);
+      markIdle?.();
+      isBusy ||= markIdle !== undefined || hasUnfetched(topic);
       const at = positions.get(topic)!;
       const records = logs
         .of(topic, partition)

@@ -31,6 +31,8 @@ export class EventTime {
   #savedGraceMs: number | undefined;
   #lastRecordMs = NO_TIME;
   #endMs = NO_TIME;
+  /** Where the task's last owner left off, so that a restart does not begin the quiet time anew. */
+  #resumed: Record<"clockMs" | "positionMs", number> | undefined;
 
   constructor(rows: Rows, step: StepTime, graceMs = 0, idle?: IdleRule) {
     this.#graceMs = graceMs;
@@ -52,7 +54,11 @@ export class EventTime {
   /** The time at which idleness stops. */
   get idleEndMs(): number {
     const { clock, delayMs, idleReachMs = Infinity } = this.#step;
-    return Math.min(this.#lastRecordMs + this.#idle!.limitMs, clock.endMs + idleReachMs - delayMs);
+    return Math.min(
+      this.#lastRecordMs + this.#idle!.limitMs,
+      clock.endMs + idleReachMs - delayMs,
+      Number.MAX_SAFE_INTEGER - 1,
+    );
   }
 
   /** Starts a batch. Returns the time that the operator will have at its end. */
@@ -67,12 +73,17 @@ export class EventTime {
     }
     this.#lastRecordMs = lastRecordMs;
     this.nowMs = Math.max(nowMs, clock.startMs - delayMs);
+    this.#resumed ??= { clockMs: clock.startMs, positionMs: nowMs < 0 ? NO_TIME : nowMs + delayMs };
     let endMs = clock.endMs;
     if (lastRecordMs >= 0 && this.#idle?.afterMs !== undefined && idleMs >= this.#idle.afterMs) {
-      const closedMs = this.idleEndMs + delayMs;
-      // The timestamp of a timer's result already includes the idle time that made it fire.
-      const fromMs = this.#step.idleReachMs ? endMs : Math.max(endMs, lastRecordMs);
-      endMs = Math.max(endMs, Math.min(fromMs + idleMs, closedMs));
+      const limitMs = Math.min(this.idleEndMs + delayMs, this.#step.idleLimitMs?.() ?? Infinity);
+      const fromMs = Math.max(
+        endMs,
+        this.#resumed.clockMs === endMs ? this.#resumed.positionMs : NO_TIME,
+        // The timestamp of a timer's result already includes the idle time that made it fire.
+        this.#step.idleReachMs ? NO_TIME : lastRecordMs,
+      );
+      endMs = Math.max(endMs, Math.min(fromMs + idleMs, limitMs));
     }
     this.#endMs = Math.max(nowMs, endMs - delayMs);
     return this.#endMs;

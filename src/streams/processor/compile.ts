@@ -3,11 +3,13 @@
 import { invalidArgument } from "../../client/arguments.ts";
 import { checkTopicName } from "../../client/topic-name.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { outletId } from "../core/time/stamps.ts";
 import type { Plan, PlannedTopic, QueryableStore, Subtopology } from "../plan.ts";
 import { FutureRecord } from "./drops.ts";
 import { GRAPHS, type GraphTopic, isSource, STEPS, type Step } from "./graph.ts";
 import { lineageOf } from "./lineage.ts";
 import { Naming } from "./naming.ts";
+import { holdsResults } from "./quiet-time.ts";
 import { queryableStore } from "./store-query.ts";
 import { TaskProcessor } from "./task-processor.ts";
 import { Timing } from "./timing.ts";
@@ -67,6 +69,10 @@ function subtopologyOf(
     sinks: planned(steps.flatMap((step) => step.sink ?? [])),
     stores,
     isLinked: timing.linkedSources(steps[0]!).length > 0,
+    holdsResults: steps.some(holdsResults),
+    outputs: timing
+      .outputsOf(steps)
+      .map(({ delayMs, topic }) => ({ id: outletId(topic), delayMs })),
     writers: new Map(
       steps
         .filter(isSource)

@@ -75,12 +75,12 @@ export class MemoryTask {
   }
 
   /** Declares the inputs idle that are read to their ends. Returns whether anything waited for that. */
-  concede(seen: ReadonlyMap<string, number>): boolean {
+  markIdle(seen: ReadonlyMap<string, number>): boolean {
     const ends = new Map([...this.#logs].map(([topic, { end }]) => [topic, end]));
     const offers = [...ends.keys()].flatMap(
       (topic) => this.processor.inputs.demand(topic, seen, ends) ?? [],
     );
-    for (const concede of offers) concede();
+    for (const markIdle of offers) markIdle();
     return offers.length > 0;
   }
 

@@ -8,7 +8,7 @@ import { Outliers } from "../core/time/outliers.ts";
 import { heldBytesOf, RepartitionInput } from "../core/time/repartition-input.ts";
 import { decodeNote, encodeNote, outletId } from "../core/time/stamps.ts";
 import { type StepTime, TaskClock } from "../core/time/task-clock.ts";
-import { type Concede, TopicInput } from "../core/time/topic-input.ts";
+import { type MarkIdle, TopicInput } from "../core/time/topic-input.ts";
 import type { AwaitedInput, Inputs, ProcessorOptions } from "../plan.ts";
 import { drive } from "./drive.ts";
 import { isTableSource, type LookupStep, type SourceStep, type Step } from "./graph.ts";
@@ -28,6 +28,9 @@ interface TaskSource {
   readonly outliers: Outliers | undefined;
   /** The topics whose largest times an idle input gives way to. */
   readonly linked: readonly { readonly topic: string; readonly isOwn: boolean }[];
+  /** See `Timing.pendingForMs`. */
+  readonly pendingForMs: number;
+  readonly usesTime: boolean;
 }
 
 interface Outlet {
@@ -196,10 +199,10 @@ export class TaskInputs implements Inputs {
     return records.length;
   }
 
-  async foresee(topic: string, records: readonly InputRecord[]): Promise<void> {
+  async preview(topic: string, records: readonly InputRecord[]): Promise<void> {
     const input = this.#sources.get(topic)!.input as TopicInput;
     // A slice may end early, and the last records usually have the largest times.
-    await this.#time(topic, records.toReversed(), (entries) => input.foresee(entries));
+    await this.#time(topic, records.toReversed(), (entries) => input.preview(entries));
   }
 
   pendingOffset(topic: string): number | undefined {
@@ -229,21 +232,29 @@ export class TaskInputs implements Inputs {
     topic: string,
     seen: ReadonlyMap<string, number>,
     ends: ReadonlyMap<string, number>,
-  ): Concede | undefined {
-    const { clock, input, linked } = this.#sources.get(topic)!;
+  ): MarkIdle | undefined {
+    const source = this.#sources.get(topic)!;
+    const { clock, input, linked, usesTime } = source;
     if (!this.#isOrdered || !(input instanceof TopicInput) || input.next() !== undefined)
       return undefined;
     const largest = (topics: typeof linked): number =>
       Math.max(NO_TIME, ...topics.map((each) => seen.get(each.topic) ?? NO_TIME));
-    const demand = {
-      ends,
-      ownMs: Math.max(
-        largest(linked.filter(({ isOwn }) => isOwn)),
-        this.#held.get(clock)?.seenMs ?? NO_TIME,
-      ),
-      othersMs: Math.max(largest(linked), ...[...this.#held.values()].map(({ seenMs }) => seenMs)),
-    };
-    const isAwaited = [...this.#sources.values()].some((other) => {
+    const sources = [...this.#sources.values()];
+    const ownMs = Math.max(
+      largest(linked.filter(({ isOwn }) => isOwn)),
+      this.#followedMs(source, seen),
+      this.#held.get(clock)?.seenMs ?? NO_TIME,
+    );
+    const othersMs = Math.max(
+      largest(linked),
+      ...sources.map((each) => this.#followedMs(each, seen)),
+      ...[...this.#held.values()].map(({ seenMs }) => seenMs),
+    );
+    const waitingMs = usesTime
+      ? Math.max(othersMs, ...sources.map((each) => each.input.seenMs))
+      : -Infinity;
+    const demand = { ends, ownMs, othersMs, waitingMs };
+    const isAwaited = sources.some((other) => {
       const head = other.input.next()?.head;
       return head !== undefined && !input.isIdleSince(head.record);
     });
@@ -306,6 +317,22 @@ export class TaskInputs implements Inputs {
 
   advance(topic: string, watermarks: readonly Watermark[]): void {
     (this.#sources.get(topic)!.input as RepartitionInput).advance(watermarks);
+  }
+
+  /**
+   * How far an idle task without a `keyBy` follows the other partitions. It goes no further than its
+   * own results need, nor into the future, because each advance can make its next records late.
+   */
+  #followedMs({ clock, pendingForMs }: TaskSource, seen: ReadonlyMap<string, number>): number {
+    if (clock.isLinked || pendingForMs === 0) return NO_TIME;
+    const own = [...this.#sources.values()].filter((each) => each.clock === clock);
+    const lastMs = Math.max(...own.map(({ input }) => input.seenMs));
+    const followedMs = Math.min(
+      Math.max(...own.map(({ input }) => seen.get(input.topic) ?? NO_TIME)),
+      lastMs + pendingForMs,
+      Math.floor(this.#options.clock.wallMs()),
+    );
+    return lastMs > NO_TIME && followedMs > lastMs ? followedMs : NO_TIME;
   }
 
   #nextStage(): InputMerge | undefined {
@@ -375,7 +402,15 @@ export class TaskInputs implements Inputs {
     }));
     const keepsPlace = step.time.maxAheadMs === undefined && timing.onlyOrders(step);
     const outliers = keepsPlace ? new Outliers(isTableSource(step)) : undefined;
-    return { step, input, clock, outliers, linked };
+    return {
+      step,
+      input,
+      clock,
+      outliers,
+      linked,
+      pendingForMs: timing.pendingForMs(step),
+      usesTime: timing.usesTime(step),
+    };
   }
 }
 

@@ -10,7 +10,13 @@ import type { Operator, Steps } from "../core/operator.ts";
 import { LAYOUT_ROW } from "../core/rows.ts";
 import { TableHistory } from "../core/table-history.ts";
 import type { Taken } from "../core/time/input-merge.ts";
-import { positionStamp, type Stamp } from "../core/time/stamps.ts";
+import {
+  isQuietResult,
+  type OpenStep,
+  positionStamp,
+  type Quiet,
+  type Stamp,
+} from "../core/time/stamps.ts";
 import type {
   BatchResult,
   InputRecord,
@@ -29,9 +35,9 @@ import { explain, isSetupError, recordName, recordOf, timedName, timedRecord } f
 import { binaryOf, bytesOf, TopicFormat } from "./formats.ts";
 import type { StatefulStep, Step, TaskParts } from "./graph.ts";
 import { HeldEvents } from "./held/held-events.ts";
-import { IdleOrder } from "./idle-order.ts";
 import { internalCodec } from "./internal-codec.ts";
 import type { Naming } from "./naming.ts";
+import { QuietTime } from "./quiet-time.ts";
 import { TaskInputs } from "./task-inputs.ts";
 import type { Timing } from "./timing.ts";
 
@@ -49,10 +55,7 @@ export class TaskProcessor implements Processor {
   readonly #stores = new Map<string, BufferedRows>();
   readonly #held: HeldEvents;
   readonly #operators = new Map<Step, Operator>();
-  readonly #idleOrder: IdleOrder;
-  readonly #closeAfterIdleMs: number;
-  /** After this long without input, no window is left to close. */
-  readonly #allClosedMs: number;
+  readonly #quiet: QuietTime;
   /** The sources that count as input for `closeAfterIdleMs`. */
   readonly #waking: readonly string[];
   /** Whether the task writes watermarks, and none of its own steps acts on time. */
@@ -60,9 +63,8 @@ export class TaskProcessor implements Processor {
   #input: (BatchInput & Pick<Batch, "fail">) | undefined;
   /** The first batch has no input. It finds the backlog that an earlier processor left. */
   #isResuming: boolean;
-  #lastInputMs: number;
-  #quietMs = -Infinity;
-  #usedIdleMs = 0;
+  /** Whether the running batch has no input, other than the results of such batches upstream. */
+  #isQuietBatch = false;
   #deferredUntilMs = -Infinity;
 
   constructor(
@@ -79,22 +81,16 @@ export class TaskProcessor implements Processor {
     this.#size = options.batchSize ?? new BatchSize();
     this.#meter = new BatchMeter(options);
     this.#concurrency = Math.min(...steps.map((step) => step.concurrency ?? Infinity));
-    this.#closeAfterIdleMs = Math.min(
-      ...steps.map((step) => timing.closeAfterIdleMs(step) ?? Infinity),
-    );
-    const closedMs = (step: Step): number =>
-      timing.closeAfterIdleMs(step) === undefined
-        ? 0
-        : Math.max(
-            timing.closeAfterIdleMs(step)!,
-            timing.idleReachMs(step) ?? step.holdsMs!({ label: "final" })! + timing.delayOf(step),
-          );
     this.#waking = timing
       .wakingSources(steps)
       .filter((step) => steps.includes(step))
       .map((step) => naming.topic(step.source));
-    this.#allClosedMs = Math.max(...steps.map(closedMs));
-    this.#lastInputMs = options.clock.monotonicMs();
+    this.#quiet = new QuietTime(steps, {
+      operators: this.#operators,
+      closeAfterIdleMs: (step) => timing.closeAfterIdleMs(step),
+      clockMs: (step) => this.inputs.timeOf(step).clock.endMs,
+      nowMs: () => options.clock.monotonicMs(),
+    });
     const parts = this.#parts(naming, timing);
     for (const name of [
       ...steps.flatMap(({ store }) => store?.name ?? []),
@@ -110,7 +106,6 @@ export class TaskProcessor implements Processor {
       options,
     });
     for (const step of steps) this.#operators.set(step, this.#operatorOf(step, parts, naming));
-    this.#idleOrder = new IdleOrder(this.#operators, naming, timing);
     this.#isResuming = this.#stores.size > 0;
     this.#onlyRelaysTime =
       this.inputs.outlets.length > 0 &&
@@ -120,31 +115,19 @@ export class TaskProcessor implements Processor {
   get hasWork(): boolean {
     if (this.#options.clock.monotonicMs() < this.#deferredUntilMs) return this.inputs.hasDueWork;
     if (this.inputs.hasWork || this.#hasBacklog()) return true;
-    return (
-      this.awaitsQuiet &&
-      this.#idleMs() >= this.#closeAfterIdleMs &&
-      this.#idleMs() > this.#usedIdleMs
-    );
+    return this.#quiet.hasWork && this.#isCaughtUp();
   }
 
   get awaitsQuiet(): boolean {
-    const sinceMs = this.#options.clock.monotonicMs() - this.#lastInputMs;
-    return (
-      sinceMs >= this.#closeAfterIdleMs &&
-      (this.#usedIdleMs < this.#allClosedMs || this.#idleOrder.isWaiting)
-    );
+    return this.#quiet.isAwaited;
   }
 
-  openDepth(topic: string): number {
-    return this.#idleOrder.openDepth(topic);
+  get openSteps(): OpenStep[] {
+    return this.#quiet.openSteps;
   }
 
-  onQuiet(atMs: number, openDepth = Infinity): void {
-    // A running batch keeps its depth. The next answer soon follows.
-    if (this.#input !== undefined && openDepth !== this.#idleOrder.upstreamDepth) return;
-    if (openDepth > this.#idleOrder.upstreamDepth) this.#usedIdleMs = 0;
-    this.#idleOrder.upstreamDepth = openDepth;
-    this.#quietMs = atMs;
+  onQuiet(quiet: Quiet): void {
+    this.#quiet.confirm(quiet);
   }
 
   get changedBytes(): number {
@@ -174,11 +157,12 @@ export class TaskProcessor implements Processor {
     this.#trimCache();
     this.#deferredUntilMs = -Infinity;
     if (this.#isResuming) await drive(this.#held.load());
-    const idleMs = this.inputs.hasWork ? 0 : this.#idleMs();
+    const idleMs = this.inputs.hasWork || !this.#isCaughtUp() ? 0 : this.#quiet.begin();
     const taken = await this.#take();
     if (signal.aborted) throw abortedError(signal);
     const records = taken.map(({ entry }) => entry.record);
     this.#size.started(records);
+    this.#isQuietBatch = !this.inputs.hasAdvanced() && !records.some(isInput);
     const errors = new Map<InputRecord, { input: number; error: unknown }>();
     const timedErrors = new Map<Culprit, BatchResult["failures"][number]>();
     const { steps } = [...this.#operators.keys()][0]!.graph;
@@ -217,15 +201,12 @@ export class TaskProcessor implements Processor {
     if (signal.aborted) throw abortedError(signal);
     this.#input = undefined;
     this.#isResuming = false;
-    const hasAdvanced = this.inputs.hasAdvanced(this.#waking);
-    const wakes = ({ entry }: Taken): boolean => this.#waking.includes(entry.record.topic);
-    this.#usedIdleMs =
-      hasAdvanced || taken.some(wakes) ? 0 : Math.max(batch.idleMs, this.#usedIdleMs);
-    if (
-      hasAdvanced ||
-      taken.some((each) => wakes(each) && !this.#idleOrder.isIdleResult(each.entry))
-    )
-      this.#lastInputMs = clock.monotonicMs();
+    this.#quiet.finish({
+      hadInput:
+        this.inputs.hasAdvanced(this.#waking) ||
+        records.some((record) => this.#waking.includes(record.topic) && isInput(record)),
+      isApplied: batch.idleMs > 0,
+    });
     this.inputs.finish(this.#hasBacklog());
     this.#size.finished(this.#meter.cost(), this.#concurrency);
     const processed = this.#held.isUsed
@@ -253,9 +234,7 @@ export class TaskProcessor implements Processor {
     const events = new Map<Step, readonly Event[]>();
     const check = (): Promise<void> | undefined => this.#meter.check(signal);
     const sent: (readonly Event[])[] = [];
-    let { idleMs } = batch;
     for (const [step, operator] of this.#operators) {
-      batch.idleMs = idleMs && Math.min(idleMs, this.#idleOrder.allowedMs(step));
       const emitted = batch.begin(step.id, keepsUpdates(step));
       this.#meter.enter(step);
       events.set(step, emitted);
@@ -265,17 +244,16 @@ export class TaskProcessor implements Processor {
       await drive(operator.run(batch, sides), check);
       this.#meter.leave(emitted);
       // Later windows close in another batch, when these results have reached them.
-      if (this.#timing.closeAfterIdleMs(step) && emitted.length > 0) idleMs = 0;
+      if (this.#timing.closeAfterIdleMs(step) && emitted.length > 0) batch.idleMs = 0;
       if (step.sink !== undefined) sent.push(emitted);
     }
-    batch.idleMs = idleMs;
     const ordered = sent.length === 1 ? sent[0]! : sent.flat().sort(compareEvents);
     return ordered.map(({ value }) => value as OutputRecord);
   }
 
   /** Other tasks wait for an outlet's watermark, and `closeAfterIdleMs` counts each advance as input. */
   #mayDeferTime(): boolean {
-    if (!this.#options.deferTimeMs || this.#closeAfterIdleMs < Infinity) return false;
+    if (!this.#options.deferTimeMs || this.#quiet.followers.length > 0) return false;
     return this.inputs.outlets.length === 0 && !this.#hasBacklog();
   }
 
@@ -308,11 +286,9 @@ export class TaskProcessor implements Processor {
     return this.#isResuming || [...this.#operators.values()].some((each) => each.hasBacklog);
   }
 
-  #idleMs(): number {
-    if (this.inputs.held.length > 0) return 0;
-    return this.#waking.every((topic) => this.inputs.isCaughtUp(topic))
-      ? Math.max(0, Math.floor(this.#quietMs - this.#lastInputMs))
-      : 0;
+  #isCaughtUp(): boolean {
+    const { inputs } = this;
+    return inputs.held.length === 0 && this.#waking.every((topic) => inputs.isCaughtUp(topic));
   }
 
   #operatorOf(step: Step, parts: TaskParts, naming: Naming): Operator {
@@ -338,6 +314,7 @@ export class TaskProcessor implements Processor {
     const inOrder = positionStamp(partition, 0);
     return ({ positionMs, timestamp }) => {
       const aheadMs = clock.clamp(positionMs) - timestamp;
+      if (this.#isQuietBatch) return positionStamp(partition, aheadMs, true);
       return aheadMs === 0 ? inOrder : positionStamp(partition, aheadMs);
     };
   }
@@ -372,7 +349,11 @@ export class TaskProcessor implements Processor {
         const { key, value } = naming.storeFormats(step);
         return { rows: this.#stores.get(step.store.name)!, key, value: checked(step, value) };
       },
-      time: (step) => ({ ...this.inputs.timeOf(step), idleReachMs: timing.idleReachMs(step) }),
+      time: (step) => ({
+        ...this.inputs.timeOf(step),
+        idleReachMs: timing.idleReachMs(step),
+        idleLimitMs: () => this.#quiet.limitMs(timing.idleFeeders(step)),
+      }),
       closeAfterIdleMs: (step) => timing.closeAfterIdleMs(step),
       laggingTable: (join, side) => this.#held.tableOf(join, side),
       history: (join) => {
@@ -411,4 +392,9 @@ export class TaskProcessor implements Processor {
       }),
     };
   }
+}
+
+/** A held result of a window or timer has no topic. */
+function isInput(record: InputRecord): boolean {
+  return record.topic !== "" && !isQuietResult(record);
 }

@@ -11,6 +11,8 @@ import {
   streamInputsOf,
 } from "./graph.ts";
 import { hostOf } from "./held/holders.ts";
+import { inheritedReachMs, withInheritedOptions } from "./inherited-idle.ts";
+import { holdsResults } from "./quiet-time.ts";
 import { assignStages, type StageRule } from "./stages.ts";
 
 /** Disjoint sets of steps, each named by the id of one member. */
@@ -40,7 +42,7 @@ export class Timing {
   /** Only the steps whose input can come from a closed window, an expired join or a timer. */
   readonly #delays = new Map<Step, number>();
   readonly #stages = new Map<Step, number>();
-  readonly #idleMs = new Map<Step, number>();
+  readonly #idleMs: ReadonlyMap<Step, number>;
   readonly #holders = new Set<Step>();
 
   constructor(graph: Graph) {
@@ -51,7 +53,7 @@ export class Timing {
     );
     this.#ordered = new Set(this.#upstream(sensitive));
     this.setDelays(() => 0);
-    this.#setIdleTimes();
+    this.#idleMs = withInheritedOptions(this.#steps, (step) => this.#feeders(step));
     for (const step of this.#ordered) {
       this.#linked.unite([step, ...this.#feeders(step)]);
       if (!sensitive.includes(step) && !step.source?.isRepartition) continue;
@@ -94,26 +96,34 @@ export class Timing {
     return this.#idleMs.get(step);
   }
 
-  /**
-   * For timers that follow the wall clock, and the windows after them: how far past the clock idleness
-   * takes them all. That closes every window of the input, and a periodic timer's next result is not late.
-   */
+  /** See `StepTime.idleReachMs`. */
   idleReachMs(step: Step): number | undefined {
-    if (
-      !this.#idleMs.has(step) ||
-      ![step, ...this.idleFeeders(step)].some(({ label }) => label === "process")
-    )
-      return undefined;
-    const steps = reachable([step], (each) => [
-      ...this.idleFeeders(each),
-      ...this.#steps.filter((later) => this.idleFeeders(later).includes(each)),
-    ]);
-    const holdsMs = (each: Step): number => each.holdsMs!({ label: "final" })!;
-    // A timer's result can extend the last input's session by another gap.
-    const extensionMs = steps
-      .filter(({ store }) => store?.layout === "sessions")
-      .reduce((sum, each) => sum + holdsMs(each), 0);
-    return Math.max(...steps.map((each) => holdsMs(each) + this.delayOf(each))) + extensionMs;
+    const feeders = (each: Step): Step[] => this.idleFeeders(each);
+    return this.#idleMs.has(step) &&
+      [step, ...feeders(step)].some(({ label }) => label === "process")
+      ? inheritedReachMs(step, feeders, (each) => this.delayOf(each))
+      : undefined;
+  }
+
+  /** How long after a source's last record its timeline can have a result due. */
+  pendingForMs(source: Step): number {
+    const spans = this.#steps
+      .filter((step) => holdsResults(step) && this.timelineOf(step) === this.timelineOf(source))
+      .map((step) =>
+        step.label === "process"
+          ? Infinity
+          : this.delayOf(step) + step.holdsMs!({ label: "final" })!,
+      );
+    return Math.max(0, ...spans);
+  }
+
+  /** The output topics that these steps' subtopology leads to, with the delays of `OutputNote`. */
+  outputsOf(steps: readonly Step[]): { topic: string; delayMs: number }[] {
+    return this.#steps.flatMap((step) =>
+      step.sink && !step.sink.isRepartition && this.#upstream([step]).includes(steps[0]!)
+        ? { topic: step.sink.name, delayMs: this.#delays.get(step) ?? -1 }
+        : [],
+    );
   }
 
   /** The sources whose records keep these steps' windows from closing after `closeAfterIdleMs`. */
@@ -126,7 +136,7 @@ export class Timing {
       .filter((step) => timelines.includes(this.timelineOf(step)));
   }
 
-  /** The windows whose results `closeAfterIdleMs` can send to this one. Their number is its idle depth. */
+  /** The steps whose results `closeAfterIdleMs` can send to this one. */
   idleFeeders(window: Step): Step[] {
     if (!this.#idleMs.has(window)) return [];
     const before = reachable([window], (each) => this.#timeFeeders(each));
@@ -236,21 +246,6 @@ export class Timing {
   writerOf({ source }: Step): Step | undefined {
     if (!source?.isRepartition) return undefined;
     return this.#steps.find(({ sink }) => sink?.isRepartition && sink.name === source.name);
-  }
-
-  /** A step with any other reader inherits nothing, because that reader must not depend on the wall clock. */
-  #setIdleTimes(): void {
-    const allowed = new Map<Step, number>();
-    for (const step of this.#steps.toReversed()) {
-      const later = this.#steps
-        .filter((each) => this.#feeders(each).includes(step))
-        .map((each) => (each.table === step ? Infinity : allowed.get(each)!));
-      const idleMs = step.closeAfterIdleMs ?? (later.length > 0 ? Math.max(...later) : Infinity);
-      allowed.set(step, idleMs);
-      const isDelaying = step.outputs.some((reader) => step.holdsMs?.(reader) !== undefined);
-      if (idleMs < Infinity && (step.closeAfterIdleMs || isDelaying))
-        this.#idleMs.set(step, idleMs);
-    }
   }
 
   #findApart(): Map<number, Set<number>> {

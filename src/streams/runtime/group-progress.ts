@@ -58,7 +58,12 @@ export class GroupProgress {
     for (;;) {
       const due = this.#due.next;
       this.#pauseMs = Math.min(this.#pauseMs + PAUSE_STEP_MS, MAX_PAUSE_MS);
-      if (this.#tasks().some(({ isRunning, subtopology }) => isRunning && subtopology.isLinked)) {
+      if (
+        this.#tasks().some(
+          ({ isRunning, subtopology }) =>
+            isRunning && (subtopology.isLinked || subtopology.holdsResults),
+        )
+      ) {
         await this.#read(signal).catch(() => undefined);
         this.#tellAll(signal);
       }

@@ -1,14 +1,16 @@
 /**
  * Asks leaders whether the inputs that hold time back are idle. An input is idle after two answers
  * from one leader, `idleAfterMs` apart, with no record in between. It then gives way to what was
- * waiting before the first question.
+ * waiting before the first question. Applications that write the input must have caught up too.
  */
 import type { PartitionState } from "../../client/consumer/core/partition-state.ts";
-import type { Concede } from "../core/time/topic-input.ts";
+import type { MarkIdle } from "../core/time/topic-input.ts";
 import type { Processor } from "../plan.ts";
-import { hasRollbackGuard, openDepthOf } from "./core/commit-notes.ts";
+import { decodeInputNotes } from "./core/commit-notes.ts";
+import type { Progress } from "./core/writer-progress.ts";
 import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Task, TaskParts } from "./task.ts";
+import { Writers } from "./writers.ts";
 
 const ROUND_MS = 100;
 /** After a leader change or an outage, producers may be backing off with records that they could not write. */
@@ -19,9 +21,10 @@ const MAX_OFFERS = 20;
 interface Question {
   readonly task: Task;
   readonly input: PartitionState;
-  readonly concede: Concede;
+  readonly markIdle: MarkIdle;
 }
 
+/** A first answer. It is due once `idleAfterMs` has passed, when a second answer can prove the input idle. */
 interface Offer extends Question {
   readonly leaderEpoch: number;
   readonly answeredMs: number;
@@ -33,17 +36,19 @@ export class Idleness {
   /** The largest time of each topic, according to the group's committed offsets. */
   readonly #seen: ReadonlyMap<string, number>;
   readonly #offers = new WeakMap<PartitionState, Offer[]>();
-  /** A ripe offer, and the end that its input had yet to reach. */
+  /** An offer that takes effect once its input has been read up to `end`. */
   readonly #deferred = new WeakMap<PartitionState, Offer & { readonly end: number }>();
   /** The end offset at which an input's last records were read ahead. */
-  readonly #foreseen = new WeakMap<PartitionState, number>();
+  readonly #previewed = new WeakMap<PartitionState, number>();
   readonly #leaders = new WeakMap<PartitionState, { epoch: number; settledMs: number }>();
+  readonly #writers: Writers;
   readonly #inFlight = new Set<unknown>();
-  /** When the offers of the latest answers are ripe. */
-  #ripeTimesMs: number[] = [];
+  /** When the offers of the latest answers are due. */
+  #dueTimesMs: number[] = [];
 
   constructor(parts: TaskParts, tasks: () => readonly Task[], seen: ReadonlyMap<string, number>) {
     this.#seen = seen;
+    this.#writers = new Writers(parts);
     this.#parts = parts;
     this.#tasks = tasks;
   }
@@ -55,13 +60,13 @@ export class Idleness {
     }
   }
 
-  /** A round that came just before some offers are ripe would leave them to the next one. */
+  /** A round that came just before some offers are due would leave them to the next one. */
   #pauseMs(): number {
     const nowMs = this.#parts.clients.nowMs();
-    this.#ripeTimesMs = this.#ripeTimesMs.filter((timeMs) => timeMs > nowMs);
-    const ripeMs = this.#ripeTimesMs.findLast((timeMs) => timeMs < nowMs + 1.5 * ROUND_MS);
+    this.#dueTimesMs = this.#dueTimesMs.filter((timeMs) => timeMs > nowMs);
+    const dueMs = this.#dueTimesMs.findLast((timeMs) => timeMs < nowMs + 1.5 * ROUND_MS);
     // A timer can fire a millisecond early.
-    return ripeMs === undefined ? ROUND_MS : Math.ceil(ripeMs - nowMs) + 1;
+    return dueMs === undefined ? ROUND_MS : Math.ceil(dueMs - nowMs) + 1;
   }
 
   #round(signal: AbortSignal): void {
@@ -86,16 +91,16 @@ export class Idleness {
             processor.inputs.wanted(input.topic) === undefined
           ) {
             this.#once(input, () =>
-              this.#foresee(input, processor, signal).then(() => task.wake()),
+              this.#preview(input, processor, signal).then(() => task.wake()),
             );
           }
           continue;
         }
-        const concede = processor.inputs.demand(input.topic, seen, ends);
-        if (concede === undefined) this.#offers.delete(input);
+        const markIdle = processor.inputs.demand(input.topic, seen, ends);
+        if (markIdle === undefined) this.#offers.delete(input);
         else if (byLeader.has(input.leader))
-          byLeader.get(input.leader)!.push({ task, input, concede });
-        else byLeader.set(input.leader, [{ task, input, concede }]);
+          byLeader.get(input.leader)!.push({ task, input, markIdle });
+        else byLeader.set(input.leader, [{ task, input, markIdle }]);
       }
     }
     for (const [leader, questions] of byLeader)
@@ -110,15 +115,23 @@ export class Idleness {
     call().then(done, done);
   }
 
+  /** Call it before asking for the topic's end, which then covers all that the writers had written. */
+  #writersOf(topic: string, signal: AbortSignal): Progress {
+    this.#once(this.#writers, () => this.#writers.search(signal));
+    this.#once(topic, () => this.#writers.follow(topic, signal));
+    return this.#writers.progressOf(topic);
+  }
+
   async #ask(questions: readonly Question[], signal: AbortSignal): Promise<void> {
     const { clients, feed, settings } = this.#parts;
     const askedMs = clients.nowMs();
+    const writers = questions.map(({ input }) => this.#writersOf(input.topic, signal));
     const ends = await confirmedEnds(
       this.#parts.feed.cluster,
       questions.map(({ input }) => input),
       signal,
     ).catch(() => []);
-    for (const [at, { concede, input, task }] of questions.entries()) {
+    for (const [at, { markIdle, input, task }] of questions.entries()) {
       const end = ends[at];
       const offers = (this.#offers.get(input) ?? []).filter(
         ({ leaderEpoch }) => leaderEpoch === end?.leaderEpoch,
@@ -126,39 +139,43 @@ export class Idleness {
       this.#offers.set(input, offers);
       const settledMs = this.#noteLeader(input, end?.leaderEpoch);
       if (end === undefined || clients.nowMs() < settledMs) continue;
-      const ripe = offers.findLastIndex(
-        ({ answeredMs }) => answeredMs + settings.idleAfterMs <= askedMs,
+      const { caughtUpMs, limitMs } = writers[at]!;
+      const quietMs = Math.min(askedMs, caughtUpMs);
+      const due = offers.findLastIndex(
+        ({ answeredMs }) => answeredMs + settings.idleAfterMs <= quietMs,
       );
-      const offer = offers.splice(0, ripe + 1).at(-1);
+      const offer = offers.splice(0, due + 1).at(-1);
       // The high watermark is also past the records of open transactions.
       if ((input.position ?? -1) >= end.offset) {
         this.#deferred.delete(input);
-        offer?.concede();
-      } else if (offer !== undefined) this.#defer(offer, end.offset);
+        offer?.markIdle(limitMs);
+      } else if (offer !== undefined) this.#defer(offer, end.offset, limitMs);
       if (offer !== undefined) task.wake();
       if (askedMs - (offers.at(-1)?.answeredMs ?? -Infinity) < settings.idleAfterMs / MAX_OFFERS)
         continue;
+      // Offers pile up while a writer is behind. The oldest and the newest ones suffice.
+      if (offers.length > 3 * MAX_OFFERS) offers.splice(MAX_OFFERS, 1);
       offers.push({
         task,
         input,
-        concede,
+        markIdle,
         leaderEpoch: end.leaderEpoch,
         answeredMs: clients.nowMs(),
       });
     }
     // In a long wait, one more round does not matter.
     if (settings.idleAfterMs <= MAX_OFFERS * ROUND_MS)
-      this.#ripeTimesMs.push(clients.nowMs() + settings.idleAfterMs);
+      this.#dueTimesMs.push(clients.nowMs() + settings.idleAfterMs);
     feed.change.notify();
   }
 
   /** A table that gets old rows in one transaction after another is never read to its latest end. */
-  #defer(offer: Offer, end: number): void {
+  #defer(offer: Offer, end: number, limitMs: number): void {
     const { input, leaderEpoch } = offer;
     const earlier = this.#deferred.get(input);
     if (earlier?.leaderEpoch === leaderEpoch) {
       if ((input.position ?? -1) < earlier.end) return;
-      earlier.concede(false);
+      earlier.markIdle(limitMs, false);
     }
     this.#deferred.set(input, { ...offer, end });
   }
@@ -175,11 +192,11 @@ export class Idleness {
   }
 
   /** Idle upstream tasks would otherwise give way to a backlog one queue at a time. */
-  async #foresee(input: PartitionState, { inputs }: Processor, signal: AbortSignal): Promise<void> {
+  async #preview(input: PartitionState, { inputs }: Processor, signal: AbortSignal): Promise<void> {
     const { lastStableOffset: end, position = 0, topic } = input;
-    if (position >= end || position < (this.#foreseen.get(input) ?? 0)) return;
-    await inputs.foresee(topic, await lastRecords(this.#parts.clients, input, signal));
-    this.#foreseen.set(input, end);
+    if (position >= end || position < (this.#previewed.get(input) ?? 0)) return;
+    await inputs.preview(topic, await lastRecords(this.#parts.clients, input, signal));
+    this.#previewed.set(input, end);
   }
 
   /** For `closeAfterIdleMs`: the task and all tasks before it have processed all their input. */
@@ -192,6 +209,7 @@ export class Idleness {
     const askedMs = clients.nowMs();
     const wakes = (topic: string): boolean => subtopology.wakingTopics.includes(topic);
     const inputs = all.filter(({ topic }) => wakes(topic));
+    const writers = subtopology.wakingTopics.map((topic) => this.#writersOf(topic, signal));
     const partitions = subtopology.upstreamTopics
       .filter(wakes)
       .flatMap((topic) =>
@@ -202,15 +220,19 @@ export class Idleness {
       signal,
       timeoutMs: QUESTION_TIMEOUT_MS,
     });
-    if (committed.some(({ metadata }) => hasRollbackGuard(metadata))) return;
+    const notes = committed.map(({ metadata }) => decodeInputNotes(metadata));
+    if (notes.some(({ hasWaitingRecords, open }) => hasWaitingRecords || open === undefined))
+      return;
     const reached = [
       ...committed.map(({ offset }) => offset),
       ...inputs.map(({ position }) => position),
     ];
     const ends = await confirmedEnds(this.#parts.feed.cluster, [...committed, ...inputs], signal);
     if (ends.every((end, at) => end !== undefined && Math.max(0, reached[at] ?? 0) >= end.offset)) {
-      const openDepth = Math.min(...committed.map(({ metadata }) => openDepthOf(metadata)));
-      processor.onQuiet(askedMs, openDepth);
+      const atMs = Math.min(askedMs, ...writers.map(({ caughtUpMs }) => caughtUpMs));
+      const limitMs = Math.min(...writers.map((each) => each.limitMs));
+      const open = notes.flatMap((each) => each.open ?? []);
+      processor.onQuiet({ atMs, limitMs, open });
     }
   }
 }

@@ -50,6 +50,11 @@ export interface StreamsOptions extends ConnectionOptions {
    */
   readonly idleAfterMs?: number | undefined;
   /**
+   * How long to wait for a streams application that writes an input and has no running instance, in
+   * ms. Default 300,000.
+   */
+  readonly stoppedWriterTimeoutMs?: number | undefined;
+  /**
    * How long a transaction takes in records, in ms. Results appear when it commits. Default: 100,
    * and up to 1,000 while the instance is behind its input.
    */
@@ -77,6 +82,7 @@ export interface Settings {
   readonly deadLetterTopic: string | undefined;
   readonly lateTopic: string | undefined;
   readonly idleAfterMs: number;
+  readonly stoppedWriterTimeoutMs: number;
   readonly commitIntervalMs: number;
   readonly maxCommitIntervalMs: number;
   readonly transactionTimeoutMs: number;
@@ -97,6 +103,7 @@ const STREAMS_KEYS: KnownKeys<StreamsOptions> = {
   deadLetter: true,
   lateRecords: true,
   idleAfterMs: true,
+  stoppedWriterTimeoutMs: true,
   commitIntervalMs: true,
   transactionTimeoutMs: true,
   sessionTimeoutMs: true,
@@ -142,6 +149,7 @@ export function streamsSettings(options: StreamsOptions): Settings {
     deadLetterTopic: topicOption("deadLetter", options.deadLetter),
     lateTopic: topicOption("lateRecords", options.lateRecords),
     idleAfterMs: duration("idleAfterMs", 500, 0),
+    stoppedWriterTimeoutMs: duration("stoppedWriterTimeoutMs", 300_000, 0),
     commitIntervalMs: duration("commitIntervalMs", 100, 0),
     maxCommitIntervalMs: duration("commitIntervalMs", 1_000, 0),
     transactionTimeoutMs: duration("transactionTimeoutMs", 10_000, 1_000),

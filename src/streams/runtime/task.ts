@@ -22,13 +22,7 @@ import type {
   StateReader,
   Subtopology,
 } from "../plan.ts";
-import {
-  isStateless,
-  timeNoteOf,
-  withInputNotes,
-  withOpenDepth,
-  withRollbackGuard,
-} from "./core/commit-notes.ts";
+import { isStateless, timeNoteOf, withInputNotes } from "./core/commit-notes.ts";
 import type { Committed } from "./core/continuity.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
 import type { Settings } from "./options.ts";
@@ -213,8 +207,10 @@ export class Task {
     if (!this.mayProcess) return false;
     if (this.inputs.every(({ lastStableOffset }) => lastStableOffset >= 0)) this.#doubts = 0;
     // An offset left before a marker would seem to have lost records once that marker expires.
+    // A task that never had a record commits too, so that readers of its output know of it.
     const hasMoved = (input: PartitionState): boolean =>
-      (this.#offsetOf(input) ?? 0) > (this.#offsets.get(input.topic) ?? Number.POSITIVE_INFINITY);
+      (this.#offsetOf(input) ?? -1) >
+      (this.#offsets.get(input.topic) ?? (this.hasUnqueued(input) ? Infinity : -1));
     if (processor.passTime()) this.#passedTime = "unshared";
     if (this.#passedTime && (!runsAll || this.committed.length < this.inputs.length)) return true;
     return processor.hasWork || this.inputs.some(hasMoved);
@@ -230,10 +226,9 @@ export class Task {
     const hasPassed = this.#rest === undefined && processor.passTime();
     if (!hasPassed && this.#passedTime !== "unshared") return false;
     assert(processor.changedBytes === 0, "watermarks are shared only with all rows committed");
-    const notes = this.#state.notes();
     this.committed = this.committed.map((each) => ({
       ...each,
-      metadata: withInputNotes(notes, processor.inputs.note(each.topic, each.offset), each.offset),
+      metadata: this.#metadata(processor.inputs.note(each.topic, each.offset), each.offset),
     }));
     this.#passedTime = "shared";
     return true;
@@ -285,22 +280,21 @@ export class Task {
 
   /** The position is not committed, because it is after the records that wait in the queues. */
   #commits(): CommitOffsetMessage[] {
-    const notes = this.#state.notes();
-    const hasHeld = this.#running().inputs.held.length > 0;
     return this.inputs.flatMap(({ partition, topic, topicId }) => {
       const offset = this.#offsets.get(topic);
       if (offset === undefined) return [];
-      const note = this.#noted.get(topic)?.note ?? "";
-      const guarded =
-        hasHeld || hasProcessedFrom(decodeNote(note).saved, offset)
-          ? withRollbackGuard(notes, this.subtopology.stores[0]?.name)
-          : notes;
-      const metadata = withOpenDepth(
-        withInputNotes(guarded, note, offset),
-        this.#running().openDepth(topic),
-      );
+      const metadata = this.#metadata(this.#noted.get(topic)?.note ?? "", offset);
       return [{ topic, topicId, partition, offset, leaderEpoch: NONE, metadata }];
     });
+  }
+
+  #metadata(time: string, offset: number): string {
+    const { inputs, openSteps: open } = this.#running();
+    const { outputs, stores } = this.subtopology;
+    const hasWaitingRecords =
+      inputs.held.length > 0 || hasProcessedFrom(decodeNote(time).saved, offset);
+    const notes = { time, offset, hasWaitingRecords, open, outputs };
+    return withInputNotes(this.#state.notes(), notes, stores[0]?.name);
   }
 
   onCommitted(): void {
@@ -429,7 +423,7 @@ export class Task {
       if (count === records.length) return void this.#untimed.delete(topic);
       this.#untimed.set(topic, records.slice(count));
       // Idle inputs would otherwise give way one slice at a time.
-      if (isFirstSlice) await processor.inputs.foresee(topic, records.slice(-1));
+      if (isFirstSlice) await processor.inputs.preview(topic, records.slice(-1));
       await this.#parts.clients.environment.timers.yield();
     } catch (thrown) {
       if (this.#processor === processor) throw thrown;

@@ -4,6 +4,7 @@ import type { OrderWarning } from "../core/batch.ts";
 import type { AwaitedInput, Drop, InputRecord } from "../plan.ts";
 import { recordName } from "../processor/failures.ts";
 import type { Clients } from "./clients.ts";
+import type { Backlog } from "./core/writer-progress.ts";
 
 const INTERVAL_MS = 60_000;
 /** Longer than an instance takes to be replaced. */
@@ -33,10 +34,20 @@ export class TimeWarnings {
     if (waitedMs < WAIT_MS || this.#admit(`waiting ${topic}`) === 0) return;
     const cause =
       upstreamTask === null
-        ? `${topic}, which is unreachable, has an open transaction, or keeps getting older timestamps`
+        ? `${topic}, which is unreachable, has an open transaction, keeps getting older timestamps, or comes from an application that is behind or holds results`
         : `upstream task ${upstreamTask} of ${topic}, which is stopped, restoring or behind`;
     const message = `a record of ${task} has waited ${Math.round(waitedMs / 1_000)} s for ${cause}; a timestamp in the future has the same effect, which maxAheadMs prevents from then on`;
     this.#clients.alert("OTTLA_STREAMS_WAITING", { task, topic, upstreamTask }, message);
+  }
+
+  onWriterBehind(
+    input: string,
+    { applicationId, partition, topic }: Backlog,
+    waitedMs: number,
+  ): void {
+    if (waitedMs < WAIT_MS || this.#admit(`writer ${input}`) === 0) return;
+    const message = `${input} is not idle, because the application ${applicationId} leads to it and has been behind on ${topic}-${partition} for ${Math.round(waitedMs / 1_000)} s; if that application is retired, delete its group`;
+    this.#clients.alert("OTTLA_STREAMS_WAITING", { topic: input, applicationId }, message);
   }
 
   onOutlier(record: InputRecord, aheadMs: number): void {

@@ -171,15 +171,23 @@ const streamJoinOptions = exactly<StreamJoinOptions<unknown, unknown>>("options"
   graceMs: duration,
   left: codec,
   right: codec,
+  closeAfterIdleMs: optional(positiveDuration),
 });
 
 export function streamJoinStep(rule: JoinRule, options: unknown): StatefulDefinition {
-  const { name, left, right, ...times } = streamJoinOptions(options);
+  const { name, left, right, closeAfterIdleMs, ...times } = streamJoinOptions(options);
+  if (closeAfterIdleMs !== undefined && !rule.isLeftJoin)
+    throw invalidArgument(
+      "closeAfterIdleMs",
+      closeAfterIdleMs,
+      "none, because only a leftJoin holds results",
+    );
   return {
     kind: "stateful",
     label: joinLabel(rule),
     needsOrder: true,
     usesTime: true,
+    closeAfterIdleMs,
     holdsMs: () => (rule.isLeftJoin ? times.withinMs + times.graceMs + 1 : undefined),
     store: { name, layout: "the inputs of a join", value: left },
     operator: (task, step) => {
@@ -221,7 +229,13 @@ const processOptions = exactly<{
   state: Codec<unknown>;
   onRecord: Callback;
   onTimer: Callback | undefined;
-}>("options", { state: codec, onRecord: callback, onTimer: optional(callback) });
+  closeAfterIdleMs: number | undefined;
+}>("options", {
+  state: codec,
+  onRecord: callback,
+  onTimer: optional(callback),
+  closeAfterIdleMs: optional(positiveDuration),
+});
 
 const processResult = exactly<ProcessResult<unknown, unknown>>("the handler's result", {
   state: (state) => state,
@@ -234,12 +248,15 @@ const processResult = exactly<ProcessResult<unknown, unknown>>("the handler's re
 });
 
 export function processStep(name: unknown, options: unknown): StatefulDefinition {
-  const { state, onRecord, onTimer } = processOptions(options);
+  const { state, onRecord, onTimer, closeAfterIdleMs } = processOptions(options);
+  if (closeAfterIdleMs !== undefined && onTimer === undefined)
+    throw invalidArgument("onTimer", onTimer, "a function, because closeAfterIdleMs is set");
   return {
     kind: "stateful",
     label: "process",
     needsOrder: true,
     usesTime: onTimer !== undefined,
+    closeAfterIdleMs,
     holdsMs: () => (onTimer === undefined ? undefined : 0),
     store: { name: stepName(name), layout: "states and timers", value: state },
     operator: (task, step) =>

@@ -186,6 +186,8 @@ export interface StreamJoinOptions<Left, Right> {
   readonly graceMs: number;
   readonly left: Codec<Left>;
   readonly right: Codec<Right>;
+  /** For a `leftJoin`: after this long without input, its time follows the wall clock. */
+  readonly closeAfterIdleMs?: number | undefined;
 }
 
 export interface TableJoinOptions<Result> {
@@ -204,4 +206,6 @@ export interface ProcessOptions<Key, Value, State, Output> {
   readonly onTimer?: (
     context: ProcessContext<Key, State>,
   ) => ProcessResult<NoInfer<State>, Output> | undefined;
+  /** After this long without input, the timers follow the wall clock. */
+  readonly closeAfterIdleMs?: number | undefined;
 }

@@ -206,7 +206,7 @@ it("deletes a joined row whose two sides one record deletes", async () => {
 describe("idleness", () => {
   it("does not pass an open transaction that follows an aborted one", () => {
     const input = new TopicInput("one", () => false, true);
-    input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 })(false);
+    input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 })(Infinity, false);
     expect(input.watermark().ownMs).toBe(-1);
   });
 
@@ -217,9 +217,9 @@ describe("idleness", () => {
   ])("bounds a busy input whose times %s", (_, [before, after], ownMs, isTable) => {
     const input = new TopicInput("one", () => false, isTable);
     input.add([{ record: {} as InputRecord, timeMs: before! }]);
-    const concede = input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 });
+    const markIdle = input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 });
     input.add([{ record: {} as InputRecord, timeMs: after! }]);
-    concede();
+    markIdle();
     expect(input.watermark().ownMs).toBe(ownMs);
   });
 

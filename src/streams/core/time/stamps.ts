@@ -3,7 +3,7 @@
  *
  * | Place | Numbers |
  * |---|---|
- * | Header `ottla.at` of a repartitioned record | The writing task, and the record's position minus its timestamp |
+ * | Header `ottla.at` of a repartitioned record | The writing task, the record's position minus its timestamp, and 1 if no input caused it |
  * | An input's note in its committed offset | The fields of `TimeNote`. The outlets are a count, then an id and two times each |
  */
 import { utf8 } from "../../../core/base/bytes.ts";
@@ -19,7 +19,7 @@ export interface Stamp {
   readonly value: Uint8Array;
 }
 
-function encodeNumbers(numbers: readonly number[]): string {
+export function encodeNumbers(numbers: readonly number[]): string {
   return numbers.map((each) => (each === 0 ? "" : each.toString(RADIX))).join();
 }
 
@@ -27,8 +27,40 @@ export function decodeNumbers(text: string): number[] {
   return text === "" ? [] : text.split(",").map((each) => Number.parseInt(each, RADIX) || 0);
 }
 
-export function positionStamp(writer: number, aheadMs: number): Stamp {
-  return { key: POSITION_HEADER, value: utf8(encodeNumbers([writer, aheadMs])) };
+export function positionStamp(writer: number, aheadMs: number, isQuiet = false): Stamp {
+  const numbers = isQuiet ? [writer, aheadMs, 1] : [writer, aheadMs];
+  return { key: POSITION_HEADER, value: utf8(encodeNumbers(numbers)) };
+}
+
+/** Whether an upstream task wrote the record without any input, as `closeAfterIdleMs` makes it do. */
+export function isQuietResult({ headers: [header] }: InputRecord): boolean {
+  return header?.key === POSITION_HEADER && decodeNumbers(String(header.value))[2] === 1;
+}
+
+/** A window, join or `process` of one task that may have results left to emit. */
+export interface OpenStep {
+  /** The `outletId` of its store's name. */
+  readonly id: number;
+  /** It has emitted all results that are due up to this position. */
+  readonly positionMs: number;
+}
+
+/** Says that neither a task nor any before it had unprocessed input. */
+export interface Quiet {
+  /** On the monotonic clock. */
+  readonly atMs: number;
+  /** Another application may hold results with later timestamps. */
+  readonly limitMs: number;
+  /** Those of the upstream tasks. */
+  readonly open: readonly OpenStep[];
+}
+
+/** A topic that an input's records lead to. */
+export interface OutputNote {
+  /** The `outletId` of its name. */
+  readonly id: number;
+  /** The longest that steps hold a result on the way there, or -1 if no step holds any. */
+  readonly delayMs: number;
 }
 
 /** A replayed dead letter has a new timestamp, which would move its writer's watermark to the present. */

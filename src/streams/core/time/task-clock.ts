@@ -71,6 +71,8 @@ export class TaskClock {
 export interface StepTime {
   readonly clock: TaskClock;
   readonly delayMs: number;
-  /** How far past the clock `closeAfterIdleMs` can take the step. Default: no limit. */
+  /** Set for timers and the steps after them: how far past the clock `closeAfterIdleMs` can take them. */
   readonly idleReachMs?: number | undefined;
+  /** The position that `closeAfterIdleMs` must not pass in the running batch. */
+  readonly idleLimitMs?: () => number;
 }

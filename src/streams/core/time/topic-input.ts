@@ -14,10 +14,15 @@ import {
 export interface Demand extends Watermark {
   /** The end offsets of the task's other inputs. */
   readonly ends: ReadonlyMap<string, number>;
+  /** The largest time that waits, if passing it can make the input's records late. */
+  readonly waitingMs?: number;
 }
 
-/** `isAtEnd` is false if the partition has grown since the end that it is read to was confirmed. */
-export type Concede = (isAtEnd?: boolean) => void;
+/**
+ * Another application may hold results for the input with timestamps after `limitMs`. `isAtEnd` is
+ * false if the partition has grown since the end that it is read to was confirmed.
+ */
+export type MarkIdle = (limitMs?: number, isAtEnd?: boolean) => void;
 
 export class TopicInput implements Input {
   readonly topic: string;
@@ -32,7 +37,7 @@ export class TopicInput implements Input {
   #additions = 0;
   #oldRows = 0;
   #read = NO_WATERMARK;
-  #conceded: Demand | undefined;
+  #passed: Demand | undefined;
 
   constructor(topic: string, hasUnfetched: () => boolean, isLookup = false) {
     this.topic = topic;
@@ -57,26 +62,30 @@ export class TopicInput implements Input {
       }
       this.#newestMs = entry.timeMs;
       this.#additions++;
-      this.#conceded = undefined;
+      this.#passed = undefined;
     }
-    this.foresee(entries);
+    this.preview(entries);
     if (this.#lastMs !== beforeMs) this.#read = watermarkAt(this.#lastMs - 1);
   }
 
-  foresee(entries: readonly Entry[]): void {
+  preview(entries: readonly Entry[]): void {
     for (const { timeMs } of entries) if (timeMs > this.seenMs) this.seenMs = timeMs;
   }
 
   /** Returns the function to call if the leader later confirms that the partition is read to its end. */
-  offer({ ends, othersMs, ownMs }: Demand): Concede {
+  offer({ ends, othersMs, ownMs, waitingMs = -Infinity }: Demand): MarkIdle {
     const additions = this.#additions;
     const lastMs = this.#lastMs;
     const oldRows = this.#oldRows;
-    return (isAtEnd = true) => {
+    return (limitMs = Infinity, isAtEnd = true) => {
       // Without committed rows, the open transaction may be repeating an aborted one.
       if (!isAtEnd && this.#oldRows === oldRows) return;
-      if (this.#additions === additions) {
-        this.#conceded = {
+      const isIdle = this.#additions === additions;
+      if (isIdle && limitMs < waitingMs) {
+        this.#passed = { ends: new Map(), ...watermarkAt(Math.max(limitMs, lastMs)) };
+        this.reachedMs = Math.max(this.reachedMs, Math.min(ownMs, limitMs));
+      } else if (isIdle) {
+        this.#passed = {
           ends,
           ownMs: Math.max(ownMs, lastMs),
           othersMs: Math.max(othersMs, lastMs),
@@ -94,11 +103,11 @@ export class TopicInput implements Input {
   }
 
   watermark(): Watermark {
-    return this.#concession() ?? this.#read;
+    return this.#idleFor() ?? this.#read;
   }
 
   isIdleSince({ offset, topic }: InputRecord): boolean {
-    return offset >= 0 && offset < (this.#concession()?.ends.get(topic) ?? 0);
+    return offset >= 0 && offset < (this.#idleFor()?.ends.get(topic) ?? 0);
   }
 
   wanted(): "next" | undefined {
@@ -109,7 +118,7 @@ export class TopicInput implements Input {
     this.#lane.compact();
   }
 
-  #concession(): Demand | undefined {
-    return this.#conceded === undefined || this.#hasUnfetched() ? undefined : this.#conceded;
+  #idleFor(): Demand | undefined {
+    return this.#passed === undefined || this.#hasUnfetched() ? undefined : this.#passed;
   }
 }

@@ -4,6 +4,12 @@
  */
 
 import { LIMITS } from "../../../core/model/limits.ts";
+import {
+  decodeNumbers,
+  encodeNumbers,
+  type OpenStep,
+  type OutputNote,
+} from "../../core/time/stamps.ts";
 import { HELD_SUFFIX } from "../../plan.ts";
 
 export interface StoreNote {
@@ -11,6 +17,19 @@ export interface StoreNote {
   /** Only its first characters are stored. */
   readonly topicId: string;
   readonly end: number;
+}
+
+/** What a commit says about one input. It follows the stores' notes, in words that start with a colon. */
+export interface InputNotes {
+  /** The text of `Inputs.note`. */
+  readonly time: string;
+  /** The offset that the notes were committed with. 0.3.0 did not record it. */
+  readonly offset: number | undefined;
+  /** The task holds records from before the offset, or has processed some after it. */
+  readonly hasWaitingRecords: boolean;
+  /** Undefined if 0.4.0 has open steps, because it does not say which. */
+  readonly open: readonly OpenStep[] | undefined;
+  readonly outputs: readonly OutputNote[];
 }
 
 const MARK = "streams/1";
@@ -78,13 +97,8 @@ export function withStoreNote(metadata: string, note: StoreNote): string {
  * It takes the word for a truncated changelog when it gets the task.
  * Without a store, it fails on the changelog's name when it starts.
  */
-export function withRollbackGuard(metadata: string, store = GUARD_WITHOUT_STORE): string {
+function withRollbackGuard(metadata: string, store = GUARD_WITHOUT_STORE): string {
   return `${metadata} ${store.endsWith(HELD_SUFFIX) ? GUARD_WITHOUT_STORE : store}${GUARD}`;
-}
-
-/** A commit has the guard only while records of its task are waiting. */
-export function hasRollbackGuard(metadata: string): boolean {
-  return metadata.includes(GUARD);
 }
 
 /** Whether the commit comes from a version of the application without stores and without a `keyBy`. */
@@ -92,28 +106,46 @@ export function isStateless(metadata: string): boolean {
   return metadata.startsWith(`${MARK} :`);
 }
 
-/** An input's note on time and its offset are the last words. 0.3.0 ignores them as stores without a name. */
-export function withInputNotes(metadata: string, note: string, offset: number): string {
-  return `${metadata} :${note} :${offset}`;
+/** `store` is any store of the task. 0.3.0 ignores the added words as stores without a name. */
+export function withInputNotes(storeNotes: string, notes: InputNotes, store?: string): string {
+  const { hasWaitingRecords, offset, open = [], outputs, time } = notes;
+  return [
+    hasWaitingRecords ? withRollbackGuard(storeNotes, store) : storeNotes,
+    time,
+    offset,
+    // This makes the later windows of 0.4.0 wait.
+    open.length > 0 ? "0" : "",
+    encodeNumbers(open.flatMap(({ id, positionMs }) => [id, positionMs])),
+    encodeNumbers(outputs.flatMap(({ delayMs, id }) => [id, delayMs])),
+  ].join(" :");
 }
 
-/** Follows the input's notes, while windows are open that later ones wait for. */
-export function withOpenDepth(metadata: string, depth: number): string {
-  return depth === Infinity ? metadata : `${metadata} :${depth}`;
+export function decodeInputNotes(metadata: string): InputNotes {
+  const [stores = "", time = "", offset, isOpen, open, outputs] = hasNotes(metadata)
+    ? metadata.split(" :")
+    : [];
+  return {
+    time,
+    offset: offset === undefined ? undefined : Number(offset),
+    hasWaitingRecords: stores.endsWith(GUARD),
+    open:
+      isOpen && !open ? undefined : pairsOf(open).map(([id, positionMs]) => ({ id, positionMs })),
+    outputs: pairsOf(outputs).map(([id, delayMs]) => ({ id, delayMs })),
+  };
 }
 
-export function openDepthOf(metadata: string): number {
-  return Number((hasNotes(metadata) && metadata.split(" :")[3]) || Infinity);
+function pairsOf(word = ""): (readonly [number, number])[] {
+  return decodeNumbers(word).flatMap((each, at, all) =>
+    at % 2 ? [[all[at - 1]!, each] as const] : [],
+  );
 }
 
 export function timeNoteOf(metadata: string): string {
-  return (metadata.startsWith(MARK) && metadata.split(" :")[1]) || "";
+  return decodeInputNotes(metadata).time;
 }
 
-/** The offset that the notes were committed with. 0.3.0 did not record it. */
 export function notedOffset(metadata: string): number | undefined {
-  const word = metadata.split(" :")[2];
-  return word === undefined ? undefined : Number(word);
+  return decodeInputNotes(metadata).offset;
 }
 
 /** The notes of a task that has no store, in an application with a ledger. */

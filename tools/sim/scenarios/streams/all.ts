@@ -3,6 +3,7 @@ import { CONTINUITY_SCENARIOS } from "./continuity.ts";
 import { MISTAKE_SCENARIOS } from "./mistakes.ts";
 import { PROCESSING_SCENARIOS } from "./processing.ts";
 import { PROGRESS_SCENARIOS } from "./progress.ts";
+import { QUIET_SCENARIOS } from "./quiet.ts";
 import { REPLAY_SCENARIOS } from "./replay.ts";
 import { RESTORATION_SCENARIOS } from "./restoration.ts";
 import { ROLLBACK_SCENARIOS } from "./rollback.ts";
@@ -17,4 +18,5 @@ export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...PROCESSING_SCENARIOS,
   ...PROGRESS_SCENARIOS,
   ...TIME_SCENARIOS,
+  ...QUIET_SCENARIOS,
 ];

@@ -1,0 +1,173 @@
+/** Finds the streams applications that write this one's inputs, and reads their groups' offsets. */
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { decodeInputNotes, hasNotes } from "./core/commit-notes.ts";
+import {
+  type Backlog,
+  inputsBefore,
+  NO_PROGRESS,
+  NO_WRITERS,
+  type Progress,
+  type WriterInput,
+  WriterProgress,
+} from "./core/writer-progress.ts";
+import { confirmedEnds, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
+import type { TaskParts } from "./task.ts";
+
+/** The pause between two searches grows with the number of groups, which bounds the load on the brokers. */
+const PAUSE_PER_GROUP_MS = 250;
+const MAX_PAUSE_MS = 60_000;
+const PARALLEL_GROUPS = 16;
+
+export class Writers {
+  readonly #parts: TaskParts;
+  /** By application id. */
+  readonly #inputs = new Map<string, readonly WriterInput[]>();
+  /** Since when an application has had no instance, on the wall clock. */
+  readonly #stoppedMs = new Map<string, number>();
+  /** Only the topics that have writers. */
+  readonly #progress = new Map<string, WriterProgress>();
+  /** The groups of plain consumers, with their member counts. They are not read again while those stay the same. */
+  readonly #others = new Map<string, number>();
+  /** The result of `inputsBefore` for each topic, until any offsets are read again. */
+  readonly #before = new Map<string, readonly WriterInput[]>();
+  #nextSearchMs: number | undefined;
+
+  constructor(parts: TaskParts) {
+    this.#parts = parts;
+  }
+
+  progressOf(topic: string): Progress {
+    if (this.#nextSearchMs === undefined) return NO_PROGRESS;
+    if (this.#inputsBefore(topic).length === 0) return NO_WRITERS;
+    return this.#progress.get(topic)?.confirmed ?? NO_PROGRESS;
+  }
+
+  /** What is known about an unreachable group stays as it is. */
+  async search(signal: AbortSignal): Promise<void> {
+    const { clients } = this.#parts;
+    if (clients.nowMs() < (this.#nextSearchMs ?? -Infinity)) return;
+    const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS, patienceMs: 1 };
+    const { groups } = await clients.admin.listReachableGroups(call).catch(() => ({ groups: [] }));
+    const members = new Map(groups.map(({ groupId, membersCount }) => [groupId, membersCount]));
+    for (const [id, count] of this.#others) if (members.get(id) !== count) this.#others.delete(id);
+    const unread = groups.filter(
+      ({ groupId, type }) => type === "classic" && !this.#others.has(groupId),
+    );
+    while (unread.length > 0) {
+      await Promise.allSettled(
+        unread.splice(0, PARALLEL_GROUPS).map(async ({ groupId, membersCount }) => {
+          if (!(await this.#read(groupId, signal))) this.#others.set(groupId, membersCount);
+        }),
+      );
+    }
+    this.#nextSearchMs =
+      clients.nowMs() + Math.min((groups.length + 1) * PAUSE_PER_GROUP_MS, MAX_PAUSE_MS);
+  }
+
+  /** Renews `progressOf`. */
+  async follow(topic: string, signal: AbortSignal): Promise<void> {
+    const { clients, warnings } = this.#parts;
+    const ids = new Set(this.#inputsBefore(topic).map(({ applicationId }) => applicationId));
+    if (ids.size === 0) return void this.#progress.delete(topic);
+    const [atMs, wallMs] = [clients.nowMs(), Math.floor(clients.wallMs())];
+    await Promise.all([...ids].map((id) => this.#read(id, signal)));
+    const inputs = this.#inputsBefore(topic);
+    const backlogs = (await Promise.all(inputs.map((each) => this.#backlogs(each, signal)))).flat();
+    const progress = this.#progress.get(topic) ?? new WriterProgress(topic);
+    this.#progress.set(topic, progress);
+    const behind = progress.observe({ atMs, wallMs, inputs, backlogs });
+    if (behind !== undefined) warnings.onWriterBehind(topic, behind, atMs - behind.sinceMs);
+  }
+
+  #inputsBefore(topic: string): readonly WriterInput[] {
+    const known = this.#before.get(topic);
+    if (known !== undefined) return known;
+    const { clients, settings } = this.#parts;
+    const { applicationId: reader, stoppedWriterTimeoutMs } = settings;
+    const isAwaited = ({ applicationId }: WriterInput): boolean => {
+      const stoppedMs = this.#stoppedMs.get(applicationId);
+      if (stoppedMs === undefined || clients.wallMs() - stoppedMs < stoppedWriterTimeoutMs)
+        return true;
+      const message = `no longer waiting for the application ${applicationId}, which leads to ${topic} and has been stopped for longer than stoppedWriterTimeoutMs; if it starts again, its results can be late`;
+      clients.alertOnce(
+        "OTTLA_STREAMS_WRITER_STOPPED",
+        { topic, applicationId, stoppedMs },
+        message,
+      );
+      return false;
+    };
+    const all = inputsBefore(topic, reader, [...this.#inputs.values()].flat());
+    const inputs = inputsBefore(topic, reader, all.filter(isAwaited));
+    this.#before.set(topic, inputs);
+    return inputs;
+  }
+
+  /** Returns false if the group is no streams application, is gone, or is not visible to this user. */
+  async #read(applicationId: string, signal: AbortSignal): Promise<boolean> {
+    const { clients } = this.#parts;
+    const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS };
+    try {
+      const offsets = await clients.admin.listGroupOffsets(applicationId, call);
+      if (!offsets.some(({ metadata }) => hasNotes(metadata))) {
+        this.#forget(applicationId);
+        return offsets.length === 0;
+      }
+      const [group] = await clients.admin.describeGroups([applicationId], call);
+      const { members = [], stateTimestampMs = -1 } = group ?? {};
+      if (members.length > 0) this.#stoppedMs.delete(applicationId);
+      else if (stateTimestampMs >= 0) this.#stoppedMs.set(applicationId, stateTimestampMs);
+      else if (!this.#stoppedMs.has(applicationId))
+        this.#stoppedMs.set(applicationId, clients.wallMs());
+      // A group keeps the offsets of an input that a deployment has removed.
+      const subscribed = members.flatMap(({ topics }) => topics);
+      const topics = new Set(
+        subscribed.length > 0 ? subscribed : offsets.map(({ topic }) => topic),
+      );
+      const commitsOf = (topic: string): WriterInput["commits"] =>
+        new Map(
+          offsets
+            .filter((each) => each.topic === topic)
+            .map(({ metadata, offset, partition }) => [
+              partition,
+              { offset, notes: decodeInputNotes(metadata) },
+            ]),
+        );
+      this.#inputs.set(
+        applicationId,
+        [...topics].map((topic) => ({ applicationId, topic, commits: commitsOf(topic) })),
+      );
+      this.#before.clear();
+      return true;
+    } catch (thrown) {
+      const { code } = toOttlaError(thrown);
+      if (code !== "GROUP_ID_NOT_FOUND" && code !== "GROUP_AUTHORIZATION_FAILED") throw thrown;
+      this.#forget(applicationId);
+      return false;
+    }
+  }
+
+  #forget(applicationId: string): void {
+    this.#stoppedMs.delete(applicationId);
+    if (this.#inputs.delete(applicationId)) this.#before.clear();
+  }
+
+  async #backlogs(
+    { applicationId, commits, topic }: WriterInput,
+    signal: AbortSignal,
+  ): Promise<Backlog[]> {
+    const { clients, feed } = this.#parts;
+    const described = await clients.find(topic, signal);
+    if (described === undefined) return [];
+    const partitions = described.partitions.map((_, partition) => ({ topic, partition }));
+    const ends = await confirmedEnds(feed.cluster, partitions, signal);
+    // An application that has stopped cannot read past the marker of its own last transaction.
+    const markers = Number(this.#stoppedMs.has(applicationId) && topic.endsWith("-repartition"));
+    return ends.flatMap((listed, partition) => {
+      if (listed === undefined)
+        throw new OttlaError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has a new leader`);
+      const offset = Math.max(0, commits.get(partition)?.offset ?? 0);
+      const end = listed.offset - markers;
+      return offset < end ? { applicationId, topic, partition, offset, end } : [];
+    });
+  }
+}

@@ -1,0 +1,159 @@
+/** Inputs without records: beside busy partitions, at night, and after another application. */
+import assert from "node:assert/strict";
+import { type Stream, Topology } from "../../../../src/streams/index.ts";
+import type { Scenario } from "../scenario.ts";
+import { numbers, type Running, type Stage, SUM, streamsScenario } from "./stage.ts";
+import { create, write } from "./time.ts";
+
+type Numbers = Stream<string, number>;
+type Build = (input: Numbers, topology: Topology) => Numbers;
+
+const { key, value } = numbers("in");
+const rekeyed = (stream: Numbers): Numbers => stream.keyBy("all", () => "a", { key, value });
+const counted = (stream: Numbers, sizeMs: number, closeAfterIdleMs?: number): Numbers =>
+  stream
+    .window({ sizeMs, closeAfterIdleMs })
+    .count("n")
+    .final()
+    .map((window) => window.value);
+
+/** Emits each order's payment, or 0. */
+function paid(withinMs: number, closeAfterIdleMs?: number): Build {
+  const options = {
+    name: "paid",
+    withinMs,
+    graceMs: 0,
+    left: value,
+    right: value,
+    closeAfterIdleMs,
+  };
+  return (orders, topology) =>
+    orders.leftJoin(topology.stream(numbers("payments")), (_, payment) => payment ?? 0, options);
+}
+
+function pipeline(build: Build, from = "in", to = "out"): Topology {
+  const topology = new Topology();
+  build(topology.stream(numbers(from)), topology).to(numbers(to));
+  return topology;
+}
+
+function startWriter(
+  stage: Stage,
+  from: string,
+  to: string,
+  build: Build = (input) => input,
+): Running {
+  return stage.start(to, pipeline(build, from, to), { applicationId: `to-${to}` });
+}
+
+export const QUIET_SCENARIOS: readonly Scenario[] = [
+  streamsScenario(
+    "quiet-beside-busy",
+    "a quiet partition's window closes when a partition of another instance passes it",
+    async (stage) => {
+      await create(stage, 2, "in");
+      const topology = pipeline((input) => counted(input, 100));
+      const both = ["one", "two"].map((name) => stage.start(name, topology));
+      await stage.until(() => both.map(({ app }) => app.status().tasks.length), [1, 1]);
+      await write(stage, "in", 0, [10, 20]);
+      await write(stage, "in", 1, [500]);
+      await stage.outputIs(2);
+      await write(stage, "in", 0, [110]);
+      await stage.outputIs(2, 1);
+    },
+  ),
+
+  streamsScenario(
+    "quiet-night",
+    "an unpaid order is reported and counted without further input, also across a restart",
+    async (stage) => {
+      await create(stage, 1, "in", "payments");
+      const topology = pipeline((input, all) =>
+        counted(rekeyed(paid(8_000, 2_000)(input, all)), 10, 500),
+      );
+      const { app } = stage.start("one", topology);
+      await write(stage, "payments", 0, [95_000]);
+      await write(stage, "in", 0, [100_000]);
+      await stage.send("in", "unpaid", 1, 100_009);
+      await stage.sleep(8_500);
+      await app.close();
+      assert.deepEqual(stage.output, []);
+      stage.start("one", topology);
+      await stage.until(() => stage.output, [2], 7_000);
+    },
+  ),
+
+  streamsScenario(
+    "quiet-stopped-writer",
+    "a join waits for a stopped application two topics before it, until that counts as retired",
+    async (stage) => {
+      await create(stage, 1, "in", "raw", "checked", "payments");
+      const first = startWriter(stage, "raw", "checked");
+      startWriter(stage, "checked", "payments", rekeyed);
+      await stage.until(async () => (await stage.admin.listGroupOffsets("to-checked")).length, 1);
+      await first.app.close();
+      await write(stage, "raw", 0, [105]);
+      await write(stage, "in", 0, [100, 200]);
+      stage.start("one", pipeline(paid(10, 500)), { stoppedWriterTimeoutMs: 10_000 });
+      await stage.sleep(5_000);
+      const second = startWriter(stage, "raw", "checked");
+      await stage.outputIs(105, 0);
+      await second.app.close();
+      await write(stage, "raw", 0, [305]);
+      await write(stage, "in", 0, [300]);
+      await stage.outputIs(105, 0, 0);
+    },
+  ),
+
+  streamsScenario(
+    "quiet-busy-writer",
+    "the output of an application that always has records in flight can be idle",
+    async (stage) => {
+      await create(stage, 1, "in", "payments");
+      await create(stage, 2, "raw");
+      startWriter(stage, "raw", "payments", (input) =>
+        rekeyed(input)
+          .aggregate("sums", SUM)
+          .toStream()
+          .map(Number)
+          .filter(() => false),
+      );
+      stage.start("one", pipeline(paid(10)));
+      for (let round = 0; round < 50 && stage.output.length === 0; round++) {
+        await write(stage, "raw", 0, [round]);
+        if (round === 15) await write(stage, "in", 0, [100, 200]);
+        await stage.sleep(200);
+      }
+      assert.deepEqual(stage.output, [0]);
+    },
+  ),
+
+  streamsScenario(
+    "quiet-holding-writer",
+    "a join waits for the results in another application's open window, but not for good",
+    async (stage) => {
+      await create(stage, 1, "in", "raw", "payments");
+      await write(stage, "raw", 0, [1_104, 1_105]);
+      const { app } = startWriter(stage, "raw", "payments", (input) => counted(input, 1_000));
+      await stage.until(() => app.status().records.processed, 2);
+      await write(stage, "in", 0, [1_100, 5_000, 6_000]);
+      stage.start("one", pipeline(paid(10)));
+      await stage.sleep(5_000);
+      await write(stage, "raw", 0, [2_000]);
+      await stage.outputIs(2, 0);
+    },
+  ),
+
+  streamsScenario(
+    "quiet-cycle",
+    "applications that read each other's output do not wait for each other",
+    async (stage) => {
+      await create(stage, 1, "in", "payments");
+      startWriter(stage, "out", "payments", (input) => input.filter(() => false));
+      stage.start("one", pipeline(paid(10)));
+      await stage.sleep(4_000);
+      await write(stage, "in", 0, [100, 200]);
+      await stage.outputIs(0);
+    },
+  ),
+];

@@ -207,10 +207,10 @@ export class Task {
     if (!this.mayProcess) return false;
     if (this.inputs.every(({ lastStableOffset }) => lastStableOffset >= 0)) this.#doubts = 0;
     // An offset left before a marker would seem to have lost records once that marker expires.
-    // A task that never had a record commits too, so that readers of its output know of it.
+    // Readers of the output would also take the task to be behind, even if it never had a record.
     const hasMoved = (input: PartitionState): boolean =>
-      (this.#offsetOf(input) ?? -1) >
-      (this.#offsets.get(input.topic) ?? (this.hasUnqueued(input) ? Infinity : -1));
+      (this.#offsetOf(input) ?? 0) >
+      (this.#offsets.get(input.topic) ?? (this.hasUnqueued(input) ? Infinity : 0));
     if (processor.passTime()) this.#passedTime = "unshared";
     if (this.#passedTime && (!runsAll || this.committed.length < this.inputs.length)) return true;
     return processor.hasWork || this.inputs.some(hasMoved);

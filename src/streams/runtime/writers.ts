@@ -1,4 +1,5 @@
 /** Finds the streams applications that write this one's inputs, and reads their groups' offsets. */
+import { groupTypeOf } from "../../client/admin/group-admin.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { decodeInputNotes, hasNotes } from "./core/commit-notes.ts";
 import {
@@ -30,6 +31,7 @@ export class Writers {
   readonly #others = new Map<string, number>();
   /** The result of `inputsBefore` for each topic, until any offsets are read again. */
   readonly #before = new Map<string, readonly WriterInput[]>();
+  #firstSearchMs: number | undefined;
   #nextSearchMs: number | undefined;
 
   constructor(parts: TaskParts) {
@@ -46,22 +48,25 @@ export class Writers {
   async search(signal: AbortSignal): Promise<void> {
     const { clients } = this.#parts;
     if (clients.nowMs() < (this.#nextSearchMs ?? -Infinity)) return;
-    const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS, patienceMs: 1 };
-    const { groups } = await clients.admin.listReachableGroups(call).catch(() => ({ groups: [] }));
-    const members = new Map(groups.map(({ groupId, membersCount }) => [groupId, membersCount]));
-    for (const [id, count] of this.#others) if (members.get(id) !== count) this.#others.delete(id);
+    this.#firstSearchMs ??= clients.nowMs();
+    const groups = await this.#list(signal);
+    const counts = new Map(groups.map(({ groupId, members }) => [groupId, members]));
+    for (const [id, count] of this.#others) if (counts.get(id) !== count) this.#others.delete(id);
     const unread = groups.filter(
-      ({ groupId, type }) => type === "classic" && !this.#others.has(groupId),
+      (group) => groupTypeOf(group) === "classic" && !this.#others.has(group.groupId),
     );
     while (unread.length > 0) {
       await Promise.allSettled(
-        unread.splice(0, PARALLEL_GROUPS).map(async ({ groupId, membersCount }) => {
-          if (!(await this.#read(groupId, signal))) this.#others.set(groupId, membersCount);
+        unread.splice(0, PARALLEL_GROUPS).map(async ({ groupId, members }) => {
+          if (!(await this.#read(groupId, signal))) this.#others.set(groupId, members);
         }),
       );
     }
+    // Applications often start together, so the first searches follow each other closely.
+    const nowMs = clients.nowMs();
+    const earlyMs = (nowMs - this.#firstSearchMs) / 4;
     this.#nextSearchMs =
-      clients.nowMs() + Math.min((groups.length + 1) * PAUSE_PER_GROUP_MS, MAX_PAUSE_MS);
+      nowMs + Math.min((groups.length + 1) * PAUSE_PER_GROUP_MS, earlyMs, MAX_PAUSE_MS);
   }
 
   /** Renews `progressOf`. */
@@ -77,6 +82,18 @@ export class Writers {
     this.#progress.set(topic, progress);
     const behind = progress.observe({ atMs, wallMs, inputs, backlogs });
     if (behind !== undefined) warnings.onWriterBehind(topic, behind, atMs - behind.sinceMs);
+  }
+
+  /** `Admin` would first describe the offsets topic, which brokers log as a denial for most users. */
+  async #list(signal: AbortSignal): Promise<{ groupId: string; members: number; type: string }[]> {
+    const { cluster } = this.#parts.feed;
+    const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS };
+    const answers = await Promise.allSettled(
+      cluster.cache
+        .brokers()
+        .map(({ id }) => cluster.connection(id)?.call("ListGroups", { states: [] }, call)),
+    );
+    return answers.flatMap((each) => (each.status === "fulfilled" && each.value?.groups) || []);
   }
 
   #inputsBefore(topic: string): readonly WriterInput[] {

@@ -89,8 +89,9 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       await create(stage, 1, "in", "raw", "checked", "payments");
       const first = startWriter(stage, "raw", "checked");
-      startWriter(stage, "checked", "payments", rekeyed);
-      await stage.until(async () => (await stage.admin.listGroupOffsets("to-checked")).length, 1);
+      const { app } = startWriter(stage, "checked", "payments", rekeyed);
+      await write(stage, "raw", 0, [1]);
+      await stage.until(() => app.status().records.processed, 2);
       await first.app.close();
       await write(stage, "raw", 0, [105]);
       await write(stage, "in", 0, [100, 200]);
@@ -151,9 +152,10 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
       await create(stage, 1, "in", "payments");
       startWriter(stage, "out", "payments", (input) => input.filter(() => false));
       stage.start("one", pipeline(paid(10)));
+      for (const topic of ["in", "payments"]) await write(stage, topic, 0, [1]);
       await stage.sleep(4_000);
       await write(stage, "in", 0, [100, 200]);
-      await stage.outputIs(0);
+      await stage.outputIs(1, 0);
     },
   ),
 ];

@@ -92,17 +92,19 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
       const { app } = startWriter(stage, "checked", "payments", rekeyed);
       await write(stage, "raw", 0, [1]);
       await stage.until(() => app.status().records.processed, 2);
+      stage.start("one", pipeline(paid(10, 500)), { stoppedWriterTimeoutMs: 10_000 });
+      await write(stage, "in", 0, [2]);
+      await stage.outputIs(1);
       await first.app.close();
       await write(stage, "raw", 0, [105]);
       await write(stage, "in", 0, [100, 200]);
-      stage.start("one", pipeline(paid(10, 500)), { stoppedWriterTimeoutMs: 10_000 });
       await stage.sleep(5_000);
       const second = startWriter(stage, "raw", "checked");
-      await stage.outputIs(105, 0);
+      await stage.outputIs(1, 105, 0);
       await second.app.close();
       await write(stage, "raw", 0, [305]);
       await write(stage, "in", 0, [300]);
-      await stage.outputIs(105, 0, 0);
+      await stage.outputIs(1, 105, 0, 0);
     },
   ),
 

@@ -264,10 +264,11 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
     "no instance runs on what an interrupted reset has left",
     async (stage) => {
       await runOnce(stage, rekeyed());
+      const { length } = await appTopics(stage);
       const interruption = new AbortController();
       const options = { ...stage.options, applicationId: "app" };
       const ended = assert.rejects(resetApplication({ ...options, signal: interruption.signal }));
-      while ((await appTopics(stage)).includes(REPARTITION)) await stage.sleep(0);
+      while ((await appTopics(stage)).length === length) await stage.sleep(0);
       interruption.abort();
       await ended;
       await stage.stops(

@@ -105,7 +105,12 @@ const standard = [
   // Only Vitest's own loader can mock a module.
   { ...common, name: "quick-mocked", include: ["test/**/*.mocked.test.ts"] },
   // `simulate` replaces globals, and tells Ottla's stack frames from the test's by their folder.
-  { ...common, ...computing, name: "slow-sandbox", include: ["test/simulation/**/*.test.ts"] },
+  {
+    ...common,
+    ...computing,
+    name: "slow-sandbox",
+    include: ["test/{simulation,release/workers}/**/*.test.ts"],
+  },
   {
     ...shared,
     ...computing,

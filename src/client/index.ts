@@ -208,8 +208,13 @@ export type {
   RedriveResult,
 } from "./queue/admin/types.ts";
 export type { QueueStatus } from "./queue/health.ts";
-export type { PostponeOptions, QueueMessage, ReleaseOptions } from "./queue/message.ts";
-export type { QueueConsumerOptions, QueueGroupOptions, QueueRunOptions } from "./queue/options.ts";
+export type { PostponeOptions, QueueBatch, QueueMessage, ReleaseOptions } from "./queue/message.ts";
+export type {
+  QueueBatchRunOptions,
+  QueueConsumerOptions,
+  QueueGroupOptions,
+  QueueRunOptions,
+} from "./queue/options.ts";
 export {
   type QueueCloseOptions,
   QueueConsumer,

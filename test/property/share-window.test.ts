@@ -52,23 +52,16 @@ function run(seed: number): number {
   };
   const isAlone = ({ count, deathsCount = 0 }: Model, owner: string | undefined): boolean =>
     owner === WORKER ? deathsCount >= 4 : deathsCount > 0 && count >= settings.deliveryCountLimit;
-  const lose = (record: Model, hadCompany = false): void => {
+  const lose = (record: Model): void => {
     if (record.isStarted)
       record.probationMs = 2 * (nowMs - (record.startedMs ?? -Infinity)) + 1_000;
     const owner = record.lock?.owner;
     const isSpared = !isAlone(record, owner) && record.count === settings.deliveryCountLimit;
-    const quickMs = hadCompany && !record.deathsCount ? 1_200 : 3_000;
-    const isQuick = owner !== WORKER || (record.probationMs ?? 0) <= quickMs;
-    const step = isQuick && record.count + 1 >= settings.deliveryCountLimit ? 4 : 1;
+    const step = owner !== WORKER && record.count + 1 >= settings.deliveryCountLimit ? 4 : 1;
     const deathsCount = (record.deathsCount ?? 0) + (record.isStarted ? step : 0);
     if (!record.isStarted || isSpared) record.count--;
     release(record);
     record.deathsCount = deathsCount;
-    if (owner !== WORKER || record.outcome === undefined) return;
-    for (const other of records.values()) {
-      if (other.deathsCount && !other.lock && (other.probationMs ?? 0) > 3_000)
-        other.deathsCount = 1;
-    }
   };
   const lockOf = (owner: string) => ({
     owner,
@@ -157,8 +150,7 @@ function run(seed: number): number {
     } else if (choice < 85) {
       window.releaseAll(owner, nowMs);
       const held = locked().filter(([, { lock }]) => lock?.owner === owner);
-      const hadCompany = held.filter(([, { isStarted }]) => isStarted).length > 1;
-      for (const [, record] of held) lose(record, hadCompany);
+      for (const [, record] of held) lose(record);
     } else if (choice < 92) writeLetters();
     else if (choice < 95) removed.add(random.below(END));
     else if (choice < 97) {

@@ -11,7 +11,6 @@ import {
   type QueueMessage,
 } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
-import { textOf } from "../tidy/source-files.ts";
 
 const topic = "jobs";
 const small = { brokers: 1, topics: [{ name: topic, partitions: 1 }] };
@@ -222,9 +221,11 @@ test("jobs that wait in isolation after a crash are reported", async () => {
         eachMessage: () => new Promise(() => startsCount++),
       });
     });
-    await sim.until(() => startsCount === 4);
-    worker.crash({ downMs: 100 });
-    await sim.until(() => startsCount === 5);
+    for (const count of [4, 8, 12, 16]) {
+      await sim.until(() => startsCount === count);
+      worker.crash({ downMs: 100 });
+    }
+    await sim.until(() => startsCount === 17);
     const { problems } = await new QueueAdmin(sim.clientOptions).describe(topic);
     expect(problems).toMatchObject([
       { reason: "jobs-isolated", message: expect.stringMatching(/^3 waiting/) },
@@ -269,7 +270,7 @@ test("a worker that is cut off aborts its job when the lock ends", async () => {
   });
 });
 
-test("a worker names a block that cost its locks, and runs fewer jobs at once", async () => {
+test("a worker names a block that cost its locks, and keeps its concurrency", async () => {
   await simulate(small, async (sim) => {
     await workerOf(sim, 8);
     let queue: QueueConsumer | undefined;
@@ -283,8 +284,8 @@ test("a worker names a block that cost its locks, and runs fewer jobs at once", 
     await sim.until(() => startsCount === 8);
     worker.freeze(48_000);
     await sim.runFor(56_000);
-    expect(startsCount).toBe(10);
-    expect(queue?.status().warnings.join()).toMatch(/blocked .* limited to 2; .* worker threads/);
+    expect(startsCount).toBe(16);
+    expect(queue?.status().warnings.join()).toMatch(/blocked .* worker threads/);
   });
 });
 
@@ -325,9 +326,10 @@ async function* relayed<Item>(source: AsyncIterable<Item>): AsyncGenerator<Item>
 
 test("close gives up a job that awaits it in a loop over generators", async () => {
   await simulate(small, async (sim) => {
-    const { queue } = await workerOf(sim, 1);
+    const { queue } = await workerOf(sim, 2);
     const loop = async () => {
-      for await (const _ of relayed(relayed(queue))) await queue.close();
+      for await (const { ack, offset } of relayed(relayed(queue)))
+        await (offset === 0 ? ack() : queue.close());
       return true;
     };
     expect(await Promise.race([loop(), sim.runFor(45_000)])).toBe(true);
@@ -480,9 +482,9 @@ test.each([
   ["calls next concurrently", [40_000, 35_000], []],
   ["shares an iterator", [40_000, 35_000], []],
   ["shares an iterator that a signal ends", [40_000, 35_000], []],
-  ["drops its iterator", [5_000, 40_000], [2]],
-  ["drops its iterator", [40_000, 40_000], [1, 1]],
-  ["returns its iterator", [5_000, 8_000], []],
+  ["drops its iterator", [5_000, 70_000], [2]],
+  ["drops its iterator", [70_000, 70_000], [1, 1]],
+  ["returns its iterator", [5_000, 8_000], [2, 2]],
   ["calls next by hand", [5_000, 40_000], [2]],
   ["is ended by its signal", [5_000, 40_000], [2]],
   ["breaks during close", [35_000, 40_000], []],
@@ -499,7 +501,8 @@ test.each([
       );
       await queue.close();
       expect(await repeatsOfTwo(sim)).toEqual(repeats);
-      expect(/must settle every message/.test(stalls.join())).toBe(jobsMs.length > 0);
+      const isLeft = name === "returns its iterator" || name === "was left before close";
+      expect(/must settle every message/.test(stalls.join())).toBe(!isLeft);
     });
   },
 );
@@ -816,18 +819,21 @@ test("a loop can save its partial batch after a body that outlasts 30 s of close
   });
 });
 
-test("the manual's batch loop saves its partial batch at a deploy", async () => {
-  const [, source] = /## Deploys.*?```js\n(.*?)```/s.exec(textOf("docs/queues.md"))!;
-  const run = new Function("process", "queue", "saveAndAck", `return (async () => {${source}})()`);
+test("a batch loop saves its partial batch at a deploy", async () => {
   await simulate(small, async (sim) => {
     const { queue } = await workerOf(sim, 103);
     const sizes: number[] = [];
-    const once = (_: string, stop: () => void) => sim.runFor(10_000).then(stop);
-    await run({ once }, queue, async (batch: QueueMessage[]) => {
+    void sim.runFor(10_000).then(() => void queue.close());
+    const saveAndAck = async (batch: QueueMessage[]) => {
       sizes.push(batch.length);
       await sim.runFor(1_000);
       for (const { ack } of batch) void ack();
-    });
+    };
+    const batch: QueueMessage[] = [];
+    for await (const message of queue)
+      if (batch.push(message) === 100) await saveAndAck(batch.splice(0));
+    await saveAndAck(batch);
+    await queue.close();
     const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
     expect([sizes, partitions]).toMatchObject([[100, 3], [{ waiting: 0, active: 0 }]]);
   });
@@ -961,6 +967,11 @@ test("an isolated job takes no blame for a job that began before it", async () =
         });
       });
     const first = start("first", 1);
+    for (let death = 0; death < 3; death++) {
+      await sim.until(() => started.length === 1);
+      first.crash({ downMs: 100 });
+      started.length = 0;
+    }
     await sim.until(() => started.length === 1);
     await workerOf(sim, 1);
     const second = start("second", 2);

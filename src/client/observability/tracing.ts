@@ -91,7 +91,8 @@ export class Tracing {
   processBatch<Result>(
     batch: {
       readonly topic: string;
-      readonly partition: number;
+      /** A queue's batch has none, because it can span partitions. */
+      readonly partition?: number;
       readonly messages: readonly TracedMessage[];
     },
     handler: () => Result,
@@ -103,7 +104,9 @@ export class Tracing {
         links.set(link.context.spanId, link);
     }
     const attributes = {
-      "messaging.destination.partition.id": String(batch.partition),
+      ...(batch.partition !== undefined && {
+        "messaging.destination.partition.id": String(batch.partition),
+      }),
       "messaging.batch.message_count": batch.messages.length,
     };
     const root = this.#api.ROOT_CONTEXT;

@@ -11,8 +11,8 @@ import { closedError, errorFrom } from "../errors.ts";
 import { WakeTimer } from "../wake-timer.ts";
 import type { HeldRecord, Outcome, QueuePartition } from "./core/held-record.ts";
 import { QueueCore } from "./core/queue-core.ts";
-import type { Abandoned } from "./core/unsettled.ts";
 import { Inbox, type Outage, type Taken } from "./inbox.ts";
+import { Legacy } from "./legacy.ts";
 import { Membership } from "./membership.ts";
 import { type Delivery, doubledDelayMs } from "./message.ts";
 import type { ResolvedQueueOptions } from "./options.ts";
@@ -29,6 +29,7 @@ const TURN_MS = 1_000;
 export class QueueDriver<Key, Value> {
   readonly core: QueueCore;
   readonly membership: Membership;
+  readonly legacy: Legacy;
   /** Notified after each step. */
   readonly stepped = new ChangeSignal();
   assignment: readonly QueuePartition[] = [];
@@ -88,6 +89,7 @@ export class QueueDriver<Key, Value> {
         onEnded: (record) => this.#onEnded(record),
       },
     );
+    this.legacy = new Legacy(this, () => cluster.nowMs());
     this.#inbox = new Inbox({
       cluster,
       locks: this.core.locks,
@@ -96,12 +98,12 @@ export class QueueDriver<Key, Value> {
       releaseAfter: this.releaseAfter,
       postpone: this.postpone,
       retry: (record, error) => this.retryUndecoded(record, error),
-      onChange: () => this.#touch(),
+      onChange: () => this.touch(),
       onBegun: (delivery) => {
         this.#deliveries.set(delivery.record, delivery);
         if (!Number.isFinite(maxProcessingMs)) return;
         this.core.locks.onHandled(delivery.record, cluster.nowMs());
-        this.#touch();
+        this.touch();
       },
       onUndecodable: (record, error) => this.report("process", record, error),
     });
@@ -124,6 +126,7 @@ export class QueueDriver<Key, Value> {
   /** Begins a run or a loop, and joins the group at the first one. Returns a function that ends it. */
   addReader(): () => void {
     this.readersCount++;
+    this.legacy.start();
     if (this.#metadataTimer === undefined && !this.#stopping.signal.aborted) {
       const { timers } = this.#cluster.environment;
       this.#metadataTimer = timers.every(METADATA_MS, () => this.#refresh());
@@ -133,48 +136,45 @@ export class QueueDriver<Key, Value> {
     }
     return () => {
       this.readersCount--;
-      this.#touch();
+      this.touch();
     };
   }
 
-  /** Resolves with the next message, or with undefined after `cancel` or `stop`. */
-  take(owner: object): Promise<Taken<Key, Value> | undefined> {
-    if (this.#stopping.signal.aborted) return Promise.resolve(undefined);
-    this.#touch();
-    return this.#inbox.take(owner);
-  }
-
-  /** As `Separation.admit`, which can have something to tell the leaders. */
-  admit(record: HeldRecord): number {
-    this.#touch();
-    return this.core.locks.separation.admit(record);
+  /**
+   * Calls back with the next message, or with undefined after `cancel` or `stop`. The callback must not
+   * call `take`, `cancel` or a handler. A promise for each message would cost much of the throughput.
+   */
+  take(owner: object, onTaken: (taken: Taken<Key, Value> | undefined) => void): void {
+    this.touch();
+    if (this.#stopping.signal.aborted) onTaken(undefined);
+    else this.#inbox.take(owner, onTaken);
   }
 
   cancel(owner: object): void {
     this.#inbox.cancel(owner);
-    this.#touch();
+    this.touch();
   }
 
   readonly settle = (record: HeldRecord, outcome: Outcome, reason: string): void => {
     this.core.locks.settle(record, outcome, reason);
-    this.#touch();
+    this.touch();
   };
 
   readonly releaseAfter = (record: HeldRecord, reason: string, delayMs: number): void => {
     this.core.locks.releaseAfter(record, reason, delayMs, this.#cluster.nowMs());
-    this.#touch();
+    this.touch();
   };
 
   readonly postpone = (record: HeldRecord, delayMs: number, reason?: string): void => {
     this.core.locks.postpone(record, delayMs, reason);
-    this.#touch();
+    this.touch();
   };
 
   /** Called before each handler. Whether earlier handlers have kept the next step from running. */
   isBlocked(): boolean {
     const nowMs = this.#cluster.nowMs();
     this.#handlingSinceMs ??= nowMs;
-    this.#touch();
+    this.touch();
     return nowMs - this.#handlingSinceMs > TURN_MS;
   }
 
@@ -189,16 +189,15 @@ export class QueueDriver<Key, Value> {
     this.#stopping.abort();
     this.#metadataTimer?.cancel();
     this.#inbox.cancel(undefined);
-    this.#touch();
+    this.touch();
   }
 
-  /** Releases the messages that the application has not settled. Only the `abandoned` can spend an attempt. */
-  releaseAll(abandoned: readonly Abandoned[]): void {
+  /** Releases the messages that the application has not settled. They spend no attempt. */
+  releaseAll(): void {
     const { locks } = this.core;
     const error = closedError("queue consumer");
-    for (const each of abandoned) locks.abandon(each, error);
     for (const record of locks.open()) locks.handBack(record, error);
-    this.#touch();
+    this.touch();
   }
 
   close(): void {
@@ -217,7 +216,7 @@ export class QueueDriver<Key, Value> {
   }
 
   /** Steps after this turn of the event loop, so that its outcomes and credit share one message. */
-  #touch(): void {
+  touch(): void {
     if (this.#isStepDue) return;
     this.#isStepDue = true;
     void this.#cluster.environment.timers.yield().then(() => {
@@ -255,7 +254,7 @@ export class QueueDriver<Key, Value> {
     }
     const onEnd = (error: OttlaError): void => {
       this.core.onStreamEnd(brokerId, error, this.#cluster.nowMs());
-      this.#touch();
+      this.touch();
     };
     const stream = this.#cluster.connection(brokerId)?.openShare({
       onMessage: (response) => this.#onResponse(brokerId, response),
@@ -284,7 +283,7 @@ export class QueueDriver<Key, Value> {
       const topic = this.assignment.find((each) => each.topicId === topicId)?.topic ?? "";
       if (this.#cluster.takeHint(topic, partition, leader)) this.#applyLeaders();
     }
-    this.#touch();
+    this.touch();
   }
 
   #onLost(record: HeldRecord, error: OttlaError): void {
@@ -304,7 +303,7 @@ export class QueueDriver<Key, Value> {
   #onOverdue(record: HeldRecord, error: OttlaError): void {
     if (!this.core.isCutOffFrom(record.place) || !this.#deliveries.get(record)?.hasSignal) return;
     this.core.locks.handBack(record, error);
-    this.#touch();
+    this.touch();
   }
 
   #onEnded(record: HeldRecord): void {
@@ -312,7 +311,7 @@ export class QueueDriver<Key, Value> {
     const delivery = this.#deliveries.get(record);
     this.#deliveries.delete(record);
     delivery?.onEnded();
-    this.core.blockLimit.onEnded(error !== undefined);
+    if (error !== undefined && this.core.longBlock) this.core.longBlock.hasLostLocks = true;
     if (outcome === undefined) return;
     if (error === undefined) this.#cluster.observer.metrics?.onAcknowledged(place.topic, outcome);
     else if (delivery?.isLost === false) this.report("acknowledge", record, error);
@@ -348,7 +347,7 @@ export class QueueDriver<Key, Value> {
       : this.assignment;
     this.core.assign(partitions, leaderOf, this.#cluster.nowMs());
     if (this.assignment.some((each) => leaderOf(each) === NONE)) this.#refresh();
-    this.#touch();
+    this.touch();
   }
 
   #refresh(): void {

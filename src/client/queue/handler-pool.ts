@@ -1,19 +1,20 @@
 /** The handlers of one `run`: their concurrency, rate limit, retries and timeouts. */
+import type { OttlaError } from "../../core/model/errors.ts";
 import { abortable } from "../abort.ts";
 import { ChangeSignal } from "../change-signal.ts";
 import { waitAtMost } from "../close-options.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { backoffMsOf } from "../consumer/backoff.ts";
+import { collectBatches } from "./batch-collector.ts";
 import type { HeldRecord } from "./core/held-record.ts";
 import type { QueueDriver } from "./driver.ts";
 import type { Taken } from "./inbox.ts";
 import { doubledDelayMs, reasonOf } from "./message.ts";
-import type { QueueRunOptions, ResolvedQueueRun } from "./options.ts";
+import type { BatchLimits, ResolvedQueueRun } from "./options.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 
-export interface HandlerPoolOptions<Key, Value>
-  extends ResolvedQueueRun,
-    Pick<QueueRunOptions<Key, Value>, "eachMessage" | "signal"> {
+export interface HandlerPoolOptions<Key, Value> extends ResolvedQueueRun<Key, Value> {
+  readonly signal: AbortSignal | undefined;
   readonly cluster: ClusterClient;
   readonly driver: QueueDriver<Key, Value>;
   readonly maxProcessingMs: number;
@@ -21,10 +22,8 @@ export interface HandlerPoolOptions<Key, Value>
   readonly running: Set<HeldRecord>;
 }
 
-/** The name under which a member's handlers show in a stack trace. */
-export function frameName(memberId: string): string {
-  return `queueHandler_${memberId}`;
-}
+/** The messages of one call of the handler. With `eachMessage`, there is one. */
+type Batch<Key, Value> = readonly Taken<Key, Value>[];
 
 export class HandlerPool<Key, Value> {
   readonly #options: HandlerPoolOptions<Key, Value>;
@@ -33,12 +32,14 @@ export class HandlerPool<Key, Value> {
   readonly #returned = new ChangeSignal();
   /** Hung handlers whose places have gone to others. */
   #replacedCount = 0;
+  /** Handlers that start together, once the driver has finished its step. */
+  readonly #starts: (() => void)[] = [];
+  /** One batch fills at a time, so that few messages do not spread over many batches. */
+  #lastCollection: Promise<unknown> = Promise.resolve();
 
   constructor(options: HandlerPoolOptions<Key, Value>) {
     const { cluster, driver, rateLimit, signal } = options;
     this.#options = options;
-    const value = frameName(driver.membership.memberId);
-    Object.defineProperty(this.#runQueueHandler, "name", { value });
     this.#stopping = signal ? AbortSignal.any([driver.stopping, signal]) : driver.stopping;
     const clock = {
       nowMs: () => cluster.nowMs(),
@@ -51,73 +52,149 @@ export class HandlerPool<Key, Value> {
   /** Resolves when the run has stopped, and all handlers but the hung ones have returned. */
   run(): Promise<unknown> {
     this.#options.driver.retryUndecoded = (record, error) => this.#retry(record, error, true);
-    return Promise.all(Array.from({ length: this.#options.concurrency }, () => this.#work()));
+    const { concurrency, handler } = this.#options;
+    const work = () =>
+      "eachBatch" in handler
+        ? this.#workOnBatches(handler)
+        : new Promise<void>((end) => this.#work(end));
+    return Promise.all(Array.from({ length: concurrency }, work));
   }
 
-  async #work(): Promise<void> {
-    const { driver, maxProcessingMs, signal } = this.#options;
+  /** Handles one message after another. It uses callbacks, because promises would slow down short jobs. */
+  #work(onEnd: () => void): void {
+    const { driver, signal } = this.#options;
     const limiter = this.#limiter;
-    while (limiter === undefined || (await limiter.acquire())) {
-      // An abort that came with the permit has found no `take` to cancel.
-      const taken = signal?.aborted === true ? undefined : await driver.take(this);
-      if (taken === undefined) return;
+    const start = (taken: Taken<Key, Value>): void => {
       const { record } = taken.delivery;
       limiter?.use();
       // The record has waited behind a handler that blocks, and another worker may be free. Several
       // blocks in a row would also keep outcomes and renewals back for longer than a lock lasts.
       if (driver.isBlocked() && record.terms.keepsDelays) {
         driver.postpone(record, 0);
-        continue;
-      }
-      await (Number.isFinite(maxProcessingMs)
-        ? this.#handleTimed(taken)
-        : this.#runQueueHandler(taken));
+        next();
+      } else this.#handle([taken], next);
+    };
+    const onTaken = (taken: Taken<Key, Value> | undefined): void =>
+      taken === undefined ? onEnd() : this.#startSoon(() => start(taken));
+    // An abort that came with the permit has found no `take` to cancel.
+    const take = (isPermitted: boolean): void =>
+      isPermitted && signal?.aborted !== true ? driver.take(this, onTaken) : onEnd();
+    const next = (): void => (limiter ? void limiter.acquire().then(take) : take(true));
+    next();
+  }
+
+  #startSoon(start: () => void): void {
+    if (this.#starts.push(start) > 1) return;
+    void Promise.resolve().then(() => {
+      for (const each of this.#starts.splice(0)) each();
+    });
+  }
+
+  async #workOnBatches(limits: BatchLimits): Promise<void> {
+    const { cluster, driver } = this.#options;
+    while (!this.#stopping.aborted) {
+      const collection = this.#lastCollection.then(() =>
+        this.#stopping.aborted
+          ? []
+          : collectBatches(driver, this, limits, cluster.environment.timers),
+      );
+      this.#lastCollection = collection;
+      await this.#handleBatches(await collection);
     }
   }
 
-  /** `close` looks for the name that the constructor gives it. */
-  readonly #runQueueHandler = async ({ delivery, message }: Taken<Key, Value>): Promise<void> => {
-    const { cluster, driver, eachMessage, running } = this.#options;
-    const { tracing } = cluster.observer;
-    const { record } = delivery;
-    running.add(record);
-    try {
-      await (tracing === undefined
-        ? eachMessage(message)
-        : tracing.process(message, () => eachMessage(message)));
-      if (delivery.misuse !== undefined && record.state === "begun") throw delivery.misuse;
-      driver.settle(record, "accept", "");
-    } catch (thrown) {
-      driver.report("process", record, thrown);
-      this.#retry(record, thrown, false);
+  /** Handles the batches in turn. The halves of a batch that has thrown take its place. */
+  async #handleBatches(pending: Batch<Key, Value>[]): Promise<void> {
+    const { cluster, driver } = this.#options;
+    const { locks } = driver.core;
+    const handBack = (): void => {
+      for (const { delivery } of pending.splice(0).flat()) driver.postpone(delivery.record, 0);
+    };
+    while (pending.length > 0) {
+      if ((await this.#limiter?.acquire()) === false) break;
+      // Outcomes and renewals must be sent between handlers that block.
+      while (driver.isBlocked()) await cluster.environment.timers.sleep(1);
+      this.#limiter?.use();
+      const batch = (pending.shift() ?? []).filter(isUnsettled);
+      if (batch.length === 0) continue;
+      for (const { delivery } of batch) locks.onHandled(delivery.record, cluster.nowMs());
+      await new Promise<void>((done) => this.#handle(batch, done, handBack));
+      const failed = batch.filter(isUnsettled);
+      for (const { delivery } of failed) locks.onQueued(delivery.record);
+      const firstHalf = failed.splice(0, Math.ceil(failed.length / 2));
+      pending.unshift(...[firstHalf, failed].filter(({ length }) => length > 0));
     }
-    running.delete(record);
-  };
+    handBack();
+  }
+
+  #handle(batch: Batch<Key, Value>, onDone: () => void, onTimeout?: () => void): void {
+    let isOverdue = false;
+    const handled = this.#callAndSettle(batch, () => isOverdue || onDone());
+    if (!Number.isFinite(this.#options.maxProcessingMs)) return;
+    for (const { delivery } of batch) {
+      delivery.onTimeout = (error) => {
+        this.#timeOut(delivery.record, error, batch.length === 1);
+        if (isOverdue) return;
+        isOverdue = true;
+        onTimeout?.();
+        void this.#awaitOverdue(handled, delivery.record).then(onDone);
+      };
+    }
+  }
+
+  /** A throw leaves a batch of several messages unsettled, because any of them may be the cause. */
+  #callAndSettle(batch: Batch<Key, Value>, onDone: () => void): Promise<void> {
+    const { cluster, driver, running } = this.#options;
+    const records = batch.map(({ delivery }) => delivery.record);
+    const end = (): void => {
+      for (const record of records) running.delete(record);
+      onDone();
+    };
+    const onReturn = (): void => {
+      for (const { delivery } of batch) {
+        const { misuse, record } = delivery;
+        if (misuse !== undefined && record.state === "begun") this.#fail(record, misuse);
+        else driver.settle(record, "accept", "");
+      }
+      end();
+    };
+    const onThrow = (error: unknown): void => {
+      if (records.length === 1) this.#fail(records[0] as HeldRecord, error);
+      else cluster.observer.emit("error", { operation: "process", error });
+      end();
+    };
+    for (const record of records) running.add(record);
+    try {
+      const result = driver.legacy.runHandler(records, () => this.#call(batch));
+      return Promise.resolve(result).then(onReturn, onThrow);
+    } catch (thrown) {
+      return Promise.reject(thrown).catch(onThrow);
+    }
+  }
+
+  #call(batch: Batch<Key, Value>): unknown {
+    const { cluster, handler } = this.#options;
+    const { tracing } = cluster.observer;
+    const { message } = batch[0] as Taken<Key, Value>;
+    if ("eachMessage" in handler) {
+      const { eachMessage } = handler;
+      return tracing ? tracing.process(message, () => eachMessage(message)) : eachMessage(message);
+    }
+    const messages = batch.map((taken) => taken.message);
+    const call = () => handler.eachBatch({ messages });
+    return tracing ? tracing.processBatch({ topic: message.topic, messages }, call) : call();
+  }
 
   /**
    * A handler that ignores its timeout for as long again loses its place. Hung handlers keep their
    * memory and connections, so a run replaces at most `concurrency` of them.
    */
-  async #handleTimed(taken: Taken<Key, Value>): Promise<void> {
+  async #awaitOverdue(handled: Promise<void>, record: HeldRecord): Promise<void> {
     const { cluster, concurrency, maxProcessingMs, running } = this.#options;
-    const { delivery } = taken;
-    const handled = this.#runQueueHandler(taken);
-    const isOverdue = await new Promise<boolean>((resolve) => {
-      void handled.then(() => resolve(false));
-      delivery.onTimeout = (error) => {
-        this.#retry(delivery.record, error, true);
-        resolve(true);
-      };
-    });
-    if (!isOverdue) return;
     const untilStopped = (work: Promise<unknown>): Promise<unknown> =>
       abortable(work, this.#stopping).catch(() => undefined);
     await waitAtMost(untilStopped(handled), maxProcessingMs, cluster.environment.timers);
-    while (
-      this.#replacedCount >= concurrency &&
-      running.has(delivery.record) &&
-      !this.#stopping.aborted
-    ) {
+    while (this.#replacedCount >= concurrency && running.has(record) && !this.#stopping.aborted) {
       await untilStopped(Promise.race([handled, this.#returned.next]));
     }
     this.#replacedCount++;
@@ -125,6 +202,18 @@ export class HandlerPool<Key, Value> {
       this.#replacedCount--;
       this.#returned.notify();
     });
+  }
+
+  /** The broker remembers that a record went back unsettled, so its next worker runs it alone. */
+  #timeOut(record: HeldRecord, error: OttlaError, wasAlone: boolean): void {
+    record.unsettled = !wasAlone && record.terms.servesWorkers;
+    if (record.unsettled) this.#options.driver.postpone(record, 0, error.message);
+    else this.#retry(record, error, true);
+  }
+
+  #fail(record: HeldRecord, error: unknown): void {
+    this.#options.driver.report("process", record, error);
+    this.#retry(record, error, false);
   }
 
   #retry(record: HeldRecord, error: unknown, skipsRetryIf: boolean): void {
@@ -145,4 +234,8 @@ export class HandlerPool<Key, Value> {
     }
     driver.releaseAfter(record, reason, delayMs);
   }
+}
+
+function isUnsettled({ delivery }: Taken<unknown, unknown>): boolean {
+  return delivery.record.state === "begun";
 }

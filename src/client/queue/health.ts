@@ -4,7 +4,6 @@ import type { Timer } from "../../ports/clock.ts";
 import { type ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import { type ClientStatus, type StatusOptions, withProblems } from "../observability/status.ts";
-import type { BlockLimit } from "./core/block-limit.ts";
 import { type HeldRecord, recordName } from "./core/held-record.ts";
 import type { QueueDriver } from "./driver.ts";
 import type { ResolvedQueueOptions } from "./options.ts";
@@ -34,10 +33,19 @@ interface Finding {
 
 type Driver = Pick<
   QueueDriver<unknown, unknown>,
-  "assignment" | "core" | "decodingOutage" | "failure" | "membership" | "missingTopics" | "stopping"
+  | "assignment"
+  | "core"
+  | "decodingOutage"
+  | "failure"
+  | "legacy"
+  | "membership"
+  | "missingTopics"
+  | "stopping"
 >;
 
 const CHECK_MS = 1_000;
+/** How long a blocked event loop stays among the warnings. */
+const BLOCK_WARNING_MS = 300_000;
 /** Reasons of the coordinator that the worker knows sooner by itself. */
 const KNOWN_HERE = new Set(["paused", "topic-missing", "no-workers"]);
 /** Reasons that make a worker unhealthy. The others can come from load, long jobs or other workers. */
@@ -109,7 +117,7 @@ export class QueueHealth {
   }
 
   #findings(jobs: readonly HeldRecord[], options?: StatusOptions): Finding[] {
-    const { core, decodingOutage, membership, stopping } = this.#driver;
+    const { core, decodingOutage, legacy, membership, stopping } = this.#driver;
     const { groupId, maxProcessingMs, slowProcessingMs } = this.#options;
     const nowMs = this.#cluster.nowMs();
     const sinceMs = nowMs - unhealthyAfterMs(options);
@@ -127,16 +135,17 @@ export class QueueHealth {
       const text = `jobs cannot be decoded: ${decodingOutage.error.message}`;
       findings.push({ key: "decoding", text, isProblem: true });
     }
-    if (core.blockLimit.isActive) {
-      findings.push({ key: "blocked", text: blockText(core.blockLimit), isProblem: false });
+    if (core.longBlock?.hasLostLocks && nowMs < core.longBlock.endMs + BLOCK_WARNING_MS) {
+      const text = `jobs lost their locks while the event loop was blocked for ${Math.round(core.longBlock.blockedMs)} ms; move blocking work to worker threads, lower concurrency, or raise lockDurationMs`;
+      findings.push({ key: "blocked", text, isProblem: false });
     }
-    if (nowMs < core.locks.company.aloneUntilMs()) {
-      const text = "the worker fetches nothing during the last attempt of an isolated job";
+    if (nowMs < core.locks.isolation.aloneUntilMs()) {
+      const text = "the worker fetches nothing while it runs an isolated job";
       findings.push({ text, isProblem: false });
     }
-    if (core.locks.separation.isWithholding(nowMs)) {
+    if (legacy.separation.isWithholding(nowMs)) {
       const text =
-        "messages that loops left unsettled several times are kept apart, so a batch or pool may not fill; save partial batches after a timeout, and release the message that fails";
+        "messages that loops left unsettled several times are kept apart, so a batch or pool may not fill; use run() with eachBatch, or save partial batches after a timeout and release the message that fails";
       findings.push({ text, isProblem: false });
     }
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
@@ -147,7 +156,8 @@ export class QueueHealth {
       });
     }
     for (const record of jobs) {
-      if (record.sinceMs + maxProcessingMs < sinceMs) {
+      // A record that is still "begun" has not timed out. It may wait for its batch.
+      if (record.state !== "begun" && record.sinceMs + maxProcessingMs < sinceMs) {
         const text = `the handler of ${recordName(record)} hangs: it has not returned after maxProcessingMs (${maxProcessingMs} ms)`;
         findings.push({ text, isProblem: true, record });
       } else if (record.sinceMs + slowProcessingMs < nowMs) {
@@ -175,9 +185,4 @@ export class QueueHealth {
     }
     this.#seen = seen;
   }
-}
-
-function blockText({ blockedMs, jobsCount }: BlockLimit): string {
-  const limit = jobsCount === Infinity ? "" : `, so concurrency is limited to ${jobsCount}`;
-  return `jobs lost their locks while the event loop was blocked for ${Math.round(blockedMs)} ms${limit}; move blocking work to worker threads, lower concurrency, or raise lockDurationMs`;
 }

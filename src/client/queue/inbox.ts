@@ -76,11 +76,9 @@ export class Inbox<Key, Value> {
     return this.#takers.length;
   }
 
-  take(owner: object): Promise<Taken<Key, Value> | undefined> {
-    return new Promise((resolve) => {
-      this.#takers.push({ owner, resolve });
-      this.#match();
-    });
+  take(owner: object, resolve: Taker<Key, Value>["resolve"]): void {
+    this.#takers.push({ owner, resolve });
+    this.#match();
   }
 
   /** Resolves the owner's waiting calls with undefined; without an owner, all of them. */
@@ -96,6 +94,10 @@ export class Inbox<Key, Value> {
       this.#starting.delete(record);
       this.#options.postpone(record, 0);
       taker.resolve(undefined);
+    }
+    const { cluster, locks } = this.#options;
+    for (const { record } of this.#ready.slice(this.#takers.length)) {
+      if (!record.isAhead) locks.keepAhead(record, cluster.nowMs());
     }
   }
 

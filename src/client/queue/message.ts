@@ -33,6 +33,12 @@ export interface QueueMessage<Key = Buffer | null, Value = Buffer | null>
   reject(reason?: string | Error): Promise<void>;
 }
 
+/** What `eachBatch` gets. */
+export interface QueueBatch<Key = Buffer | null, Value = Buffer | null> {
+  /** At least one message. They may come from different topics and partitions. */
+  readonly messages: readonly QueueMessage<Key, Value>[];
+}
+
 /** Tracing settles nothing, so a stand-in for a message need not take `ReleaseOptions`. */
 export interface TracedMessage<Key, Value>
   extends Omit<QueueMessage<Key, Value>, "release" | "postpone"> {
@@ -98,11 +104,9 @@ export class Delivery {
       const message = `cannot ${outcome} ${recordName(record)}, because its outcome is already ${earlier}`;
       return Promise.reject(new OttlaError("INVALID_RECORD_STATE", message));
     }
-    this.#settled ??= handled(
-      new Promise((resolve, reject) => {
-        this.#finish = (error) => (error === undefined ? resolve() : reject(error));
-      }),
-    );
+    this.#settled ??= new Promise((resolve, reject) => {
+      this.#finish = (error) => (error === undefined ? resolve() : reject(error));
+    });
     if (record.state === "ended") this.onEnded();
     else if (delayMs > 0) this.#settler.releaseAfter(record, reasonOf(reason), delayMs);
     else this.#settler.settle(record, outcome, reasonOf(reason));
@@ -128,7 +132,9 @@ export class Delivery {
   }
 
   onEnded(): void {
-    this.#finish?.(this.record.error);
+    const { error } = this.record;
+    if (error !== undefined && this.#settled !== undefined) void handled(this.#settled);
+    this.#finish?.(error);
   }
 }
 

@@ -2,7 +2,7 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { checkObject, checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
-import { checkOptions, type KnownKeys } from "../check-options.ts";
+import { checkOptions, type KnownKeys, warnOnce } from "../check-options.ts";
 import { LONGEST_DELAY_MS } from "../consumer/backoff.ts";
 import { type ResolvedRetry, retryOptions } from "../consumer/run-options.ts";
 import type { RetryOptions } from "../consumer/types.ts";
@@ -15,7 +15,7 @@ import {
 } from "../options.ts";
 import type { AsyncDeserializer } from "../serializers.ts";
 import { checkTopicName, TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../topic-name.ts";
-import type { QueueMessage } from "./message.ts";
+import type { QueueBatch, QueueMessage } from "./message.ts";
 import type { RateLimit } from "./rate-limiter.ts";
 
 /** What `new QueueConsumer` takes. Keys and values are Buffers. Any other type requires a deserializer. */
@@ -96,6 +96,30 @@ export interface QueueRunOptions<Key = Buffer | null, Value = Buffer | null> {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options of a `run` that handles several messages in one call. */
+export interface QueueBatchRunOptions<Key = Buffer | null, Value = Buffer | null>
+  extends Omit<QueueRunOptions<Key, Value>, "eachMessage"> {
+  /**
+   * Returning accepts the messages that the handler has not settled. After a throw, it is called again
+   * with each half of them. A throw spends an attempt only in a batch of one message.
+   */
+  readonly eachBatch: (batch: QueueBatch<Key, Value>) => unknown;
+  readonly eachMessage?: never;
+  /** Maximum messages in a batch, 1 to 10,000. Default 100. */
+  readonly maxMessages?: number | undefined;
+  /** How long a batch that is not full waits after its first message arrived, in ms. Default 100. */
+  readonly maxWaitMs?: number | undefined;
+}
+
+export interface BatchLimits {
+  readonly maxMessages: number;
+  readonly maxWaitMs: number;
+}
+
+type QueueHandler<Key, Value> =
+  | Pick<QueueRunOptions<Key, Value>, "eachMessage">
+  | (Pick<QueueBatchRunOptions<Key, Value>, "eachBatch"> & BatchLimits);
+
 export interface ResolvedQueueOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
@@ -107,7 +131,8 @@ export interface ResolvedQueueOptions {
   readonly groupConfigs: Map<string, string>;
 }
 
-export interface ResolvedQueueRun {
+export interface ResolvedQueueRun<Key, Value> {
+  readonly handler: QueueHandler<Key, Value>;
   readonly concurrency: number;
   readonly retryDelayMs: number;
   readonly retry: ResolvedRetry | undefined;
@@ -134,8 +159,11 @@ const KNOWN: KnownKeys<QueueSettings<unknown, unknown>> = {
   isolationLevel: true,
 };
 
-const RUN_KEYS: KnownKeys<QueueRunOptions> = {
+const RUN_KEYS: KnownKeys<QueueBatchRunOptions> = {
   eachMessage: true,
+  eachBatch: true,
+  maxMessages: true,
+  maxWaitMs: true,
   concurrency: true,
   retryDelayMs: true,
   retry: true,
@@ -216,15 +244,13 @@ export function checkQueueCall<Options>(
 
 /** Throws INVALID_ARGUMENT. */
 export function queueRunOptions<Key, Value>(
-  options: QueueRunOptions<Key, Value>,
+  options: QueueRunOptions<Key, Value> | QueueBatchRunOptions<Key, Value>,
   settings: Pick<QueueGroupOptions, "autoOffsetReset">,
   topics: readonly string[],
-): ResolvedQueueRun {
+): ResolvedQueueRun<Key, Value> {
   checkQueueCall("QueueConsumer.run()", options, RUN_KEYS, settings);
-  const { concurrency, deadLetter, eachMessage, rateLimit, retry, retryDelayMs, signal } = options;
-  if (typeof eachMessage !== "function") {
-    throw invalidArgument("eachMessage", eachMessage, "a function");
-  }
+  const { concurrency, deadLetter, rateLimit, retry, retryDelayMs, signal } = options;
+  const handler = handlerOf(options);
   checkSignal(signal);
   if (retry !== undefined && retryDelayMs !== undefined) {
     throw invalidArgument(
@@ -236,11 +262,34 @@ export function queueRunOptions<Key, Value>(
   const resolvedRetry = retry === undefined ? undefined : retryOptions(retry);
   const deadLetterTopic = deadLetter === undefined ? undefined : deadLetterTopicOf(deadLetter);
   return {
+    handler,
     retry: resolvedRetry,
     rateLimit: rateLimit === undefined ? undefined : rateLimitOf(rateLimit),
     groupConfigs: groupConfigsOf({ deadLetterTopic, deliveryCountLimit: retry?.attempts }, topics),
     concurrency: integerOption("concurrency", concurrency, 1, { min: 1, max: RECORDS_COUNT }),
     retryDelayMs: integerOption("retryDelayMs", retryDelayMs, 1_000, { min: 0 }),
+  };
+}
+
+function handlerOf<Key, Value>(
+  options: QueueRunOptions<Key, Value> | QueueBatchRunOptions<Key, Value>,
+): QueueHandler<Key, Value> {
+  const { eachMessage } = options;
+  const { eachBatch, maxMessages, maxWaitMs } = options as QueueBatchRunOptions<Key, Value>;
+  if (typeof eachMessage === "function") {
+    if ((eachBatch ?? maxMessages ?? maxWaitMs) !== undefined)
+      warnOnce(
+        "QueueConsumer.run() ignores eachBatch, maxMessages and maxWaitMs beside eachMessage",
+      );
+    return { eachMessage };
+  }
+  if (eachMessage !== undefined || eachBatch === undefined)
+    throw invalidArgument("eachMessage", eachMessage, "a function, or eachBatch in its place");
+  if (typeof eachBatch !== "function") throw invalidArgument("eachBatch", eachBatch, "a function");
+  return {
+    eachBatch,
+    maxMessages: integerOption("maxMessages", maxMessages, 100, { min: 1, max: RECORDS_COUNT }),
+    maxWaitMs: integerOption("maxWaitMs", maxWaitMs, 100, { min: 0, max: LONGEST_DELAY_MS }),
   };
 }
 

@@ -1,7 +1,6 @@
 /** The public API of share groups: a job queue on topics. */
 
 import { onAbort } from "../../adapters/system/on-abort.ts";
-import { OttlaError } from "../../core/model/errors.ts";
 import { abortable } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
@@ -11,17 +10,17 @@ import { abortedError, closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
-import { callersOf, isAwaitedBy, loopsOver, SeparatelyAwaited } from "./awaiters.ts";
-import { type HeldRecord, recordName } from "./core/held-record.ts";
-import { hasBody, type Loop, Loops } from "./core/loops.ts";
-import { APART_MS, isIsolated, reasonToGiveUp } from "./core/unsettled.ts";
+import type { HeldRecord } from "./core/held-record.ts";
 import { QueueDriver } from "./driver.ts";
-import { frameName, HandlerPool } from "./handler-pool.ts";
+import { HandlerPool } from "./handler-pool.ts";
 import { QueueHealth, type QueueStatus } from "./health.ts";
+import type { Taken } from "./inbox.ts";
+import type { LegacyClose, Loop } from "./legacy.ts";
 import type { QueueMessage, TracedMessage } from "./message.ts";
 import {
   addGroupConfigs,
   checkQueueCall,
+  type QueueBatchRunOptions,
   type QueueConsumerOptions,
   type QueueGroupOptions,
   type QueueRunOptions,
@@ -34,15 +33,15 @@ export type QueueEvents = Omit<ConsumerEvents, "commit">;
 
 export interface QueueCloseOptions {
   /**
-   * How long to wait for messages in progress, in ms. Then they are released, and other workers run
-   * them again. Default: 30 minutes (or `maxProcessingMs`, if set) for the current message of a handler
-   * or of a `for await` loop's body, and 30 s for any other. Set it if longer jobs run beside a loop.
+   * How long to wait for the jobs that have started, in ms. Then they are released, and other workers
+   * run them again. Default: 30 minutes, or `maxProcessingMs` if that is longer. Set it if a loop holds
+   * several messages at once, because those may otherwise get only 30 s.
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** How long `close` waits by default. A job may hang, and any other message may never be settled. */
-const CLOSE_MS = { job: 30 * 60_000, other: 30_000, afterJobs: 10_000 } as const;
+/** How long `close` waits by default, because a job may hang. */
+const CLOSE_MS = 30 * 60_000;
 const JOBS_CHECK_MS = 1_000;
 /** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
@@ -73,15 +72,10 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   readonly #options: ResolvedQueueOptions;
   readonly #health: QueueHealth;
   readonly #runs = new Set<Promise<unknown>>();
-  readonly #loops = new Loops();
   /** Aborts at the timeout of `close`. */
   readonly #overdue = new AbortController();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
-  /** Whether the first call of `close` had a timeout, which replaces the default limits. */
-  #hasTimeout = false;
-  /** Handlers that await `close`, and so cannot finish before it. */
-  #closersCount = 0;
 
   constructor(options: QueueConsumerOptions<Key, Value>) {
     const resolved = queueOptions(options);
@@ -96,17 +90,18 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     this.#cluster.observer.start("consumer", () => this.status());
   }
 
-  /** Calls `eachMessage` for each message. Resolves after `close`, when the handlers have finished. */
-  async run(options: QueueRunOptions<Key, Value>): Promise<void> {
+  /** Calls `eachMessage` for each message, or `eachBatch` for each batch. Resolves after `close`, when the handlers have finished. */
+  async run(
+    options: QueueRunOptions<Key, Value> | QueueBatchRunOptions<Key, Value>,
+  ): Promise<void> {
     const resolved = queueRunOptions(options, this.#settings, this.#options.topics);
-    const { eachMessage, signal } = options;
+    const { signal } = options;
     addGroupConfigs(this.#options, resolved.groupConfigs, this.#driver.hasStarted);
     const pool = new HandlerPool({
       cluster: this.#cluster,
       driver: this.#driver,
       maxProcessingMs: this.#options.maxProcessingMs,
       running: this.#health.running,
-      eachMessage,
       signal,
       ...resolved,
     });
@@ -129,17 +124,18 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   messages(options: IterationOptions = {}): AsyncIterableIterator<QueueMessage<Key, Value>> {
     checkQueueCall("messages()", options, { signal: true }, this.#settings);
     checkSignal(options.signal);
-    return this.#iterate({ places: [] }, options.signal);
+    return this.#iterate({ isForAwait: false }, options.signal);
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<QueueMessage<Key, Value>> {
-    return this.#iterate({ places: loopsOver(this[Symbol.asyncIterator]) }, undefined);
+    return this.#iterate({ isForAwait: true }, undefined);
   }
 
   #iterate(
     first: Loop,
     signal: AbortSignal | undefined,
   ): AsyncIterableIterator<QueueMessage<Key, Value>> {
+    const { legacy } = this.#driver;
     const done = { done: true, value: undefined } as const;
     let end: (() => void) | undefined;
     let isDone = false;
@@ -148,68 +144,49 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       if (!isDone) end?.();
       isDone = true;
       loop.isEnded = true;
-      this.#loops.active.delete(loop);
       this.#driver.stepped.notify();
       return done;
     };
-    const next = async (loop: Loop): Promise<IteratorResult<QueueMessage<Key, Value>>> => {
-      this.#loops.moveOn(loop);
-      if (isDone) return finish(loop);
-      end ??= this.#begin(first, signal);
-      if (loop.places.length > 0) this.#loops.active.add(loop);
-      // Recursion would keep a promise for each record that is not admitted.
-      while (!isDone && signal?.aborted !== true) {
-        const taken = await this.#driver.take(first);
-        // A pool calls `next` concurrently, so another call may have got a record meanwhile.
-        this.#loops.moveOn(loop);
-        if (taken === undefined) break;
-        if (this.#admit(loop, taken.delivery.record)) return { done: false, value: taken.message };
-      }
-      if (isDone) return finish(loop);
-      finish(loop);
-      this.#throwIfFailed(signal);
-      return done;
-    };
+    const next = (loop: Loop, records: HeldRecord[]) =>
+      new Promise<IteratorResult<QueueMessage<Key, Value>>>((resolve, reject) => {
+        const stop = (): void => {
+          const wasDone = isDone;
+          finish(loop);
+          if (!wasDone) this.#throwIfFailed(signal);
+          resolve(done);
+        };
+        const onTaken = (taken: Taken<Key, Value> | undefined): void => {
+          if (taken !== undefined && legacy.admit(loop, taken.delivery.record)) {
+            records.push(taken.delivery.record);
+            resolve({ done: false, value: taken.message });
+          } else
+            Promise.resolve()
+              .then(taken === undefined ? stop : take)
+              .catch(reject);
+        };
+        const take = (): void =>
+          isDone || signal?.aborted === true ? stop() : this.#driver.take(first, onTaken);
+        legacy.moveOn(loop);
+        if (!isDone) end ??= this.#begin(first, signal);
+        take();
+      });
     // A generator would queue `return` behind a `next` that waits for a message.
     const iteratorOf = (loop: Loop): AsyncIterableIterator<QueueMessage<Key, Value>> => ({
       [Symbol.asyncIterator]() {
-        const places = loopsOver(this[Symbol.asyncIterator]);
         // Loops that share an iterator each have a current message.
-        if (loopsCount++ > 0) return iteratorOf({ places });
-        loop.places = places;
+        if (loopsCount++ > 0) return iteratorOf({ isForAwait: true });
+        loop.isForAwait = true;
         return this;
       },
-      get next() {
-        loop.nextReadsCount = (loop.nextReadsCount ?? 0) + 1;
-        return () => next(loop);
-      },
+      next: () => legacy.runBody(loop, (records) => next(loop, records)),
       return: async () => {
-        if (isDone) return finish(loop);
-        // A pool's other jobs go on after one has thrown.
         // During a shutdown, a pool's loop may break right after it has started a job.
-        loop.isLeft = hasBody(loop) && this.#closing === undefined && signal?.aborted !== true;
-        if (!loop.isLeft && loop.isConcurrent === true) this.#loops.moveOn(loop);
+        const isStopping = isDone || this.#closing !== undefined || signal?.aborted === true;
+        loop.isLeft ||= loop.record !== undefined && !isStopping;
         return finish(loop);
       },
     });
     return iteratorOf(first);
-  }
-
-  /** Returns false if it has settled the record instead of giving it to the loop. */
-  #admit(loop: Loop, record: HeldRecord): boolean {
-    const reason = reasonToGiveUp(record);
-    if (reason !== undefined) {
-      const message = `${recordName(record)} is given up: ${reason}`;
-      this.#driver.report("process", record, new OttlaError("INVALID_RECORD_STATE", message));
-      this.#driver.settle(record, "reject", reason);
-      return false;
-    }
-    // In a batch, an isolated record would take the blame for a death that another one causes.
-    record.unsettled = isIsolated(record) && loop.isConcurrent === true && this.#begun().length > 1;
-    const delayMs = record.unsettled ? APART_MS.least : this.#driver.admit(record);
-    if (delayMs === 0) this.#loops.take(loop, record);
-    else this.#driver.postpone(record, delayMs);
-    return delayMs === 0;
   }
 
   /** Calls `handler` in the message's consumer span, if tracing is on. `run` does this by itself. */
@@ -234,8 +211,8 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   /**
-   * Stops fetching, waits for the messages of an active run or loop, releases all others, and leaves
-   * the group. A job that awaits it is given up after 30 s. A later call can shorten the timeout.
+   * Stops fetching, waits for the jobs that have started, confirms their outcomes, and leaves the group.
+   * Inside a job, do not await it. A later call can shorten the timeout.
    */
   close(options: QueueCloseOptions = {}): Promise<void> {
     let timeoutMs: number | undefined;
@@ -247,7 +224,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     this.#closing ??= this.#close(timeoutMs);
     const closing = this.#closing;
     return timeoutMs === undefined
-      ? new SeparatelyAwaited(closing, () => this.#awaitClose(closing))
+      ? this.#driver.legacy.watch(closing)
       : this.#limitClose(closing, timeoutMs);
   }
 
@@ -263,84 +240,34 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     await closing;
   }
 
-  /** If the awaiter is a job, `close` waits only for the other jobs. */
-  async #awaitClose(closing: Promise<void>): Promise<void> {
-    const { timers } = this.#cluster.environment;
-    // A stack trace shows the awaiters only after an `await`.
-    await Promise.resolve();
-    const jobsCount = (): number =>
-      this.#health.running.size + this.#loops.jobsCount(this.#hasTimeout ? this.#begun() : []);
-    const countAtAwait = this.#awaitingJob() && jobsCount();
-    await waitAtMost(closing, CLOSE_MS.other, timers);
-    if (this.#closed.signal.aborted) return closing;
-    const job = this.#awaitingJob();
-    if (job !== undefined) {
-      if (job === "handler") this.#closersCount++;
-      else job.awaitsClose = true;
-      while (jobsCount() > this.#closersCount && !this.#closed.signal.aborted) {
-        await timers.sleep(JOBS_CHECK_MS);
-      }
-      this.#overdue.abort();
-    } else if (countAtAwait === jobsCount()) {
-      // The job has not ended, so others have joined it at a promise of the application's own.
-      this.#overdue.abort();
+  /** Waits for the jobs that have started, until `limitMs` has passed or a call of `close` times out. */
+  async #drain(limitMs: number, legacy: LegacyClose): Promise<void> {
+    const { core, stepped } = this.#driver;
+    const { signal } = this.#overdue;
+    const deadlineMs = this.#cluster.nowMs() + limitMs;
+    while (!signal.aborted && this.#cluster.nowMs() < deadlineMs) {
+      // A run ends without the handlers that hang past `maxProcessingMs`.
+      const isRunning = this.#runs.size > 0;
+      const jobs = [...core.locks.begun(), ...(isRunning ? this.#health.running : [])];
+      if ((!isRunning && jobs.length === 0) || legacy.isStuck(jobs)) return;
+      const changed = abortable(stepped.next, signal).catch(() => undefined);
+      await waitAtMost(changed, JOBS_CHECK_MS, this.#cluster.environment.timers);
     }
-    await closing;
-  }
-
-  #awaitingJob(): Loop | "handler" | undefined {
-    if (isAwaitedBy(frameName(this.#driver.membership.memberId))) return "handler";
-    const callers = new Set(callersOf(callersOf));
-    return this.#loops
-      .busy()
-      .find(
-        ({ awaitsClose, places }) => !awaitsClose && places.some((place) => callers.has(place)),
-      );
-  }
-
-  #begun(): HeldRecord[] {
-    return this.#driver.core.locks.open().filter(({ state }) => state === "begun");
-  }
-
-  /** Waits for the messages in progress. If `close` has a timeout, only `#overdue` limits that. */
-  async #drain(isRead: boolean): Promise<void> {
-    const driver = this.#driver;
-    const waitWhile = (isBusy: () => boolean, defaultMs: number): Promise<void> => {
-      const finished = async (): Promise<void> => {
-        await Promise.all(this.#runs);
-        while (isBusy()) await driver.stepped.next;
-      };
-      const ended = abortable(finished(), this.#overdue.signal).catch(() => undefined);
-      return this.#hasTimeout
-        ? ended
-        : waitAtMost(ended, defaultMs, this.#cluster.environment.timers);
-    };
-    const { maxProcessingMs } = this.#options;
-    const jobMs = Number.isFinite(maxProcessingMs) ? maxProcessingMs : CLOSE_MS.job;
-    const isAwaited = (record: HeldRecord): boolean => isRead || this.#loops.isOutlivedBy(record);
-    const hasJobs = (): boolean => this.#loops.jobsCount() > 0;
-    const hasOutlived = (): boolean => this.#begun().some((each) => this.#loops.isOutlivedBy(each));
-    const others = waitWhile(() => this.#begun().some(isAwaited), CLOSE_MS.other);
-    await waitWhile(hasJobs, jobMs);
-    // A loop can save its partial batch only after its body has finished.
-    if (!hasJobs() && hasOutlived()) await waitWhile(hasOutlived, CLOSE_MS.afterJobs);
-    await others;
   }
 
   async #close(timeoutMs: number | undefined): Promise<void> {
     const driver = this.#driver;
     const { timers } = this.#cluster.environment;
-    this.#hasTimeout = timeoutMs !== undefined;
     driver.stop();
     const left = driver.membership.leave();
-    // Without a run or a loop, the messages that have begun may never be settled.
-    const isRead = driver.readersCount > 0;
-    const awaited = this.#begun();
-    const isWithholding = driver.core.locks.separation.isWithholding(this.#cluster.nowMs());
+    const { maxProcessingMs } = this.#options;
+    const defaultMs = Math.max(CLOSE_MS, Number.isFinite(maxProcessingMs) ? maxProcessingMs : 0);
+    const legacy = driver.legacy.beginClose(timeoutMs !== undefined);
     this.#health.start();
-    await this.#drain(isRead);
+    await this.#drain(timeoutMs === undefined ? defaultMs : Infinity, legacy);
     this.#health.stop();
-    driver.releaseAll(this.#loops.abandoned(awaited, isWithholding));
+    legacy.end();
+    driver.releaseAll();
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };

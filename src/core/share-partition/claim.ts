@@ -1,6 +1,6 @@
 /** What one fetch may still acquire, across all of its partitions. */
 import { SUSPICION } from "../model/share-state.ts";
-import { companyLimit, type History, HOLDING } from "./suspects.ts";
+import { fetchLimit, type History, HOLDING } from "./suspects.ts";
 
 export interface ClaimOptions {
   /** The member that gets the locks. */
@@ -19,12 +19,12 @@ export interface ClaimOptions {
   readonly holding: () => number;
 }
 
-/** A claim holds only records with the same `companyLimit`. */
+/** A claim holds only records with the same `fetchLimit`. */
 export class Claim {
   readonly options: ClaimOptions;
   #recordsCount = 0;
   #bytesCount = 0;
-  #companyLimit = Infinity;
+  #fetchLimit = Infinity;
   #holding: number | undefined;
   #isOutOfBytes = false;
 
@@ -37,7 +37,7 @@ export class Claim {
   }
 
   get isFull(): boolean {
-    const limit = Math.min(this.options.maxRecords, this.#companyLimit);
+    const limit = Math.min(this.options.maxRecords, this.#fetchLimit);
     return this.#isOutOfBytes || this.#recordsCount >= limit;
   }
 
@@ -45,7 +45,7 @@ export class Claim {
   allowance(history: History): number {
     const { isRecordLimitStrict, maxRecords } = this.options;
     const limit = this.#limitOf(history);
-    if (!this.isEmpty && limit !== this.#companyLimit) return 0;
+    if (!this.isEmpty && limit !== this.#fetchLimit) return 0;
     if (history.suspicion >= SUSPICION.ran) {
       // Another suspect could kill the member, and the isolated record would take the blame.
       this.#holding ??= this.options.holding();
@@ -56,7 +56,7 @@ export class Claim {
   }
 
   addRecords(count: number, history: History): void {
-    this.#companyLimit = this.#limitOf(history);
+    this.#fetchLimit = this.#limitOf(history);
     this.#recordsCount += count;
   }
 
@@ -71,6 +71,6 @@ export class Claim {
   }
 
   #limitOf(history: History): number {
-    return companyLimit(history, this.options.deliveryCountLimit, this.options.isWorker);
+    return fetchLimit(history, this.options.deliveryCountLimit, this.options.isWorker);
   }
 }

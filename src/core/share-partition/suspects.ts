@@ -1,6 +1,6 @@
 /**
  * Finds the record that kills its consumers. A record that was running when its member died is a
- * suspect. Each death puts it among fewer other suspects, and only one that ran alone is given up.
+ * suspect. After four deaths, a worker runs it alone. A death gives up only a record that ran alone.
  */
 import { SUSPICION } from "../model/share-state.ts";
 import { isFinished, type Range, sizeOf } from "./ranges.ts";
@@ -10,14 +10,8 @@ export type History = Readonly<Pick<Range, "deliveryCount" | "suspicion">>;
 
 export const UNDELIVERED: History = { deliveryCount: 0, suspicion: SUSPICION.none };
 
-/** Each delivery of a suspect comes with this many times fewer records than the one before. */
+/** For a member that is no worker, each delivery of a suspect comes with this many times fewer records than the one before. */
 const NARROWING = 8;
-/** The same for a worker, by the number of deaths. */
-const WORKER_COMPANY = [Infinity, 16, 4];
-/** Isolating suspects one after another costs less than further deaths if each is cleared this soon. */
-const SHORT_PROBATION_MS = 3_000;
-/** The probation of a record whose worker died within 100 ms of its start. */
-const INSTANT_PROBATION_MS = 1_200;
 const PROBATION_SLACK_MS = 1_000;
 const LONGEST_PROBATION_MS = 0x7fff_ffff;
 
@@ -25,28 +19,28 @@ const LONGEST_PROBATION_MS = 0x7fff_ffff;
  * How many such records one fetch may take. 1 isolates the record. A member that is no worker
  * reports no starts, so its death makes hundreds of suspects, which are narrowed down in steps.
  */
-export function companyLimit(
+export function fetchLimit(
   history: History,
   deliveryCountLimit: number,
   isWorker: boolean,
 ): number {
   const { deliveryCount, suspicion } = history;
   if (suspicion < SUSPICION.ran) return Infinity;
-  if (isWorker) return WORKER_COMPANY[suspicion - SUSPICION.ran] ?? 1;
+  if (isWorker) return suspicion >= SUSPICION.isolated ? 1 : Infinity;
   const laterCount = deliveryCountLimit - 1 - deliveryCount;
   if (laterCount <= 0) return 1;
   return deliveryCount >= deliveryCountLimit / 2 ? NARROWING ** laterCount : Infinity;
 }
 
-export function companyOf(locked: Range, deliveryCountLimit: number): number {
+export function fetchLimitOf(locked: Range, deliveryCountLimit: number): number {
   const history = { deliveryCount: locked.deliveryCount - 1, suspicion: locked.suspicion };
-  return companyLimit(history, deliveryCountLimit, locked.isWorker);
+  return fetchLimit(history, deliveryCountLimit, locked.isWorker);
 }
 
 /** The available records that a worker would get alone. */
 export function isolatedCount(all: readonly Range[], deliveryCountLimit: number): number {
   return all
-    .filter((one) => one.state === "available" && companyLimit(one, deliveryCountLimit, true) === 1)
+    .filter((one) => one.state === "available" && fetchLimit(one, deliveryCountLimit, true) === 1)
     .reduce((sum, one) => sum + sizeOf(one), 0);
 }
 
@@ -60,42 +54,23 @@ export function separatedCount(all: readonly Range[]): number {
 /**
  * The history of a locked range after its member has died. A last delivery that was not isolated is
  * given back, because another record may have been the cause. For Kafka's consumers, a limit of 1
- * still means one delivery. `hadCompany`: the member was running other records of the partition.
+ * still means one delivery.
  */
-export function afterDeath(
-  locked: Range,
-  deliveryCountLimit: number,
-  hadCompany: boolean,
-): History {
+export function afterDeath(locked: Range, deliveryCountLimit: number): History {
   const { deliveryCount, isStarted, isWorker, suspicion } = locked;
   if (!isStarted) {
     return { deliveryCount: deliveryCount - 1, suspicion: Math.max(suspicion, SUSPICION.held) };
   }
   const isSpared =
     deliveryCount >= deliveryCountLimit &&
-    companyOf(locked, deliveryCountLimit) > 1 &&
+    fetchLimitOf(locked, deliveryCountLimit) > 1 &&
     (isWorker || deliveryCountLimit > 1);
   const isNextLast = deliveryCount + 1 >= deliveryCountLimit;
-  // One kill of a busy worker must not isolate all of its short jobs.
-  const shortMs =
-    hadCompany && suspicion < SUSPICION.ran ? INSTANT_PROBATION_MS : SHORT_PROBATION_MS;
-  const skipsSteps = isNextLast && (!isWorker || locked.probationMs <= shortMs);
   const raised = Math.min(Math.max(suspicion + 1, SUSPICION.ran), SUSPICION.isolated);
   return {
     deliveryCount: deliveryCount - (isSpared ? 1 : 0),
-    suspicion: skipsSteps ? SUSPICION.isolated : raised,
+    suspicion: isNextLast && !isWorker ? SUSPICION.isolated : raised,
   };
-}
-
-/**
- * The death of an isolated record explains the earlier ones, so the suspects that would take long to
- * clear may run together again. If one of them is poisonous too, it is narrowed down anew.
- */
-export function excuseSuspects(all: readonly Range[]): void {
-  for (const range of all) {
-    if (range.state !== "available" || range.probationMs <= SHORT_PROBATION_MS) continue;
-    range.suspicion = Math.min(range.suspicion, SUSPICION.ran);
-  }
 }
 
 /**
@@ -113,10 +88,10 @@ export function clearedAtMs({ probationMs, startedMs = Infinity, suspicion }: Ra
   return suspicion < SUSPICION.ran ? Infinity : startedMs + probationMs;
 }
 
-/** What a member holds, in rising order of the company that it excludes. */
+/** What a member holds, in rising order of the records that it excludes. */
 export const HOLDING = { ordinary: 0, suspect: 1, isolated: 2 } as const;
 
 export function holdingOf(locked: Range, deliveryCountLimit: number): number {
   if (locked.suspicion < SUSPICION.ran) return HOLDING.ordinary;
-  return companyOf(locked, deliveryCountLimit) === 1 ? HOLDING.isolated : HOLDING.suspect;
+  return fetchLimitOf(locked, deliveryCountLimit) === 1 ? HOLDING.isolated : HOLDING.suspect;
 }

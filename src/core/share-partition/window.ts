@@ -20,8 +20,7 @@ import { storedRanges } from "./stored-ranges.ts";
 import {
   afterDeath,
   clearedAtMs,
-  companyOf,
-  excuseSuspects,
+  fetchLimitOf,
   HOLDING,
   holdingOf,
   probationAfter,
@@ -85,7 +84,7 @@ const KAFKA_EXHAUSTED = "Offset delivery count exceeded the threshold.";
 
 /** Delayed records beyond this number take up places of `maxRecordLocks`, which bounds the state. */
 export const DELAYED_RECORDS = 10_000;
-const ANY_COMPANY = 1_000_000;
+const ANY_SUSPECTS = 1_000_000;
 const LONGEST_DELAY_MS = 0x7fff_ffff;
 
 export class ShareWindow {
@@ -336,10 +335,9 @@ export class ShareWindow {
 
   releaseAll(owner: string, nowMs = Infinity): void {
     const held = this.#ranges.all.filter((one) => one.state === "acquired" && one.owner === owner);
-    const startedCount = held.reduce((sum, one) => sum + (one.isStarted ? sizeOf(one) : 0), 0);
     for (const range of held) {
       this.#count("released", sizeOf(range));
-      this.#onDeath(range, nowMs, "its consumer disconnected or closed", startedCount > 1);
+      this.#onDeath(range, nowMs, "its consumer disconnected or closed");
     }
     this.#tidy();
   }
@@ -510,19 +508,14 @@ export class ShareWindow {
     this.#version++;
   }
 
-  #onDeath(range: Range, nowMs: number, cause: string, hadCompany = false): void {
+  #onDeath(range: Range, nowMs: number, cause: string): void {
     if (range.isStarted) range.probationMs = probationAfter(range, nowMs);
-    const { deliveryCount, suspicion } = afterDeath(
-      range,
-      this.settings.deliveryCountLimit,
-      hadCompany,
-    );
+    const { deliveryCount, suspicion } = afterDeath(range, this.settings.deliveryCountLimit);
     range.suspicion = suspicion;
     if (range.isWorker && range.isStarted && deliveryCount < range.deliveryCount)
       range.unsettledCount++;
     if (deliveryCount < range.deliveryCount) this.#giveBack(range, deliveryCount);
     else this.#release(range, cause);
-    if (range.isWorker && range.state !== "available") excuseSuspects(this.#ranges.all);
   }
 
   /** A delivery that does not count never exhausts a record, even if the limit was lowered. */
@@ -607,7 +600,7 @@ function acquiredOf(range: Range, deliveryCountLimit: number): AcquiredRange {
   const acquired = range.isWorker && unsettledCount > 0 ? { unsettledCount, ...plain } : plain;
   if (!range.isWorker || range.suspicion === SUSPICION.none) return acquired;
   if (range.suspicion === SUSPICION.held) return { suspect: true, isolated: false, ...acquired };
-  const companyLimit = Math.min(companyOf(range, deliveryCountLimit), ANY_COMPANY);
+  const companyLimit = Math.min(fetchLimitOf(range, deliveryCountLimit), ANY_SUSPECTS);
   const ending = range.probationMs !== Infinity && { isolationMs: range.probationMs };
   return { suspect: true, isolated: companyLimit === 1, companyLimit, ...ending, ...acquired };
 }

@@ -244,15 +244,15 @@ describe("with brokers that serve workers", () => {
     expect(step(1)).toEqual(["1 fetch 1"]);
   });
 
-  it("fetches on beside a last attempt, and holds one isolated record at a time", () => {
+  it("holds one isolated record at a time, and fetches again when it is cleared", () => {
     const { answer, step } = setUp([1, 2, 3], { isCurrent });
     step(3);
     answer("1 fetch 1", { count: 1, deliveryCount: 5 });
     answer("2 fetch 1", { count: 1, isolated: true });
     const [second] = answer("3 fetch 1", { count: 1, isolated: true });
     expect(second).toMatchObject({ outcome: "release", uncounted: true });
-    expect(step(1)).toContain("1 fetch 1 ordinary");
-    expect(step(1, 2_100)).toContain("2 fetch 1");
+    expect(step(1).join()).not.toContain("fetch");
+    expect(step(1, 2_100)).toContain("1 fetch 1");
   });
 
   it("limits the suspects of all leaders together, and asks for more when one has ended", () => {
@@ -270,7 +270,7 @@ describe("with brokers that serve workers", () => {
     const { answer, core, step } = setUp([1], { isCurrent });
     step(1);
     answer("1 fetch 1", { count: 1, deliveryCount: 5, isolated: true, isolationMs: 60_000 });
-    expect([step(1), core.locks.company.aloneUntilMs()]).toEqual([["1 start 0-0"], 60_100]);
+    expect([step(1), core.locks.isolation.aloneUntilMs()]).toEqual([["1 start 0-0"], 60_100]);
   });
 
   it("begins an isolated last attempt after recent jobs, and returns those that have not begun", () => {
@@ -285,32 +285,6 @@ describe("with brokers that serve workers", () => {
     expect([9_999, 10_000].map((atMs) => core.locks.mustWait(alone!, atMs))).toEqual([true, false]);
     core.locks.settle(recent!, "accept", "");
     expect(core.locks.mustWait(alone!, 0)).toBe(false);
-  });
-
-  it("drops the limit of a pause once jobs finish without a block", () => {
-    const { blockLimit } = running().core;
-    blockLimit.onBlocked(300_000, 32, 0);
-    blockLimit.onEnded(true);
-    expect([blockLimit.advance(0), blockLimit.advance(20_000)]).toEqual([1, 1]);
-    blockLimit.onEnded(false);
-    expect(blockLimit.advance(20_000)).toBe(Infinity);
-  });
-
-  it("holds fewer jobs after a block has cost locks, and more again after calm periods", () => {
-    const { answer, core, step } = setUp([1], { isCurrent });
-    step(8);
-    const records = answer("1 fetch 8", { count: 8 });
-    core.onBlocked(16_000, 16_000);
-    for (const record of records) core.locks.end(record, reset);
-    expect(step(8, 16_000)).toEqual(["1 fetch 2"]);
-    const { blockLimit } = core;
-    expect(blockLimit.advance(19_000)).toBe(Infinity);
-    blockLimit.onEnded(true);
-    expect(blockLimit.advance(19_000)).toBe(2);
-    core.blockLimit.onBlocked(4_000, 2, 25_000);
-    for (const _ of records) blockLimit.onEnded(false);
-    const limits = [34, 35, 134, 135, 235].map((seconds) => blockLimit.advance(seconds * 1_000));
-    expect(limits).toEqual([2, 4, 4, 8, Infinity]);
   });
 
   it("returns a record that waits for a handler, and stops prefetching", () => {

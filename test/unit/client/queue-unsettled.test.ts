@@ -1,17 +1,17 @@
 /** Which records may share a worker with one that was left unsettled. */
 import { expect, test } from "vitest";
 import type { HeldRecord } from "../../../src/client/queue/core/held-record.ts";
-import { Separation } from "../../../src/client/queue/core/unsettled.ts";
+import { Separation } from "../../../src/client/queue/legacy.ts";
 
 function begun(history: Partial<HeldRecord>): HeldRecord {
   const terms = { servesWorkers: true, keepsDelays: true };
-  const fresh = { state: "begun", sinceMs: 0, unsettledCount: 0, companyLimit: 0, terms };
+  const fresh = { state: "begun", sinceMs: 0, unsettledCount: 0, suspectLimit: 0, terms };
   return { ...fresh, ...history } as HeldRecord;
 }
 
 test.each<[Partial<HeldRecord>, number]>([
   [{}, 0],
-  [{ companyLimit: 16 }, 5_000],
+  [{ suspectLimit: 16 }, 5_000],
   [{ unsettledCount: 1 }, 5_000],
   [{ unsettledCount: 1, sinceMs: 9_000 }, 9_000],
 ])("beside a record near its limit, %j is postponed for %i ms", (history, delayMs) => {
@@ -30,17 +30,17 @@ test.each<[Partial<HeldRecord>, number, number]>([
 ])(
   "after %j, a forgotten record postpones one with count %i for %i ms",
   (later, unsettledCount, delayMs) => {
-    const excused: HeldRecord[] = [];
-    const separation = new Separation((record) => excused.push(record));
+    const hung: HeldRecord[] = [];
+    const separation = new Separation((record) => hung.push(record));
     const forgotten = begun({ unsettledCount: 5 });
     separation.admit(forgotten);
     separation.remove(begun(later));
     expect(separation.admit(begun({ unsettledCount, sinceMs: 60_000 }))).toBe(delayMs);
-    expect(excused).toEqual(delayMs === 0 ? [forgotten] : []);
+    expect(hung).toEqual(delayMs === 0 ? [forgotten] : []);
   },
 );
 
-test("an excused record keeps out one near its limit until it ends", () => {
+test("a hung record keeps out one near its limit until it ends", () => {
   const separation = new Separation(() => undefined);
   const slow = begun({ unsettledCount: 5 });
   const other = begun({ unsettledCount: 1, sinceMs: 10_000, outcome: "accept" });

@@ -30,7 +30,7 @@ export const QUEUE_WORKER_MUTANTS: readonly Mutant[] = [
     name: "prefetched-job-counts-as-started",
     file: "src/client/queue/core/locks.ts",
     find: "    record.isAhead = true;\n",
-    replace: "    record.isAhead = true;\n    this.#start(record);\n",
+    replace: "    record.isAhead = true;\n    this.reportStart(record);\n",
     scenario: "workers-spend-attempts-by-running",
     seeds: "cluster",
   },

@@ -36,7 +36,7 @@ export interface HeldRecord {
   /** A worker died while it held the record. */
   readonly isSuspect: boolean;
   /** How many suspects the member may hold, this one included. 0 if it was running at no death. */
-  readonly companyLimit: number;
+  readonly suspectLimit: number;
   /** That limit ends when the record has run this long. With 0, it does not end. */
   readonly isolationMs: number;
   /** How many deliveries in a row the application has left without an outcome. */
@@ -63,7 +63,9 @@ export interface HeldRecord {
   /** Of a release: whether the application left the record without an outcome. */
   unsettled: boolean;
   /** Its loop has got other failed records, so this delivery must not raise its unsettled count. */
-  isExcused: boolean;
+  isPresumedHung: boolean;
+  /** The application's loop that took the record, if one did. */
+  loop: object | undefined;
   expiresAtMs: number;
   /** Infinity while a renewal is in flight, and after the broker has refused one. */
   renewAtMs: number;
@@ -84,7 +86,7 @@ export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Rang
   const ranges: Range[] = [];
   for (const record of records.sort((left, right) => left.offset - right.offset)) {
     const { delayMs, offset, uncounted } = record;
-    const unsettled = kind === "start" ? record.isExcused : record.unsettled;
+    const unsettled = kind === "start" ? record.isPresumedHung : record.unsettled;
     const type = TYPES[kind === "outcome" ? (record.outcome ?? "release") : kind];
     const reason = kind === "outcome" ? record.reason : "";
     const last = ranges.at(-1);

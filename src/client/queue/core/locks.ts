@@ -1,7 +1,6 @@
 /** The records that a member holds: their deadlines, and which acknowledgements are due. */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { Company, endangers, runsAlone } from "./company.ts";
 import {
   type HeldRecord,
   type LockTerms,
@@ -9,7 +8,7 @@ import {
   type QueuePartition,
   recordName,
 } from "./held-record.ts";
-import { type Abandoned, Separation } from "./unsettled.ts";
+import { endangers, Isolation, isIsolated } from "./isolation.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** The broker cuts a reason too. This limit keeps requests small. */
@@ -32,7 +31,7 @@ export type Acquisition = Pick<
   | "deliveryCount"
   | "isLastDelivery"
   | "isSuspect"
-  | "companyLimit"
+  | "suspectLimit"
   | "isolationMs"
   | "unsettledCount"
   | "terms"
@@ -64,11 +63,9 @@ export class Locks {
   aheadCount: number;
   /** No deadline is earlier than this. */
   dueAtMs = NEVER;
-  readonly company = new Company();
-  readonly separation: Separation = new Separation((record) => {
-    record.isExcused = true;
-    this.#start(record);
-  });
+  readonly isolation = new Isolation();
+  /** Called when a record gets its outcome, or loses its lock after it has begun. */
+  onFinished: (record: HeldRecord) => void = () => undefined;
   readonly #options: LockOptions;
   readonly #events: LockEvents;
   /** The latest delivery of each record that has not ended. */
@@ -85,7 +82,7 @@ export class Locks {
 
   /** The lock began no earlier than `lockedMs`. */
   acquire(acquisition: Acquisition, lockedMs: number, nowMs: number): HeldRecord {
-    const { companyLimit, offset, place, terms } = acquisition;
+    const { suspectLimit, offset, place, terms } = acquisition;
     const earlier = this.#held.get(place)?.get(offset);
     if (earlier !== undefined && isOpen(earlier)) this.end(earlier, redeliveryError(earlier));
     const record: HeldRecord = {
@@ -94,7 +91,7 @@ export class Locks {
       deliveryCount: acquisition.deliveryCount,
       isLastDelivery: acquisition.isLastDelivery,
       isSuspect: acquisition.isSuspect,
-      companyLimit,
+      suspectLimit,
       isolationMs: acquisition.isolationMs,
       unsettledCount: acquisition.unsettledCount,
       terms,
@@ -108,7 +105,8 @@ export class Locks {
       delayMs: 0,
       uncounted: false,
       unsettled: false,
-      isExcused: false,
+      isPresumedHung: false,
+      loop: undefined,
       expiresAtMs: NEVER,
       renewAtMs: NEVER,
       limitAtMs: nowMs + Math.max(this.#options.maxProcessingMs, PREPARING_MS),
@@ -118,15 +116,15 @@ export class Locks {
     this.waitingCount++;
     this.count++;
     this.renewed(record, terms, lockedMs);
-    if (companyLimit > 0 && !this.company.admit(record)) this.postpone(record, 0);
-    else if (runsAlone(record)) this.#returnWaiting(this.open().filter((each) => each !== record));
-    else if (nowMs < this.company.aloneUntilMs()) this.#returnWaiting([record]);
+    if (suspectLimit > 0 && !this.isolation.admit(record)) this.postpone(record, 0);
+    else if (isIsolated(record)) this.#returnWaiting(this.open().filter((each) => each !== record));
+    else if (nowMs < this.isolation.aloneUntilMs()) this.#returnWaiting([record]);
     return record;
   }
 
   /** Whether the record must run alone, and cannot yet. A death costs it nothing while it waits. */
   mustWait(record: HeldRecord, nowMs: number): boolean {
-    if (!runsAlone(record) || record.state !== "waiting" || !record.terms.servesWorkers)
+    if (!isIsolated(record) || record.state !== "waiting" || !record.terms.servesWorkers)
       return false;
     return this.open().some((other) => endangers(other, record, nowMs));
   }
@@ -163,7 +161,7 @@ export class Locks {
     record.sinceMs = nowMs;
     record.limitAtMs = nowMs + Math.max(maxProcessingMs, PREPARING_MS);
     this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
-    this.#start(record);
+    this.reportStart(record);
     return true;
   }
 
@@ -173,15 +171,20 @@ export class Locks {
     this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
   }
 
+  /** The record waits for its batch, which does not count towards `maxProcessingMs`. */
+  onQueued(record: HeldRecord): void {
+    if (record.state === "begun") record.limitAtMs = NEVER;
+  }
+
   /** Does nothing if the record has an outcome, waits for its release, or has ended. */
   settle(record: HeldRecord, outcome: Outcome, reason: string): void {
     if (!isOpen(record) || (record.state === "delayed" && outcome !== "release")) return;
     if (record.state === "waiting") this.waitingCount--;
     record.state = "settling";
     record.outcome = outcome;
-    record.reason = reason.slice(0, REASON_CHARACTERS).replace(LONE_SURROGATE, "\ufffd");
+    record.reason = reason && reason.slice(0, REASON_CHARACTERS).replace(LONE_SURROGATE, "\ufffd");
     this.#outcomes.push(record);
-    this.separation.remove(record);
+    this.onFinished(record);
   }
 
   /** Releases the record for a later delivery. If the broker cannot keep the delay, the lock does. */
@@ -220,14 +223,6 @@ export class Locks {
     this.giveUp(record, error);
   }
 
-  /** Like `giveUp`, for a record that a loop has left without an outcome. */
-  abandon({ delayMs, isCounted, record }: Abandoned, error: OttlaError): void {
-    record.unsettled = true;
-    record.uncounted = !isCounted;
-    record.delayMs = delayMs;
-    this.giveUp(record, error);
-  }
-
   end(record: HeldRecord, error: OttlaError | undefined): void {
     if (record.state === "ended") return;
     const isBegun = record.state === "begun";
@@ -237,8 +232,8 @@ export class Locks {
     if (records?.size === 0) this.#held.delete(record.place);
     record.state = "ended";
     record.error = error;
-    if (record.companyLimit > 0) this.company.remove(record);
-    if (isBegun) this.separation.remove(record);
+    if (record.suspectLimit > 0) this.isolation.remove(record);
+    if (isBegun) this.onFinished(record);
     this.count--;
     if (isBegun && error !== undefined) this.#events.onLost(record, error);
     this.#events.onEnded(record);
@@ -259,9 +254,14 @@ export class Locks {
     return [...this.#held.values()].flatMap((records) => [...records.values()].filter(isOpen));
   }
 
+  /** The records that have started and have no outcome. */
+  begun(): HeldRecord[] {
+    return this.open().filter(({ state }) => state === "begun");
+  }
+
   /** Asks the partition's current leader at once whether the lock still holds. */
   reclaim(record: HeldRecord, nowMs: number): void {
-    if (record.state === "begun") this.#start(record);
+    if (record.state === "begun") this.reportStart(record);
     if (record.renewAtMs !== NEVER) record.renewAtMs = nowMs;
     this.dueAtMs = Math.min(this.dueAtMs, nowMs);
   }
@@ -325,7 +325,7 @@ export class Locks {
     }
   }
 
-  #start(record: HeldRecord): void {
+  reportStart(record: HeldRecord): void {
     if (record.isStarting || !record.terms.servesWorkers) return;
     record.isStarting = true;
     this.#starts.push(record);

@@ -14,7 +14,6 @@ import type {
   ShareResponse,
 } from "../../cluster/messages.ts";
 import { errorFrom, isDenied } from "../../errors.ts";
-import { BlockLimit } from "./block-limit.ts";
 import { failureAfter, isLeaderLost } from "./failure.ts";
 import type { HeldRecord, LedPartition, LockTerms, QueuePartition } from "./held-record.ts";
 import { type FetchPlan, LeaderStream, type PartitionState, STALL_MS } from "./leader-stream.ts";
@@ -52,7 +51,10 @@ export interface Acquired {
 
 export class QueueCore {
   readonly locks: Locks;
-  readonly blockLimit = new BlockLimit();
+  /** The last time that the event loop was blocked for longer than a lock lasts. */
+  longBlock:
+    | { readonly blockedMs: number; readonly endMs: number; hasLostLocks?: true }
+    | undefined;
   /** Whether an operator has paused the group. */
   isPaused = false;
   readonly #options: QueueCoreOptions;
@@ -66,6 +68,7 @@ export class QueueCore {
   #wakeAtMs = NEVER;
   #fullSinceMs: number | undefined;
   #recoveredAtMs = 0;
+  #lockDurationMs = NEVER;
   #isStopped = false;
 
   constructor(options: QueueCoreOptions, effects: QueueEffects) {
@@ -126,7 +129,8 @@ export class QueueCore {
    * a stream for it would give up locks that are still valid.
    */
   onBlocked(blockedMs: number, nowMs: number): void {
-    this.blockLimit.onBlocked(blockedMs, this.locks.count, nowMs);
+    if (this.locks.count > 0 && blockedMs >= this.#lockDurationMs)
+      this.longBlock = { blockedMs, endMs: nowMs };
     this.#recoveredAtMs = nowMs + RECOVERY_MS;
     for (const record of this.locks.open()) {
       if (record.state === "begun")
@@ -143,11 +147,11 @@ export class QueueCore {
     for (const [brokerId, own] of groupBy(parcels, (parcel) => parcel.brokerId)) {
       this.#leaders.get(brokerId)?.acknowledge(own);
     }
-    this.#isBefore(locks.company.advance(nowMs), nowMs);
-    const isShut = takersCount === undefined || this.#isBefore(locks.company.aloneUntilMs(), nowMs);
+    this.#isBefore(locks.isolation.advance(nowMs), nowMs);
+    const isShut =
+      takersCount === undefined || this.#isBefore(locks.isolation.aloneUntilMs(), nowMs);
     const wantedCount = isShut ? 0 : takersCount + locks.aheadCount - locks.waitingCount;
-    const roomCount = this.blockLimit.advance(nowMs) - locks.count;
-    this.#fetchAll(Math.max(0, Math.min(wantedCount, roomCount)), nowMs);
+    this.#fetchAll(Math.max(0, wantedCount), nowMs);
     for (const leader of this.#leaders.values()) {
       const calls = leader.takeCalls();
       if (calls.length === 0) continue;
@@ -185,7 +189,7 @@ export class QueueCore {
     }
     const count = acquired.reduce((sum, { records }) => sum + records.length, 0);
     if (fetch.credit > 0) leader.hasBacklog = count >= fetch.credit || response.readyCount > 0;
-    if (count > 0) this.blockLimit.lockDurationMs = terms.lockDurationMs;
+    if (count > 0) this.#lockDurationMs = terms.lockDurationMs;
     this.isPaused = response.paused;
     return acquired.filter(({ records }) => records.length > 0);
   }
@@ -339,7 +343,7 @@ export class QueueCore {
       const { deliveryCount, firstOffset, isolationMs, lastOffset, suspect } = range;
       const isLastDelivery = deliveryCountLimit > 0 && deliveryCount >= deliveryCountLimit;
       // An older broker does not know why the earlier deliveries failed.
-      const companyLimit = servesWorkers
+      const suspectLimit = servesWorkers
         ? range.companyLimit
         : Number(isLastDelivery && deliveryCount > 1);
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
@@ -349,7 +353,7 @@ export class QueueCore {
           deliveryCount,
           isLastDelivery,
           isSuspect: suspect,
-          companyLimit,
+          suspectLimit,
           isolationMs,
           unsettledCount: range.unsettledCount,
           terms,
@@ -363,7 +367,7 @@ export class QueueCore {
 
   #fetchAll(missing: number, nowMs: number): void {
     this.#fullSinceMs = missing > 0 ? undefined : (this.#fullSinceMs ?? nowMs);
-    const skipIsolated = this.locks.company.isFull;
+    const skipIsolated = this.locks.isolation.isFull;
     let free = missing;
     const backlogs: [LeaderStream, PartitionState[]][] = [];
     for (const leader of this.#leaders.values()) {

@@ -26,7 +26,7 @@ test.each([1, 2, 5])(
       window = windowOver(log, { deliveryCountLimit }, window.stored(true));
     }
     expect(window.deadRanges(Infinity)).toMatchObject([{ first: 23, last: 23 }]);
-    expect(deathsCount).toBe(Math.max(2, deliveryCountLimit));
+    expect(deathsCount).toBe(5);
   },
 );
 
@@ -86,8 +86,10 @@ test("locks are stored in a new version of the record, and only they need it", (
 
 test("a record that outlives its probation frees its worker, and survives a later death", () => {
   const window = windowOver(log, { deliveryCountLimit: 1, lockDurationMs: 30_000 });
-  window.acknowledge("a", as(start, take(window)), 0);
-  window.releaseAll("a", 100);
+  for (let death = 0; death < 4; death++) {
+    window.acknowledge("a", as(start, take(window)), 0);
+    window.releaseAll("a", 100);
+  }
   const first = take(window);
   expect(first).toMatchObject([{ lastOffset: 0, isolationMs: 1_200 }]);
   window.acknowledge("a", as(start, first), 1_200);
@@ -114,7 +116,7 @@ test.each([
   expect(["a", "a", "b"].map((owner) => take(window, 1, owner)[0]?.firstOffset)).toEqual([0, 2, 1]);
 });
 
-test.each([1, 3, 5])("with %i attempts, a slow poison is narrowed down in steps", (limit) => {
+test.each([1, 3, 5])("with %i attempts, a record runs alone after four deaths", (limit) => {
   const settings = { deliveryCountLimit: limit };
   let window = windowOver(log, settings);
   const sizes: number[] = [];
@@ -124,8 +126,7 @@ test.each([1, 3, 5])("with %i attempts, a slow poison is narrowed down in steps"
     sizes.push(window.lockedCount);
     window.releaseAll("a", 6_000);
   }
-  expect(sizes).toEqual([32, 32, 16, 4, 1]);
+  expect(sizes).toEqual([32, 32, 32, 32, 1]);
   expect(window.deadRanges(Infinity)).toMatchObject([{ first: 0, last: 0, deliveryCount: limit }]);
-  take(window, 32);
-  expect(window.lockedCount).toBe(32);
+  expect(take(window, 32)).toMatchObject([{ firstOffset: 1, lastOffset: 1 }]);
 });

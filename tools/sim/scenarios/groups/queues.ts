@@ -359,7 +359,12 @@ const workerAfterCrash = scenario(
     await next.expectFetch("they end with the worker", [1, 2]);
     await next.acknowledge("start", 1, 2);
     await next.disconnect();
-    await queue.worker().expectFetch("a record that ran in two deaths comes alone", [1]);
+    for (const later of [queue.worker(), queue.worker()]) {
+      await later.expectFetch("suspects come together", [1, 2]);
+      await later.acknowledge("start", 1, 2);
+      await later.disconnect();
+    }
+    await queue.worker().expectFetch("a record that ran in four deaths comes alone", [1]);
   },
 );
 

@@ -8,21 +8,21 @@ const SLACK_MS = 100;
 /** How long a record that must run alone waits for the jobs before it. They may kill more slowly than it died. */
 const WAIT_MS = { least: 10_000, most: 30_000 } as const;
 
-export class Company {
+export class Isolation {
   readonly #records = new Set<HeldRecord>();
   /** The leader would send a refused record again at once, so none is wanted until one has left. */
   #hasRefused = false;
 
   get isFull(): boolean {
-    for (const { companyLimit } of this.#records) {
-      if (this.#records.size >= companyLimit) return true;
+    for (const { suspectLimit } of this.#records) {
+      if (this.#records.size >= suspectLimit) return true;
     }
     return this.#hasRefused;
   }
 
   /** Returns false if the record must go back. An older broker would count that as a delivery. */
   admit(record: HeldRecord): boolean {
-    const fits = !this.isFull && this.#records.size < record.companyLimit;
+    const fits = !this.isFull && this.#records.size < record.suspectLimit;
     if (!fits && record.terms.servesWorkers) {
       this.#hasRefused = true;
       return false;
@@ -48,13 +48,13 @@ export class Company {
   }
 
   /**
-   * If the process dies during an isolated record's last delivery, that record becomes a dead letter.
+   * If the process dies while it runs an isolated record, that record takes the blame.
    * Nothing is fetched before this time, so that a new record is not the real cause.
    */
   aloneUntilMs(): number {
     let untilMs = 0;
     for (const record of this.#records) {
-      if (!runsAlone(record)) continue;
+      if (!isIsolated(record)) continue;
       if (record.state === "waiting" && record.terms.servesWorkers) return Infinity;
       untilMs = Math.max(untilMs, record.sinceMs + aloneMsOf(record));
     }
@@ -62,8 +62,8 @@ export class Company {
   }
 }
 
-export function runsAlone({ companyLimit, isLastDelivery }: HeldRecord): boolean {
-  return companyLimit === 1 && isLastDelivery;
+export function isIsolated({ suspectLimit }: HeldRecord): boolean {
+  return suspectLimit === 1;
 }
 
 /** Whether `other` has begun so lately that it may yet kill the process, with `alone` taking the blame. */

@@ -3,7 +3,7 @@ import * as library from "../../src/streams/index.ts";
 import { batchResults } from "../../tools/streams/batch.ts";
 import { INPUTS_OF } from "../../tools/streams/case.ts";
 import { differenceOf } from "../../tools/streams/compare.ts";
-import { randomCase } from "../../tools/streams/generate.ts";
+import { randomCase, withTiming } from "../../tools/streams/generate.ts";
 import { checkOnDriver } from "../../tools/streams/on-driver.ts";
 
 const cases = Array.from({ length: 300 }, (_, index) => randomCase(index + 1));
@@ -11,7 +11,7 @@ const cases = Array.from({ length: 300 }, (_, index) => randomCase(index + 1));
 it("random topologies on the test driver give the batch results", async () => {
   for (const given of cases) {
     const replay = `npm run streams -- --from ${given.seed} --seeds 1`;
-    expect(await checkOnDriver(given).catch(String), replay).toBeUndefined();
+    expect(await checkOnDriver(withTiming(given)).catch(String), replay).toBeUndefined();
   }
 });
 
@@ -57,7 +57,10 @@ it("hopping windows on both sides of a loop join alike, live and from a backlog"
 it("random topologies around a loop give the batch results", async () => {
   for (let seed = 1; seed <= 60; seed++) {
     const replay = `npm run streams -- --loops --from ${seed} --seeds 1`;
-    expect(await checkOnDriver(randomCase(seed, true)).catch(String), replay).toBeUndefined();
+    expect(
+      await checkOnDriver(withTiming(randomCase(seed, true))).catch(String),
+      replay,
+    ).toBeUndefined();
   }
 });
 

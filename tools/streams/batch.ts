@@ -67,10 +67,22 @@ function delayOf({ kind, isFinal, isLeft, spanMs = 0, graceMs = 0 }: Step): numb
   return kind === "session" || (kind === "streamJoin" && isLeft) ? spanMs + graceMs + 1 : 0;
 }
 
+/** A lagging record, or a result that the wall clock causes, has no fixed place among the others. */
+function dependsOnArrival({ closeAfterIdleMs, lag, steps }: Case, step: Step): boolean {
+  const upstream = upstreamOf(steps, step.name);
+  if (lag !== undefined) return upstream.has(lag.topic);
+  const before = steps.filter((each) => each !== step && upstream.has(each.name));
+  return (
+    closeAfterIdleMs !== undefined &&
+    before.some((each) => delayOf(each) > 0 || each.kind === "process")
+  );
+}
+
 function outcomeOf(given: Case, step: Step, inputs: readonly Expected[], delayMs: number): Outcome {
   const [events = [], others = []] = inputs.map((input) => input.events);
   const both = [...inLane(events, "left"), ...inLane(others, "right")].sort(byPosition);
-  const hasOrder = isOrdered(both);
+  const isPaced = dependsOnArrival(given, step);
+  const hasOrder = !isPaced && isOrdered(both);
   const perKey = (compute: typeof windows, all = events): Event[] => {
     // Results keep the order of their causes, also between keys.
     const numbered = all.map((event, cause) => ({ ...event, cause }));
@@ -118,7 +130,7 @@ function outcomeOf(given: Case, step: Step, inputs: readonly Expected[], delayMs
     case "globalJoin":
       return [lookUp(step, events, ({ value }) => GLOBAL_ROWS.get(keyOf(step, value)))];
     case "tableJoin":
-      return tableJoin(given, step, inputs[0]!, inputs[1]!);
+      return isPaced ? [[], false] : tableJoin(given, step, inputs[0]!, inputs[1]!);
     case "streamJoin":
       return [streamJoin(step, withValues(events), withValues(others), delayMs)];
     case "tablesJoin":

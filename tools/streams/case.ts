@@ -59,6 +59,14 @@ export interface Case {
   readonly partitions: number;
   readonly steps: readonly Step[];
   readonly records: readonly Input[];
+  /** A topic, or one of its partitions, whose records arrive this long after the others of their time. */
+  readonly lag?: {
+    readonly topic: string;
+    readonly partition: number | undefined;
+    readonly ms: number;
+  };
+  /** Every window, left join and timer has this option, and no record at `END_MS` closes them. */
+  readonly closeAfterIdleMs?: number;
 }
 
 /** An hour before a simulation starts. Every window's advance divides it. */
@@ -148,7 +156,7 @@ export interface Placed extends Input {
 }
 
 /** The input in the order of sending. Each partition that has records ends with one at `END_MS`. */
-export function scheduleOf({ partitions, records, steps }: Case): Placed[] {
+export function scheduleOf({ closeAfterIdleMs, lag, partitions, records, steps }: Case): Placed[] {
   const latest = new Map<string, Placed>();
   const placed = records.map((record) => {
     const partition = partitionOfKey(record.key, partitions);
@@ -160,7 +168,7 @@ export function scheduleOf({ partitions, records, steps }: Case): Placed[] {
     });
     return latest.get(id)!;
   });
-  for (const { topic, partition } of latest.values()) {
+  for (const { topic, partition } of closeAfterIdleMs ? [] : latest.values()) {
     let attempt = 0;
     while (partitionOfKey(`end${attempt}`, partitions) !== partition) attempt++;
     placed.push({
@@ -175,9 +183,11 @@ export function scheduleOf({ partitions, records, steps }: Case): Placed[] {
   const ranks = new Map(
     steps.map(({ name }, at) => [name, feedsTable(steps, name) ? at : steps.length + at]),
   );
+  const arrivalOf = ({ partition, position, topic }: Placed): number =>
+    position + (topic === lag?.topic && partition === (lag.partition ?? partition) ? lag.ms : 0);
   return placed.sort(
     (one, other) =>
-      one.position - other.position ||
+      arrivalOf(one) - arrivalOf(other) ||
       ranks.get(one.topic)! - ranks.get(other.topic)! ||
       one.partition - other.partition,
   );

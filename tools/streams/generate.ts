@@ -1,6 +1,14 @@
 /** Random topologies, with input that is in order within every step's grace. */
 import { Prng } from "../../src/core/base/prng.ts";
-import { type Case, INPUTS_OF, type Input, type Kind, type Step, sortOf } from "./case.ts";
+import {
+  type Case,
+  INPUTS_OF,
+  type Input,
+  type Kind,
+  type Step,
+  sortOf,
+  upstreamOf,
+} from "./case.ts";
 
 /** Every kind once, and those that move or hold back time more often. */
 const KINDS: readonly Kind[] = [
@@ -18,6 +26,27 @@ export function randomCase(seed: number, hasLoop = false): Case {
   const steps = randomSteps(prng, disorderMs, hasLoop);
   const records = randomRecords(prng, steps, disorderMs);
   return { seed, partitions: prng.pick([1, 2, 2, 3, 3, 4]), steps, records };
+}
+
+/** Gives a quarter of the seeds a lagging input, and another quarter `closeAfterIdleMs`. */
+export function withTiming(given: Case): Case {
+  const prng = new Prng(given.seed).fork("timing");
+  if (given.seed % 4 === 0) return { ...given, closeAfterIdleMs: prng.pick([1, 300, 5_000]) };
+  if (given.seed % 4 !== 2) return given;
+  const lag = {
+    topic: prng.pick(given.steps.filter(({ inputs }) => inputs.length === 0)).name,
+    partition: prng.chance(1, 2) ? prng.below(given.partitions) : undefined,
+    ms: prng.pick([20, 50, 200]),
+  };
+  // Each step gets just enough grace that it gives no result before the lagging records arrive.
+  const steps = given.steps.map((step) => {
+    const { graceMs, inputs, isLeft, kind, spanMs = 0 } = step;
+    if (graceMs === undefined) return step;
+    const needsNoGrace =
+      kind === "streamJoin" && !(isLeft && upstreamOf(given.steps, inputs[1]!).has(lag.topic));
+    return { ...step, graceMs: graceMs + Math.max(0, lag.ms - (needsNoGrace ? spanMs : 0)) };
+  });
+  return { ...given, lag, steps };
 }
 
 function randomSteps(prng: Prng, disorderMs: number, hasLoop: boolean): Step[] {

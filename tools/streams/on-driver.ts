@@ -4,6 +4,7 @@ import * as library from "../../src/streams/index.ts";
 import { batchResults } from "./batch.ts";
 import {
   type Case,
+  END_MS,
   feedsTable,
   GLOBAL_ROWS,
   groupBy,
@@ -44,6 +45,11 @@ export async function checkOnDriver(given: Case): Promise<void> {
       );
     }
     await driver.resume();
+  }
+  if (given.closeAfterIdleMs) {
+    await driver.idle(prng.between(1, 500));
+    // The results of one step can start the quiet time of the next anew.
+    for (const _ of given.steps) await driver.idle(END_MS);
   }
   const results = (await driver.read(topic(RESULTS_TOPIC, TEXT))).map(({ value }) =>
     JSON.parse(value!),

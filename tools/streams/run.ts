@@ -2,7 +2,7 @@
 import { Command, InvalidArgumentError } from "commander";
 import { batchResults } from "./batch.ts";
 import type { Case } from "./case.ts";
-import { randomCase } from "./generate.ts";
+import { randomCase, withTiming } from "./generate.ts";
 import { checkOnBrokers } from "./on-brokers.ts";
 import { checkOnDriver } from "./on-driver.ts";
 import { describeCase, shrink } from "./shrink.ts";
@@ -63,7 +63,8 @@ const steps = { all: 0, last: 0, nothing: 0 };
 let failures = 0;
 let seed = from;
 for (; seed < from + seeds && performance.now() < endMs && failures < options.failures; seed++) {
-  const given = randomCase(seed, options.loops);
+  const plain = randomCase(seed, options.loops);
+  const given = options.brokers ? plain : withTiming(plain);
   for (const { defined } of batchResults(given).values()) steps[defined]++;
   let failure = await failureOf(given);
   if (failure === undefined) continue;

@@ -48,5 +48,7 @@ export function describeCase(given: Case): string {
     .map(
       ({ topic, partition, key, value, atMs }) => `${topic}-${partition} ${key}=${value}@${atMs}`,
     );
+  const { closeAfterIdleMs, lag } = given;
+  if (lag || closeAfterIdleMs) steps.push(`  ${JSON.stringify({ closeAfterIdleMs, lag })}`);
   return [...steps, `  ${given.partitions} partitions: ${records.join(", ")}`].join("\n");
 }

@@ -47,7 +47,7 @@ export function recordOf(
 /** `library` can be that of a release. `pause` is the work of a `mapAsync`. */
 export function applicationOf(
   { codecs, Topology, topic }: typeof Library,
-  { steps }: Case,
+  { closeAfterIdleMs, steps }: Case,
   pause: (ms: number) => Promise<void> = async () => undefined,
 ): Application {
   const topology = new Topology();
@@ -57,6 +57,7 @@ export function applicationOf(
   const results = topic(RESULTS_TOPIC, { key: codecs.string, value: codecs.json<Result>() });
   const global = topology.globalTable(topic(GLOBAL_TOPIC, numbers));
 
+  const idle = closeAfterIdleMs === undefined ? {} : { closeAfterIdleMs };
   const nodeOf = (step: Step): Stream | Table => {
     const { name, spanMs = 0, advanceMs, graceMs = 0 } = step;
     const inputs = step.inputs.map((input) => nodes.get(input));
@@ -100,15 +101,18 @@ export function applicationOf(
       case "window":
         return streamOf(
           step,
-          stream.window({ sizeMs: spanMs, advanceMs, graceMs }).aggregate(name, sum),
+          stream.window({ sizeMs: spanMs, advanceMs, graceMs, ...idle }).aggregate(name, sum),
         );
       case "session":
         return streamOf(
           step,
-          stream.window({ gapMs: spanMs, graceMs }).aggregate(name, { merge: sum.add, ...sum }),
+          stream
+            .window({ gapMs: spanMs, graceMs, ...idle })
+            .aggregate(name, { merge: sum.add, ...sum }),
         );
       case "process":
         return stream.process<number, Value>(name, {
+          ...idle,
           state: number,
           onRecord: (value, { state = null, timestamp }) =>
             resultOf(onRecord(step, state, value), timestamp),
@@ -127,6 +131,7 @@ export function applicationOf(
           graceMs,
           left: number,
           right: number,
+          ...(step.isLeft && idle),
         });
       case "tablesJoin":
         return table[join](otherTable, pair, { name, value: number });

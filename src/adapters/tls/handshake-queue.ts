@@ -93,7 +93,10 @@ export class HandshakeQueue<Socket> {
 
   /** Forgets a socket, whether or not its handshake has begun. */
   delete(socket: Socket): void {
+    const queuedCount = this.size;
     this.#queued.delete(socket);
+    // Clients that have given up in the backlog leave at once, and keep the queue short.
+    if (this.#stormEnd !== undefined && this.size < queuedCount) this.#prolongStorm();
     this.#begun.delete(socket);
     this.#endSilence(socket);
     this.#updatePort();

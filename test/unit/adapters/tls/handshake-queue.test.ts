@@ -53,6 +53,19 @@ it("pauses the port until the queue is empty, and shortens the backlog until the
   expect(port).toEqual({ accepts: true, backlogCount: Infinity });
 });
 
+it("keeps the backlog short while queued clients give up", async () => {
+  const { arrive, port, queue, world } = open();
+  arrive("a", pauseCount);
+  for (let round = 0; round < 6; round++) {
+    await world.runFor(stormMs / 2);
+    queue.add("gone", "b");
+    queue.delete("gone");
+  }
+  expect(port.backlogCount).toBeLessThan(Infinity);
+  await world.runFor(stormMs + 1);
+  expect(port.backlogCount).toBe(Infinity);
+});
+
 it("waits for late hellos in a storm, but only for a while", async () => {
   const { arrive, port, queue, world } = open();
   arrive("a", stormCount);

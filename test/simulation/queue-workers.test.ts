@@ -484,7 +484,7 @@ test.each([
   ["shares an iterator that a signal ends", [40_000, 35_000], []],
   ["drops its iterator", [5_000, 70_000], [2]],
   ["drops its iterator", [70_000, 70_000], [1, 1]],
-  ["returns its iterator", [5_000, 8_000], [2, 2]],
+  ["returns its iterator", [5_000, 8_000], []],
   ["calls next by hand", [5_000, 40_000], [2]],
   ["is ended by its signal", [5_000, 40_000], [2]],
   ["breaks during close", [35_000, 40_000], []],
@@ -501,8 +501,7 @@ test.each([
       );
       await queue.close();
       expect(await repeatsOfTwo(sim)).toEqual(repeats);
-      const isLeft = name === "returns its iterator" || name === "was left before close";
-      expect(/must settle every message/.test(stalls.join())).toBe(!isLeft);
+      expect(stalls.join()).toMatch(/must settle every message/);
     });
   },
 );

@@ -18,7 +18,6 @@ import { CLIENT_OPTION_KEYS, checkClientOptions } from "../options.ts";
 import { checkJobOptions } from "../producer/job-options.ts";
 import { Producer } from "../producer/producer.ts";
 import { int32, string } from "../shapes.ts";
-import { confirmedTime } from "./cluster-time.ts";
 import * as parse from "./arguments.ts";
 import * as backups from "./backup-admin.ts";
 import type {
@@ -37,6 +36,7 @@ import {
   replicaLogDirs,
 } from "./broker-calls.ts";
 import { describedCluster } from "./cluster-admin.ts";
+import { confirmedTime } from "./cluster-time.ts";
 import {
   alterationMessage,
   configEntry,

@@ -168,7 +168,11 @@ export class Legacy {
       let mayFinish = false;
       for (const record of jobs) {
         const loop = loopOf(record);
-        if (loop?.isLeft === true && !isRead) continue;
+        if (loop?.isLeft === true && !isRead) {
+          // A pool's other jobs go on after one has thrown.
+          mayFinish ||= loop.isConcurrent === true && nowMs < lastRunningMs + GRACE_MS;
+          continue;
+        }
         const isRunning = loop === undefined || isInBody(loop, record);
         const sinceMs = isRunning ? this.#awaitingSinceMs.get(record) : undefined;
         if (sinceMs !== undefined) {

@@ -182,7 +182,7 @@ export class Locks {
     if (record.state === "waiting") this.waitingCount--;
     record.state = "settling";
     record.outcome = outcome;
-    record.reason = reason && reason.slice(0, REASON_CHARACTERS).replace(LONE_SURROGATE, "\ufffd");
+    record.reason = reason.slice(0, REASON_CHARACTERS).replace(LONE_SURROGATE, "\ufffd");
     this.#outcomes.push(record);
     this.onFinished(record);
   }

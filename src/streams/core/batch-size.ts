@@ -52,7 +52,7 @@ export class BatchSize {
   #rounds = 1;
   #dueRows = MAX_DUE_ROWS;
   /** Abandoned batches since the task last had no suspects. */
-  #setbacks = 0;
+  #abandonedCount = 0;
   /** Abandoned batches since the task last committed any work. */
   #misses = 0;
   /** The records and due rows that one transaction may take, and those that the open one has. */
@@ -70,7 +70,7 @@ export class BatchSize {
 
   /** Whether each batch needs a transaction to itself. */
   get needsWholeTransaction(): boolean {
-    return this.#setbacks > 1;
+    return this.#abandonedCount > 1;
   }
 
   get isSpent(): boolean {
@@ -101,7 +101,7 @@ export class BatchSize {
       last = record;
       if (this.#isSuspect(record)) {
         rounds = 1;
-        limit = Math.min(limit, isAsync && this.#setbacks === 1 ? concurrency : 1);
+        limit = Math.min(limit, isAsync && this.#abandonedCount === 1 ? concurrency : 1);
       }
       if (records++ >= limit || bytes >= MAX_BYTES) return false;
       bytes += record.value?.length ?? 0;
@@ -134,7 +134,7 @@ export class BatchSize {
     // Calls that overlap take no longer than one, so a slow round is no reason to split it.
     const round = concurrency === Infinity ? 1 : concurrency;
     const resized = (limit: number, done: number, most: number): number => {
-      const inTime = Math.max(done * timeRoom, this.#setbacks > 1 ? 1 : round);
+      const inTime = Math.max(done * timeRoom, this.#abandonedCount > 1 ? 1 : round);
       return within(
         Math.min(inTime, done * serialRoom, Math.max(limit, done * GROWTH, round)),
         most,
@@ -160,7 +160,7 @@ export class BatchSize {
       const { first = offset, last = offset } = this.#suspects.get(topic) ?? {};
       this.#suspects.set(topic, { first: Math.min(first, offset), last: Math.max(last, offset) });
     }
-    this.#setbacks++;
+    this.#abandonedCount++;
     this.#misses++;
     this.#records = this.#rounds = this.#dueRows = 1;
   }
@@ -183,7 +183,7 @@ export class BatchSize {
     for (const [topic, { last }] of this.#suspects) {
       if ((this.#reached.get(topic) ?? -1) >= last) this.#suspects.delete(topic);
     }
-    if (this.#suspects.size === 0 && !this.#hasMoreDue) this.#setbacks = 0;
+    if (this.#suspects.size === 0 && !this.#hasMoreDue) this.#abandonedCount = 0;
     this.#misses = 0;
     this.#spent = 0;
     this.#hasExpired = false;

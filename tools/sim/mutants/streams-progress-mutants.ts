@@ -13,7 +13,7 @@ export const STREAMS_PROGRESS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-slow-batch-shares-its-transaction",
     file: "src/streams/core/batch-size.ts",
-    find: "return this.#setbacks > 1;",
+    find: "return this.#abandonedCount > 1;",
     replace: "return false;",
     scenario: "streams-suddenly-slow",
     seeds: "cluster",

@@ -41,7 +41,7 @@ export function decideCommitRemoteLogs(
       const startOffset = startIfCurrent(image, item);
       // A request whose response was lost is sent again.
       if (item.startOffset === startOffset) return;
-      // A higher start needs no new revision, which would spoil a running upload.
+      // A higher start needs no new revision, which would invalidate a running upload.
       if (startOffset === undefined || item.startOffset < startOffset) checkRevision(image, item);
       records.push({ type: "remote-log", ...log });
     }),

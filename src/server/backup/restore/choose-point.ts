@@ -10,7 +10,7 @@ import type { ObjectStore } from "../../../ports/object-store.ts";
 import { Bucket } from "../../tiering/bucket.ts";
 import { orDamage } from "../../tiering/unless-damaged.ts";
 import {
-  beforeSetbacks,
+  beforePossibleLosses,
   beforeWipe,
   type Inventory,
   type Lack,
@@ -195,7 +195,7 @@ async function compare(
   notes.push(
     ...listed(
       "points from before a recovery or an unclean election may have records that this point lacks",
-      beforeSetbacks(points),
+      beforePossibleLosses(points),
     ),
   );
   const unwiped = beforeWipe(points);

@@ -176,7 +176,7 @@ export class PartitionUploader {
           "OFFSET_OUT_OF_RANGE",
           `the objects of ${this.#name} still hold deleted records`,
         );
-      if (next === "new-copy") this.#writer.spoiled = kept.manifest;
+      if (next === "new-copy") this.#writer.unusableManifest = kept.manifest;
       else {
         await this.#writer.rewrite(round, false, next).catch((error: unknown) => {
           if (!isUncommittable(round, error)) throw error;
@@ -239,9 +239,10 @@ export class PartitionUploader {
     const policy: UploadPolicy =
       isCovered && given.backup === "off" ? { ...given, backup: "manual" } : given;
     const { remote } = base;
-    const isSpoiled = remote?.tiered === false && remote.manifest === this.#writer.spoiled;
+    const isUnusable =
+      remote?.tiered === false && remote.manifest === this.#writer.unusableManifest;
     const plan = planUpload(
-      isSpoiled ? undefined : this.#local.asPinned(remote),
+      isUnusable ? undefined : this.#local.asPinned(remote),
       this.#local,
       policy,
     );
@@ -258,7 +259,7 @@ export class PartitionUploader {
     }
     const fields = { partition: this.#name, reason: error.message };
     this.#shared.ports.logger.warn("a partition's backup is damaged and is uploaded again", fields);
-    this.#writer.spoiled = kept.manifest;
+    this.#writer.unusableManifest = kept.manifest;
     return true;
   }
 
@@ -271,8 +272,8 @@ export class PartitionUploader {
       return true;
     }
     const summary = kept && (await this.#writer.summaryOf(kept));
-    if (summary !== undefined && this.#isSpoiled(round, summary)) {
-      this.#writer.spoiled = summary.manifest;
+    if (summary !== undefined && this.#isUnusable(round, summary)) {
+      this.#writer.unusableManifest = summary.manifest;
       return true;
     }
     const uploads = round.from < round.upTo && this.#writer.wantsObject(round, round.from);
@@ -293,7 +294,7 @@ export class PartitionUploader {
     return true;
   }
 
-  #isSpoiled(round: Round, { cleanedOffset }: Summary): boolean {
+  #isUnusable(round: Round, { cleanedOffset }: Summary): boolean {
     const { kept, cut, tiered } = round;
     if (cleanedOffset === undefined || kept?.tiered !== false) return false;
     if (cut !== undefined && cleanedOffset > cut) {

@@ -71,7 +71,7 @@ export class RoundWriter {
   /** Of the manifest that was last read or written. */
   summary: Summary | undefined;
   /** The manifest of a copy that cannot be continued. */
-  spoiled: string | undefined;
+  unusableManifest: string | undefined;
   /** The latest revision for which objects were written. They cannot be swept until it is used. */
   writtenRevision = 0;
   readonly #shared: UploadResources;
@@ -178,7 +178,7 @@ export class RoundWriter {
         wasCompacted = true;
         // A tiered log is no longer compacted, and its objects cannot be read again from the disk.
         if (kept?.tiered === true || this.#guard.isUntouched(kept ? "committed" : "new")) return;
-        this.spoiled = kept?.manifest ?? this.spoiled;
+        this.unusableManifest = kept?.manifest ?? this.unusableManifest;
         const message = `${this.#name} was compacted beyond the end of its objects`;
         throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
       },

@@ -38,7 +38,7 @@ export interface Inventory {
   /** Changes with the topics, users and ACLs, and with each election or restart, in which a log may go back. */
   readonly shape: number;
   /** Changes with each recovery and unclean election. */
-  readonly setbacks: string;
+  readonly lossCounts: string;
 }
 
 export type LackKind =
@@ -95,7 +95,7 @@ export function inventoryOf(
     users: new Set(users),
     acls: new Set(acls),
     ids,
-    setbacks: [recoveriesOf(image), image.uncleanElectionsCount].join(),
+    lossCounts: [recoveriesOf(image), image.uncleanElectionsCount].join(),
     shape: crc32c(utf8(shape.join())),
   };
 }
@@ -121,9 +121,9 @@ export function lacksOf(points: readonly Inventory[], isSingle: boolean): Lack[]
 }
 
 /** The last point before each recovery or unclean election. A log may have grown past its loss since. */
-export function beforeSetbacks(points: readonly Inventory[]): string[] {
+export function beforePossibleLosses(points: readonly Inventory[]): string[] {
   return points
-    .filter((one, at) => at > 0 && one.setbacks !== points[at - 1]!.setbacks)
+    .filter((one, at) => at > 0 && one.lossCounts !== points[at - 1]!.lossCounts)
     .map(({ id }) => id);
 }
 

@@ -2,6 +2,7 @@
 import { groupTypeOf } from "../../client/admin/group-admin.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { decodeInputNotes, hasNotes } from "./core/commit-notes.ts";
+import { ASSIGNOR_NAME } from "./core/task-assignor.ts";
 import {
   type Backlog,
   inputsBefore,
@@ -125,12 +126,13 @@ export class Writers {
     const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS };
     try {
       const offsets = await clients.admin.listGroupOffsets(applicationId, call);
+      const [group] = await clients.admin.describeGroups([applicationId], call);
+      const { members = [], protocol = "", stateTimestampMs = -1 } = group ?? {};
       if (!offsets.some(({ metadata }) => hasNotes(metadata))) {
         this.#forget(applicationId);
-        return offsets.length === 0;
+        // An application has no notes before its first commit, or after an operator has moved its offsets.
+        return protocol === ASSIGNOR_NAME || (protocol === "" && members.length > 0);
       }
-      const [group] = await clients.admin.describeGroups([applicationId], call);
-      const { members = [], stateTimestampMs = -1 } = group ?? {};
       if (members.length > 0) this.#stoppedMs.delete(applicationId);
       else if (stateTimestampMs >= 0) this.#stoppedMs.set(applicationId, stateTimestampMs);
       else if (!this.#stoppedMs.has(applicationId))

@@ -259,6 +259,14 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-time-takes-a-moved-writer-for-a-consumer",
+    file: "src/streams/runtime/writers.ts",
+    find: "protocol === ASSIGNOR_NAME ||",
+    replace: "",
+    scenario: "streams-quiet-moved-writer",
+    seeds: "cluster",
+  },
+  {
     name: "streams-time-needs-a-writer-at-its-end",
     file: "src/streams/runtime/core/writer-progress.ts",
     find: "attempt.topicsLeft-- > 0",

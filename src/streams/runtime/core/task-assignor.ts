@@ -66,8 +66,10 @@ export function localName(store: string, partition: number): string {
   return `${store}-${partition}`;
 }
 
+export const ASSIGNOR_NAME = "ottla-streams";
+
 export class TaskAssignor implements SharingAssignor {
-  readonly name = "ottla-streams";
+  readonly name = ASSIGNOR_NAME;
   readonly protocol = "cooperative";
   /** False while a restarted member has the assignment of its earlier topology. */
   isCurrent = true;

@@ -109,6 +109,32 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "quiet-moved-writer",
+    "a join waits for an application that it first saw with offsets that an operator had set",
+    async (stage) => {
+      await create(stage, 1, "in", "raw", "payments");
+      await stage.admin.alterGroupOffsets("to-payments", [
+        { topic: "raw", partition: 0, offset: 0 },
+      ]);
+      const { app } = startWriter(stage, "raw", "payments");
+      await stage.until(() => app.status().tasks.length, 1);
+      stage.start("one", pipeline(paid(10, 500)));
+      await write(stage, "in", 0, [2]);
+      await stage.outputIs(0);
+      await write(stage, "raw", 0, [50]);
+      await stage.until(() => app.status().records.processed, 1);
+      await write(stage, "in", 0, [60, 80]);
+      await stage.outputIs(0, 50, 0);
+      const resume = stage.freeze("payments");
+      await write(stage, "raw", 0, [1_000_005]);
+      await write(stage, "in", 0, [1_000_000, 1_000_100]);
+      await stage.sleep(4_000);
+      resume();
+      await stage.outputIs(0, 50, 0, 1_000_005, 0);
+    },
+  ),
+
+  streamsScenario(
     "quiet-busy-writer",
     "the output of an application that always has records in flight can be idle",
     async (stage) => {

@@ -788,7 +788,7 @@ export const ERRORS = {
     -1,
     false,
     "FAILED_PRECONDITION",
-    "Set the wrong clock (chronyd, ntpd). If it is a broker's, start that broker again.",
+    "If a clock is wrong, set it (chronyd, ntpd). If it is a broker's, start that broker again.",
   ),
   PORT_IN_USE: row(
     -1,

@@ -26,6 +26,9 @@ export function initStep(
   return isRepeat ? "repeat" : "raise";
 }
 
+/** Whether the producer has tried to begin another transaction. A new coordinator does not know. */
+export type NextBegin = "none" | "refused" | "unknown";
+
 /**
  * `decide`: end the transaction. `repeat`: it has this outcome already. With transaction version 2, the
  * previous epoch marks a repeated request, and the current epoch means the next transaction:
@@ -41,7 +44,7 @@ export function initStep(
 export function endStep(
   transaction: Transaction,
   request: EndTransaction,
-  earlier: { readonly wasAskedToRetry: boolean; readonly hasRefusedBegin: boolean },
+  earlier: { readonly wasAskedToRetry: boolean; readonly nextBegin: NextBegin },
 ): "retry" | "wait" | "decide" | "repeat" | TransactionError {
   const { previous, state } = transaction;
   const raisesEpoch = request.transactionVersion === 2;
@@ -53,8 +56,10 @@ export function endStep(
   if (state === "Ongoing") return "decide";
   if (!raisesEpoch) {
     if (state === "Empty") return nothingOpen(request);
+    const step = repeatStep(transaction, request);
+    if (step === "repeat" || request.commit || earlier.nextBegin === "none") return step;
     // librdkafka aborts while its first add is unanswered. That abort is not meant for the last commit.
-    return earlier.hasRefusedBegin && !request.commit ? "repeat" : repeatStep(transaction, request);
+    return earlier.nextBegin === "refused" ? "repeat" : needsNewEpoch(request);
   }
   if (request.commit && !earlier.wasAskedToRetry) return "retry";
   if (isCompleting(transaction)) return "wait";
@@ -100,6 +105,14 @@ function repeatStep(
     ? "cannot commit: it was aborted by its producer, its timeout or an operator"
     : "cannot be aborted: it has committed";
   return { code: "INVALID_TXN_STATE", message: `the transaction of ${transactionalId} ${problem}` };
+}
+
+/** Success would hide a commit whose answer was lost, and INVALID_TXN_STATE is fatal to librdkafka. */
+function needsNewEpoch({ transactionalId }: EndTransaction): TransactionError {
+  return {
+    code: "INVALID_PRODUCER_ID_MAPPING",
+    message: `the last transaction of ${transactionalId} has committed, and no later one has begun; initialize the producer again`,
+  };
 }
 
 function nothingOpen({ commit, transactionalId }: EndTransaction): TransactionError {

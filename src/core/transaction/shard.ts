@@ -18,7 +18,14 @@ import type {
 } from "./calls.ts";
 import { decodeKey, decodeValue, encodeKey } from "./records.ts";
 import { refused, refusedAbort, refusedDescription, refusedProducer } from "./refusals.ts";
-import { endStep, initStep, producerError, renewalError, unknownProducer } from "./rules.ts";
+import {
+  endStep,
+  initStep,
+  type NextBegin,
+  producerError,
+  renewalError,
+  unknownProducer,
+} from "./rules.ts";
 import {
   isCompleting,
   isSameProducer,
@@ -70,8 +77,7 @@ interface Entry extends Logged, Timed {
   held: Held[];
   /** The last producer that committed nothing and was asked to retry. */
   askedToRetry: ProducerIdentity | undefined;
-  /** The producer has tried to begin its next transaction, and got CONCURRENT_TRANSACTIONS. */
-  hasRefusedBegin: boolean;
+  nextBegin: NextBegin;
 }
 
 interface HeldCall extends Call {
@@ -348,7 +354,7 @@ export class TransactionShard implements StateMachine {
       sequence: 0,
       held: [],
       askedToRetry: undefined,
-      hasRefusedBegin: false,
+      nextBegin: "unknown",
       deadlineMs: NEVER,
       queuedMs: NEVER,
       ...transaction,
@@ -444,7 +450,7 @@ export class TransactionShard implements StateMachine {
 
   #beginTransaction(entry: Entry, now: Now): void {
     entry.state = "Ongoing";
-    entry.hasRefusedBegin = false;
+    entry.nextBegin = "none";
     entry.previous = undefined;
     entry.startTimeMs = now.wallMs;
     this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs);
@@ -453,7 +459,7 @@ export class TransactionShard implements StateMachine {
   #end(call: HeldCall, entry: Entry, request: EndTransaction, now: Now): void {
     const step = endStep(entry, request, {
       wasAskedToRetry: isSameProducer(request, entry.askedToRetry),
-      hasRefusedBegin: entry.hasRefusedBegin,
+      nextBegin: entry.nextBegin,
     });
     const { commit, transactionVersion } = request;
     if (typeof step !== "string") this.#refuse(call, step);
@@ -520,7 +526,7 @@ export class TransactionShard implements StateMachine {
   #giveUp(held: Held): void {
     const { call, entry } = held;
     entry.held.splice(entry.held.indexOf(held), 1);
-    if (call.addsPartitions) entry.hasRefusedBegin = true;
+    if (call.addsPartitions) entry.nextBegin = "refused";
     const message = `the markers of the previous transaction of ${entry.transactionalId} are still being written`;
     this.#refuseAtOnce(call, { code: "CONCURRENT_TRANSACTIONS", message });
   }

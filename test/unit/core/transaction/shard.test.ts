@@ -135,6 +135,18 @@ describe("partitions", () => {
     expect(statesOf(f)).not.toContain("PrepareAbort");
   });
 
+  test("under version 1, a new coordinator answers such an abort with a request for a new epoch", () => {
+    const f = new ShardFixture();
+    const producer = f.begun();
+    f.logged(f.end(producer, true, 1));
+    f.add(producer, 1);
+    f.failOver();
+    expect(f.settled(f.end(producer, false, 1)).error?.code).toBe("INVALID_PRODUCER_ID_MAPPING");
+    expect(f.settled(f.end(producer, true, 1))).toEqual(ok(0));
+    expect(f.settled(f.init(producer))).toEqual(ok(1));
+    expect(statesOf(f)).not.toContain("PrepareAbort");
+  });
+
   test("a partition is verified only once the record that adds it is committed", () => {
     const f = new ShardFixture();
     const producer = f.logged(f.init());

@@ -17,7 +17,7 @@ export interface ClientOptions extends ObservabilityOptions, SecurityOptions {
   readonly requestTimeoutMs?: number | undefined;
   /**
    * Timeout of the first connection only, in ms. It causes NO_BROKER_REACHABLE. Default 5,000, or the
-   * request's timeout if TCP connects and the broker is too busy to answer.
+   * request's timeout if the broker may be too busy to answer: TCP connects, or with `tls` is not refused.
    */
   readonly connectTimeoutMs?: number | undefined;
   /** Replaces the clock, timers, network and codecs. Intended for simulations. */

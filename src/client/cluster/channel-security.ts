@@ -40,8 +40,9 @@ export class ChannelSecurity extends ChannelCredentials {
     this.#shared = shared;
   }
 
-  get hasOpenSocket(): boolean {
-    return this.#socket?.destroyed === false;
+  /** During a reconnect storm, a TLS listener does not even complete every TCP connect. */
+  get mayBeQueued(): boolean {
+    return this.#shared.tls !== undefined || this.#socket?.destroyed === false;
   }
 
   override _isSecure(): boolean {

@@ -265,7 +265,7 @@ export class ClusterClient {
   /** The short default timeout is for wrong addresses, not for a broker with a backlog of connections. */
   #isBusy(address: BrokerAddress, { code }: OttlaError): boolean {
     const connection = this.#connections.get(formatAddress(address));
-    return code === "REQUEST_TIMED_OUT" && connection?.hasOpenSocket?.() === true;
+    return code === "REQUEST_TIMED_OUT" && connection?.mayBeQueued?.() === true;
   }
 
   #wakeAddressWaiters(): void {

@@ -83,7 +83,7 @@ export class Contacts {
         ready.catch(failed);
         return ready;
       },
-      hasOpenSocket: () => connection.hasOpenSocket?.() === true,
+      mayBeQueued: () => connection.mayBeQueued?.() === true,
       close: () => {
         this.#contacts.delete(address);
         connection.close();

@@ -212,8 +212,8 @@ class GrpcConnection implements Connection {
     });
   }
 
-  hasOpenSocket(): boolean {
-    return this.#channel.hasOpenSocket;
+  mayBeQueued(): boolean {
+    return this.#channel.mayBeQueued;
   }
 
   close(): void {

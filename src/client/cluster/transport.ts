@@ -61,8 +61,8 @@ export interface Connection {
   openShare(events: StreamEvents<ShareResponse>): ClientStream<ShareRequest>;
   /** Settles once the broker is connected; rejects with NETWORK_EXCEPTION after `timeoutMs`. */
   ready(timeoutMs: number): Promise<void>;
-  /** Whether TCP is connected, even if the broker has not answered yet. */
-  hasOpenSocket?(): boolean;
+  /** Whether a missing answer can mean that a busy broker has yet to accept the connection. */
+  mayBeQueued?(): boolean;
   close(): void;
 }
 

@@ -107,6 +107,8 @@ export class PartitionLeader {
   #maximalIsr: readonly BrokerId[] = [];
   /** Followers outside the maximal ISR that are close enough for the high watermark to wait. */
   #joining: readonly BrokerId[] = [];
+  /** The brokers that were set aside at the last call of `proposeIsr`. */
+  #slow: ReadonlySet<BrokerId> = new Set();
 
   constructor(options: PartitionLeaderOptions) {
     assert(options.state.leader === options.self, "a leader's state names itself as the leader");
@@ -185,6 +187,17 @@ export class PartitionLeader {
       lowest = Math.min(lowest, this.#followers.get(id)?.logStartOffset ?? 0);
     }
     return lowest;
+  }
+
+  /**
+   * How far a follower may fetch. One that is set aside and not needed gets no uncommitted records of
+   * this epoch. After a leader change it would have to truncate them, with several slow syncs for each
+   * partition, just when the ISR needs it.
+   */
+  fetchLimitOf(id: BrokerId): Offset {
+    if (!this.#slow.has(id) || this.#needsSlow) return this.#logEndOffset;
+    if (this.#maximalIsr.includes(id) || this.#joining.includes(id)) return this.#logEndOffset;
+    return Math.max(this.#highWatermark, this.#epochStartOffset);
   }
 
   onLogStartRaised(logStartOffset: Offset): void {
@@ -311,11 +324,11 @@ export class PartitionLeader {
     epochOf: (id: BrokerId) => BrokerEpoch | undefined,
     slow: ReadonlySet<BrokerId> = new Set(),
   ): readonly IsrMember[] | undefined {
+    this.#slow = slow;
     if (this.#inFlight !== undefined) return undefined;
     const ownEpoch = epochOf(this.#self);
     if (ownEpoch === undefined) return undefined;
-    const endsMove = this.#moveWaitsOnlyFor(slow);
-    const needsSlow = endsMove || this.#state.isr.length < this.#copiesNeeded;
+    const needsSlow = this.#needsSlow;
     const leaving: Leaving[] = [];
     const slowOnes: Leaving[] = [];
     const lagging: Leaving[] = [];
@@ -357,7 +370,7 @@ export class PartitionLeader {
       leaving.push(...group);
     };
     dropAll(lagging, this.#minIsr);
-    if (!endsMove) dropAll(slowOnes, this.#copiesNeeded);
+    if (!this.#moveWaitsOnlyForSlow) dropAll(slowOnes, this.#copiesNeeded);
     const same =
       members.length === this.#state.isr.length &&
       members.every(({ brokerId }) => this.#state.isr.includes(brokerId));
@@ -386,11 +399,15 @@ export class PartitionLeader {
     return Math.max(this.#minIsr, 2);
   }
 
+  get #needsSlow(): boolean {
+    return this.#moveWaitsOnlyForSlow || this.#state.isr.length < this.#copiesNeeded;
+  }
+
   /** A reassignment ends only when all target replicas are in the ISR, so a slow one joins last. */
-  #moveWaitsOnlyFor(slow: ReadonlySet<BrokerId>): boolean {
+  get #moveWaitsOnlyForSlow(): boolean {
     const { adding, isr, removing, replicas } = this.#state;
     if (adding.length === 0 && removing.length === 0) return false;
-    return replicas.every((id) => isr.includes(id) || removing.includes(id) || slow.has(id));
+    return replicas.every((id) => isr.includes(id) || removing.includes(id) || this.#slow.has(id));
   }
 
   /** Whether a proposal is needed even though the ISR is unchanged. */

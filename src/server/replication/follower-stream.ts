@@ -262,7 +262,7 @@ export class FollowerStream implements FeedOwner {
     }
     const { epochs, logEndOffset, logStartOffset } = leader.log;
     const { fetchOffset, highWatermark = 0, lastFetchedEpoch } = start;
-    const feed = new PartitionFeed(this, { start, leader });
+    const feed = new PartitionFeed(this, { followerId: this.#brokerId, start, leader });
     if (lastFetchedEpoch !== NONE) {
       // Equal epochs do not prove that copied batches are equal, so only the committed ones stay.
       const hasCopiedTail = lastFetchedEpoch < ownEpoch && highWatermark < fetchOffset;

@@ -30,6 +30,8 @@ import type { WholeLog } from "./whole-log.ts";
 
 export interface FollowerListener extends LeaderListener {
   onAppended(): void;
+  /** Called when the result of `fetchLimitOf` may have risen without an append. */
+  onLimitChanged(): void;
 }
 
 export interface LeaderReplicaOptions {
@@ -155,6 +157,9 @@ export class LeaderReplica implements ReadableReplica {
   followers(): ReturnType<PartitionLeader["followers"]> {
     return this.#core.followers();
   }
+  fetchLimitOf(id: BrokerId): Offset {
+    return this.#core.fetchLimitOf(id);
+  }
   /** The numbers of produce and DeleteRecords requests that are waiting for a response. */
   get waiting(): { readonly producesCount: number; readonly deletesCount: number } {
     return {
@@ -240,6 +245,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#state = state;
     if (rose) this.#onHighWatermark();
     this.#onLowWatermark();
+    for (const feed of this.#feeds.values()) feed.onLimitChanged();
   }
 
   /**
@@ -338,7 +344,9 @@ export class LeaderReplica implements ReadableReplica {
     epochOf: (id: BrokerId) => BrokerEpoch | undefined,
     slow: ReadonlySet<BrokerId>,
   ): readonly IsrMember[] | undefined {
-    return this.#core.proposeIsr(this.#ports.clock.monotonicMs(), epochOf, slow);
+    const members = this.#core.proposeIsr(this.#ports.clock.monotonicMs(), epochOf, slow);
+    for (const feed of this.#feeds.values()) feed.onLimitChanged();
+    return members;
   }
 
   laggingMembers(nowMs: number): readonly BrokerId[] {

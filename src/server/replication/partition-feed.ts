@@ -2,7 +2,7 @@
 import { type ByteParts, EMPTY_BYTES } from "../../core/base/bytes.ts";
 import type { ErrorCode } from "../../core/model/errors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import type { Offset } from "../../core/model/ids.ts";
+import type { BrokerId, Offset } from "../../core/model/ids.ts";
 import { type Batch, isCompacted, lastOffset } from "../../core/record/batch.ts";
 import { restOfBatch } from "../../core/record/dense-batches.ts";
 import type { FetchedPartition, FetchRefusal, FetchStart } from "../../core/replica/messages.ts";
@@ -36,6 +36,7 @@ export class PartitionFeed implements FollowerListener {
   readonly handle: number;
   readonly leader: LeaderReplica;
   readonly #owner: FeedOwner;
+  readonly #followerId: BrokerId;
   #nextOffset: Offset;
   #sentHighWatermark: Offset = -1;
   #sentAllCleaned: Offset = 0;
@@ -44,15 +45,22 @@ export class PartitionFeed implements FollowerListener {
   /** The last read went to disk, so the next one waits for a disk read slot. */
   #onDisk = false;
   #refusing = false;
+  /** The log has more records than the follower may fetch yet. */
+  #isAtLimit = false;
   /** Batches that were read from disk and wait for the feed's turn. */
   #fromDisk: readonly Batch[] = NOTHING;
   #closed = false;
 
   constructor(
     owner: FeedOwner,
-    options: { readonly start: FetchStart; readonly leader: LeaderReplica },
+    options: {
+      readonly followerId: BrokerId;
+      readonly start: FetchStart;
+      readonly leader: LeaderReplica;
+    },
   ) {
     this.#owner = owner;
+    this.#followerId = options.followerId;
     this.handle = options.start.handle;
     this.leader = options.leader;
     this.#nextOffset = options.start.fetchOffset;
@@ -67,8 +75,13 @@ export class PartitionFeed implements FollowerListener {
     if (!this.#reading) this.#owner.onReady(this);
   }
 
+  onLimitChanged(): void {
+    if (this.#isAtLimit) this.onAppended();
+  }
+
   onWatermark(): void {
     if (!this.#reading) this.#owner.onWatermarkPending(this);
+    this.onLimitChanged();
   }
 
   onLeaderGone(error: ErrorCode): void {
@@ -89,10 +102,12 @@ export class PartitionFeed implements FollowerListener {
   take(availableBytes: number, mayReadDisk: boolean): Taken {
     const { log } = this.leader;
     if (this.#refusing || this.#reading) return NOT_NOW;
+    const upTo = this.leader.fetchLimitOf(this.#followerId);
+    this.#isAtLimit = upTo < log.logEndOffset;
     let batches = this.#fromDisk;
     this.#fromDisk = NOTHING;
     let next: Taken["next"] = "idle";
-    if (batches.length === 0 && this.#nextOffset < log.logEndOffset) {
+    if (batches.length === 0 && this.#nextOffset < upTo) {
       if (log.logStartOffset === log.logEndOffset) {
         // The log is empty, so no batch will reveal that the fetch offset is too low. Until the
         // next append, the follower would wait at an offset where it can never be in sync.
@@ -107,7 +122,7 @@ export class PartitionFeed implements FollowerListener {
           mayReadDisk || !this.#onDisk
             ? log.read(from, {
                 maxBytes: availableBytes,
-                upTo: log.logEndOffset,
+                upTo,
                 isForFollower: true,
               })
             : undefined;
@@ -131,7 +146,7 @@ export class PartitionFeed implements FollowerListener {
     const last = batches.at(-1);
     if (last !== undefined) {
       this.#nextOffset = lastOffset(last.header) + 1;
-      if (this.#nextOffset < log.logEndOffset) next = "more";
+      if (this.#nextOffset < upTo) next = "more";
     }
     const { allCleanedOffset, highWatermark } = this.leader;
     const { logStartOffset } = log;

@@ -11,6 +11,14 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "slow-broker-gets-uncommitted-records",
+    file: "src/core/replica/partition-leader.ts",
+    find: "return Math.max(this.#highWatermark, this.#epochStartOffset);",
+    replace: "return this.#logEndOffset;",
+    scenario: "stand-in-has-nothing-to-truncate",
+    seeds: "cluster",
+  },
+  {
     name: "new-controller-forgets-slow-brokers",
     file: "src/server/controller/set-aside-brokers.ts",
     find: "if (isNew) this",

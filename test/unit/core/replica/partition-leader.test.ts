@@ -320,6 +320,28 @@ describe("followers that are needed", () => {
   });
 });
 
+describe("the fetch limit of a follower that is set aside", () => {
+  it.each<[string, Partial<PartitionState>, number]>([
+    ["is the high watermark while there are two copies", { isr: [1, 3] }, 105],
+    ["is the log end while it is in the ISR", { isr: [1, 2] }, 110],
+    ["is the log end if the leader is alone", { isr: [1] }, 110],
+  ])("%s", (_name, overrides, limit) => {
+    const leader = leaderOf({ state: stateOf(overrides) });
+    leader.onAppend(110, 0);
+    leader.onOwnDurable(110);
+    connect(leader, 3, 105);
+    leader.proposeIsr(0, allEligible, new Set([2]));
+    expect([leader.fetchLimitOf(2), leader.fetchLimitOf(3)]).toEqual([limit, 110]);
+  });
+
+  it("lets it reach the start of the epoch, so that it can replace a lagging member", () => {
+    const leader = leaderOf({ state: stateOf({ isr: [1, 3] }) });
+    leader.onAppend(110, 0);
+    leader.proposeIsr(0, allEligible, new Set([2]));
+    expect([leader.highWatermark, leader.fetchLimitOf(2)]).toEqual([90, 100]);
+  });
+});
+
 describe("a follower that is set aside and 500 ms behind steady writes", () => {
   const move = { replicas: [1, 2, 3, 4], adding: [4], removing: [3] };
   it.each<[string, Partial<PartitionState>, boolean]>([

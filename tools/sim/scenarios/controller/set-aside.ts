@@ -147,6 +147,25 @@ const secondBrokerStops = scenario(
   },
 );
 
+const nothingToTruncate = scenario(
+  "stand-in-has-nothing-to-truncate",
+  "the leader dies with a record that the other in-sync replica lacks: the slow broker lacks it too",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const heal = beginLasting(script.cluster, { kind: "slow-disk", on: C, syncMs: 100 });
+    await expectSetAside(script, C);
+    await script.until("it has the committed records", () => script.logEnd(C) === script.logEnd(A));
+    script.cut([A], [B]);
+    script.send("not on B");
+    await script.wait(500);
+    script.kill(A);
+    await script.untilIsr(B, C);
+    script.expectEqual("truncations", script.said(/^truncating the log/).length, 0);
+    script.join([A], [B]);
+    heal();
+  },
+);
+
 const readiness = scenario(
   "cut-off-broker-is-not-ready",
   "a broker that cannot learn of its fencing is not ready, but brokers that only lack a quorum are",
@@ -175,5 +194,6 @@ export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   unreachableLeader,
   neededWhileStuck,
   secondBrokerStops,
+  nothingToTruncate,
   readiness,
 ];

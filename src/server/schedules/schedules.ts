@@ -29,10 +29,7 @@ import { Scheduler } from "./scheduler.ts";
 
 export interface SchedulesOptions
   extends Pick<BrokerServices, "access" | "barrier" | "newProducerId" | "send"> {
-  readonly lifecycle: Pick<
-    Lifecycle,
-    "config" | "configs" | "hasCurrentMetadata" | "loader" | "logs" | "replicas"
-  >;
+  readonly lifecycle: Pick<Lifecycle, "config" | "configs" | "loader" | "logs" | "replicas">;
   readonly partitions: Partitions;
   readonly produce: (one: ProduceOne) => Promise<ProduceResult>;
 }
@@ -178,8 +175,7 @@ export class Schedules implements ScheduleApi {
 
   #tick(): void {
     // Until it is confirmed the clock may be wrong, and setting it would count as a jump.
-    if (this.#options.lifecycle.hasCurrentMetadata && !this.#ports.clock.isUnconfirmed)
-      this.#broker.now();
+    if (!this.#ports.clock.isUnconfirmed) this.#broker.now();
     this.sync();
     for (const replica of this.#replicas.values()) {
       replica.scheduler?.writes.forget(replica.tickOffset);

@@ -325,7 +325,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: "delays-count-from-an-unchecked-clock",
     file: "src/server/schedules/schedules.ts",
-    find: "this.#options.lifecycle.hasCurrentMetadata",
+    find: "!this.#ports.clock.isUnconfirmed",
     replace: "true",
     scenario: "delay-after-clock-is-set",
     seeds: "cluster",

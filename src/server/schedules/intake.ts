@@ -108,8 +108,9 @@ export class Intake {
     endOffset: Offset,
   ): Promise<string | undefined> {
     const { clock, timers } = this.#ports;
-    const leftMs = (): number =>
-      Math.min(Math.max(0, arrivedMs + one.timeoutMs - clock.monotonicMs()), LONGEST_MS);
+    // The reason must reach the client before its own timeout blames this broker.
+    const untilMs = arrivedMs + one.timeoutMs - Math.min(LATE_MS, one.timeoutMs / 10);
+    const leftMs = (): number => Math.min(Math.max(0, untilMs - clock.monotonicMs()), LONGEST_MS);
     while (!this.#options.leader.closed) {
       const scheduler = this.#options.scheduler();
       const reason = scheduler

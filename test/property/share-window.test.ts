@@ -56,10 +56,14 @@ function run(seed: number): number {
     if (record.isStarted)
       record.probationMs = 2 * (nowMs - (record.startedMs ?? -Infinity)) + 1_000;
     const owner = record.lock?.owner;
-    const isSpared = !isAlone(record, owner) && record.count === settings.deliveryCountLimit;
+    const isRepeat = owner === WORKER && (record.deathsCount ?? 0) > 0;
+    const isSpared =
+      !isAlone(record, owner) && (isRepeat || record.count === settings.deliveryCountLimit);
     const step = owner !== WORKER && record.count + 1 >= settings.deliveryCountLimit ? 4 : 1;
     const deathsCount = (record.deathsCount ?? 0) + (record.isStarted ? step : 0);
     if (!record.isStarted || isSpared) record.count--;
+    else if (isRepeat)
+      record.count = Math.max(record.count, Math.min(5, settings.deliveryCountLimit));
     release(record);
     record.deathsCount = deathsCount;
   };

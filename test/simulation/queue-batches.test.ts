@@ -114,3 +114,19 @@ test.each([
   await using queue = new QueueConsumer({ bootstrapServers: "127.0.0.1:1", ...group });
   await expect(queue.run(options as never)).rejects.toThrow(message);
 });
+
+test("one job that hangs does not stop the other jobs of its batch", async () => {
+  await simulate(small, async (sim) => {
+    const queue = await workerOf(sim, 6, { maxProcessingMs: 1_000 });
+    const done: number[] = [];
+    void queue.run({
+      retry: { attempts: 1 },
+      eachBatch: (batch) =>
+        offsetsOf(batch).includes(1)
+          ? new Promise(() => undefined)
+          : done.push(...offsetsOf(batch)),
+    });
+    await sim.until(() => done.length === 5);
+    expect(done.sort()).toEqual([0, 2, 3, 4, 5]);
+  });
+});

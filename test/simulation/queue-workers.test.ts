@@ -983,3 +983,79 @@ test("an isolated job takes no blame for a job that began before it", async () =
     expect(started).toEqual([0, 1]);
   });
 });
+
+test("jobs that ran beside a crashing one keep their other attempts", async () => {
+  await simulate(small, async (sim) => {
+    await (await workerOf(sim, 4)).queue.close();
+    const failures = new Map<number, number>();
+    const done: number[] = [];
+    let crashesCount = 0;
+    const worker = sim.process("worker", ({ clientOptions }) => {
+      const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+      return new QueueConsumer({ ...clientOptions, ...group }).run({
+        concurrency: 4,
+        retry: { backoffMs: 10 },
+        eachMessage: async ({ offset }) => {
+          await new Promise((resolve) => setTimeout(resolve, offset === 0 ? 200 : 400));
+          if (offset === 0) {
+            crashesCount++;
+            return worker.crash({ downMs: 100 });
+          }
+          failures.set(offset, (failures.get(offset) ?? 0) + 1);
+          if (failures.get(offset) <= 3) throw new Error("the service is unavailable");
+          done.push(offset);
+        },
+      });
+    });
+    await sim.until(() => done.length === 3);
+    expect(crashesCount).toBe(5);
+  });
+});
+
+test("a job that only starts a shutdown gets twice the time after each cut, and an error", async () => {
+  await simulate(small, async (sim) => {
+    const outcomes: string[] = [];
+    const errors: string[] = [];
+    for (const jobsCount of [1, 0]) {
+      const { queue } = await workerOf(sim, jobsCount);
+      queue.on("error", ({ error }) => errors.push(error.message));
+      const shutdown = async () => await queue.close();
+      await queue.run({
+        eachMessage: async ({ signal }) => {
+          void shutdown();
+          await new Promise((resolve) => setTimeout(resolve, 45_000));
+          outcomes.push(signal.aborted ? "cut" : "done");
+        },
+      });
+    }
+    expect(outcomes).toEqual(["cut", "done"]);
+    expect(errors.filter((text) => text.includes("has cut a running job"))).toHaveLength(1);
+  });
+});
+
+test.each(["awaits a stored close()", "hangs after its ack"])(
+  "close does not wait until its usual deadline for a handler that %s",
+  async (what) => {
+    await simulate(small, async (sim) => {
+      const hangs = what === "hangs after its ack";
+      const { queue } = await workerOf(sim, 1, hangs ? { maxProcessingMs: 10_000 } : {});
+      let closing: Promise<void> | undefined;
+      let hasStarted = false;
+      let isClosed = false;
+      void queue.run({
+        eachMessage: async ({ ack }) => {
+          hasStarted = true;
+          if (hangs) await ack().then(() => new Promise(() => undefined));
+          await new Promise((resolve) => setTimeout(resolve, 1_000));
+          await closing;
+        },
+      });
+      await sim.until(() => hasStarted);
+      closing = queue.close();
+      expect(closing).toBeInstanceOf(Promise);
+      void closing.then(() => (isClosed = true));
+      await sim.runFor(40_000);
+      expect(isClosed).toBe(true);
+    });
+  },
+);

@@ -187,14 +187,16 @@ export class HandlerPool<Key, Value> {
 
   /**
    * A handler that ignores its timeout for as long again loses its place. Hung handlers keep their
-   * memory and connections, so a run replaces at most `concurrency` of them.
+   * memory and connections, so a run replaces at most `concurrency` of them. With batches it replaces
+   * twice as many, because one job hangs its batch and then its own call.
    */
   async #awaitOverdue(handled: Promise<void>, record: HeldRecord): Promise<void> {
-    const { cluster, concurrency, maxProcessingMs, running } = this.#options;
+    const { cluster, concurrency, handler, maxProcessingMs, running } = this.#options;
+    const mostCount = "eachBatch" in handler ? 2 * concurrency : concurrency;
     const untilStopped = (work: Promise<unknown>): Promise<unknown> =>
       abortable(work, this.#stopping).catch(() => undefined);
     await waitAtMost(untilStopped(handled), maxProcessingMs, cluster.environment.timers);
-    while (this.#replacedCount >= concurrency && running.has(record) && !this.#stopping.aborted) {
+    while (this.#replacedCount >= mostCount && running.has(record) && !this.#stopping.aborted) {
       await untilStopped(Promise.race([handled, this.#returned.next]));
     }
     this.#replacedCount++;

@@ -130,7 +130,7 @@ export class Legacy {
       return false;
     }
     // In a batch, an isolated record would take the blame for a death that another one causes.
-    const isAtRisk = isIsolated(record) && record.isLastDelivery && isTracked(record);
+    const isAtRisk = isIsolated(record) && isTracked(record);
     record.unsettled =
       isAtRisk && loop.isConcurrent === true && driver.core.locks.begun().length > 1;
     const delayMs = record.unsettled ? APART_MS.least : this.separation.admit(record);
@@ -144,11 +144,9 @@ export class Legacy {
     return true;
   }
 
-  /** Returns `closing` itself, unless awaiting it may be a deadlock. */
+  /** Notes which jobs await the result, because that may be a deadlock. */
   watch(closing: Promise<void>): Promise<void> {
     const records = currentJob.value ?? [];
-    const begun = this.#driver.core.locks.begun();
-    if (records.length === 0 && !begun.some((each) => loopOf(each)?.isConcurrent)) return closing;
     return whenAwaited(closing, () => {
       this.#firstAwaitMs = Math.min(this.#firstAwaitMs, this.#nowMs());
       for (const record of [...records, ...(currentJob.value ?? [])]) {
@@ -163,6 +161,9 @@ export class Legacy {
     const isRead = this.#driver.readersCount > 0;
     const isWithholding = this.separation.isWithholding(this.#nowMs());
     let lastRunningMs = this.#nowMs();
+    // Code that a job has only started looks the same as the job, so the wait doubles with each cut.
+    const single = begun.filter((record) => loopOf(record)?.isConcurrent !== true);
+    const factor = 2 ** single.reduce((most, each) => Math.max(most, each.unsettledCount), 0);
     const isStuck = (jobs: readonly HeldRecord[]): boolean => {
       const nowMs = this.#nowMs();
       let mayFinish = false;
@@ -176,8 +177,8 @@ export class Legacy {
         const isRunning = loop === undefined || isInBody(loop, record);
         const sinceMs = isRunning ? this.#awaitingSinceMs.get(record) : undefined;
         if (sinceMs !== undefined) {
-          if (!hasTimeout && nowMs >= sinceMs + OTHER_JOBS_MS) return true;
-          mayFinish ||= nowMs < sinceMs + GRACE_MS;
+          if (!hasTimeout && nowMs >= sinceMs + factor * OTHER_JOBS_MS) return true;
+          mayFinish ||= nowMs < sinceMs + factor * GRACE_MS;
           continue;
         }
         // After an error, a pool may drop its iterator and await `close`. Its body only seems to run.
@@ -188,10 +189,20 @@ export class Legacy {
       return jobs.length > 0 && !mayFinish;
     };
     const end = (): void => {
+      if (single.some((record) => this.#awaitingSinceMs.has(record))) this.#markCut(single);
       this.#releaseUnsettled(begun, isWithholding);
       this.#stopTracking?.();
     };
     return { isStuck, end };
+  }
+
+  #markCut(records: readonly HeldRecord[]): void {
+    const message =
+      "close() has cut a running job, because a job or code that it started awaits close(); write void queue.close() there, and await run() instead";
+    for (const record of records.filter(({ state }) => state === "begun")) {
+      record.unsettled = isTracked(record);
+      this.#driver.report("process", record, new OttlaError("SLOW_HANDLER", message));
+    }
   }
 
   /**
@@ -235,8 +246,7 @@ function isInBody(loop: Loop, record: HeldRecord): boolean {
 
 /** The language specifies that `await` calls a thenable's `then` with both callbacks. */
 function whenAwaited<Value>(promise: Promise<Value>, onAwait: () => void): Promise<Value> {
-  return {
-    [Symbol.toStringTag]: "Promise",
+  const thenable: Omit<Promise<Value>, symbol> = {
     // biome-ignore lint/suspicious/noThenProperty: it stands in for a promise
     then: (onValue, onError) => {
       if (onValue && onError) onAwait();
@@ -245,6 +255,7 @@ function whenAwaited<Value>(promise: Promise<Value>, onAwait: () => void): Promi
     catch: (onError) => whenAwaited(promise.catch(onError), onAwait),
     finally: (onEnd) => whenAwaited(promise.finally(onEnd), onAwait),
   };
+  return Object.setPrototypeOf(thenable, Promise.prototype);
 }
 
 /** An older broker does not count unsettled deliveries, or cannot postpone a record. */

@@ -34,14 +34,14 @@ export type QueueEvents = Omit<ConsumerEvents, "commit">;
 export interface QueueCloseOptions {
   /**
    * How long to wait for the jobs that have started, in ms. Then they are released, and other workers
-   * run them again. Default: 30 minutes, or `maxProcessingMs` if that is longer. Set it if a loop holds
+   * run them again. Default: `maxProcessingMs` but at least 30 s, or else 30 minutes. Set it if a loop holds
    * several messages at once, because those may otherwise get only 30 s.
    */
   readonly timeoutMs?: number | undefined;
 }
 
 /** How long `close` waits by default, because a job may hang. */
-const CLOSE_MS = 30 * 60_000;
+const CLOSE_MS = { usual: 30 * 60_000, least: 30_000 } as const;
 const JOBS_CHECK_MS = 1_000;
 /** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
@@ -261,7 +261,9 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     driver.stop();
     const left = driver.membership.leave();
     const { maxProcessingMs } = this.#options;
-    const defaultMs = Math.max(CLOSE_MS, Number.isFinite(maxProcessingMs) ? maxProcessingMs : 0);
+    const defaultMs = Number.isFinite(maxProcessingMs)
+      ? Math.max(CLOSE_MS.least, maxProcessingMs)
+      : CLOSE_MS.usual;
     const legacy = driver.legacy.beginClose(timeoutMs !== undefined);
     this.#health.start();
     await this.#drain(timeoutMs === undefined ? defaultMs : Infinity, legacy);

@@ -12,6 +12,8 @@ export const UNDELIVERED: History = { deliveryCount: 0, suspicion: SUSPICION.non
 
 /** For a member that is no worker, each delivery of a suspect comes with this many times fewer records than the one before. */
 const NARROWING = 8;
+/** The deaths of a record up to its first one in isolation. */
+const PROVING_DEATHS = SUSPICION.isolated - SUSPICION.ran + 2;
 const PROBATION_SLACK_MS = 1_000;
 const LONGEST_PROBATION_MS = 0x7fff_ffff;
 
@@ -54,17 +56,22 @@ export function separatedCount(all: readonly Range[]): number {
 /**
  * The history of a locked range after its member has died. A last delivery that was not isolated is
  * given back, because another record may have been the cause. For Kafka's consumers, a limit of 1
- * still means one delivery.
+ * still means one delivery. On a worker, only the first death in a row counts, until one in isolation
+ * shows that the record has caused them all.
  */
 export function afterDeath(locked: Range, deliveryCountLimit: number): History {
   const { deliveryCount, isStarted, isWorker, suspicion } = locked;
   if (!isStarted) {
     return { deliveryCount: deliveryCount - 1, suspicion: Math.max(suspicion, SUSPICION.held) };
   }
-  const isSpared =
-    deliveryCount >= deliveryCountLimit &&
-    fetchLimitOf(locked, deliveryCountLimit) > 1 &&
-    (isWorker || deliveryCountLimit > 1);
+  if (isWorker && suspicion >= SUSPICION.isolated) {
+    const provenCount = Math.min(PROVING_DEATHS, deliveryCountLimit);
+    return { deliveryCount: Math.max(deliveryCount, provenCount), suspicion };
+  }
+  const isLast = deliveryCount >= deliveryCountLimit;
+  const isSpared = isWorker
+    ? isLast || suspicion >= SUSPICION.ran
+    : isLast && deliveryCountLimit > 1 && fetchLimitOf(locked, deliveryCountLimit) > 1;
   const isNextLast = deliveryCount + 1 >= deliveryCountLimit;
   const raised = Math.min(Math.max(suspicion + 1, SUSPICION.ran), SUSPICION.isolated);
   return {

@@ -512,10 +512,14 @@ export class ShareWindow {
     if (range.isStarted) range.probationMs = probationAfter(range, nowMs);
     const { deliveryCount, suspicion } = afterDeath(range, this.settings.deliveryCountLimit);
     range.suspicion = suspicion;
-    if (range.isWorker && range.isStarted && deliveryCount < range.deliveryCount)
-      range.unsettledCount++;
-    if (deliveryCount < range.deliveryCount) this.#giveBack(range, deliveryCount);
-    else this.#release(range, cause);
+    if (deliveryCount < range.deliveryCount) {
+      const wasLast = range.deliveryCount >= this.settings.deliveryCountLimit;
+      if (range.isWorker && range.isStarted && wasLast) range.unsettledCount++;
+      this.#giveBack(range, deliveryCount);
+      return;
+    }
+    range.deliveryCount = deliveryCount;
+    this.#release(range, cause);
   }
 
   /** A delivery that does not count never exhausts a record, even if the limit was lowered. */

@@ -66,6 +66,9 @@ function run(seed: number): number {
       record.count = Math.max(record.count, Math.min(5, settings.deliveryCountLimit));
     release(record);
     record.deathsCount = deathsCount;
+    if (owner !== WORKER || record.outcome === undefined) return;
+    for (const other of records.values())
+      if (other.lock === undefined) other.deathsCount = Math.min(other.deathsCount ?? 0, 1);
   };
   const lockOf = (owner: string) => ({
     owner,

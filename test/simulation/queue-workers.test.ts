@@ -1059,3 +1059,24 @@ test.each(["awaits a stored close()", "hangs after its ack"])(
     });
   },
 );
+
+test("a worker that crashes eight times for no job's fault gives up only one job", async () => {
+  await simulate(small, async (sim) => {
+    await (await workerOf(sim, 6)).queue.close();
+    const done = new Set<number>();
+    let crashesCount = 0;
+    const worker = sim.process("worker", ({ clientOptions }) => {
+      const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+      if (crashesCount++ < 8) setTimeout(() => worker.crash({ downMs: 100 }), 3_000);
+      return new QueueConsumer({ ...clientOptions, ...group }).run({
+        concurrency: 8,
+        eachMessage: async ({ offset }) => {
+          await new Promise((resolve) => setTimeout(resolve, 5_000));
+          done.add(offset);
+        },
+      });
+    });
+    await sim.runFor(MINUTE_MS);
+    expect(done.size).toBe(5);
+  });
+});

@@ -81,6 +81,16 @@ export function afterDeath(locked: Range, deliveryCountLimit: number): History {
 }
 
 /**
+ * A record that is given up explains the deaths of the others, so they return to one death. A worker
+ * that crashes for no record's fault then loses a record only at every fourth death.
+ */
+export function lowerSuspicions(all: readonly Range[]): void {
+  for (const range of all) {
+    if (range.state === "available") range.suspicion = Math.min(range.suspicion, SUSPICION.ran);
+  }
+}
+
+/**
  * A record that runs twice as long as it did before its worker's death was hardly the cause. A
  * poisonous record could stay clear only by doubling its time again and again.
  */

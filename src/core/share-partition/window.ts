@@ -23,6 +23,7 @@ import {
   fetchLimitOf,
   HOLDING,
   holdingOf,
+  lowerSuspicions,
   probationAfter,
   UNDELIVERED,
 } from "./suspects.ts";
@@ -520,6 +521,7 @@ export class ShareWindow {
     }
     range.deliveryCount = deliveryCount;
     this.#release(range, cause);
+    if (range.isWorker && range.state !== "available") lowerSuspicions(this.#ranges.all);
   }
 
   /** A delivery that does not count never exhausts a record, even if the limit was lowered. */

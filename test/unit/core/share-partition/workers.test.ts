@@ -128,5 +128,5 @@ test.each([1, 3, 5])("with %i attempts, a record runs alone after four deaths", 
   }
   expect(sizes).toEqual([32, 32, 32, 32, 1]);
   expect(window.deadRanges(Infinity)).toMatchObject([{ first: 0, last: 0, deliveryCount: limit }]);
-  expect(take(window, 32)).toMatchObject([{ firstOffset: 1, lastOffset: 1 }]);
+  expect(take(window, 31)).toMatchObject([{ firstOffset: 1, lastOffset: 31, isolated: false }]);
 });

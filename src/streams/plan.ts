@@ -5,7 +5,7 @@ import type { Entry } from "../ports/key-value-store.ts";
 import type { Dropped, OrderWarning } from "./core/batch.ts";
 import type { BatchSize } from "./core/batch-size.ts";
 import type { InputRecord, Watermark } from "./core/time/input.ts";
-import type { OpenStep, OutputNote, Quiet, Stamp } from "./core/time/stamps.ts";
+import type { OpenStep, Quiet, Stamp } from "./core/time/stamps.ts";
 import type { MarkIdle } from "./core/time/topic-input.ts";
 
 export type { InputRecord };
@@ -68,8 +68,8 @@ export interface Subtopology {
   readonly isLinked: boolean;
   /** Whether one of its steps emits results when time passes. */
   readonly holdsResults: boolean;
-  /** The output topics that it leads to, also through a `keyBy`. */
-  readonly outputs: readonly OutputNote[];
+  /** The `outletId` of each output topic that it leads to, also through a `keyBy`. */
+  readonly outputs: readonly number[];
   /** For each source that needs watermarks, the upstream source whose offsets' notes carry them. */
   readonly writers: ReadonlyMap<string, string>;
   /** The sources from which records reach it through repartition topics. */

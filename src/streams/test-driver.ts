@@ -190,11 +190,7 @@ export class TestDriver {
       for (let isBusy = true; isBusy; ) {
         isBusy = false;
         for (const task of this.#tasks) {
-          task.processor.onQuiet({
-            atMs: this.#clockMs,
-            limitMs: Infinity,
-            open: this.#openBefore(task),
-          });
+          task.processor.onQuiet({ atMs: this.#clockMs, open: this.#openBefore(task) });
           if (!task.processor.hasWork) continue;
           isBusy = true;
           await this.#settle();

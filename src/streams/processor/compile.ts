@@ -70,9 +70,7 @@ function subtopologyOf(
     stores,
     isLinked: timing.linkedSources(steps[0]!).length > 0,
     holdsResults: steps.some(holdsResults),
-    outputs: timing
-      .outputsOf(steps)
-      .map(({ delayMs, topic }) => ({ id: outletId(topic), delayMs })),
+    outputs: timing.outputsOf(steps).map(outletId),
     writers: new Map(
       steps
         .filter(isSource)

@@ -26,7 +26,7 @@ export class QuietTime {
   readonly #parts: QuietTimeParts;
   readonly #holding: readonly Step[];
   #lastInputMs: number;
-  #latest: Quiet = { atMs: -Infinity, limitMs: Infinity, open: [] };
+  #latest: Quiet = { atMs: -Infinity, open: [] };
   /** What `#latest` was when the last batch began. */
   #inBatch = this.#latest;
   /** Whether every step has gone as far as `#inBatch` allows. */
@@ -74,7 +74,7 @@ export class QuietTime {
   limitMs(feeders: readonly Step[]): number {
     const ids = feeders.map(idOf);
     const open = [...this.#inBatch.open, ...this.openSteps].filter(({ id }) => ids.includes(id));
-    return Math.min(this.#inBatch.limitMs, ...open.map(({ positionMs }) => positionMs));
+    return Math.min(...open.map(({ positionMs }) => positionMs));
   }
 
   finish({ hadInput, isApplied }: Record<"hadInput" | "isApplied", boolean>): void {

@@ -30,7 +30,6 @@ interface TaskSource {
   readonly linked: readonly { readonly topic: string; readonly isOwn: boolean }[];
   /** See `Timing.pendingForMs`. */
   readonly pendingForMs: number;
-  readonly usesTime: boolean;
 }
 
 interface Outlet {
@@ -234,7 +233,7 @@ export class TaskInputs implements Inputs {
     ends: ReadonlyMap<string, number>,
   ): MarkIdle | undefined {
     const source = this.#sources.get(topic)!;
-    const { clock, input, linked, usesTime } = source;
+    const { clock, input, linked } = source;
     if (!this.#isOrdered || !(input instanceof TopicInput) || input.next() !== undefined)
       return undefined;
     const largest = (topics: typeof linked): number =>
@@ -250,10 +249,7 @@ export class TaskInputs implements Inputs {
       ...sources.map((each) => this.#followedMs(each, seen)),
       ...[...this.#held.values()].map(({ seenMs }) => seenMs),
     );
-    const waitingMs = usesTime
-      ? Math.max(othersMs, ...sources.map((each) => each.input.seenMs))
-      : -Infinity;
-    const demand = { ends, ownMs, othersMs, waitingMs };
+    const demand = { ends, ownMs, othersMs };
     const isAwaited = sources.some((other) => {
       const head = other.input.next()?.head;
       return head !== undefined && !input.isIdleSince(head.record);
@@ -409,7 +405,6 @@ export class TaskInputs implements Inputs {
       outliers,
       linked,
       pendingForMs: timing.pendingForMs(step),
-      usesTime: timing.usesTime(step),
     };
   }
 }

@@ -117,11 +117,11 @@ export class Timing {
     return Math.max(0, ...spans);
   }
 
-  /** The output topics that these steps' subtopology leads to, with the delays of `OutputNote`. */
-  outputsOf(steps: readonly Step[]): { topic: string; delayMs: number }[] {
+  /** The output topics that these steps' subtopology leads to. */
+  outputsOf(steps: readonly Step[]): string[] {
     return this.#steps.flatMap((step) =>
       step.sink && !step.sink.isRepartition && this.#upstream([step]).includes(steps[0]!)
-        ? { topic: step.sink.name, delayMs: this.#delays.get(step) ?? -1 }
+        ? step.sink.name
         : [],
     );
   }

@@ -7,7 +7,6 @@ import type { PartitionState } from "../../client/consumer/core/partition-state.
 import type { MarkIdle } from "../core/time/topic-input.ts";
 import type { Processor } from "../plan.ts";
 import { decodeInputNotes } from "./core/commit-notes.ts";
-import type { Progress } from "./core/writer-progress.ts";
 import { confirmedEnds, lastRecords, QUESTION_TIMEOUT_MS } from "./log-ends.ts";
 import type { Task, TaskParts } from "./task.ts";
 import { Writers } from "./writers.ts";
@@ -115,17 +114,20 @@ export class Idleness {
     call().then(done, done);
   }
 
-  /** Call it before asking for the topic's end, which then covers all that the writers had written. */
-  #writersOf(topic: string, signal: AbortSignal): Progress {
+  /**
+   * The moment up to which the topic's writers have processed their input. Call it before asking for
+   * the topic's end, which then covers all that they had written.
+   */
+  #caughtUpMs(topic: string, signal: AbortSignal): number {
     this.#once(this.#writers, () => this.#writers.search(signal));
     this.#once(topic, () => this.#writers.follow(topic, signal));
-    return this.#writers.progressOf(topic);
+    return this.#writers.caughtUpMs(topic);
   }
 
   async #ask(questions: readonly Question[], signal: AbortSignal): Promise<void> {
     const { clients, feed, settings } = this.#parts;
     const askedMs = clients.nowMs();
-    const writers = questions.map(({ input }) => this.#writersOf(input.topic, signal));
+    const caughtUp = questions.map(({ input }) => this.#caughtUpMs(input.topic, signal));
     const ends = await confirmedEnds(
       this.#parts.feed.cluster,
       questions.map(({ input }) => input),
@@ -139,8 +141,7 @@ export class Idleness {
       this.#offers.set(input, offers);
       const settledMs = this.#noteLeader(input, end?.leaderEpoch);
       if (end === undefined || clients.nowMs() < settledMs) continue;
-      const { caughtUpMs, limitMs } = writers[at]!;
-      const quietMs = Math.min(askedMs, caughtUpMs);
+      const quietMs = Math.min(askedMs, caughtUp[at]!);
       const due = offers.findLastIndex(
         ({ answeredMs }) => answeredMs + settings.idleAfterMs <= quietMs,
       );
@@ -148,8 +149,8 @@ export class Idleness {
       // The high watermark is also past the records of open transactions.
       if ((input.position ?? -1) >= end.offset) {
         this.#deferred.delete(input);
-        offer?.markIdle(limitMs);
-      } else if (offer !== undefined) this.#defer(offer, end.offset, limitMs);
+        offer?.markIdle();
+      } else if (offer !== undefined) this.#defer(offer, end.offset);
       if (offer !== undefined) task.wake();
       if (askedMs - (offers.at(-1)?.answeredMs ?? -Infinity) < settings.idleAfterMs / MAX_OFFERS)
         continue;
@@ -170,12 +171,12 @@ export class Idleness {
   }
 
   /** A table that gets old rows in one transaction after another is never read to its latest end. */
-  #defer(offer: Offer, end: number, limitMs: number): void {
+  #defer(offer: Offer, end: number): void {
     const { input, leaderEpoch } = offer;
     const earlier = this.#deferred.get(input);
     if (earlier?.leaderEpoch === leaderEpoch) {
       if ((input.position ?? -1) < earlier.end) return;
-      earlier.markIdle(limitMs, false);
+      earlier.markIdle(false);
     }
     this.#deferred.set(input, { ...offer, end });
   }
@@ -209,7 +210,7 @@ export class Idleness {
     const askedMs = clients.nowMs();
     const wakes = (topic: string): boolean => subtopology.wakingTopics.includes(topic);
     const inputs = all.filter(({ topic }) => wakes(topic));
-    const writers = subtopology.wakingTopics.map((topic) => this.#writersOf(topic, signal));
+    const caughtUp = subtopology.wakingTopics.map((topic) => this.#caughtUpMs(topic, signal));
     const partitions = subtopology.upstreamTopics
       .filter(wakes)
       .flatMap((topic) =>
@@ -229,10 +230,9 @@ export class Idleness {
     ];
     const ends = await confirmedEnds(this.#parts.feed.cluster, [...committed, ...inputs], signal);
     if (ends.every((end, at) => end !== undefined && Math.max(0, reached[at] ?? 0) >= end.offset)) {
-      const atMs = Math.min(askedMs, ...writers.map(({ caughtUpMs }) => caughtUpMs));
-      const limitMs = Math.min(...writers.map((each) => each.limitMs));
+      const atMs = Math.min(askedMs, ...caughtUp);
       const open = notes.flatMap((each) => each.open ?? []);
-      processor.onQuiet({ atMs, limitMs, open });
+      processor.onQuiet({ atMs, open });
     }
   }
 }

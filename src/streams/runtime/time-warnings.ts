@@ -34,7 +34,7 @@ export class TimeWarnings {
     if (waitedMs < WAIT_MS || this.#admit(`waiting ${topic}`) === 0) return;
     const cause =
       upstreamTask === null
-        ? `${topic}, which is unreachable, has an open transaction, keeps getting older timestamps, or comes from an application that is behind or holds results`
+        ? `${topic}, which is unreachable, has an open transaction, keeps getting older timestamps, or comes from an application that is behind`
         : `upstream task ${upstreamTask} of ${topic}, which is stopped, restoring or behind`;
     const message = `a record of ${task} has waited ${Math.round(waitedMs / 1_000)} s for ${cause}; a timestamp in the future has the same effect, which maxAheadMs prevents from then on`;
     this.#clients.alert("OTTLA_STREAMS_WAITING", { task, topic, upstreamTask }, message);

@@ -6,9 +6,6 @@ import { ASSIGNOR_NAME } from "./core/task-assignor.ts";
 import {
   type Backlog,
   inputsBefore,
-  NO_PROGRESS,
-  NO_WRITERS,
-  type Progress,
   type WriterInput,
   WriterProgress,
 } from "./core/writer-progress.ts";
@@ -39,10 +36,11 @@ export class Writers {
     this.#parts = parts;
   }
 
-  progressOf(topic: string): Progress {
-    if (this.#nextSearchMs === undefined) return NO_PROGRESS;
-    if (this.#inputsBefore(topic).length === 0) return NO_WRITERS;
-    return this.#progress.get(topic)?.confirmed ?? NO_PROGRESS;
+  /** The moment up to which the topic's writers have processed their input, on the monotonic clock. */
+  caughtUpMs(topic: string): number {
+    if (this.#nextSearchMs === undefined) return -Infinity;
+    if (this.#inputsBefore(topic).length === 0) return Infinity;
+    return this.#progress.get(topic)?.caughtUpMs ?? -Infinity;
   }
 
   /** What is known about an unreachable group stays as it is. */
@@ -70,18 +68,18 @@ export class Writers {
       nowMs + Math.min((groups.length + 1) * PAUSE_PER_GROUP_MS, earlyMs, MAX_PAUSE_MS);
   }
 
-  /** Renews `progressOf`. */
+  /** Renews `caughtUpMs`. */
   async follow(topic: string, signal: AbortSignal): Promise<void> {
     const { clients, warnings } = this.#parts;
     const ids = new Set(this.#inputsBefore(topic).map(({ applicationId }) => applicationId));
     if (ids.size === 0) return void this.#progress.delete(topic);
-    const [atMs, wallMs] = [clients.nowMs(), Math.floor(clients.wallMs())];
+    const atMs = clients.nowMs();
     await Promise.all([...ids].map((id) => this.#read(id, signal)));
     const inputs = this.#inputsBefore(topic);
     const backlogs = (await Promise.all(inputs.map((each) => this.#backlogs(each, signal)))).flat();
-    const progress = this.#progress.get(topic) ?? new WriterProgress(topic);
+    const progress = this.#progress.get(topic) ?? new WriterProgress();
     this.#progress.set(topic, progress);
-    const behind = progress.observe({ atMs, wallMs, inputs, backlogs });
+    const behind = progress.observe({ atMs, inputs, backlogs });
     if (behind !== undefined) warnings.onWriterBehind(topic, behind, atMs - behind.sinceMs);
   }
 
@@ -142,19 +140,13 @@ export class Writers {
       const topics = new Set(
         subscribed.length > 0 ? subscribed : offsets.map(({ topic }) => topic),
       );
-      const commitsOf = (topic: string): WriterInput["commits"] =>
-        new Map(
-          offsets
-            .filter((each) => each.topic === topic)
-            .map(({ metadata, offset, partition }) => [
-              partition,
-              { offset, notes: decodeInputNotes(metadata) },
-            ]),
-        );
-      this.#inputs.set(
-        applicationId,
-        [...topics].map((topic) => ({ applicationId, topic, commits: commitsOf(topic) })),
-      );
+      const inputs = [...topics].map((topic): WriterInput => {
+        const commits = offsets.filter((each) => each.topic === topic);
+        const outputs = commits.flatMap(({ metadata }) => decodeInputNotes(metadata).outputs);
+        const committed = new Map(commits.map((each) => [each.partition, each.offset]));
+        return { applicationId, topic, outputs, offsets: committed };
+      });
+      this.#inputs.set(applicationId, inputs);
       this.#before.clear();
       return true;
     } catch (thrown) {
@@ -171,7 +163,7 @@ export class Writers {
   }
 
   async #backlogs(
-    { applicationId, commits, topic }: WriterInput,
+    { applicationId, offsets, topic }: WriterInput,
     signal: AbortSignal,
   ): Promise<Backlog[]> {
     const { clients, feed } = this.#parts;
@@ -184,7 +176,7 @@ export class Writers {
     return ends.flatMap((listed, partition) => {
       if (listed === undefined)
         throw new OttlaError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has a new leader`);
-      const offset = Math.max(0, commits.get(partition)?.offset ?? 0);
+      const offset = Math.max(0, offsets.get(partition) ?? 0);
       const end = listed.offset - markers;
       return offset < end ? { applicationId, topic, partition, offset, end } : [];
     });

@@ -127,7 +127,7 @@ it("commit metadata keeps an input's notes, and tells when 0.4.0 has open steps"
     offset: 7,
     hasWaitingRecords: true,
     open: [{ id: 5, positionMs: 0 }],
-    outputs: [{ id: 9, delayMs: -1 }],
+    outputs: [9, 4],
   };
   const metadata = withInputNotes("streams/1 n:T:3", notes, "n");
   expect(decodeInputNotes(metadata)).toEqual(notes);

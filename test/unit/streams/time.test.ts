@@ -206,7 +206,7 @@ it("deletes a joined row whose two sides one record deletes", async () => {
 describe("idleness", () => {
   it("does not pass an open transaction that follows an aborted one", () => {
     const input = new TopicInput("one", () => false, true);
-    input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 })(Infinity, false);
+    input.offer({ ends: new Map(), ownMs: 100, othersMs: 100 })(false);
     expect(input.watermark().ownMs).toBe(-1);
   });
 

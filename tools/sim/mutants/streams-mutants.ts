@@ -189,7 +189,7 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-idle-time-stands-still",
     file: "src/streams/runtime/idleness.ts",
-    find: "processor.onQuiet({ atMs, limitMs, open });",
+    find: "processor.onQuiet({ atMs, open });",
     replace: "",
     scenario: "streams-quiet-partition",
     seeds: "cluster",

@@ -141,7 +141,7 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-time-needs-the-latest-end",
     file: "src/streams/runtime/idleness.ts",
-    find: "earlier.markIdle(limitMs, false);",
+    find: "earlier.markIdle(false);",
     replace: "",
     scenario: "streams-time-transactional-table",
     seeds: "cluster",
@@ -245,7 +245,7 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-time-ignores-a-stopped-writer",
     file: "src/streams/runtime/idleness.ts",
-    find: "Math.min(askedMs, caughtUpMs)",
+    find: "Math.min(askedMs, caughtUp[at]!)",
     replace: "askedMs",
     scenario: "streams-quiet-stopped-writer",
     seeds: "cluster",
@@ -275,10 +275,10 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
-    name: "streams-time-passes-a-writers-results",
-    file: "src/streams/core/time/topic-input.ts",
-    find: "limitMs < waitingMs",
-    replace: "false",
+    name: "streams-time-waits-for-a-writers-results",
+    file: "src/streams/runtime/writers.ts",
+    find: "[each.partition, each.offset]",
+    replace: "[each.partition, each.offset - decodeInputNotes(each.metadata).open!.length]",
     scenario: "streams-quiet-holding-writer",
     seeds: "cluster",
   },

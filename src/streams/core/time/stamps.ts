@@ -49,18 +49,8 @@ export interface OpenStep {
 export interface Quiet {
   /** On the monotonic clock. */
   readonly atMs: number;
-  /** Another application may hold results with later timestamps. */
-  readonly limitMs: number;
   /** Those of the upstream tasks. */
   readonly open: readonly OpenStep[];
-}
-
-/** A topic that an input's records lead to. */
-export interface OutputNote {
-  /** The `outletId` of its name. */
-  readonly id: number;
-  /** The longest that steps hold a result on the way there, or -1 if no step holds any. */
-  readonly delayMs: number;
 }
 
 /** A replayed dead letter has a new timestamp, which would move its writer's watermark to the present. */

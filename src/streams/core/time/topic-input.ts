@@ -14,15 +14,10 @@ import {
 export interface Demand extends Watermark {
   /** The end offsets of the task's other inputs. */
   readonly ends: ReadonlyMap<string, number>;
-  /** The largest time that waits, if passing it can make the input's records late. */
-  readonly waitingMs?: number;
 }
 
-/**
- * Another application may hold results for the input with timestamps after `limitMs`. `isAtEnd` is
- * false if the partition has grown since the end that it is read to was confirmed.
- */
-export type MarkIdle = (limitMs?: number, isAtEnd?: boolean) => void;
+/** `isAtEnd` is false if the partition has grown since the end that it is read to was confirmed. */
+export type MarkIdle = (isAtEnd?: boolean) => void;
 
 export class TopicInput implements Input {
   readonly topic: string;
@@ -73,18 +68,14 @@ export class TopicInput implements Input {
   }
 
   /** Returns the function to call if the leader later confirms that the partition is read to its end. */
-  offer({ ends, othersMs, ownMs, waitingMs = -Infinity }: Demand): MarkIdle {
+  offer({ ends, othersMs, ownMs }: Demand): MarkIdle {
     const additions = this.#additions;
     const lastMs = this.#lastMs;
     const oldRows = this.#oldRows;
-    return (limitMs = Infinity, isAtEnd = true) => {
+    return (isAtEnd = true) => {
       // Without committed rows, the open transaction may be repeating an aborted one.
       if (!isAtEnd && this.#oldRows === oldRows) return;
-      const isIdle = this.#additions === additions;
-      if (isIdle && limitMs < waitingMs) {
-        this.#passed = { ends: new Map(), ...watermarkAt(Math.max(limitMs, lastMs)) };
-        this.reachedMs = Math.max(this.reachedMs, Math.min(ownMs, limitMs));
-      } else if (isIdle) {
+      if (this.#additions === additions) {
         this.#passed = {
           ends,
           ownMs: Math.max(ownMs, lastMs),

@@ -4,12 +4,7 @@
  */
 
 import { LIMITS } from "../../../core/model/limits.ts";
-import {
-  decodeNumbers,
-  encodeNumbers,
-  type OpenStep,
-  type OutputNote,
-} from "../../core/time/stamps.ts";
+import { decodeNumbers, encodeNumbers, type OpenStep } from "../../core/time/stamps.ts";
 import { HELD_SUFFIX } from "../../plan.ts";
 
 export interface StoreNote {
@@ -29,7 +24,8 @@ export interface InputNotes {
   readonly hasWaitingRecords: boolean;
   /** Undefined if 0.4.0 has open steps, because it does not say which. */
   readonly open: readonly OpenStep[] | undefined;
-  readonly outputs: readonly OutputNote[];
+  /** See `Subtopology.outputs`. */
+  readonly outputs: readonly number[];
 }
 
 const MARK = "streams/1";
@@ -116,12 +112,12 @@ export function withInputNotes(storeNotes: string, notes: InputNotes, store?: st
     // This makes the later windows of 0.4.0 wait.
     open.length > 0 ? "0" : "",
     encodeNumbers(open.flatMap(({ id, positionMs }) => [id, positionMs])),
-    encodeNumbers(outputs.flatMap(({ delayMs, id }) => [id, delayMs])),
+    encodeNumbers(outputs),
   ].join(" :");
 }
 
 export function decodeInputNotes(metadata: string): InputNotes {
-  const [stores = "", time = "", offset, isOpen, open, outputs] = hasNotes(metadata)
+  const [stores = "", time = "", offset, isOpen, open, outputs = ""] = hasNotes(metadata)
     ? metadata.split(" :")
     : [];
   return {
@@ -130,7 +126,7 @@ export function decodeInputNotes(metadata: string): InputNotes {
     hasWaitingRecords: stores.endsWith(GUARD),
     open:
       isOpen && !open ? undefined : pairsOf(open).map(([id, positionMs]) => ({ id, positionMs })),
-    outputs: pairsOf(outputs).map(([id, delayMs]) => ({ id, delayMs })),
+    outputs: decodeNumbers(outputs),
   };
 }
 

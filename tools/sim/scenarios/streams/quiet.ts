@@ -159,7 +159,7 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "quiet-holding-writer",
-    "a join waits for the results in another application's open window, but not for good",
+    "a join does not wait for the results in another application's open window",
     async (stage) => {
       await create(stage, 1, "in", "raw", "payments");
       await write(stage, "raw", 0, [1_104, 1_105]);
@@ -167,9 +167,7 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
       await stage.until(() => app.status().records.processed, 2);
       await write(stage, "in", 0, [1_100, 5_000, 6_000]);
       stage.start("one", pipeline(paid(10)));
-      await stage.sleep(5_000);
-      await write(stage, "raw", 0, [2_000]);
-      await stage.outputIs(2, 0);
+      await stage.until(() => stage.output, [0, 0], 5_000);
     },
   ),
 

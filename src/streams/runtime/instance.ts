@@ -40,6 +40,7 @@ export class Instance {
       | "feed"
       | "readGlobal"
       | "runsAll"
+      | "subtopologies"
       | "tasksOf"
       | "warnings"
     >,
@@ -82,6 +83,7 @@ export class Instance {
       ...parts,
       feed,
       hasOldPeer: () => this.assignor.hasOldPeer,
+      subtopologies: plan.subtopologies,
       runsAll: () => this.#runsAll(plan),
       onProgress: () => this.#progress.hurry(),
       batchSizes: new Map(),

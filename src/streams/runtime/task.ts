@@ -47,6 +47,7 @@ const REST_MS = 250;
 export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGlobal" | "tasksOf"> {
   readonly feed: GroupFeed;
   readonly settings: Settings;
+  readonly subtopologies: readonly Subtopology[];
   readonly warnings: TimeWarnings;
   readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */

@@ -1,6 +1,7 @@
 /** Finds the streams applications that write this one's inputs, and reads their groups' offsets. */
 import { groupTypeOf } from "../../client/admin/group-admin.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { Subtopology } from "../plan.ts";
 import { decodeInputNotes, hasNotes } from "./core/commit-notes.ts";
 import { ASSIGNOR_NAME } from "./core/task-assignor.ts";
 import {
@@ -16,6 +17,9 @@ import type { TaskParts } from "./task.ts";
 const PAUSE_PER_GROUP_MS = 250;
 const MAX_PAUSE_MS = 60_000;
 const PARALLEL_GROUPS = 16;
+
+/** An input of an application, and the outputs that it leads to. */
+type Route = Pick<WriterInput, "topic" | "outputs">;
 
 export class Writers {
   readonly #parts: TaskParts;
@@ -120,13 +124,16 @@ export class Writers {
 
   /** Returns false if the group is no streams application, is gone, or is not visible to this user. */
   async #read(applicationId: string, signal: AbortSignal): Promise<boolean> {
-    const { clients } = this.#parts;
+    const { clients, settings, subtopologies } = this.#parts;
     const call = { signal, timeoutMs: QUESTION_TIMEOUT_MS };
     try {
       const offsets = await clients.admin.listGroupOffsets(applicationId, call);
       const [group] = await clients.admin.describeGroups([applicationId], call);
       const { members = [], protocol = "", stateTimestampMs = -1 } = group ?? {};
-      if (!offsets.some(({ metadata }) => hasNotes(metadata))) {
+      // The reader's own commits can be from an earlier version, and then hide a cycle through a new input.
+      const isReader = applicationId === settings.applicationId;
+      const routes = isReader ? plannedRoutes(subtopologies) : notedRoutes(offsets, members);
+      if (routes.length === 0) {
         this.#forget(applicationId);
         // An application has no notes before its first commit, or after an operator has moved its offsets.
         return protocol === ASSIGNOR_NAME || (protocol === "" && members.length > 0);
@@ -135,14 +142,8 @@ export class Writers {
       else if (stateTimestampMs >= 0) this.#stoppedMs.set(applicationId, stateTimestampMs);
       else if (!this.#stoppedMs.has(applicationId))
         this.#stoppedMs.set(applicationId, clients.wallMs());
-      // A group keeps the offsets of an input that a deployment has removed.
-      const subscribed = members.flatMap(({ topics }) => topics);
-      const topics = new Set(
-        subscribed.length > 0 ? subscribed : offsets.map(({ topic }) => topic),
-      );
-      const inputs = [...topics].map((topic): WriterInput => {
+      const inputs = routes.map(({ outputs, topic }): WriterInput => {
         const commits = offsets.filter((each) => each.topic === topic);
-        const outputs = commits.flatMap(({ metadata }) => decodeInputNotes(metadata).outputs);
         const committed = new Map(commits.map((each) => [each.partition, each.offset]));
         return { applicationId, topic, outputs, offsets: committed };
       });
@@ -181,4 +182,27 @@ export class Writers {
       return offset < end ? { applicationId, topic, partition, offset, end } : [];
     });
   }
+}
+
+function plannedRoutes(subtopologies: readonly Subtopology[]): Route[] {
+  return subtopologies.flatMap(({ outputs, sources }) =>
+    sources.map(({ topic }) => ({ topic, outputs })),
+  );
+}
+
+/** There are none if the group has no notes. */
+function notedRoutes(
+  offsets: readonly { readonly topic: string; readonly metadata: string }[],
+  members: readonly { readonly topics: readonly string[] }[],
+): Route[] {
+  if (!offsets.some(({ metadata }) => hasNotes(metadata))) return [];
+  // A group keeps the offsets of an input that a deployment has removed.
+  const subscribed = members.flatMap(({ topics }) => topics);
+  const topics = new Set(subscribed.length > 0 ? subscribed : offsets.map(({ topic }) => topic));
+  return [...topics].map((topic) => ({
+    topic,
+    outputs: offsets
+      .filter((each) => each.topic === topic)
+      .flatMap(({ metadata }) => decodeInputNotes(metadata).outputs),
+  }));
 }

@@ -290,4 +290,12 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     scenario: "streams-quiet-cycle",
     seeds: "cluster",
   },
+  {
+    name: "streams-time-takes-its-own-inputs-from-commits",
+    file: "src/streams/runtime/writers.ts",
+    find: "applicationId === settings.applicationId",
+    replace: "false",
+    scenario: "streams-quiet-added-cycle",
+    seeds: "cluster",
+  },
 ];

@@ -184,4 +184,25 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
       await stage.outputIs(1, 0);
     },
   ),
+
+  streamsScenario(
+    "quiet-added-cycle",
+    "a new version does not wait for itself when it looks up an empty topic that its output leads to",
+    async (stage) => {
+      await create(stage, 1, "in", "blocked");
+      startWriter(stage, "out", "blocked", (input) => input.filter(() => false));
+      const { app } = stage.start(
+        "one",
+        pipeline((input) => input),
+      );
+      await write(stage, "in", 0, [1]);
+      await stage.outputIs(1);
+      await app.close();
+      await write(stage, "in", 0, [2]);
+      const checked: Build = (input, topology) =>
+        input.leftJoin(topology.table(numbers("blocked")), (order, row) => row ?? order);
+      stage.start("one", pipeline(checked));
+      await stage.outputIs(1, 2);
+    },
+  ),
 ];

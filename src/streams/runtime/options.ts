@@ -50,8 +50,8 @@ export interface StreamsOptions extends ConnectionOptions {
    */
   readonly idleAfterMs?: number | undefined;
   /**
-   * How long to wait for a streams application that writes an input and has no running instance, in
-   * ms. Default 300,000.
+   * How long to wait for a streams application that writes an input and makes no progress on its own
+   * input, in ms. Default 300,000.
    */
   readonly stoppedWriterTimeoutMs?: number | undefined;
   /**

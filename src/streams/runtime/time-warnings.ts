@@ -9,6 +9,8 @@ import type { Backlog } from "./core/writer-progress.ts";
 const INTERVAL_MS = 60_000;
 /** Longer than an instance takes to be replaced. */
 const WAIT_MS = 30_000;
+const WRITER_REMEDY =
+  "check that it is running, and whether its log shows a repeated error; delete its group only if it is retired";
 
 export class TimeWarnings {
   readonly #clients: Clients;
@@ -46,8 +48,14 @@ export class TimeWarnings {
     waitedMs: number,
   ): void {
     if (waitedMs < WAIT_MS || this.#admit(`writer ${input}`) === 0) return;
-    const message = `${input} is not idle, because the application ${applicationId} leads to it and has been behind on ${topic}-${partition} for ${Math.round(waitedMs / 1_000)} s; if that application is retired, delete its group`;
+    const message = `${input} is not idle, because the application ${applicationId} leads to it and has been behind on ${topic}-${partition} for ${Math.round(waitedMs / 1_000)} s; ${WRITER_REMEDY}`;
     this.#clients.alert("OTTLA_STREAMS_WAITING", { topic: input, applicationId }, message);
+  }
+
+  onWriterStopped(input: string, { applicationId, offset, partition, topic }: Backlog): void {
+    const message = `no longer waiting for the application ${applicationId}, which leads to ${input} and has made no progress on ${topic}-${partition} for stoppedWriterTimeoutMs, so its results can be late; ${WRITER_REMEDY}`;
+    const fields = { topic: input, applicationId, offset };
+    this.#clients.alertOnce("OTTLA_STREAMS_WRITER_STOPPED", fields, message);
   }
 
   onOutlier(record: InputRecord, aheadMs: number): void {

@@ -7,6 +7,7 @@ import { ASSIGNOR_NAME } from "./core/task-assignor.ts";
 import {
   type Backlog,
   inputsBefore,
+  Standstills,
   type WriterInput,
   WriterProgress,
 } from "./core/writer-progress.ts";
@@ -27,6 +28,8 @@ export class Writers {
   readonly #inputs = new Map<string, readonly WriterInput[]>();
   /** Since when an application has had no instance, on the wall clock. */
   readonly #stoppedMs = new Map<string, number>();
+  /** By application id. */
+  readonly #standstills = new Map<string, Standstills>();
   /** Only the topics that have writers. */
   readonly #progress = new Map<string, WriterProgress>();
   /** The groups of plain consumers, with their member counts. They are not read again while those stay the same. */
@@ -74,13 +77,21 @@ export class Writers {
 
   /** Renews `caughtUpMs`. */
   async follow(topic: string, signal: AbortSignal): Promise<void> {
-    const { clients, warnings } = this.#parts;
+    const { clients, settings, warnings } = this.#parts;
     const ids = new Set(this.#inputsBefore(topic).map(({ applicationId }) => applicationId));
     if (ids.size === 0) return void this.#progress.delete(topic);
     const atMs = clients.nowMs();
     await Promise.all([...ids].map((id) => this.#read(id, signal)));
-    const inputs = this.#inputsBefore(topic);
-    const backlogs = (await Promise.all(inputs.map((each) => this.#backlogs(each, signal)))).flat();
+    const all = this.#inputsBefore(topic);
+    const found = await Promise.all(all.map((each) => this.#backlogs(each, signal)));
+    const awaited = new Map<WriterInput, Backlog[]>();
+    for (const [at, input] of all.entries()) {
+      const left = this.#withoutStopped(topic, input, found[at]!);
+      if (left.length > 0 || found[at]!.length === 0) awaited.set(input, left);
+    }
+    // Nothing gets through an input that has stopped, so the applications before it are not awaited either.
+    const inputs = inputsBefore(topic, settings.applicationId, [...awaited.keys()]);
+    const backlogs = inputs.flatMap((input) => awaited.get(input)!);
     const progress = this.#progress.get(topic) ?? new WriterProgress();
     this.#progress.set(topic, progress);
     const behind = progress.observe({ atMs, inputs, backlogs });
@@ -102,24 +113,25 @@ export class Writers {
   #inputsBefore(topic: string): readonly WriterInput[] {
     const known = this.#before.get(topic);
     if (known !== undefined) return known;
-    const { clients, settings } = this.#parts;
-    const { applicationId: reader, stoppedWriterTimeoutMs } = settings;
-    const isAwaited = ({ applicationId }: WriterInput): boolean => {
-      const stoppedMs = this.#stoppedMs.get(applicationId);
-      if (stoppedMs === undefined || clients.wallMs() - stoppedMs < stoppedWriterTimeoutMs)
-        return true;
-      const message = `no longer waiting for the application ${applicationId}, which leads to ${topic} and has been stopped for longer than stoppedWriterTimeoutMs; if it starts again, its results can be late`;
-      clients.alertOnce(
-        "OTTLA_STREAMS_WRITER_STOPPED",
-        { topic, applicationId, stoppedMs },
-        message,
-      );
-      return false;
-    };
-    const all = inputsBefore(topic, reader, [...this.#inputs.values()].flat());
-    const inputs = inputsBefore(topic, reader, all.filter(isAwaited));
+    const { applicationId } = this.#parts.settings;
+    const inputs = inputsBefore(topic, applicationId, [...this.#inputs.values()].flat());
     this.#before.set(topic, inputs);
     return inputs;
+  }
+
+  /** Leaves out the backlogs whose offsets have stood still for `stoppedWriterTimeoutMs`. */
+  #withoutStopped(topic: string, input: WriterInput, backlogs: readonly Backlog[]): Backlog[] {
+    const { clients, settings, warnings } = this.#parts;
+    const { applicationId } = input;
+    const standstills = this.#standstills.get(applicationId) ?? new Standstills();
+    this.#standstills.set(applicationId, standstills);
+    const stillMs = standstills.observe(input.topic, backlogs, clients.nowMs());
+    const emptyMs = clients.wallMs() - (this.#stoppedMs.get(applicationId) ?? Infinity);
+    const stopped = backlogs.filter(
+      (_, at) => Math.max(stillMs[at]!, emptyMs) >= settings.stoppedWriterTimeoutMs,
+    );
+    if (stopped[0] !== undefined) warnings.onWriterStopped(topic, stopped[0]);
+    return backlogs.filter((each) => !stopped.includes(each));
   }
 
   /** Returns false if the group is no streams application, is gone, or is not visible to this user. */
@@ -160,6 +172,7 @@ export class Writers {
 
   #forget(applicationId: string): void {
     this.#stoppedMs.delete(applicationId);
+    this.#standstills.delete(applicationId);
     if (this.#inputs.delete(applicationId)) this.#before.clear();
   }
 

@@ -253,8 +253,8 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-time-waits-for-a-retired-writer",
     file: "src/streams/runtime/writers.ts",
-    find: "all.filter(isAwaited)",
-    replace: "all",
+    find: ">= settings.stoppedWriterTimeoutMs",
+    replace: "=== Infinity",
     scenario: "streams-quiet-stopped-writer",
     seeds: "cluster",
   },
@@ -296,6 +296,22 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     find: "applicationId === settings.applicationId",
     replace: "false",
     scenario: "streams-quiet-added-cycle",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-waits-for-a-failing-writer",
+    file: "src/streams/runtime/writers.ts",
+    find: "Math.max(stillMs[at]!, emptyMs)",
+    replace: "emptyMs",
+    scenario: "streams-quiet-failing-writer",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-time-times-a-retired-writer-anew",
+    file: "src/streams/runtime/writers.ts",
+    find: "Math.max(stillMs[at]!, emptyMs)",
+    replace: "stillMs[at]!",
+    scenario: "streams-quiet-retired-writer",
     seeds: "cluster",
   },
 ];

@@ -89,6 +89,26 @@ export class WriterProgress {
   }
 }
 
+/**
+ * Measures how long one application's backlogs have stood still. Each partition counts separately,
+ * because a writer that keeps failing on one record can advance in its other partitions.
+ */
+export class Standstills {
+  /** By topic and partition. */
+  readonly #known = new Map<string, Map<number, { offset: number; sinceMs: number }>>();
+
+  /** Takes all backlogs of a topic. Returns how long each has had its offset. */
+  observe(topic: string, backlogs: readonly Backlog[], nowMs: number): number[] {
+    const before = this.#known.get(topic);
+    const current = backlogs.map(({ offset, partition }) => {
+      const known = before?.get(partition);
+      return [partition, known?.offset === offset ? known : { offset, sinceMs: nowMs }] as const;
+    });
+    this.#known.set(topic, new Map(current));
+    return current.map(([, { sinceMs }]) => nowMs - sinceMs);
+  }
+}
+
 function nameOf({ applicationId, partition, topic }: Backlog): string {
   return `${applicationId} ${topic} ${partition}`;
 }

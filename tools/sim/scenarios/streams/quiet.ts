@@ -205,4 +205,45 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
       await stage.outputIs(1, 2);
     },
   ),
+
+  streamsScenario(
+    "quiet-failing-writer",
+    "a join stops waiting for an application that fails on one record after every restart",
+    async (stage) => {
+      await create(stage, 1, "in", "raw", "payments");
+      const failing: Build = (input) =>
+        input.map((each) => (each === 13 ? assert.fail("a bad record") : each));
+      const writer = startWriter(stage, "raw", "payments", failing);
+      stage.start("one", pipeline(paid(10)), { stoppedWriterTimeoutMs: 8_000 });
+      for (const topic of ["raw", "in"]) await write(stage, topic, 0, [1]);
+      await stage.outputIs(1);
+      await stage.sleep(2_000);
+      await write(stage, "raw", 0, [13]);
+      await stage.stops(writer, /a bad record/);
+      await write(stage, "in", 0, [100, 200]);
+      for (let round = 0; round < 6; round++) {
+        if (round === 1) assert.deepEqual(stage.output, [1]);
+        await stage.sleep(2_000);
+        await stage.stops(startWriter(stage, "raw", "payments", failing), /a bad record/);
+      }
+      assert.deepEqual(stage.output, [1, 0]);
+    },
+  ),
+
+  streamsScenario(
+    "quiet-retired-writer",
+    "a new reader does not wait for an application that has long had no instance",
+    async (stage) => {
+      await create(stage, 1, "in", "raw", "payments");
+      const { app } = startWriter(stage, "raw", "payments");
+      await write(stage, "raw", 0, [1]);
+      await stage.until(() => app.status().records.processed, 1);
+      await app.close();
+      await write(stage, "raw", 0, [105]);
+      await write(stage, "in", 0, [100, 200]);
+      await stage.sleep(10_000);
+      stage.start("one", pipeline(paid(10)), { stoppedWriterTimeoutMs: 10_000 });
+      await stage.until(() => stage.output, [0], 6_000);
+    },
+  ),
 ];

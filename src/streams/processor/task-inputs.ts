@@ -24,6 +24,8 @@ interface TaskSource {
   readonly step: SourceStep;
   readonly input: TopicInput | RepartitionInput;
   readonly clock: TaskClock;
+  /** The clock's time when the input's offset was committed. */
+  readonly notedMs: number;
   /** Undefined if a record from the future waits for its time. */
   readonly outliers: Outliers | undefined;
   /** The topics whose largest times an idle input gives way to. */
@@ -64,6 +66,7 @@ export class TaskInputs implements Inputs {
     this.#isOrdered = timing.isOrdered(steps[0]!);
     const all = timing.ranked(steps).map((step) => this.#source(step));
     for (const source of all) this.#sources.set(source.input.topic, source);
+    for (const clock of this.#clocks.values()) clock.advance(0, resumedMs(clock, all));
     const numbers = new Set(all.map(({ step }) => timing.stageOf(step)));
     for (const number of [...numbers].sort((one, other) => one - other)) {
       const stage = new InputMerge({
@@ -379,7 +382,6 @@ export class TaskInputs implements Inputs {
     const { note = "", offset = 0 } = committed?.get(topic) ?? {};
     const { clockMs, saved, seenMs } = decodeNote(note);
     const { clock } = this.timeOf(step);
-    clock.advance(0, clockMs);
     const upstream = timing.writerOf(step)?.keyTopic;
     const { keepsOffsetOrder, writersOf } = this.#options;
     const writers = (): number =>
@@ -402,11 +404,24 @@ export class TaskInputs implements Inputs {
       step,
       input,
       clock,
+      notedMs: clockMs,
       outliers,
       linked,
       pendingForMs: timing.pendingForMs(step),
     };
   }
+}
+
+/**
+ * The notes of a clock's inputs differ if the last version did not read them all. The clock resumes from
+ * the earliest, so that the unread records are not late. Each step stores how far it has given results.
+ * A linked clock never goes back, because other tasks have acted on its watermarks.
+ */
+function resumedMs(clock: TaskClock, sources: readonly TaskSource[]): number {
+  const times = sources
+    .filter((each) => each.clock === clock && each.notedMs > NO_TIME)
+    .map(({ notedMs }) => notedMs);
+  return clock.isLinked || times.length === 0 ? Math.max(NO_TIME, ...times) : Math.min(...times);
 }
 
 function watermarkOf({ clock, stage }: Outlet, hasBacklog = false): Watermark {

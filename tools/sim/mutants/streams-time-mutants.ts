@@ -314,4 +314,12 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     scenario: "streams-quiet-retired-writer",
     seeds: "cluster",
   },
+  {
+    name: "streams-time-resumes-past-an-unread-input",
+    file: "src/streams/processor/task-inputs.ts",
+    find: "clock.isLinked || times.length === 0",
+    replace: "true",
+    scenario: "streams-quiet-unread-input",
+    seeds: "cluster",
+  },
 ];

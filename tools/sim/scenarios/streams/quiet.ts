@@ -246,4 +246,33 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
       await stage.until(() => stage.output, [0], 6_000);
     },
   ),
+
+  streamsScenario(
+    "quiet-unread-input",
+    "after a rollback, a join finds the payment that the earlier version did not read",
+    async (stage) => {
+      await create(stage, 1, "in", "payments", "counts");
+      const version = (hasJoin: boolean): Topology => {
+        const topology = new Topology();
+        const orders = topology.stream(numbers("in"));
+        counted(orders, 100).to(numbers("counts"));
+        if (hasJoin) paid(10)(orders, topology).to(numbers("out"));
+        return topology;
+      };
+      const run = async (hasJoin: boolean, times: readonly number[]): Promise<void> => {
+        const { app } = stage.start("one", version(hasJoin));
+        await write(stage, "in", 0, times);
+        await stage.until(() => app.status().records.processed, times.length);
+        await app.close();
+      };
+      await run(true, [100]);
+      await write(stage, "payments", 0, [105]);
+      await run(false, [500, 900]);
+      const { app } = stage.start("one", version(true));
+      await stage.outputIs(105);
+      // The window that the earlier version closed stays closed.
+      await write(stage, "in", 0, [510]);
+      await stage.until(() => app.status().records.droppedLate, 1);
+    },
+  ),
 ];

@@ -235,10 +235,17 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
       );
       await write(stage, "in", 0, [10, 110]);
       await stage.outputIs(1);
-      await stage.admin.createPartitions({ topic: "in", partitions: 2 });
-      await write(stage, "in", 1, [120]);
-      await write(stage, "in", 0, [210]);
-      await stage.until(() => stage.output, [1, 2], 5_000);
+      // Whether the window hears of the partition before it reads the next record is a race.
+      const counts = [1];
+      for (let added = 1; added <= 6; added++) {
+        await stage.sleep(added * 130);
+        await stage.admin.createPartitions({ topic: "in", partitions: added + 1 });
+        await write(stage, "in", added, [added * 100 + 20]);
+        const earlier = Array.from({ length: added }, (_, partition) => partition);
+        await Promise.all(earlier.map((each) => write(stage, "in", each, [added * 100 + 110])));
+        counts.push(Math.max(2, added));
+        await stage.until(() => stage.output, counts, 5_000);
+      }
     },
   ),
 

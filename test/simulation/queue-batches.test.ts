@@ -127,6 +127,6 @@ test("one job that hangs does not stop the other jobs of its batch", async () =>
           : done.push(...offsetsOf(batch)),
     });
     await sim.until(() => done.length === 5);
-    expect(done.sort()).toEqual([0, 2, 3, 4, 5]);
+    expect(new Set(done)).toEqual(new Set([0, 2, 3, 4, 5]));
   });
 });

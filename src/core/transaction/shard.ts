@@ -450,7 +450,6 @@ export class TransactionShard implements StateMachine {
 
   #beginTransaction(entry: Entry, now: Now): void {
     entry.state = "Ongoing";
-    entry.nextBegin = "none";
     entry.previous = undefined;
     entry.startTimeMs = now.wallMs;
     this.#timeouts.set(entry, now.monotonicMs + entry.timeoutMs);
@@ -496,6 +495,7 @@ export class TransactionShard implements StateMachine {
     }
     if (entry.state !== "Ongoing") entry.startTimeMs = now.wallMs;
     entry.state = commit ? "PrepareCommit" : "PrepareAbort";
+    entry.nextBegin = "none";
     this.#touch(entry, now);
     this.#timeouts.set(entry, NEVER);
     const decision = decisionOf(entry, cause);

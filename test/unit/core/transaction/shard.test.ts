@@ -147,6 +147,14 @@ describe("partitions", () => {
     expect(statesOf(f)).not.toContain("PrepareAbort");
   });
 
+  test("under version 1, a new coordinator refuses the abort of a commit that it decided", () => {
+    const f = new ShardFixture();
+    const producer = f.begun();
+    f.failOver();
+    f.settled(f.end(producer, true, 1));
+    expect(f.settled(f.end(producer, false, 1)).error?.code).toBe("INVALID_TXN_STATE");
+  });
+
   test("a partition is verified only once the record that adds it is committed", () => {
     const f = new ShardFixture();
     const producer = f.logged(f.init());

@@ -7,7 +7,6 @@ import { ASSIGNOR_NAME } from "./core/task-assignor.ts";
 import {
   type Backlog,
   inputsBefore,
-  Standstills,
   type WriterInput,
   WriterProgress,
 } from "./core/writer-progress.ts";
@@ -28,8 +27,6 @@ export class Writers {
   readonly #inputs = new Map<string, readonly WriterInput[]>();
   /** Since when an application has had no instance, on the wall clock. */
   readonly #stoppedMs = new Map<string, number>();
-  /** By application id. */
-  readonly #standstills = new Map<string, Standstills>();
   /** Only the topics that have writers. */
   readonly #progress = new Map<string, WriterProgress>();
   /** The groups of plain consumers, with their member counts. They are not read again while those stay the same. */
@@ -84,16 +81,17 @@ export class Writers {
     await Promise.all([...ids].map((id) => this.#read(id, signal)));
     const all = this.#inputsBefore(topic);
     const found = await Promise.all(all.map((each) => this.#backlogs(each, signal)));
+    const progress =
+      this.#progress.get(topic) ?? new WriterProgress(settings.stoppedWriterTimeoutMs);
+    this.#progress.set(topic, progress);
     const awaited = new Map<WriterInput, Backlog[]>();
     for (const [at, input] of all.entries()) {
-      const left = this.#withoutStopped(topic, input, found[at]!);
+      const left = this.#withoutStopped(topic, progress, found[at]!);
       if (left.length > 0 || found[at]!.length === 0) awaited.set(input, left);
     }
     // Nothing gets through an input that has stopped, so the applications before it are not awaited either.
     const inputs = inputsBefore(topic, settings.applicationId, [...awaited.keys()]);
     const backlogs = inputs.flatMap((input) => awaited.get(input)!);
-    const progress = this.#progress.get(topic) ?? new WriterProgress();
-    this.#progress.set(topic, progress);
     const behind = progress.observe({ atMs, inputs, backlogs });
     if (behind !== undefined) warnings.onWriterBehind(topic, behind, atMs - behind.sinceMs);
   }
@@ -119,16 +117,17 @@ export class Writers {
     return inputs;
   }
 
-  /** Leaves out the backlogs whose offsets have stood still for `stoppedWriterTimeoutMs`. */
-  #withoutStopped(topic: string, input: WriterInput, backlogs: readonly Backlog[]): Backlog[] {
+  /** Leaves out the backlogs that have passed `stoppedWriterTimeoutMs`. */
+  #withoutStopped(
+    topic: string,
+    progress: WriterProgress,
+    backlogs: readonly Backlog[],
+  ): Backlog[] {
     const { clients, settings, warnings } = this.#parts;
-    const { applicationId } = input;
-    const standstills = this.#standstills.get(applicationId) ?? new Standstills();
-    this.#standstills.set(applicationId, standstills);
-    const stillMs = standstills.observe(input.topic, backlogs, clients.nowMs());
-    const emptyMs = clients.wallMs() - (this.#stoppedMs.get(applicationId) ?? Infinity);
+    const emptyMs = ({ applicationId }: Backlog): number =>
+      Math.max(0, clients.wallMs() - (this.#stoppedMs.get(applicationId) ?? Infinity));
     const stopped = backlogs.filter(
-      (_, at) => Math.max(stillMs[at]!, emptyMs) >= settings.stoppedWriterTimeoutMs,
+      (each) => progress.hasStopped(each) || emptyMs(each) >= settings.stoppedWriterTimeoutMs,
     );
     if (stopped[0] !== undefined) warnings.onWriterStopped(topic, stopped[0]);
     return backlogs.filter((each) => !stopped.includes(each));
@@ -172,7 +171,6 @@ export class Writers {
 
   #forget(applicationId: string): void {
     this.#stoppedMs.delete(applicationId);
-    this.#standstills.delete(applicationId);
     if (this.#inputs.delete(applicationId)) this.#before.clear();
   }
 

@@ -59,6 +59,19 @@ export class WriterProgress {
   #attempt:
     | { startMs: number; ends: Map<string, number>; notedMs: number; topicsLeft: number }
     | undefined;
+  /** The awaited backlogs with their offsets, and since when none of them has advanced. */
+  #awaited = { offsets: new Map<string, number>(), sinceMs: 0 };
+  /** The offsets at which backlogs have timed out. */
+  readonly #stopped = new Map<string, number>();
+  readonly #timeoutMs: number;
+
+  constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
+  }
+
+  hasStopped(backlog: Backlog): boolean {
+    return this.#stopped.get(nameOf(backlog)) === backlog.offset;
+  }
 
   /** Returns a backlog that holds progress up, and since when. */
   observe({
@@ -74,8 +87,9 @@ export class WriterProgress {
     const ends = new Map(backlogs.map((each) => [nameOf(each), each.end]));
     const attempt = this.#attempt;
     if (attempt !== undefined) {
-      const behind = backlogs.find((each) => each.offset < (attempt.ends.get(nameOf(each)) ?? 0));
-      if (behind !== undefined) return { ...behind, sinceMs: attempt.notedMs };
+      const behind = backlogs.filter((each) => each.offset < (attempt.ends.get(nameOf(each)) ?? 0));
+      this.#time(behind, atMs);
+      if (behind[0] !== undefined) return { ...behind[0], sinceMs: attempt.notedMs };
       attempt.ends = ends;
       attempt.notedMs = atMs;
       if (attempt.topicsLeft-- > 0) return undefined;
@@ -87,25 +101,17 @@ export class WriterProgress {
     this.#attempt = { startMs: atMs, ends, notedMs: atMs, topicsLeft: between.length };
     return undefined;
   }
-}
 
-/**
- * Measures how long one application's backlogs have stood still. Each partition counts separately,
- * because a writer that keeps failing on one record can advance in its other partitions.
- */
-export class Standstills {
-  /** By topic and partition. */
-  readonly #known = new Map<string, Map<number, { offset: number; sinceMs: number }>>();
-
-  /** Takes all backlogs of a topic. Returns how long each has had its offset. */
-  observe(topic: string, backlogs: readonly Backlog[], nowMs: number): number[] {
-    const before = this.#known.get(topic);
-    const current = backlogs.map(({ offset, partition }) => {
-      const known = before?.get(partition);
-      return [partition, known?.offset === offset ? known : { offset, sinceMs: nowMs }] as const;
-    });
-    this.#known.set(topic, new Map(current));
-    return current.map(([, { sinceMs }]) => nowMs - sinceMs);
+  /** One backlog can be waiting for another, so they time out together, once none of them advances. */
+  #time(behind: readonly Backlog[], atMs: number): void {
+    const offsets = new Map(behind.map((each) => [nameOf(each), each.offset]));
+    const before = this.#awaited;
+    const isSame =
+      offsets.size === before.offsets.size &&
+      [...offsets].every(([name, offset]) => before.offsets.get(name) === offset);
+    if (!isSame) this.#awaited = { offsets, sinceMs: atMs };
+    else if (atMs - before.sinceMs >= this.#timeoutMs)
+      for (const [name, offset] of offsets) this.#stopped.set(name, offset);
   }
 }
 

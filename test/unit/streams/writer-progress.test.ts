@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import { WriterProgress } from "../../../src/streams/runtime/core/writer-progress.ts";
+
+const backlog = (applicationId: string, offset: number, end: number) => ({
+  applicationId,
+  topic: `${applicationId}-input`,
+  partition: 0,
+  offset,
+  end,
+});
+
+test("a backlog times out only once no awaited backlog has advanced for the timeout", () => {
+  const progress = new WriterProgress(10_000);
+  const waiting = backlog("second", 0, 5);
+  const stoppedAt: number[] = [];
+  for (let second = 0; second <= 40; second++) {
+    // The first writer reaches its noted end after 25 s, and then always has new records in flight.
+    const first = backlog("first", second, Math.max(25, second + 1));
+    progress.observe({ atMs: second * 1_000, inputs: [], backlogs: [first, waiting] });
+    expect(progress.hasStopped(first)).toBe(false);
+    if (progress.hasStopped(waiting)) stoppedAt.push(second);
+  }
+  expect(stoppedAt[0]).toBe(35);
+  expect(progress.hasStopped({ ...waiting, offset: 1 })).toBe(false);
+});

@@ -24,6 +24,8 @@ const WITH_FALLBACK = ["@node-rs/crc32"];
 
 /** The generated messages need only this part of protobufjs, whose whole package takes 4 MB. */
 const PROTOBUF = { specifier: "protobufjs/minimal.js", file: "dist/vendor/protobufjs.cjs" };
+/** These are two fifths of the generated code, and nothing reads them in the package. */
+const DOC_COMMENT = /^ *\/\*\*[\s\S]*?\*\/\n/gm;
 
 const destination = resolve(process.argv[2] ?? ".");
 const root = mkdtempSync(join(tmpdir(), "ottla-client-"));
@@ -68,7 +70,8 @@ function copyModule(file) {
   const vendored = `from "./${relative(dirname(file), PROTOBUF.file).replaceAll(sep, "/")}"`;
   const text = readFileSync(file, "utf8").replaceAll(`from "${PROTOBUF.specifier}"`, vendored);
   mkdirSync(join(root, dirname(file)), { recursive: true });
-  writeFileSync(join(root, file), text);
+  const isGenerated = file.startsWith(join("dist", "gen", sep));
+  writeFileSync(join(root, file), isGenerated ? text.replace(DOC_COMMENT, "") : text);
 }
 
 async function bundleProtobuf() {

@@ -614,3 +614,16 @@ describe("after a stream has ended", () => {
     expect(bench.settled).toHaveLength(8);
   });
 });
+
+it("does not count a split batch towards the limit for an overloaded broker", () => {
+  const bench = new Bench({ bufferBytes: 1e6, batchSizeBytes: 5e5 });
+  const whole = bench.append("x".repeat(1e5));
+  bench.append("y".repeat(1e5));
+  bench.drain(0, true);
+  bench.answer(whole, "THROTTLING_QUOTA_EXCEEDED");
+  bench.drain(1_000);
+  bench.answer(whole, "MESSAGE_TOO_LARGE");
+  bench.sent.length = 0;
+  bench.drain(1_000);
+  expect(bench.sent.map(({ batch }) => batch.recordsCount)).toEqual([1]);
+});

@@ -578,8 +578,8 @@ export class ProducerCore<Attachment> {
 
   #unansweredBytes(brokerId: BrokerId): number {
     let sum = 0;
-    for (const { bytes, sentTo, state } of this.#unsettled) {
-      if (state === "in-flight" && sentTo === brokerId) sum += bytes?.length ?? 0;
+    for (const { inFlight } of this.#active) {
+      for (const { bytes, sentTo } of inFlight) if (sentTo === brokerId) sum += bytes?.length ?? 0;
     }
     return sum;
   }

@@ -20,10 +20,11 @@ const SHIMS = new Map(
   }).map(([file, shim]) => [resolve(file), { path: resolve("playground/shims", shim) }]),
 );
 
-/** The descriptions of settings and metrics, by file. The page shows neither. */
+/** The descriptions of settings and metrics and the remedies for errors, by file. The page shows none. */
 const DESCRIPTIONS = [
   [/core.config.keys.[\w-]+\.ts$/, /(?<= \| (?:yes|no) \| ).+$/gm],
   [/core.model.metrics\.ts$/, /(?<=help: ")[^"\\]+(?=")/g],
+  [/core.model.errors\.ts$/, /(?<=(?:true|false),\s+"[A-Z_]+",\s+")[^"\\]+(?=")/g],
 ];
 
 const worker = await build({

@@ -6,7 +6,7 @@ import { eventually } from "../support/eventually.ts";
 import { rawBatch } from "../support/raw-client.ts";
 import { RawKafkaClient } from "../support/raw-kafka-client.ts";
 import { temporaryName } from "./counts.ts";
-import { type Activities, KAFKA_LOGIN, type Site, times, VALUE } from "./site.ts";
+import { type Activities, EXPIRED_IDS_COUNT, KAFKA_LOGIN, type Site, times, VALUE } from "./site.ts";
 
 const RECORDS = 10;
 const FUNCTION_CALLS = 12;
@@ -28,6 +28,18 @@ export function churn(site: Site): Activities {
       await registry.deleteSubject(subject, { permanent: true });
     },
   };
+}
+
+/**
+ * Leaves as many transactional ids to expire as the coordinator remembers. With one id a round, its list
+ * would still be filling at the end of a short run, which looks like a leak.
+ */
+export async function fillExpiredIds(site: Site): Promise<void> {
+  for (let index = 0; index < EXPIRED_IDS_COUNT; index++) {
+    const transactionalId = `${temporaryName("transaction", 0)}-${index}`;
+    await using producer = new site.sdk.Producer({ transactionalId, ...newClient(site, 0) });
+    await producer.initTransactions();
+  }
 }
 
 async function useTopic(site: Site, round: number): Promise<void> {

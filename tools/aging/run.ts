@@ -21,7 +21,7 @@ import {
 import { Checks } from "../proof/checks.ts";
 import { Ledger } from "../proof/ledger.ts";
 import { scriptCommand } from "../support/script-command.ts";
-import { churn } from "./churn.ts";
+import { churn, fillExpiredIds } from "./churn.ts";
 import { judge } from "./judge.ts";
 import { killDemo, writeQuietPartitions } from "./kill-demo.ts";
 import { startLasting } from "./lasting.ts";
@@ -68,6 +68,7 @@ async function main(): Promise<void> {
   const site = await startSite(tested, directory);
   const checks = new Checks();
   try {
+    await inTime(fillExpiredIds(site));
     const ledger = new Ledger();
     const activities = {
       "quiet partitions": () => writeQuietPartitions(site, ledger),

@@ -19,6 +19,8 @@ export interface Site extends Build {
 }
 
 export const QUIET_PARTITIONS = 3;
+/** One transactional id expires in each round, and those of the idle clients must outlast 24 others. */
+export const EXPIRED_IDS_COUNT = 36;
 /** A super user of the Kafka listener, the only listener that demands a login. */
 export const KAFKA_LOGIN = { username: "aging", password: "aging-password" };
 
@@ -44,8 +46,7 @@ const SHORTENED = {
   "remote.log.manager.task.interval.ms": 400,
   "transaction.remove.expired.transaction.cleanup.interval.ms": 1_000,
   "transactional.id.expiration.ms": 10_000,
-  // One id expires in each round, and those of the idle clients must outlast 24 others.
-  "transactional.id.max.expired.count": 36,
+  "transactional.id.max.expired.count": EXPIRED_IDS_COUNT,
 };
 
 /** Broker 3 expires no producer, so that only its budget bounds their state. */

@@ -197,6 +197,8 @@ export class PartitionLeader {
   fetchLimitOf(id: BrokerId): Offset {
     if (!this.#slow.has(id) || this.#needsSlow) return this.#logEndOffset;
     if (this.#maximalIsr.includes(id) || this.#joining.includes(id)) return this.#logEndOffset;
+    // A follower that lost its tail may join the ISR only after it has reached the log end.
+    if (this.#followers.get(id)?.lostTail) return this.#logEndOffset;
     return Math.max(this.#highWatermark, this.#epochStartOffset);
   }
 

@@ -340,6 +340,18 @@ describe("the fetch limit of a follower that is set aside", () => {
     leader.proposeIsr(0, allEligible, new Set([2]));
     expect([leader.highWatermark, leader.fetchLimitOf(2)]).toEqual([90, 100]);
   });
+
+  it("lets it repair a lost tail, so that it can replace a lagging member", () => {
+    const leader = leaderOf({ state: stateOf({ isr: [1, 3] }) });
+    const propose = () => leader.proposeIsr(2 * LAG_MS, allEligible, new Set([2]));
+    for (const id of [2, 3]) connect(leader, id, 100);
+    leader.onAppend(110, 0);
+    connect(leader, 2, 95);
+    expect(propose()).toBeUndefined();
+    leader.onProgress(2, { durableEnd: leader.fetchLimitOf(2), logStartOffset: 0 }, 2 * LAG_MS);
+    expect(leader.fetchLimitOf(2)).toBe(100);
+    expect(propose()?.map(({ brokerId }) => brokerId)).toEqual([1, 2]);
+  });
 });
 
 describe("a follower that is set aside and 500 ms behind steady writes", () => {

@@ -207,12 +207,22 @@ export class BrokerVerdicts {
     const finding = slownessIn(round, this.#thresholdMs / 2);
     if (round.isDisturbed) history.goodRoundsCount = 0;
     else if (finding !== undefined) this.#convict(id, finding, now);
+    else if (this.#lacksComparison(aside, round)) return;
     else if (++history.goodRoundsCount < goodRoundsNeeded(aside)) {
       history.aside = { ...aside, recovering: true };
     } else {
       history.aside = undefined;
       history.lastReturn = { atMs: now.monotonicMs, timesCount: aside.timesCount };
     }
+  }
+
+  /**
+   * Slow pings and replication show only in comparison with a third broker, so a round without one
+   * proves no recovery. A cluster that has shrunk to two brokers would wait for it forever.
+   */
+  #lacksComparison({ cause }: SetAsideBroker, { waits }: Round): boolean {
+    const needsThird = cause === "response" || cause === "replication";
+    return needsThird && !waits.has("response") && this.#brokers.size > 2;
   }
 
   #convict(brokerId: BrokerId, finding: Finding, now: Now): void {

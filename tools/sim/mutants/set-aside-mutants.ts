@@ -35,6 +35,14 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "round-without-comparison-is-good",
+    file: "src/core/metadata/broker-verdicts.ts",
+    find: "this.#lacksComparison(aside, round)",
+    replace: "false",
+    scenario: "pausing-controller-is-set-aside",
+    seeds: "cluster",
+  },
+  {
     name: "fencing-clears-slow-rounds",
     file: "src/core/metadata/broker-verdicts.ts",
     find: "history.round.isDisturbed = true;",

@@ -6,19 +6,21 @@ import type { PeerReport } from "../../../../src/core/model/set-aside.ts";
 type Reports = Record<number, Partial<PeerReport> | null>;
 
 /** Returns a function that repeats the reports for some seconds, and names who is then set aside. */
-function judge(thresholdMs = 50) {
+function judge(thresholdMs = 50, registered = [1, 2, 3]) {
   const verdicts = new BrokerVerdicts(thresholdMs, 0);
   let nowMs = 0;
   return (seconds: number, reports: Reports = {}, incarnationId = "first"): number[] => {
-    const live = [1, 2, 3]
-      .filter((id) => reports[id] !== null)
-      .map((id) => {
-        const report = { waits: [], unreachable: [], cpuPercent: 5, ...reports[id] };
-        return [id, { incarnationId, report }] as const;
-      });
+    const ids = registered.filter((id) => reports[id] !== null);
+    const live = ids.map((id) => {
+      // A broker reports a peer's pings only if it can compare them with another peer's.
+      const peers = ids.length > 2 ? ids.filter((other) => other !== id) : [];
+      const waits = peers.map((peer) => ping(peer, 2));
+      const report = { waits, unreachable: [], cpuPercent: 5, ...reports[id] };
+      return [id, { incarnationId, report }] as const;
+    });
     for (let second = 0; second < seconds; second++) {
       nowMs += 1_000;
-      verdicts.observe([1, 2, 3], new Map(live), { monotonicMs: nowMs, wallMs: nowMs });
+      verdicts.observe(registered, new Map(live), { monotonicMs: nowMs, wallMs: nowMs });
     }
     return verdicts.setAside.map(({ brokerId }) => brokerId);
   };
@@ -27,6 +29,8 @@ function judge(thresholdMs = 50) {
 const waits = (brokerId: number, waitMs: number, usualMs = 2): Partial<PeerReport> => ({
   waits: [{ brokerId, cause: "replication", waitMs, usualMs }],
 });
+const ping = (brokerId: number, waitMs: number) =>
+  ({ brokerId, cause: "response", waitMs, usualMs: 2 }) as const;
 const SLOW = { 1: waits(3, 100) };
 const sends = (bytesPerSecond: number, backlogPauseMs?: number): Partial<PeerReport> => ({
   uplink: { bytesPerSecond, backlogPauseMs },
@@ -86,6 +90,25 @@ test("each repeat doubles the time until the return, and a restart resets it", (
     expect([run(20, SLOW), run(seconds - 5), run(5)]).toEqual([[3], [3], []]);
   }
   expect([run(20, SLOW), run(15, {}, "second"), run(5, {}, "second")]).toEqual([[3], [3], []]);
+});
+
+test.each<[string, Reports, number[]]>([
+  ["slow pings", { 1: { waits: [ping(3, 400)] } }, [3]],
+  ["slow replication", SLOW, [3]],
+  ["a slow disk", { 1: { syncMs: 2 }, 3: { syncMs: 700 } }, []],
+  ["a failed link", { 1: { unreachable: [3] } }, []],
+])("the return after %s while the third broker is down", (_name, reports, expected) => {
+  const run = judge();
+  expect([run(20, reports), run(60, { 2: null })]).toEqual([[3], expected]);
+  expect([run(15), run(5)]).toEqual([expected, []]);
+});
+
+test("a slow broker returns if the third broker is unregistered", () => {
+  const registered = [1, 3, 2];
+  const run = judge(50, registered);
+  expect(run(20, SLOW)).toEqual([3]);
+  registered.pop();
+  expect(run(20)).toEqual([]);
 });
 
 test("a disk that hangs again and again is set aside", () => {

@@ -70,6 +70,10 @@ const pausingController = scenario(
       runMs: 1_100,
     });
     await expectSetAside(script, 1);
+    // Without a third broker, the pings cannot be compared.
+    script.kill(3);
+    await script.wait(30_000);
+    script.expectEqual("returns", script.said(/^taking a broker back/).length, 0);
     heal();
   },
 );

@@ -32,7 +32,12 @@ import {
 } from "../restores.ts";
 import type { ItemOutcome } from "../security-commands.ts";
 import { decideAlterConfigs } from "./alter-configs.ts";
-import { type DecideContext, type Decision, imageAfter } from "./decision.ts";
+import {
+  type DecideContext,
+  type Decision,
+  imageAfter,
+  unconfirmedControllerClock,
+} from "./decision.ts";
 import { decideCreateAcls } from "./security/acls.ts";
 import { decideAlterClientQuotas } from "./security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "./security/scram-credentials.ts";
@@ -69,6 +74,8 @@ export function decideStartRestore(
   const { source, topics, validateOnly } = request;
   const records = source.topic === null ? prepareCluster(image, request) : [];
   if (source.topic !== null) checkSingleTopic(image, request);
+  // The restored group offsets get the controller's time, and would expire early if it is behind.
+  if (source.topic === null && context.isClockUnconfirmed) throw unconfirmedControllerClock();
   const prepared = imageAfter(image, records);
   const started: StartedTopic[] = [];
   const missing = topics.filter((wanted) => {

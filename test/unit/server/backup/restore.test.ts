@@ -25,7 +25,7 @@ import { MetadataCluster } from "../../../support/metadata-cluster.ts";
 describe("the controller's part of a restore", () => {
   const WHOLE: RestoreSource = { clusterId: "source", point: "p1", topic: null };
 
-  function controller() {
+  function controller({ isClockUnconfirmed = false } = {}) {
     const cluster = new MetadataCluster();
     cluster.start(1, 2);
     let { image } = cluster;
@@ -38,7 +38,8 @@ describe("the controller's part of a restore", () => {
       const shape = { partitionsCount: 1, replicationFactor: 3, leaderEpoch: 100, configs: {} };
       const topics = names.map((name) => ({ name, ...shape }));
       const request = { source, topics, nextProducerId: 5_000, validateOnly: false };
-      const { records, reply } = decideStartRestore(image, request, cluster.context);
+      const context = { ...cluster.context, isClockUnconfirmed };
+      const { records, reply } = decideStartRestore(image, request, context);
       apply(records);
       return reply.topics;
     };
@@ -58,6 +59,12 @@ describe("the controller's part of a restore", () => {
     expect(first).toMatchObject([{ name: "a", replicationFactor: 2 }]);
     expect(start(["a", "b"])).toMatchObject([first[0], { name: "b" }]);
     expect(image().nextProducerId).toBe(1_000_005_000);
+  });
+
+  test("an unconfirmed clock prevents the restore of a cluster, but not that of a topic", () => {
+    const { start } = controller({ isClockUnconfirmed: true });
+    expect(() => start(["a"])).toThrow("no other node has confirmed");
+    expect(start(["a"], { ...WHOLE, topic: "a" })).toMatchObject([{ name: "a" }]);
   });
 
   test("all topics open at once in a new epoch, and a repeated finish changes nothing", () => {

@@ -14,10 +14,10 @@ export interface ByteStream {
   /** Bytes written that the network has not taken yet. */
   readonly queuedBytes: number;
   /**
-   * Queues chunks, which the caller must not change afterwards. Writes from one turn of the event
-   * loop are sent together. Does nothing after the stream has ended.
+   * Queues chunks, which the caller must not change until `onSent` is called. That may never happen.
+   * Writes from one turn of the event loop are sent together. Does nothing after the stream has ended.
    */
-  write(chunks: readonly Uint8Array[]): void;
+  write(chunks: readonly Uint8Array[], onSent?: () => void): void;
   /**
    * Stops `onData` until `resume`, except for data already in flight. Both calls are idempotent.
    */

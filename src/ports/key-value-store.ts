@@ -39,12 +39,17 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
+/** Returns a buffer of this size, with any content. */
+export type Allocate = (sizeBytes: number) => Uint8Array;
+
 export interface NextOptions {
   /**
    * The caller has no use for a value larger than `maxBytes`. The result may then be empty before
    * the end, which saves reading that value. Default false.
    */
   readonly mayStop?: boolean;
+  /** The store may read values into these buffers. It does not touch them after the call. */
+  readonly allocate?: Allocate | undefined;
 }
 
 /** Iterates over a snapshot. It must be closed before its store. */

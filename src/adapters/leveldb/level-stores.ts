@@ -19,6 +19,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { EMPTY_BYTES, plainBytes } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type {
+  Allocate,
   Entry,
   EntryIterator,
   KeyRange,
@@ -394,7 +395,7 @@ class LevelEntryIterator implements EntryIterator {
       throw new OttlaError("CLOSED", `an iterator of ${this.#source.path} is closed`);
     }
     // Calls run one at a time, because LevelDB's iterator is busy until it has replied.
-    const call = this.#running.then(() => this.#next(limit, maxBytes, options?.mayStop ?? false));
+    const call = this.#running.then(() => this.#next(limit, maxBytes, options));
     this.#running = call.catch(() => undefined);
     return await call;
   }
@@ -414,7 +415,11 @@ class LevelEntryIterator implements EntryIterator {
     return indexable([first, ...this.#ahead]);
   }
 
-  async #next(limit: number, maxBytes: number, mayStop: boolean): Promise<readonly Entry[]> {
+  async #next(
+    limit: number,
+    maxBytes: number,
+    { allocate, mayStop }: NextOptions = {},
+  ): Promise<readonly Entry[]> {
     const out: Entry[] = [];
     /** The indexes of the entries whose value is still a pointer. */
     const external: number[] = [];
@@ -436,16 +441,20 @@ class LevelEntryIterator implements EntryIterator {
       out.push({ key: plainBytes(key), value: plainBytes(stored) });
     }
     if (external.length === 0) return out;
-    const values = await this.#valuesAt(external.map((index) => (out[index] as Entry).value));
+    const pointers = external.map((index) => (out[index] as Entry).value);
+    const values = await this.#valuesAt(pointers, allocate);
     for (const [at, index] of external.entries()) {
       out[index] = { key: (out[index] as Entry).key, value: values[at] as Uint8Array };
     }
     return out;
   }
 
-  async #valuesAt(pointers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+  async #valuesAt(
+    pointers: readonly Uint8Array[],
+    allocate?: Allocate,
+  ): Promise<readonly Uint8Array[]> {
     try {
-      return await this.#source.values.read(pointers);
+      return await this.#source.values.read(pointers, allocate);
     } catch (thrown) {
       throw levelError(thrown, `cannot read ${this.#source.path}`);
     }

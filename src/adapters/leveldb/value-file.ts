@@ -12,7 +12,7 @@ import type { FileHandle } from "node:fs/promises";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { readInt64, readUint32, writeInt32, writeInt64 } from "../../core/base/bytes.ts";
-import type { WriteOperation } from "../../ports/key-value-store.ts";
+import type { Allocate, WriteOperation } from "../../ports/key-value-store.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 import { open } from "../disk/open-file.ts";
 
@@ -36,7 +36,10 @@ const openDescriptor = promisify(fs.open);
 const readv = promisify(fs.readv);
 const writev = promisify(fs.writev);
 
-export type ValueReader = (pointers: readonly Uint8Array[]) => Promise<readonly Uint8Array[]>;
+export type ValueReader = (
+  pointers: readonly Uint8Array[],
+  allocate?: Allocate,
+) => Promise<readonly Uint8Array[]>;
 
 /**
  * Whether `value` is a pointer. A value that happens to look like one must be stored in the file.
@@ -152,16 +155,18 @@ export class ValueFile {
     this.#hasUnsynced = false;
   }
 
-  read(pointers: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
-    return readValues(this.#file?.fd, this.#endBytes, pointers);
+  read(pointers: readonly Uint8Array[], allocate?: Allocate): Promise<readonly Uint8Array[]> {
+    return readValues(this.#file?.fd, this.#endBytes, pointers, allocate);
   }
 
   /** Like `read`, for the values so far. It opens the file for each call, so it outlives `close`. */
   detachedReader(): ValueReader {
     const [path, endBytes] = [this.#path, this.#endBytes];
-    return async (pointers) => {
+    return async (pointers, allocate) => {
       const fd = await openDescriptor(path, "r");
-      return readValues(fd, endBytes, pointers).finally(() => fs.close(fd, () => undefined));
+      return readValues(fd, endBytes, pointers, allocate).finally(() =>
+        fs.close(fd, () => undefined),
+      );
     };
   }
 
@@ -187,6 +192,7 @@ async function readValues(
   fd: number | undefined,
   endBytes: number,
   pointers: readonly Uint8Array[],
+  allocate: Allocate = uninitialized,
 ): Promise<readonly Uint8Array[]> {
   const runs: Place[][] = [];
   let end = -1;
@@ -197,7 +203,7 @@ async function readValues(
     end = place.at + place.size;
   }
   const values: Uint8Array[] = [];
-  for (const run of runs) values.push(...(await readRun(fd, run)));
+  for (const run of runs) values.push(...(await readRun(fd, run, allocate)));
   return values;
 }
 
@@ -211,8 +217,9 @@ function placeOf(pointer: Uint8Array, endBytes: number): Place {
 async function readRun(
   fd: number | undefined,
   run: readonly Place[],
+  allocate: Allocate,
 ): Promise<readonly Uint8Array[]> {
-  const { buffers, values } = allocate(run);
+  const { buffers, values } = buffersFor(run, allocate);
   let end = (run[0] as Place).at;
   for (let left = after(buffers, 0); left.length > 0; ) {
     const bytesRead = fd === undefined ? 0 : (await readv(fd, left, end)).bytesRead;
@@ -229,7 +236,10 @@ async function readRun(
 }
 
 /** Buffers for the values of a run, and a view for each value. */
-function allocate(run: readonly Place[]): { buffers: Uint8Array[]; values: Uint8Array[] } {
+function buffersFor(
+  run: readonly Place[],
+  allocate: Allocate,
+): { buffers: Uint8Array[]; values: Uint8Array[] } {
   const buffers: Uint8Array[] = [];
   const values: Uint8Array[] = [];
   let first = 0;
@@ -237,15 +247,19 @@ function allocate(run: readonly Place[]): { buffers: Uint8Array[]; values: Uint8
     const begin = (run[first] as Place).at;
     const next = run[index + 1];
     if (next !== undefined && next.at + next.size - begin <= SHARED_BYTES) continue;
-    // This skips the zero fill that a plain array would get.
-    const { buffer } = Buffer.allocUnsafeSlow(at + size - begin);
-    buffers.push(new Uint8Array(buffer));
+    const buffer = allocate(at + size - begin);
+    buffers.push(buffer);
     for (const place of run.slice(first, index + 1)) {
-      values.push(new Uint8Array(buffer, place.at - begin, place.size));
+      values.push(buffer.subarray(place.at - begin, place.at - begin + place.size));
     }
     first = index + 1;
   }
   return { buffers, values };
+}
+
+/** This skips the zero fill that a plain array would get. */
+function uninitialized(sizeBytes: number): Uint8Array {
+  return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
 }
 
 /** What remains of `parts` after their first `bytes`. Empty if no byte remains. */

@@ -1,7 +1,7 @@
 /** A copy of a run of LevelDB's entries, from which the value file is read without the database. */
 import { Buffer } from "node:buffer";
 import { concatBytes } from "../../core/base/bytes.ts";
-import type { Entry, EntryIterator, StoreIndex } from "../../ports/key-value-store.ts";
+import type { Allocate, Entry, EntryIterator, StoreIndex } from "../../ports/key-value-store.ts";
 import { isPointer, pointedBytes, type ValueReader } from "./value-file.ts";
 
 /** The index holds values up to this size itself: pointers, time entries and transaction markers. */
@@ -52,15 +52,15 @@ export class ValueIndex implements StoreIndex {
           if (bytes > maxBytes && (options?.mayStop === true || entries.length > 0)) break;
           entries.push({ key: this.#part(2 * at), value });
         }
-        return this.#withValues(entries);
+        return this.#withValues(entries, options?.allocate);
       },
       close: () => Promise.resolve(),
     };
   }
 
-  async #withValues(entries: readonly Entry[]): Promise<readonly Entry[]> {
+  async #withValues(entries: readonly Entry[], allocate?: Allocate): Promise<readonly Entry[]> {
     const pointers = entries.map(({ value }) => value).filter(isPointer);
-    const values = pointers.length === 0 ? [] : await this.#read(pointers);
+    const values = pointers.length === 0 ? [] : await this.#read(pointers, allocate);
     let next = 0;
     return entries.map(({ key, value }) => ({
       key,

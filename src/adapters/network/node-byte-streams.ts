@@ -108,7 +108,7 @@ export class SocketStream implements ByteStream {
     return this.#socket.writableLength;
   }
 
-  write(chunks: readonly Uint8Array[]): void {
+  write(chunks: readonly Uint8Array[], onSent?: () => void): void {
     const socket = this.#socket;
     if (socket.destroyed || socket.writableEnded) return;
     if (!this.#corked) {
@@ -119,7 +119,10 @@ export class SocketStream implements ByteStream {
       process.nextTick(this.#uncork);
     }
     // An empty write would make a TLS socket read, possibly into a buffer that it has just passed on.
-    for (const chunk of chunks) if (chunk.length > 0) socket.write(chunk);
+    const filled = chunks.filter((chunk) => chunk.length > 0);
+    const last = filled.pop();
+    for (const chunk of filled) socket.write(chunk);
+    if (last !== undefined) socket.write(last, onSent && ((error) => error ?? onSent()));
   }
 
   readonly #uncork = (): void => {

@@ -29,6 +29,8 @@ export type Answer =
       readonly chunks: readonly Uint8Array[];
       /** Other clients get the same bytes, so they take no memory of this connection. */
       readonly isShared?: boolean;
+      /** See `ByteStream.write`. */
+      readonly onSent?: (() => void) | undefined;
       /**
        * KIP-219: the response is sent at once, then the connection is muted for this long. Default
        * 0.
@@ -362,7 +364,7 @@ export class Connection implements AnswerReader, ProduceSender {
     if (answer.chunks === undefined) return;
     const beforeBytes = this.stream.queuedBytes;
     if (beforeBytes === 0) this.#unreadSinceMs = this.#ports.clock.monotonicMs();
-    this.stream.write(answer.chunks);
+    this.stream.write(answer.chunks, answer.onSent);
     const addedBytes = this.stream.queuedBytes - beforeBytes;
     this.#sharedBytes = answer.isShared === true ? addedBytes : 0;
     this.#host.onQueued(addedBytes);

@@ -197,6 +197,7 @@ export class KafkaRequests implements RequestServer {
   ): Answer | Promise<Answer> {
     const { apiVersion: version, correlationId, clientId } = header;
     const startedMs = NOT_TIMED.has(api) ? undefined : this.#ports.clock.monotonicMs();
+    const afterSent: (() => void)[] = [];
     const answer = (body: ResponseInputs[Name] | undefined): Answer | Promise<Answer> => {
       if (startedMs !== undefined) this.#time(api, startedMs);
       const quota = QUOTAS[api];
@@ -207,7 +208,7 @@ export class KafkaRequests implements RequestServer {
       const isShared = this.#encoder.has(sent);
       const encoded = this.#encoder.encode({ api, version, correlationId, body: sent });
       if (!(encoded instanceof Promise))
-        return { chunks: encoded, isShared, throttleMs: throttleTimeMs };
+        return { chunks: encoded, isShared, throttleMs: throttleTimeMs, onSent: allOf(afterSent) };
       return encoded.then((chunks) => ({ chunks, throttleMs: throttleTimeMs }), closeOf);
     };
     const { listenerName, principal = ANONYMOUS, stream } = connection;
@@ -222,6 +223,7 @@ export class KafkaRequests implements RequestServer {
         connection,
         version,
         onWaiting: onWaiting ?? NOTHING,
+        afterSent: (callback) => afterSent.push(callback),
       });
       return served instanceof Promise ? served.then(answer).catch(closeOf) : answer(served);
     } catch (thrown) {
@@ -253,6 +255,13 @@ function leavesGroup(frame: Uint8Array): boolean {
     if (thrown instanceof MalformedFrame) return false;
     throw thrown;
   }
+}
+
+function allOf(callbacks: readonly (() => void)[]): (() => void) | undefined {
+  if (callbacks.length === 0) return undefined;
+  return () => {
+    for (const callback of callbacks) callback();
+  };
 }
 
 function decode(

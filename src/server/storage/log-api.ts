@@ -244,6 +244,9 @@ export interface RetentionLimits extends Pick<TopicConfig, "retentionMs" | "rete
   readonly upTo: Offset;
 }
 
+/** Allows the log to overwrite the bytes of batches that it has returned. A second call does nothing. */
+export type Release = () => void;
+
 export interface ReadLimits {
   readonly maxBytes: number;
   /** Exclusive. */
@@ -254,6 +257,8 @@ export interface ReadLimits {
   readonly takesRuns?: boolean;
   /** A follower's read does not queue behind those of consumers. Its stream limits such reads. */
   readonly isForFollower?: boolean;
+  /** Called if the result may be in reusable buffers. Its bytes stay valid until `release` is called. */
+  readonly onLent?: ((release: Release) => void) | undefined;
 }
 
 export interface TimestampedOffset {

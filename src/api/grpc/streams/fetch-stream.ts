@@ -105,6 +105,7 @@ class FetchStream {
 
   #send(fetched: readonly StreamedPartition[]): Promise<void> | undefined {
     this.#write(fetched);
+    for (const { release } of fetched) release?.();
     return this.#stream.drained();
   }
 

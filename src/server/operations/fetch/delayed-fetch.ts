@@ -303,7 +303,8 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
       const log = this.#logAt(part, reader);
       if (log === undefined) return undefined;
       const aborted = reader.abortedIn(log);
-      const limits = { maxBytes, upTo: endOffset, aborted, takesRuns: aborted === undefined };
+      const { onLent } = this.#options;
+      const limits = { maxBytes, upTo: endOffset, aborted, takesRuns: !aborted, onLent };
       const read = readRecords(log, part.offset, limits);
       if (!(read instanceof Promise)) {
         if (isFirst || this.#fits(read)) this.#take(part, read, limits);

@@ -9,6 +9,7 @@ import type {
 } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
 import type { EpochEnd } from "../../../core/replica/leader-epochs.ts";
+import type { ReadLimits, Release } from "../../storage/log-api.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 import type { ListedAbort } from "./read-committed.ts";
 
@@ -43,6 +44,8 @@ export interface StreamedPartition {
   readonly logStartOffset: Offset;
   /** Whole batches, or runs of them (record/runs.ts). */
   readonly batches: readonly Batch[];
+  /** The sink may call this once it has copied the batches. */
+  readonly release?: Release | undefined;
   readonly leader: LeaderHint | undefined;
   /**
    * With OFFSET_OUT_OF_RANGE: the offset at which this log diverges from what the client has read.
@@ -81,7 +84,7 @@ export interface PartitionFetch {
 
 export type IsolationLevel = "read_uncommitted" | "read_committed";
 
-export interface FetchOptions {
+export interface FetchOptions extends Pick<ReadLimits, "onLent"> {
   /** The client is `ottla mirror`, which may read `__scheduled`. */
   readonly isMirror?: boolean | undefined;
   /** Default: `read_uncommitted`. */

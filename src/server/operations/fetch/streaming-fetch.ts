@@ -10,6 +10,7 @@ import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { OncePerTurn } from "../../concurrency/once-per-turn.ts";
 import type { LeaderListener } from "../../replication/readable-replica.ts";
+import type { Release } from "../../storage/log-api.ts";
 import type { LeaderHint } from "../leader-hint.ts";
 import { epochRefusal, type Partitions, partitionError, topicRefusal } from "../partitions.ts";
 import type {
@@ -310,7 +311,11 @@ export class StreamingFetch implements FetchStreamControl {
       if (cursor.isUnchecked && this.#hasDiverged(cursor, true)) return undefined;
       const aborted = reader.abortedIn(log);
       const limits = { maxBytes: Math.max(1, maxBytes), upTo: endOffset, takesRuns: !aborted };
-      const read = log.read(offset, limits);
+      let release: Release | undefined;
+      const onLent = (given: Release): void => {
+        release = given;
+      };
+      const read = log.read(offset, { onLent, ...limits });
       const { crc32c } = this.#ports.codecs;
       if (!(read instanceof Promise))
         return this.#answer(cursor, watermarks, withoutAborted(aborted, read, crc32c));
@@ -320,7 +325,7 @@ export class StreamingFetch implements FetchStreamControl {
         (batches) => {
           memory?.hold(-maxBytes);
           return this.#cursors.get(cursor.start.handle) === cursor
-            ? this.#answer(cursor, watermarks, withoutAborted(aborted, batches, crc32c))
+            ? this.#answer(cursor, watermarks, withoutAborted(aborted, batches, crc32c), release)
             : undefined;
         },
         (thrown: unknown) => {
@@ -405,7 +410,12 @@ export class StreamingFetch implements FetchStreamControl {
     return true;
   }
 
-  #answer(cursor: Cursor, watermarks: Watermarks, batches: readonly Batch[]): StreamedPartition {
+  #answer(
+    cursor: Cursor,
+    watermarks: Watermarks,
+    batches: readonly Batch[],
+    release?: Release,
+  ): StreamedPartition {
     cursor.answered = true;
     const bytesCount = bytesOf(batches);
     const last = batches.at(-1);
@@ -425,6 +435,7 @@ export class StreamingFetch implements FetchStreamControl {
       error: undefined,
       ...watermarks,
       batches,
+      release,
       leader: undefined,
     };
   }

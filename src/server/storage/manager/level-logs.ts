@@ -32,6 +32,7 @@ import { inParallel } from "../in-parallel.ts";
 import { defaultJournalBytes } from "../journal/default-size.ts";
 import type { LevelPartitionLog } from "../log/level-partition-log.ts";
 import type { SharedResources } from "../log/log-context.ts";
+import { BufferPool } from "../log/read/buffer-pool.ts";
 import { ReadAhead } from "../log/read/read-ahead.ts";
 import { ReadPace } from "../log/read/read-pace.ts";
 import { SegmentIndexes } from "../log/read/segment-indexes.ts";
@@ -124,7 +125,7 @@ export class LevelLogs implements Logs {
           options.producerStatesMaxCount ?? defaultProducerStatesCount(ports.heapLimitBytes),
         activeMs: options.producerActiveMs ?? PRODUCER_ACTIVE_MS,
       }),
-      readAhead: new ReadAhead(undefined, new ReadPace(ports)),
+      readAhead: new ReadAhead(undefined, new ReadPace(ports), new BufferPool(ports.poison)),
       indexes: new SegmentIndexes(),
       jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
       onCompacted: () => this.#cleaner.begin(),

@@ -3,7 +3,7 @@ import type { Offset } from "../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import { cutRun, firstBatchBytes, isRun, splitRuns } from "../../../core/record/runs.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
-import type { StoreIndex } from "../../../ports/key-value-store.ts";
+import type { NextOptions, StoreIndex } from "../../../ports/key-value-store.ts";
 import type { ReadLimits } from "../log-api.ts";
 import { parseEntryFrom } from "./entries.ts";
 import { batchKey, isBatchKey } from "./keys.ts";
@@ -17,6 +17,8 @@ const BATCH_MEMORY_BYTES = 512;
 const LEAST_BATCHES_COUNT = 64;
 const PINNED_RATIO = 8;
 
+export type SegmentLimits = ReadLimits & Pick<NextOptions, "allocate">;
+
 /**
  * Reads the batches and runs that `PartitionLog.read` would return, up to the end of the segment. One more
  * may follow that exceeds the limits. `known` are the first batches, if they were read before.
@@ -25,7 +27,7 @@ const PINNED_RATIO = 8;
 export async function readSegment(
   store: Pick<StoreIndex, "iterate">,
   from: Offset,
-  limits: ReadLimits,
+  limits: SegmentLimits,
   crc32c: Crc32c,
   known: readonly Batch[] = [],
 ): Promise<Batch[]> {
@@ -39,8 +41,8 @@ export async function readSegment(
   try {
     while (expected < limits.upTo && (out.length === 0 || bytes < limits.maxBytes)) {
       const freeBytes = Math.max(1, limits.maxBytes - bytes);
-      const mayStop = out.length > 0;
-      const entries = await iterator.next(READ_ENTRIES_COUNT, freeBytes, { mayStop });
+      const options = { mayStop: out.length > 0, allocate: limits.allocate };
+      const entries = await iterator.next(READ_ENTRIES_COUNT, freeBytes, options);
       if (entries.length === 0) break;
       for (const entry of entries) {
         if (!isBatchKey(entry.key)) continue;

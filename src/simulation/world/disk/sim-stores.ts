@@ -7,6 +7,7 @@ import type {
   KeyRange,
   KeyValueStore,
   KeyValueStores,
+  NextOptions,
   StoreAppender,
   StoreIndex,
   StoreOptions,
@@ -271,7 +272,7 @@ class SimIterator implements EntryIterator {
     this.#options = options;
   }
 
-  next(limit: number, maxBytes: number): Promise<readonly Entry[]> {
+  next(limit: number, maxBytes: number, options?: NextOptions): Promise<readonly Entry[]> {
     const { incarnation, disk, path, entries, check } = this.#options;
     return disk.read(incarnation, "iterate", () => {
       if (this.#closed) throw new OttlaError("CLOSED", "the iterator is closed");
@@ -286,8 +287,10 @@ class SimIterator implements EntryIterator {
         this.#position++;
         bytes += entry.key.length + entry.value.length;
         const damaged = entry.value.length > 0 && disk.takeFault("damaged-iterator", path);
-        const value = damaged ? withFlippedBit(entry.value, disk.prng) : copyBytes(entry.value);
-        out.push({ key: entry.key.slice(), value });
+        const stored = damaged ? withFlippedBit(entry.value, disk.prng) : entry.value;
+        const lent = options?.allocate?.(stored.length);
+        lent?.set(stored);
+        out.push({ key: entry.key.slice(), value: lent ?? copyBytes(stored) });
       }
       return out;
     });

@@ -78,9 +78,10 @@ class SimByteStream implements ByteStream {
     end.onEnd = (reason) => this.#finish(reason);
   }
 
-  write(chunks: readonly Uint8Array[]): void {
+  write(chunks: readonly Uint8Array[], onSent?: () => void): void {
     if (this.#ended || chunks.length === 0) return;
     const bytes = concatBytes(chunks);
+    onSent?.();
     if (!this.#end.send({ bytes })) this.queuedBytes += bytes.length;
   }
 

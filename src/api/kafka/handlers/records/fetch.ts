@@ -148,6 +148,7 @@ async function read(
     minBytes: request.minBytes,
     maxBytes: Math.min(request.maxBytes, server.config.fetchMaxBytes),
     memory: server.answerMemory,
+    onLent: context.afterSent,
     // An unknown topic id is reported without waiting.
     maxWaitMs: ones.length < targets.length || isWasteful(request, targets) ? 0 : request.maxWaitMs,
     clientRack: version >= KNOWS_NEAREST ? rackOf(request, ones) : undefined,

@@ -9,9 +9,10 @@
 import type { Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
 import { Semaphore } from "../../../concurrency/semaphore.ts";
-import type { ReadLimits } from "../../log-api.ts";
-import { takeWithin } from "../../segments/batch-reader.ts";
+import type { ReadLimits, Release } from "../../log-api.ts";
+import { type SegmentLimits, takeWithin } from "../../segments/batch-reader.ts";
 import type { Segment } from "../../segments/segment.ts";
+import { BufferPool } from "./buffer-pool.ts";
 import type { ReadPace } from "./read-pace.ts";
 import { cost } from "./tail-cache.ts";
 
@@ -41,15 +42,17 @@ export interface ChunkSource {
   /** The topic's `max.message.bytes`. */
   readonly maxBatchBytes?: number;
   /** For a reader that waits. */
-  read(from: Offset, limits: ReadLimits, known: readonly Batch[]): Promise<readonly Batch[]>;
+  read(from: Offset, limits: SegmentLimits, known: readonly Batch[]): Promise<readonly Batch[]>;
   /** For read-ahead. A failure must not affect the log, because the batches may never be needed. */
-  readAhead(from: Offset, limits: ReadLimits): Promise<readonly Batch[]>;
+  readAhead(from: Offset, limits: SegmentLimits): Promise<readonly Batch[]>;
 }
 
 /** The position of one reader. A read takes the cursor, so each batch is handed out once. */
 interface Cursor {
   /** Contiguous from the reader's next offset. */
   ready: readonly Batch[];
+  /** Releases the buffers of `ready`. */
+  release: Release | undefined;
   /** Adds a chunk to `ready`. Never rejects. */
   loading: Promise<void> | undefined;
   /** Reserved for that chunk. */
@@ -66,9 +69,15 @@ export class ReadAhead {
   readonly #reads = new Semaphore(READS_COUNT);
   readonly #largeReads = new Semaphore(LARGE_READS_COUNT);
   readonly #pace: ReadPace | undefined;
+  readonly #buffers: BufferPool;
   #bytes = 0;
 
-  constructor(limitBytes: number = BUDGET_BYTES, pace?: ReadPace) {
+  constructor(
+    limitBytes: number = BUDGET_BYTES,
+    pace?: ReadPace,
+    buffers: BufferPool = new BufferPool(),
+  ) {
+    this.#buffers = buffers;
     this.#pace = pace;
     this.#limitBytes = limitBytes;
   }
@@ -94,21 +103,30 @@ export class ReadAhead {
     if (!suffices(cursor.ready, limits.maxBytes, end)) {
       const reads =
         (source.maxBatchBytes ?? 0) > LARGE_BATCH_BYTES ? this.#largeReads : this.#reads;
-      const read = () => source.read(from, limits, cursor.ready);
-      cursor.ready = await (limits.isForFollower === true ? read() : reads.run(read));
+      const lent = limits.onLent && this.#buffers.lend();
+      const read = () => source.read(from, { allocate: lent?.allocate, ...limits }, cursor.ready);
+      this.#setReady(cursor, await (limits.isForFollower === true ? read() : reads.run(read)));
+      lent?.release();
     }
     const { taken: batches, rest } = takeWithin(cursor.ready, limits);
-    cursor.ready = rest;
+    // A reader without `onLent` holds its batches too, because they may come from another reader's cursor.
+    const release = this.#buffers.hold(batches);
+    limits.onLent?.(release);
+    this.#setReady(cursor, rest);
     const next = endOf(batches);
-    if (next === undefined || next >= end || !this.#park(segment, next, cursor)) return batches;
+    if (next === undefined || next >= end || !this.#park(segment, next, cursor)) {
+      this.#setReady(cursor, []);
+      return batches;
+    }
     const isLow = !suffices(cursor.ready, 2 * limits.maxBytes, end);
     if (found !== undefined && isLow)
       this.#load(cursor, endOf(cursor.ready) ?? next, limits, source);
     return batches;
   }
 
-  /** Drops the cursors that no read has used since the previous call. */
+  /** Drops the cursors and buffers that no read has used since the previous call. */
   trimIdle(): void {
+    this.#buffers.trimIdle();
     for (const [segment, cursors] of this.#parked) {
       for (const [offset, cursor] of cursors) {
         if (cursor.isIdle && cursor.loading === undefined) this.#take(segment, offset);
@@ -129,6 +147,13 @@ export class ReadAhead {
       readAhead: (from, limits) =>
         pace.run(expectedBytes(segment, from, limits), () => source.readAhead(from, limits)),
     };
+  }
+
+  #setReady(cursor: Cursor, ready: readonly Batch[]): void {
+    const previous = cursor.release;
+    cursor.ready = ready;
+    cursor.release = this.#buffers.hold(ready);
+    previous?.();
   }
 
   #take(segment: Segment, offset: Offset): Cursor | undefined {
@@ -161,19 +186,21 @@ export class ReadAhead {
     if (cursor.loading !== undefined || this.#bytes + reserved > this.#limitBytes) return;
     cursor.loadingBytes = reserved;
     this.#hold(cursor, sizeOf(cursor));
+    const lent = limits.onLent && this.#buffers.lend();
     const loaded = (chunk: readonly Batch[]): void => {
       cursor.loading = undefined;
       cursor.loadingBytes = 0;
       const isParked = cursor.heldBytes > 0;
       const fits = this.#bytes - reserved + costOf(chunk) <= this.#limitBytes;
       if (chunk[0]?.header.baseOffset === from && (fits || !isParked)) {
-        cursor.ready = [...cursor.ready, ...chunk];
+        this.#setReady(cursor, [...cursor.ready, ...chunk]);
       }
+      lent?.release();
       if (isParked) this.#hold(cursor, sizeOf(cursor));
     };
     // After a failure the reader reads these batches itself, and gets the error if it persists.
     cursor.loading = source
-      .readAhead(from, { maxBytes, upTo: limits.upTo })
+      .readAhead(from, { maxBytes, upTo: limits.upTo, allocate: lent?.allocate })
       .then(loaded, () => loaded([]));
   }
 
@@ -192,7 +219,14 @@ function expectedBytes(segment: Segment, from: Offset, { maxBytes, upTo }: ReadL
 }
 
 function newCursor(): Cursor {
-  return { ready: [], loading: undefined, loadingBytes: 0, heldBytes: 0, isIdle: false };
+  return {
+    ready: [],
+    release: undefined,
+    loading: undefined,
+    loadingBytes: 0,
+    heldBytes: 0,
+    isIdle: false,
+  };
 }
 
 function sizeOf({ ready, loadingBytes }: Cursor): number {

@@ -11,7 +11,7 @@ import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
 import { splitRuns } from "../../../../core/record/runs.ts";
 import type { KeyValueStore } from "../../../../ports/key-value-store.ts";
 import type { ReadLimits } from "../../log-api.ts";
-import { readSegment } from "../../segments/batch-reader.ts";
+import { readSegment, type SegmentLimits } from "../../segments/batch-reader.ts";
 import { parseStoredBatches } from "../../segments/entries.ts";
 import { batchKey, isBatchKey } from "../../segments/keys.ts";
 import { type Segment, SegmentGone } from "../../segments/segment.ts";
@@ -28,7 +28,7 @@ const INDEXED_BATCH_BYTES = 8 * 1024;
 interface Read {
   readonly segment: Segment;
   readonly from: Offset;
-  readonly limits: ReadLimits;
+  readonly limits: SegmentLimits;
   readonly known: readonly Batch[];
 }
 

@@ -18,8 +18,11 @@ const REVIEW_MS = 100;
  * Appended in one turn of the event loop. A commit takes several turns, so on a busy loop a burst would
  * delay the other senders' commits. An idle loop turns at once.
  */
-const TURN_BYTES = 256 * 1024;
-/** A longer turn earns more in proportion, so that other work cannot starve the producers. */
+const TURN_BYTES = 64 * 1024;
+/**
+ * A longer turn earns more in proportion, so that other work cannot starve the producers. That rate must
+ * be far below what a slow machine can append, or each long turn would cause a longer one.
+ */
 const TURN_MS = { usual: 10, longest: 200 } as const;
 /** Bursts are more efficient, so turns are limited only while some sender has this little in flight. */
 const LIGHT = { bytes: 4 * 1024, rememberedMs: 2_000 } as const;
@@ -54,7 +57,6 @@ export class CommitGate {
   /** The queues that have waiters. */
   readonly #holding = new Set<Queue>();
   readonly #drain: OncePerTurn;
-  #pacedUntilMs = 0;
   #turnBytes = 0;
   #turnStartedMs = 0;
   #review: Timer | undefined;
@@ -99,11 +101,14 @@ export class CommitGate {
     const { queue, uncommitted } = this.#partitionOf(leader);
     const endOffset = leader.log.logEndOffset;
     if (queue === undefined || endOffset <= leader.highWatermark) return;
-    const nowMs = this.#ports.clock.monotonicMs();
+    const { clock, turns } = this.#ports;
+    const nowMs = clock.monotonicMs();
     const entry = queue.window.add(batch.length, nowMs);
+    // Senders within their share never wait, so they could use up every turn if their bytes counted.
+    const isPaced = nowMs < (turns.shortUntilMs ?? 0) && !queue.isWithinShare(sender, entry.bytes);
     if (queue.count(sender, entry.bytes).bytes <= LIGHT.bytes) {
-      this.#pacedUntilMs = nowMs + LIGHT.rememberedMs;
-    } else if (nowMs < this.#pacedUntilMs) this.#turnBytes += entry.bytes;
+      turns.shortUntilMs = nowMs + LIGHT.rememberedMs;
+    } else if (isPaced) this.#turnBytes += entry.bytes;
     if (this.#turnBytes >= TURN_BYTES) this.#drain.schedule();
     if (uncommitted.length === 0) leader.log.keepCachedFrom?.(leader.highWatermark);
     uncommitted.push({ endOffset, sender, entry });

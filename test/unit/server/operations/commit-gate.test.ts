@@ -77,6 +77,13 @@ test("a small client, the broker itself and other replicas' partitions pass a fl
   expect([await appendedCount(), flood.results[FULL + 2]]).toEqual([FULL + 2, 0]);
 });
 
+test("beside a light producer, a turn appends one bulk batch, whatever others send within their share", async () => {
+  new Client().send(1, { batch: fixture.batch("a") });
+  new Client().send(1, { batch: fixture.batch("x".repeat(100_000)) });
+  new Client().send(2);
+  expect([fixture.cluster.log(1).logEndOffset, await appendedCount()]).toEqual([3, 4]);
+});
+
 test("a later client does not wait for an earlier one's backlog", async () => {
   const first = new Client().send(FULL + 4);
   const second = new Client().send(3);

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { type Batch, lastOffset } from "../../../../src/core/record/batch.ts";
+import { type Batch, lastOffset, splitBatches } from "../../../../src/core/record/batch.ts";
+import { BufferPool } from "../../../../src/server/storage/log/read/buffer-pool.ts";
 import { type ChunkSource, ReadAhead } from "../../../../src/server/storage/log/read/read-ahead.ts";
 import { ReadPace } from "../../../../src/server/storage/log/read/read-pace.ts";
 import type { PartitionLog, ReadLimits } from "../../../../src/server/storage/log-api.ts";
@@ -63,6 +64,46 @@ describe("ReadAhead", () => {
       }
     });
     await fc.assert(property, { seed: 27, numRuns: 60 });
+  });
+
+  test("reuses buffers, and changes no batch before its reader releases it", async () => {
+    const step = fc.record({
+      reader: fc.nat(2),
+      maxBytes: fc.integer({ min: 1, max: 6_000 }),
+      borrows: fc.nat(5),
+      releasedCount: fc.nat(3),
+    });
+    const steps = fc.array(step, { minLength: 20, maxLength: 60 });
+    const { all, segment } = stored(even);
+    // As in a value file, the batches of one read share a buffer.
+    const read = async (from, wanted, known = []) => {
+      const batches = expected(all, from, wanted).slice(known.length);
+      const joined = Buffer.concat(batches.map(({ bytes }) => bytes));
+      const buffer = wanted.allocate?.(joined.length) ?? joined;
+      buffer.set(joined);
+      return [...known, ...splitBatches(buffer)];
+    };
+    const poison = vi.fn((bytes) => bytes.fill(0));
+    const property = fc.asyncProperty(steps, fc.nat(60_000), async (plan, budget) => {
+      const readAhead = new ReadAhead(budget, undefined, new BufferPool(poison));
+      const offsets = [0, 0, 7];
+      const [borrowed, kept] = [[], []];
+      for (const { reader, maxBytes, borrows, releasedCount } of plan) {
+        const from = offsets[reader] % all.length;
+        const onLent = borrows ? vi.fn() : undefined;
+        const wanted = { maxBytes, upTo: 60, onLent };
+        const batches = await readAhead.read(segment, from, wanted, { read, readAhead: read });
+        (borrows ? borrowed : kept).push({ batches, release: onLent?.mock.lastCall[0] });
+        offsets[reader] = from + batches.length;
+        const changed = [...borrowed, ...kept]
+          .flatMap((each) => each.batches)
+          .filter(({ header, bytes }) => Buffer.compare(bytes, all[header.baseOffset].bytes));
+        expect(baseOffsets(changed)).toEqual([]);
+        for (const { release } of borrowed.splice(1, releasedCount)) release();
+      }
+    });
+    await fc.assert(property, { numRuns: 60 });
+    expect(poison).toHaveBeenCalled();
   });
 
   test("a sequential reader is served from long runs", async () => {
@@ -160,20 +201,27 @@ describe("a log that is read ahead", () => {
   });
 });
 
-test("a turn starts few reads, and the next turn more, although none has ended", async () => {
-  const turns: (() => void)[] = [];
-  const pace = new ReadPace({
-    clock: { monotonicMs: () => 0 },
-    timers: { yield: () => new Promise((resolve) => turns.push(resolve)) },
-  });
-  const read = vi.fn(() => new Promise<never>(() => {}));
-  for (let count = 0; count < 10; count++) void pace.run(2 ** 20, read);
-  for (const startedCount of [2, 4]) {
-    await vi.waitUntil(() => turns.length > 0);
-    expect(read).toHaveBeenCalledTimes(startedCount);
-    turns.pop()?.();
-  }
-});
+test.each([
+  { shortUntilMs: 0, bytes: 2 ** 20 },
+  { shortUntilMs: 1, bytes: 2 ** 18 },
+])(
+  "each turn starts two reads of $bytes bytes, although none has ended",
+  async ({ shortUntilMs, bytes }) => {
+    const turns: (() => void)[] = [];
+    const pace = new ReadPace({
+      clock: { monotonicMs: () => 0 },
+      turns: { shortUntilMs },
+      timers: { yield: () => new Promise((resolve) => turns.push(resolve)) },
+    });
+    const read = vi.fn(() => new Promise<never>(() => {}));
+    for (let count = 0; count < 10; count++) void pace.run(bytes, read);
+    for (const startedCount of [2, 4]) {
+      await vi.waitUntil(() => turns.length > 0);
+      expect(read).toHaveBeenCalledTimes(startedCount);
+      turns.pop()?.();
+    }
+  },
+);
 
 test("few reads run at once in logs whose batches may be large", () => {
   const startedCount = (maxBatchBytes: number): number => {

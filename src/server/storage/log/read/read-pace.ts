@@ -5,14 +5,16 @@
  */
 import type { Batch } from "../../../../core/record/batch.ts";
 import type { Clock, Timers } from "../../../../ports/clock.ts";
+import type { Turns } from "../../../../ports/turns.ts";
 
-const TURN_BYTES = 2 * 1024 * 1024;
+const TURN_BYTES = { usual: 2 * 1024 * 1024, short: 512 * 1024 } as const;
 /** A longer turn counts as several, so that other work cannot starve the consumers. */
 const TURN_MS = { usual: 16, longest: 64 } as const;
 
 interface PacePorts {
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly timers: Pick<Timers, "yield">;
+  readonly turns: Pick<Turns, "shortUntilMs">;
 }
 
 export class ReadPace {
@@ -36,8 +38,11 @@ export class ReadPace {
   }
 
   #count(bytes: number): void {
+    const { clock, turns } = this.#ports;
+    const isShort = clock.monotonicMs() < (turns.shortUntilMs ?? 0);
+    const turnBytes = isShort ? TURN_BYTES.short : TURN_BYTES.usual;
     this.#startedBytes += bytes;
-    for (; this.#startedBytes >= TURN_BYTES; this.#startedBytes -= TURN_BYTES) {
+    for (; this.#startedBytes >= turnBytes; this.#startedBytes -= turnBytes) {
       this.#last = (this.#last ?? Promise.resolve()).then(() => this.#nextTurn());
     }
   }

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import * as library from "../../src/streams/index.ts";
 import { batchResults } from "../../tools/streams/batch.ts";
-import { INPUTS_OF } from "../../tools/streams/case.ts";
+import { type Case, INPUTS_OF, mix } from "../../tools/streams/case.ts";
 import { differenceOf } from "../../tools/streams/compare.ts";
 import { randomCase, withTiming } from "../../tools/streams/generate.ts";
 import { checkOnDriver } from "../../tools/streams/on-driver.ts";
@@ -52,6 +52,42 @@ it("hopping windows on both sides of a loop join alike, live and from a backlog"
   };
   for (const isBacklog of [false, true])
     expect(await run(isBacklog)).toEqual(["1100: 1", "1200: 2", "1300: 3"]);
+});
+
+it.each([
+  [1_459, null],
+  [1_460, null],
+  [1_461, 1],
+])("with a result due at 1460 before a keyBy, a held lookup at %i finds %s", async (atMs, row) => {
+  const given: Case = {
+    seed: 1,
+    partitions: 1,
+    steps: [
+      { name: "orders", kind: "stream", inputs: [] },
+      { name: "payments", kind: "stream", inputs: [] },
+      {
+        name: "paid",
+        kind: "streamJoin",
+        inputs: ["orders", "payments"],
+        spanMs: 20,
+        graceMs: 30,
+        isLeft: true,
+      },
+      { name: "all", kind: "keyBy", inputs: ["paid"], keys: 1 },
+      { name: "counts", kind: "count", inputs: ["all"] },
+      { name: "lookup", kind: "tableJoin", inputs: ["orders", "counts"], isLeft: true },
+    ],
+    records: [
+      { topic: "orders", key: "k1", value: 1, atMs: 1_409 },
+      { topic: "orders", key: "k0", value: 2, atMs },
+    ],
+  };
+  expect(batchResults(given).get("lookup")).toMatchObject({
+    defined: "all",
+    events: [{ value: mix(1, null) }, { value: mix(2, row) }],
+  });
+  // The seed decides whether the records arrive one by one or as a backlog.
+  for (let seed = 1; seed <= 8; seed++) await checkOnDriver({ ...given, seed });
 });
 
 it("random topologies around a loop give the batch results", async () => {

@@ -8,7 +8,7 @@ import { byPosition, type Event } from "./order.ts";
 const latestOf = (events: readonly Event[]): number => Math.max(...events.map(({ atMs }) => atMs));
 
 function due({ name }: Step, event: Event, position: number): Event {
-  return { ...event, position, topic: null, lane: `${name} ${event.key}` };
+  return { ...event, position, topic: null, source: undefined, lane: `${name} ${event.key}` };
 }
 
 export function aggregate(step: Step, events: readonly Event[]): Event[] {

@@ -98,7 +98,12 @@ function outcomeOf(given: Case, step: Step, inputs: readonly Expected[], delayMs
         ({ topic, atMs }) => topic === step.name && atMs < END_MS,
       );
       return [
-        own.map((record) => ({ ...record, value: payloadOf(step, record), lane: step.name })),
+        own.map((record) => ({
+          ...record,
+          value: payloadOf(step, record),
+          lane: step.name,
+          source: given.steps.indexOf(step),
+        })),
       ];
     }
     case "toStream":
@@ -162,18 +167,32 @@ function lookUp(
  * Ties go by upstream partition. That is the order of sending only at the first `keyBy`, and an input
  * can become idle between two sends.
  */
-function moved({ partitions }: Case, step: Step, event: Event): Event {
+function moved({ partitions, steps }: Case, step: Step, event: Event): Event {
   const writer = partitionOfKey(event.key, partitions);
   const from = event.lane.includes("moved") ? writer : "";
   return {
     ...event,
     key: keyOf(step, event.value),
     lane: `${event.lane} moved${from}`,
+    source: steps.indexOf(step),
     writers: [writer, ...(event.writers ?? [])],
   };
 }
 
-function tableJoin({ steps }: Case, step: Step, stream: Expected, table: Expected): Outcome {
+/** Whether the record is held for a `keyBy` that brings this due result at the record's own position. */
+function isHeldFor({ steps }: Case, record: Event, result: Event): boolean {
+  if (record.position !== result.position || byPosition(result, record) >= 0) return false;
+  if (result.source === undefined || result.source === record.source) return false;
+  return upstreamOf(steps, steps[result.source]!.name).has(steps[record.source!]!.name);
+}
+
+/** Another record of this position can make a result due before this record is sent. */
+function sharesPosition(given: Case, record: Event): boolean {
+  return scheduleOf(given).filter(({ position }) => position === record.position).length > 1;
+}
+
+function tableJoin(given: Case, step: Step, stream: Expected, table: Expected): Outcome {
+  const { steps } = given;
   const upstream = upstreamOf(steps, step.inputs[1]!);
   const isTableLate =
     table.delayMs > 0 || steps.some(({ kind, name }) => kind === "process" && upstream.has(name));
@@ -184,9 +203,13 @@ function tableJoin({ steps }: Case, step: Step, stream: Expected, table: Expecte
     const asOfMs = Math.max(event.atMs, event.position - stream.delayMs);
     // The join is defined if the row is the same whichever way an open tie goes.
     const winsTie = event.topic !== null && !feedsTable(steps, event.topic);
+    const mayBeSeen = (update: Event): boolean =>
+      !isHeldFor(given, event, update) || sharesPosition(given, event);
+    const mustBeSeen = (update: Event): boolean =>
+      !isHeldFor(given, event, update) && (winsTie || byPosition(update, event) < 0);
     const rows = (isTableLate ? [asOfMs, event.position] : [asOfMs]).flatMap((limit) => [
-      rowOf((update) => update.position <= limit),
-      rowOf((update) => update.position <= limit && (winsTie || byPosition(update, event) < 0)),
+      rowOf((update) => update.position <= limit && mayBeSeen(update)),
+      rowOf((update) => update.position <= limit && mustBeSeen(update)),
     ]);
     isDefined &&= new Set(rows).size === 1;
     return rows[0];

@@ -6,6 +6,8 @@ export interface Event extends Entry {
   readonly position: number;
   /** The topic of its input record. Null for a final result, an unmatched record or a timer. */
   readonly topic: string | null;
+  /** The index of the source or `keyBy` that it was last read from. A due result has none before a `keyBy`. */
+  readonly source: number | undefined;
   /** Events of one position have a defined order, that of their list, only within a lane. */
   readonly lane: string;
   /** Its partition before each `keyBy`, the last first. They decide a tie before anything else. */
@@ -20,6 +22,9 @@ export function byPosition(one: Event, other: Event): number {
 function precedes(one: Event, other: Event): boolean {
   const order = one.writers?.map((writer, at) => writer - (other.writers?.[at] ?? 0)).find(Boolean);
   if (one.position === other.position && (order ?? 0) > 0) return false;
+  // After a `keyBy`, a due result is a record of that topic, and can lose a tie to one defined earlier.
+  if (one.position === other.position && (other.source ?? Infinity) < (one.source ?? 0))
+    return false;
   return byPosition(one, other) < 0;
 }
 

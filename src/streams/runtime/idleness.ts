@@ -119,6 +119,7 @@ export class Idleness {
    * the topic's end, which then covers all that they had written.
    */
   #caughtUpMs(topic: string, signal: AbortSignal): number {
+    if (this.#parts.settings.stoppedWriterTimeoutMs === 0) return Infinity;
     this.#once(this.#writers, () => this.#writers.search(signal));
     this.#once(topic, () => this.#writers.follow(topic, signal));
     return this.#writers.caughtUpMs(topic);

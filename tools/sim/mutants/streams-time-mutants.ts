@@ -299,6 +299,14 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "streams-time-warns-of-an-ignored-writer",
+    file: "src/streams/runtime/idleness.ts",
+    find: "this.#parts.settings.stoppedWriterTimeoutMs === 0",
+    replace: "false",
+    scenario: "streams-quiet-ignored-writer",
+    seeds: "cluster",
+  },
+  {
     name: "streams-time-waits-for-a-failing-writer",
     file: "src/streams/runtime/writers.ts",
     find: "progress.hasStopped(each)",

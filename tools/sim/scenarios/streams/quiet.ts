@@ -248,6 +248,26 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "quiet-ignored-writer",
+    "with a timeout of 0, a join neither waits for an application nor warns of it",
+    async (stage) => {
+      await create(stage, 1, "in", "raw", "payments");
+      const { app } = startWriter(stage, "raw", "payments");
+      await write(stage, "raw", 0, [1]);
+      await stage.until(() => app.status().records.processed, 1);
+      await app.close();
+      await write(stage, "raw", 0, [105]);
+      await write(stage, "in", 0, [100, 200]);
+      const warnings: string[] = [];
+      const warn = (_: object, message: string): void => void warnings.push(message);
+      const logger = { debug: () => undefined, info: () => undefined, warn, error: warn };
+      stage.start("one", pipeline(paid(10)), { stoppedWriterTimeoutMs: 0, logger });
+      await stage.outputIs(0);
+      assert.doesNotMatch(warnings.join(), /to-payments/);
+    },
+  ),
+
+  streamsScenario(
     "quiet-unread-input",
     "after a rollback, a join finds the payment that the earlier version did not read",
     async (stage) => {

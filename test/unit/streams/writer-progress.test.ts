@@ -23,3 +23,13 @@ test("a backlog times out only once no awaited backlog has advanced for the time
   expect(stoppedAt[0]).toBe(35);
   expect(progress.hasStopped({ ...waiting, offset: 1 })).toBe(false);
 });
+
+test("an outage does not use up the timeout", () => {
+  const progress = new WriterProgress(10_000);
+  const waiting = backlog("first", 0, 5);
+  const stoppedAt = [0, 1, 2, 600, 602, 604, 606].find((second) => {
+    progress.observe({ atMs: second * 1_000, inputs: [], backlogs: [waiting] });
+    return progress.hasStopped(waiting);
+  });
+  expect(stoppedAt).toBe(604);
+});

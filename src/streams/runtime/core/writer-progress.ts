@@ -4,6 +4,9 @@
  */
 import { outletId } from "../../core/time/stamps.ts";
 
+/** A longer gap between two observations is an outage, in which the writers may have been unable to work. */
+const MAX_GAP_MS = 5_000;
+
 /** One topic that an application reads. */
 export interface WriterInput {
   readonly applicationId: string;
@@ -59,8 +62,8 @@ export class WriterProgress {
   #attempt:
     | { startMs: number; ends: Map<string, number>; notedMs: number; topicsLeft: number }
     | undefined;
-  /** The awaited backlogs with their offsets, and since when none of them has advanced. */
-  #awaited = { offsets: new Map<string, number>(), sinceMs: 0 };
+  /** The awaited backlogs with their offsets, and for how long none of them has advanced. */
+  #awaited = { offsets: new Map<string, number>(), stillMs: 0, atMs: 0 };
   /** The offsets at which backlogs have timed out. */
   readonly #stopped = new Map<string, number>();
   readonly #timeoutMs: number;
@@ -109,8 +112,9 @@ export class WriterProgress {
     const isSame =
       offsets.size === before.offsets.size &&
       [...offsets].every(([name, offset]) => before.offsets.get(name) === offset);
-    if (!isSame) this.#awaited = { offsets, sinceMs: atMs };
-    else if (atMs - before.sinceMs >= this.#timeoutMs)
+    const stillMs = isSame ? before.stillMs + Math.min(atMs - before.atMs, MAX_GAP_MS) : 0;
+    this.#awaited = { offsets, stillMs, atMs };
+    if (stillMs >= this.#timeoutMs)
       for (const [name, offset] of offsets) this.#stopped.set(name, offset);
   }
 }

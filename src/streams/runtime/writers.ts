@@ -1,8 +1,10 @@
 /** Finds the streams applications that write this one's inputs, and reads their groups' offsets. */
 import { groupTypeOf } from "../../client/admin/group-admin.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { processedEndOf } from "../core/time/repartition-input.ts";
+import { decodeNote } from "../core/time/stamps.ts";
 import type { Subtopology } from "../plan.ts";
-import { decodeInputNotes, hasNotes } from "./core/commit-notes.ts";
+import { decodeInputNotes, hasNotes, timeNoteOf } from "./core/commit-notes.ts";
 import { ASSIGNOR_NAME } from "./core/task-assignor.ts";
 import {
   type Backlog,
@@ -156,7 +158,13 @@ export class Writers {
       const inputs = routes.map(({ outputs, topic }): WriterInput => {
         const commits = offsets.filter((each) => each.topic === topic);
         const committed = new Map(commits.map((each) => [each.partition, each.offset]));
-        return { applicationId, topic, outputs, offsets: committed };
+        const processedEnds = new Map(
+          commits.map(({ metadata, partition }) => [
+            partition,
+            processedEndOf(decodeNote(timeNoteOf(metadata)).saved),
+          ]),
+        );
+        return { applicationId, topic, outputs, offsets: committed, processedEnds };
       });
       this.#inputs.set(applicationId, inputs);
       this.#before.clear();
@@ -175,7 +183,7 @@ export class Writers {
   }
 
   async #backlogs(
-    { applicationId, offsets, topic }: WriterInput,
+    { applicationId, offsets, processedEnds, topic }: WriterInput,
     signal: AbortSignal,
   ): Promise<Backlog[]> {
     const { clients, feed } = this.#parts;
@@ -190,7 +198,8 @@ export class Writers {
         throw new OttlaError("LEADER_NOT_AVAILABLE", `${topic}-${partition} has a new leader`);
       const offset = Math.max(0, offsets.get(partition) ?? 0);
       const end = listed.offset - markers;
-      return offset < end ? { applicationId, topic, partition, offset, end } : [];
+      const processedEnd = processedEnds.get(partition) ?? 0;
+      return offset < end ? { applicationId, topic, partition, offset, processedEnd, end } : [];
     });
   }
 }

@@ -6,6 +6,7 @@ const backlog = (applicationId: string, offset: number, end: number) => ({
   topic: `${applicationId}-input`,
   partition: 0,
   offset,
+  processedEnd: 0,
   end,
 });
 
@@ -32,4 +33,14 @@ test("an outage does not use up the timeout", () => {
     return progress.hasStopped(waiting);
   });
   expect(stoppedAt).toBe(604);
+});
+
+test("records processed after the committed offset count as progress, up to the awaited end", () => {
+  const progress = new WriterProgress(10_000);
+  const stoppedAt = Array.from({ length: 60 }).findIndex((_, second) => {
+    const busy = { ...backlog("first", 0, 25 + second), processedEnd: second };
+    progress.observe({ atMs: second * 1_000, inputs: [], backlogs: [busy] });
+    return progress.hasStopped(busy);
+  });
+  expect(stoppedAt).toBe(35);
 });

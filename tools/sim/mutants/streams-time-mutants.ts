@@ -330,4 +330,12 @@ export const STREAMS_TIME_MUTANTS: readonly Mutant[] = [
     scenario: "streams-quiet-unread-input",
     seeds: "cluster",
   },
+  {
+    name: "streams-time-sees-only-a-writers-offsets",
+    file: "src/streams/runtime/writers.ts",
+    find: "processedEnds.get(partition) ?? 0",
+    replace: "0",
+    scenario: "streams-quiet-sorting-writer",
+    seeds: "cluster",
+  },
 ];

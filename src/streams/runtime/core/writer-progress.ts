@@ -15,6 +15,8 @@ export interface WriterInput {
   readonly outputs: readonly number[];
   /** The committed offsets, by partition. */
   readonly offsets: ReadonlyMap<number, number>;
+  /** See `Backlog.processedEnd`. */
+  readonly processedEnds: ReadonlyMap<number, number>;
 }
 
 /** A partition with records that a writer has not processed. */
@@ -23,6 +25,8 @@ export interface Backlog {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
+  /** A repartition topic is processed by time, so this can advance while a newer record keeps `offset` in place. */
+  readonly processedEnd: number;
   readonly end: number;
 }
 
@@ -63,7 +67,7 @@ export class WriterProgress {
     | { startMs: number; ends: Map<string, number>; notedMs: number; topicsLeft: number }
     | undefined;
   /** The awaited backlogs with their offsets, and for how long none of them has advanced. */
-  #awaited = { offsets: new Map<string, number>(), stillMs: 0, atMs: 0 };
+  #awaited = { offsets: new Map<string, string>(), stillMs: 0, atMs: 0 };
   /** The offsets at which backlogs have timed out. */
   readonly #stopped = new Map<string, number>();
   readonly #timeoutMs: number;
@@ -91,7 +95,7 @@ export class WriterProgress {
     const attempt = this.#attempt;
     if (attempt !== undefined) {
       const behind = backlogs.filter((each) => each.offset < (attempt.ends.get(nameOf(each)) ?? 0));
-      this.#time(behind, atMs);
+      this.#time(behind, attempt.ends, atMs);
       if (behind[0] !== undefined) return { ...behind[0], sinceMs: attempt.notedMs };
       attempt.ends = ends;
       attempt.notedMs = atMs;
@@ -106,8 +110,13 @@ export class WriterProgress {
   }
 
   /** One backlog can be waiting for another, so they time out together, once none of them advances. */
-  #time(behind: readonly Backlog[], atMs: number): void {
-    const offsets = new Map(behind.map((each) => [nameOf(each), each.offset]));
+  #time(behind: readonly Backlog[], ends: ReadonlyMap<string, number>, atMs: number): void {
+    const offsets = new Map(
+      behind.map((each) => [
+        nameOf(each),
+        `${each.offset} ${Math.min(each.processedEnd, ends.get(nameOf(each))!)}`,
+      ]),
+    );
     const before = this.#awaited;
     const isSame =
       offsets.size === before.offsets.size &&
@@ -115,7 +124,7 @@ export class WriterProgress {
     const stillMs = isSame ? before.stillMs + Math.min(atMs - before.atMs, MAX_GAP_MS) : 0;
     this.#awaited = { offsets, stillMs, atMs };
     if (stillMs >= this.#timeoutMs)
-      for (const [name, offset] of offsets) this.#stopped.set(name, offset);
+      for (const each of behind) this.#stopped.set(nameOf(each), each.offset);
   }
 }
 

@@ -268,6 +268,29 @@ export const QUIET_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "quiet-sorting-writer",
+    "a join waits for a slow application whose first repartition record is the last to be processed",
+    async (stage) => {
+      await create(stage, 1, "in", "payments");
+      await create(stage, 2, "raw");
+      const older = Array.from({ length: 80 }, (_, at) => at + 1);
+      await write(stage, "raw", 0, older);
+      await write(stage, "raw", 1, [105]);
+      await write(stage, "in", 0, [100, 200]);
+      const { app } = startWriter(stage, "raw", "payments", (input) =>
+        rekeyed(input.mapAsync((each) => stage.sleep(each === 1 ? 300 : 0).then(() => each)))
+          .aggregate("last", { ...SUM, add: (_, each) => each })
+          .toStream()
+          .mapAsync((each) => stage.sleep(100).then(() => Number(each)), { concurrency: 1 })
+          .filter((each) => each > 100),
+      );
+      await stage.until(() => app.status().records.processed > older.length + 1, true);
+      stage.start("one", pipeline(paid(10)), { stoppedWriterTimeoutMs: 2_500 });
+      await stage.outputIs(105);
+    },
+  ),
+
+  streamsScenario(
     "quiet-unread-input",
     "after a rollback, a join finds the payment that the earlier version did not read",
     async (stage) => {

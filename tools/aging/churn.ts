@@ -6,7 +6,14 @@ import { eventually } from "../support/eventually.ts";
 import { rawBatch } from "../support/raw-client.ts";
 import { RawKafkaClient } from "../support/raw-kafka-client.ts";
 import { temporaryName } from "./counts.ts";
-import { type Activities, EXPIRED_IDS_COUNT, KAFKA_LOGIN, type Site, times, VALUE } from "./site.ts";
+import {
+  type Activities,
+  EXPIRED_IDS_COUNT,
+  KAFKA_LOGIN,
+  type Site,
+  times,
+  VALUE,
+} from "./site.ts";
 
 const RECORDS = 10;
 const FUNCTION_CALLS = 12;

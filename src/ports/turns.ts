@@ -8,10 +8,10 @@ export interface Turns {
   /** Whether work waits for a later turn. */
   readonly hasBacklog?: boolean;
   /**
-   * Until this monotonic time, bulk appends and reads start only a little in each turn. A commit takes
-   * several turns, so the commit gate sets this while a light producer is active.
+   * The commit gate's record of producers with little in flight. A commit takes several turns, so bulk
+   * appends and reads take small steps while such a producer is active.
    */
-  shortUntilMs?: number;
+  light?: { activeUntilMs: number; batchesCount: number };
   /**
    * Whether a small request that is sensitive to latency may start now. Each client may start a few
    * in a spent turn, until that turn is far too long.

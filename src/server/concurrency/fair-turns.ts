@@ -15,7 +15,6 @@ const ADMITTED_COUNT = 5;
 const STARTS_COUNT = 256;
 
 export class FairTurns implements Turns {
-  shortUntilMs = 0;
   readonly #ports: Pick<Ports, "clock" | "timers">;
   readonly #waiting = { small: new Waiters(), large: new Waiters() };
   readonly #admitted = new Map<unknown, number>();

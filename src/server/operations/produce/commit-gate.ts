@@ -7,6 +7,7 @@ import type { BrokerId, Offset } from "../../../core/model/ids.ts";
 import type { WindowEntry } from "../../../core/replica/commit-window.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import { measureTurn } from "../../concurrency/bulk-steps.ts";
 import { OncePerTurn } from "../../concurrency/once-per-turn.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CommitQueue, type Queued } from "./commit-queue.ts";
@@ -19,10 +20,6 @@ const REVIEW_MS = 100;
  * delay the other senders' commits. An idle loop turns at once.
  */
 const TURN_BYTES = 64 * 1024;
-/**
- * A longer turn earns more in proportion, so that other work cannot starve the producers. That rate must
- * be far below what a slow machine can append, or each long turn would cause a longer one.
- */
 const TURN_MS = { usual: 10, longest: 200 } as const;
 /** Bursts are more efficient, so turns are limited only while some sender has this little in flight. */
 const LIGHT = { bytes: 4 * 1024, rememberedMs: 2_000 } as const;
@@ -58,11 +55,12 @@ export class CommitGate {
   readonly #holding = new Set<Queue>();
   readonly #drain: OncePerTurn;
   #turnBytes = 0;
-  #turnStartedMs = 0;
+  #earnedSteps: () => number;
   #review: Timer | undefined;
 
   constructor(ports: Ports) {
     this.#ports = ports;
+    this.#earnedSteps = measureTurn(ports, TURN_MS);
     this.#drain = new OncePerTurn(ports, () => this.#startWaiters());
   }
 
@@ -104,10 +102,12 @@ export class CommitGate {
     const { clock, turns } = this.#ports;
     const nowMs = clock.monotonicMs();
     const entry = queue.window.add(batch.length, nowMs);
+    turns.light ??= { activeUntilMs: 0, batchesCount: 0 };
     // Senders within their share never wait, so they could use up every turn if their bytes counted.
-    const isPaced = nowMs < (turns.shortUntilMs ?? 0) && !queue.isWithinShare(sender, entry.bytes);
+    const isPaced = nowMs < turns.light.activeUntilMs && !queue.isWithinShare(sender, entry.bytes);
     if (queue.count(sender, entry.bytes).bytes <= LIGHT.bytes) {
-      turns.shortUntilMs = nowMs + LIGHT.rememberedMs;
+      turns.light.batchesCount++;
+      turns.light.activeUntilMs = nowMs + LIGHT.rememberedMs;
     } else if (isPaced) this.#turnBytes += entry.bytes;
     if (this.#turnBytes >= TURN_BYTES) this.#drain.schedule();
     if (uncommitted.length === 0) leader.log.keepCachedFrom?.(leader.highWatermark);
@@ -177,11 +177,9 @@ export class CommitGate {
 
   /** The iteration reaches a queue again after it has moved to the end, so the queues take turns. */
   #startWaiters(): void {
-    const nowMs = this.#ports.clock.monotonicMs();
-    const turnMs = Math.min(TURN_MS.longest, nowMs - this.#turnStartedMs);
-    const earnedBytes = TURN_BYTES * Math.max(1, turnMs / TURN_MS.usual);
+    const earnedBytes = TURN_BYTES * this.#earnedSteps();
     this.#turnBytes = Math.max(TURN_BYTES, this.#turnBytes) - earnedBytes;
-    this.#turnStartedMs = nowMs;
+    this.#earnedSteps = measureTurn(this.#ports, TURN_MS);
     for (const queue of this.#holding) {
       if (this.#turnBytes >= TURN_BYTES) break;
       const next = queue.take();

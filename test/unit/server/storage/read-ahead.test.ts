@@ -202,15 +202,15 @@ describe("a log that is read ahead", () => {
 });
 
 test.each([
-  { shortUntilMs: 0, bytes: 2 ** 20 },
-  { shortUntilMs: 1, bytes: 2 ** 18 },
+  { activeUntilMs: 0, bytes: 2 ** 20 },
+  { activeUntilMs: 1, bytes: 2 ** 18 },
 ])(
   "each turn starts two reads of $bytes bytes, although none has ended",
-  async ({ shortUntilMs, bytes }) => {
+  async ({ activeUntilMs, bytes }) => {
     const turns: (() => void)[] = [];
     const pace = new ReadPace({
       clock: { monotonicMs: () => 0 },
-      turns: { shortUntilMs },
+      turns: { light: { activeUntilMs, batchesCount: 0 } },
       timers: { yield: () => new Promise((resolve) => turns.push(resolve)) },
     });
     const read = vi.fn(() => new Promise<never>(() => {}));

@@ -4,17 +4,14 @@
  * at once, so this limits neither the rate of a quiet broker nor the reads that wait for a slow disk.
  */
 import type { Batch } from "../../../../core/record/batch.ts";
-import type { Clock, Timers } from "../../../../ports/clock.ts";
-import type { Turns } from "../../../../ports/turns.ts";
+import type { Timers } from "../../../../ports/clock.ts";
+import { measureTurn, type StepPorts } from "../../../concurrency/bulk-steps.ts";
 
 const TURN_BYTES = { usual: 2 * 1024 * 1024, short: 512 * 1024 } as const;
-/** A longer turn counts as several, so that other work cannot starve the consumers. */
 const TURN_MS = { usual: 16, longest: 64 } as const;
 
-interface PacePorts {
-  readonly clock: Pick<Clock, "monotonicMs">;
+interface PacePorts extends StepPorts {
   readonly timers: Pick<Timers, "yield">;
-  readonly turns: Pick<Turns, "shortUntilMs">;
 }
 
 export class ReadPace {
@@ -39,7 +36,7 @@ export class ReadPace {
 
   #count(bytes: number): void {
     const { clock, turns } = this.#ports;
-    const isShort = clock.monotonicMs() < (turns.shortUntilMs ?? 0);
+    const isShort = clock.monotonicMs() < (turns.light?.activeUntilMs ?? 0);
     const turnBytes = isShort ? TURN_BYTES.short : TURN_BYTES.usual;
     this.#startedBytes += bytes;
     for (; this.#startedBytes >= turnBytes; this.#startedBytes -= turnBytes) {
@@ -48,12 +45,10 @@ export class ReadPace {
   }
 
   async #nextTurn(): Promise<void> {
-    const { clock, timers } = this.#ports;
     if (this.#earnedCount < 1) {
-      const sinceMs = clock.monotonicMs();
-      await timers.yield();
-      const turnMs = Math.min(TURN_MS.longest, clock.monotonicMs() - sinceMs);
-      this.#earnedCount += Math.max(1, turnMs / TURN_MS.usual);
+      const earnedSteps = measureTurn(this.#ports, TURN_MS);
+      await this.#ports.timers.yield();
+      this.#earnedCount += earnedSteps();
     }
     this.#earnedCount--;
   }

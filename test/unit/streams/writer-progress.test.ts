@@ -44,3 +44,11 @@ test("records processed after the committed offset count as progress, up to the 
   });
   expect(stoppedAt).toBe(35);
 });
+
+test("a writer that has timed out is awaited again once it works past its committed offset", () => {
+  const progress = new WriterProgress(2_000);
+  const still = backlog("first", 0, 25);
+  for (const atMs of [0, 1_000, 3_000]) progress.observe({ atMs, inputs: [], backlogs: [still] });
+  expect(progress.hasStopped(still)).toBe(true);
+  expect(progress.hasStopped({ ...still, processedEnd: 5 })).toBe(false);
+});

@@ -68,8 +68,8 @@ export class WriterProgress {
     | undefined;
   /** The awaited backlogs with their offsets, and for how long none of them has advanced. */
   #awaited = { offsets: new Map<string, string>(), stillMs: 0, atMs: 0 };
-  /** The offsets at which backlogs have timed out. */
-  readonly #stopped = new Map<string, number>();
+  /** The backlogs as they were when they timed out, with the ends that were awaited. */
+  readonly #stopped = new Map<string, Backlog>();
   readonly #timeoutMs: number;
 
   constructor(timeoutMs: number) {
@@ -77,7 +77,8 @@ export class WriterProgress {
   }
 
   hasStopped(backlog: Backlog): boolean {
-    return this.#stopped.get(nameOf(backlog)) === backlog.offset;
+    const then = this.#stopped.get(nameOf(backlog));
+    return then !== undefined && progressOf(backlog, then.end) === progressOf(then, then.end);
   }
 
   /** Returns a backlog that holds progress up, and since when. */
@@ -111,12 +112,8 @@ export class WriterProgress {
 
   /** One backlog can be waiting for another, so they time out together, once none of them advances. */
   #time(behind: readonly Backlog[], ends: ReadonlyMap<string, number>, atMs: number): void {
-    const offsets = new Map(
-      behind.map((each) => [
-        nameOf(each),
-        `${each.offset} ${Math.min(each.processedEnd, ends.get(nameOf(each))!)}`,
-      ]),
-    );
+    const awaited = behind.map((each) => ({ ...each, end: ends.get(nameOf(each))! }));
+    const offsets = new Map(awaited.map((each) => [nameOf(each), progressOf(each, each.end)]));
     const before = this.#awaited;
     const isSame =
       offsets.size === before.offsets.size &&
@@ -124,8 +121,12 @@ export class WriterProgress {
     const stillMs = isSame ? before.stillMs + Math.min(atMs - before.atMs, MAX_GAP_MS) : 0;
     this.#awaited = { offsets, stillMs, atMs };
     if (stillMs >= this.#timeoutMs)
-      for (const each of behind) this.#stopped.set(nameOf(each), each.offset);
+      for (const each of awaited) this.#stopped.set(nameOf(each), each);
   }
+}
+
+function progressOf({ offset, processedEnd }: Backlog, awaitedEnd: number): string {
+  return `${offset} ${Math.min(processedEnd, awaitedEnd)}`;
 }
 
 function nameOf({ applicationId, partition, topic }: Backlog): string {

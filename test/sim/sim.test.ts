@@ -21,6 +21,7 @@ test("4 seeds pass", async () => {
   expect(result.faultsCount).toBeGreaterThan(10);
 });
 
+// This takes over a minute of CPU, and may get only a small part of a core beside the other tests.
 test("two runs of a seed with every feature take the same course", async () => {
   const seed = seedsWith(1, FEATURE_NAMES)();
   const first = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
@@ -29,7 +30,7 @@ test("two runs of a seed with every feature take the same course", async () => {
   expect(first.features).toEqual(FEATURE_NAMES);
   expect(second.traceHash).toBe(first.traceHash);
   expect(second.eventsCount).toBe(first.eventsCount);
-});
+}, 1_800_000);
 
 /** Invariants that a broker with the bug was found to break, in so many seeds without features. */
 async function found(bug: PlantedBug, seeds: number, pattern: RegExp): Promise<readonly string[]> {

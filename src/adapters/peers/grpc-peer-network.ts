@@ -176,10 +176,12 @@ export class GrpcPeerNetwork implements PeerNetwork {
   #openShared(to: PeerAddress, channel: PeerChannel): GrpcPeerStream<never> {
     const { path, up, down } = this.#codecOf(channel);
     const connection = this.#connections.acquire(to, channel === "gateway" ? "clients" : "brokers");
-    const call = connection.client.makeBidiStreamRequest<OutgoingMessage, unknown>(
-      path,
-      serialize,
-      down.decode,
+    const call = withoutStackTraces(() =>
+      connection.client.makeBidiStreamRequest<OutgoingMessage, unknown>(
+        path,
+        serialize,
+        down.decode,
+      ),
     );
     call.once("status", connection.release);
     const opened: Call = {
@@ -343,5 +345,20 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
     call.end();
     const cut = setTimeout(() => call.cancel(), CLOSE_GRACE_MS).unref();
     void call.closed.then(() => clearTimeout(cut));
+  }
+}
+
+/**
+ * grpc-js keeps the caller's stack trace for as long as a stream is open. A trace holds the `this` of
+ * each frame, such as a coordinator's shard that has long been closed.
+ */
+function withoutStackTraces<Result>(work: () => Result): Result {
+  const { stackTraceLimit } = Error;
+  // Unlike an assignment, this does not throw under `--frozen-intrinsics`.
+  Reflect.set(Error, "stackTraceLimit", 0);
+  try {
+    return work();
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
   }
 }

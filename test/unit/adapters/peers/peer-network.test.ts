@@ -1,6 +1,8 @@
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { Client, credentials } from "@grpc/grpc-js";
 import fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { PinoLogger } from "../../../../src/adapters/logging/pino-logger.ts";
 import { GrpcPeerNetwork } from "../../../../src/adapters/peers/grpc-peer-network.ts";
 import { PEER_CODECS } from "../../../../src/adapters/peers/peer-messages.ts";
@@ -206,4 +208,23 @@ describe("the network between brokers", () => {
     await listener.close();
     network.close();
   });
+});
+
+test("a stream does not keep the object that opened it in memory", async () => {
+  const network = new GrpcPeerNetwork(logger, { count: () => undefined });
+  const accepted = [];
+  const transactions = (stream) => accepted.push(stream);
+  const listener = await network.listen(LOOPBACK, { ...REFUSE, transactions });
+  onTestFinished(() => listener.close().then(() => network.close()));
+  class Shard {
+    open() {
+      return { stream: network.open(listener.address, "transactions"), opener: new WeakRef(this) };
+    }
+  }
+  const { opener, stream } = (() => new Shard().open())();
+  await until(() => accepted.length > 0);
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc")();
+  expect(opener.deref()).toBeUndefined();
+  stream.close();
 });

@@ -135,7 +135,7 @@ describe("three brokers by compose", () => {
     let sentCount = 0;
     let failed: unknown;
     const feed = (async () => {
-      while (sending) {
+      while (sending && failed === undefined) {
         try {
           const { offset } = await producer.send({
             topic: "orders",

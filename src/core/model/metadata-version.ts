@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 11];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 12];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -51,6 +51,9 @@ export const KAFKA_4_4_METADATA_VERSION = 11;
 
 /** The marks of mirrored topics in the metadata log. */
 export const MIRRORS_METADATA_VERSION = 11;
+
+/** The origins of topics, settings and ACLs, and a standby's cuts, in the metadata log. */
+export const STANDBY_METADATA_VERSION = 12;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

@@ -96,7 +96,7 @@ Example:
       namePattern,
     )
     .option("--force", "promote although groups would skip or repeat records", false);
-  action(promote, async () => (await import("./switch.ts")).runPromote);
+  action(promote, async () => (await import("./promote.ts")).runPromote);
 
   const failover = command(
     "failover",

@@ -1,51 +1,13 @@
-/** Runs `ottla mirror promote`, `failover` and `demote`. */
+/** Runs `ottla mirror failover` and `demote`. */
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
-import { EXIT } from "../../main/exit-codes.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { demote, failover } from "../../mirror/failover.ts";
 import { missingPositions } from "../../mirror/groups/group-checks.ts";
-import { promote } from "../../mirror/promote.ts";
-import { count, formatTable, note, writeJson, writeLine } from "../output.ts";
-import { companionsOf, warn, withClusters, withTarget } from "./connect.ts";
+import { count, formatTable, writeJson, writeLine } from "../output.ts";
+import { warn, withTarget } from "./connect.ts";
 import { storedGroups } from "./groups.ts";
-import { copyOptionsOf, type MirrorOptions, selectionOf } from "./options.ts";
-import { formatCounts } from "./run.ts";
+import { type MirrorOptions, selectionOf } from "./options.ts";
 import { mirrorJson } from "./status.ts";
-
-export async function runPromote(options: MirrorOptions): Promise<void> {
-  const { force, output, quietMs, timeoutMs } = options;
-  const { counts, leftBehind, mirrors, remaining, switchedCount, warnings } = await withClusters(
-    options,
-    (context, cluster) =>
-      promote(context, {
-        force,
-        quietMs,
-        timeoutMs,
-        companions: companionsOf(context, cluster, options),
-        onDraining: (lag) => note(`draining: lag ${lag}`),
-        ...copyOptionsOf(options),
-      }),
-  );
-  warn([...warnings, ...unrecorded(mirrors), ...stillReadOnly(remaining)]);
-  if (output === "json") {
-    await writeJson({
-      topics: mirrors.map(mirrorJson),
-      counts: Object.fromEntries(counts),
-      warnings,
-      leftBehind,
-      switchedCount,
-      remaining,
-    });
-  } else await writeLine(summary(`promoted ${formatCounts(switchedCount, counts)}`, switchedCount));
-  if (leftBehind.length === 0) return;
-  note(
-    [
-      "error: the source took records after the promotion, which were not copied:",
-      ...leftBehind,
-    ].join("\n  "),
-  );
-  process.exitCode = EXIT.RECORDS_FAILED;
-}
 
 export async function runFailover(options: MirrorOptions): Promise<void> {
   const { mirrors, ...result } = await withTarget(options, (context) =>
@@ -95,13 +57,13 @@ export async function runDemote(options: MirrorOptions): Promise<void> {
   );
 }
 
-function summary(done: string, switchedCount: number): string {
+export function summary(done: string, switchedCount: number): string {
   return switchedCount === 0
     ? "nothing was changed: no selected topic is still a mirror"
     : `${done}; start the applications with this cluster's address`;
 }
 
-function stillReadOnly(names: readonly string[]): string[] {
+export function stillReadOnly(names: readonly string[]): string[] {
   return names.length > 0 ? [`these topics stay read-only: ${names.join(", ")}`] : [];
 }
 
@@ -113,7 +75,7 @@ function mayBeMissing({ caughtUpMs, hasFailedOver, lag }: DescribedMirror): stri
     : `writes after ${new Date(caughtUpMs).toISOString()}${known}`;
 }
 
-function unrecorded(mirrors: readonly DescribedMirror[]): string[] {
+export function unrecorded(mirrors: readonly DescribedMirror[]): string[] {
   return mirrors
     .filter(({ endOffsets }) => endOffsets === null)
     .map(

@@ -107,6 +107,27 @@ export function mirrorOf(image: Image, topicId: TopicId): StoredMark | undefined
   return image.topics.get(topicId)?.mirror;
 }
 
+interface ConfiguredImage extends Image {
+  readonly configs: ReadonlyMap<string, ReadonlyMap<string, string>>;
+}
+
+/** The copied settings to which an operator or `--config` gave another value. */
+export function overriddenKeys(image: ConfiguredImage, topicId: TopicId): string[] {
+  const topic = image.topics.get(topicId);
+  if (topic?.mirror === undefined) return [];
+  const { settings } = topic.mirror;
+  const own = image.configs.get(`topic:${topic.name}`);
+  return Object.keys(settings).filter((key) => own?.get(key) !== settings[key]);
+}
+
+export function hasOwnRetention(image: ConfiguredImage, topicId: TopicId): boolean {
+  return overriddenKeys(image, topicId).some(isRetentionKey);
+}
+
+export function isRetentionKey(key: string): boolean {
+  return key === "cleanup.policy" || key === "retention.bytes" || key === "retention.ms";
+}
+
 /** Whether the topic's next offsets belong to a source, so that not even a marker may be written. */
 export function isMirror(mark: MirrorMark | undefined): boolean {
   return mark?.state === "mirroring" || mark?.state === "stopped";

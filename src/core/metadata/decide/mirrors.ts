@@ -15,6 +15,7 @@ import {
   type MirrorRequests,
   mirrorOf,
   newMark,
+  overriddenKeys,
   type StoredMark,
 } from "../mirrors.ts";
 import type { MetadataRecord } from "../records.ts";
@@ -56,17 +57,13 @@ export function describeMirrors(image: MetadataImage): DescribedMirror[] {
     ({ id: topicId, mirror, name, partitions }) => {
       if (mirror === undefined) return [];
       const { ownEpoch: leaderEpoch, failoverMs, ...mark } = mirror;
-      const own = image.configs.get(configResource("topic", name));
-      const overridden = Object.keys(mark.settings).filter(
-        (key) => own?.get(key) !== mark.settings[key],
-      );
       return [
         {
           name,
           topicId,
           partitionsCount: partitions.length,
           leaderEpoch,
-          overridden,
+          overridden: overriddenKeys(image, topicId),
           hasFailedOver: failoverMs !== undefined,
           ...mark,
         },

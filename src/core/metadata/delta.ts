@@ -15,6 +15,7 @@ import {
   type TopicId,
 } from "../model/ids.ts";
 import { HIGHEST_METADATA_VERSION, newerReleaseError } from "../model/metadata-version.ts";
+import type { UncopiedEntry } from "../model/uncopied.ts";
 import type { Backups } from "./backups.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 import {
@@ -24,7 +25,7 @@ import {
   type TopicImage,
 } from "./image.ts";
 import { configResource } from "./image-configs.ts";
-import { type MirrorRecord, type StoredMark, switchedMark } from "./mirrors.ts";
+import { assertMark, type MirrorRecord, type StoredMark, switchedMark } from "./mirrors.ts";
 import { changeJob, type ReassignmentJob } from "./reassignment-job.ts";
 import type {
   BrokerChangeRecord,
@@ -39,6 +40,7 @@ import { RemoteDelta, remoteRecords } from "./remote-logs.ts";
 import { restoredWith } from "./restores.ts";
 import { storedValue } from "./secret-configs.ts";
 import { SecurityDelta, securityRecords } from "./security-delta.ts";
+import { changeUncopied } from "./uncopied.ts";
 
 export class MetadataDelta {
   readonly base: MetadataImage;
@@ -61,6 +63,7 @@ export class MetadataDelta {
   #uncleanElectionsCount: number;
   #reassignmentJob: ReassignmentJob | undefined;
   #backups: Backups | undefined;
+  #uncopied: readonly UncopiedEntry[];
   #recordsCount = 0;
 
   constructor(base: MetadataImage) {
@@ -78,6 +81,7 @@ export class MetadataDelta {
     this.#uncleanElectionsCount = base.uncleanElectionsCount;
     this.#reassignmentJob = base.reassignmentJob;
     this.#backups = base.backups;
+    this.#uncopied = base.uncopied ?? [];
   }
 
   /** Computes the delta between two complete images, for loading a snapshot. */
@@ -174,14 +178,21 @@ export class MetadataDelta {
         assert(!this.#topics.current.has(record.topicId), `topic id ${record.topicId} twice`);
         assert(!this.#topicIds.current.has(record.name), `topic ${record.name} is created twice`);
         this.#setTopic(record.topicId, record.name, []);
+        if (record.origin) this.#changeTopic(record.topicId, { origin: record.origin });
         this.#topicIds.change().set(record.name, record.topicId);
         this.#changedPartitions.set(record.topicId, new Set());
         return;
-      case "topic-restoring": {
-        const topic = this.#topic(record.topicId);
-        this.#topics.change().set(topic.id, { ...topic, restoring: record.source });
+      case "topic-restoring":
+        this.#changeTopic(record.topicId, { restoring: record.source });
+        return;
+      case "setting-origins": {
+        const { inherited, local, topicId } = record;
+        this.#changeTopic(topicId, { settingOrigins: { inherited, local } });
         return;
       }
+      case "uncopied":
+        this.#uncopied = changeUncopied(this.#uncopied, record);
+        return;
       case "restore-finished":
         this.#finishRestore(this.#topic(record.topicId));
         return;
@@ -259,6 +270,7 @@ export class MetadataDelta {
       uncleanElectionsCount: this.#uncleanElectionsCount,
       ...(this.#reassignmentJob === undefined ? {} : { reassignmentJob: this.#reassignmentJob }),
       ...(this.#backups === undefined ? {} : { backups: this.#backups }),
+      ...(this.#uncopied.length === 0 ? {} : { uncopied: this.#uncopied }),
     };
   }
 
@@ -291,6 +303,10 @@ export class MetadataDelta {
       inControlledShutdown: record.inControlledShutdown ?? broker.inControlledShutdown,
     });
     this.#changedBrokers.add(broker.id);
+  }
+
+  #changeTopic(topicId: TopicId, change: Partial<TopicImage>): void {
+    this.#topics.change().set(topicId, { ...this.#topic(topicId), ...change });
   }
 
   #removeTopic(topicId: TopicId): void {
@@ -352,7 +368,8 @@ export class MetadataDelta {
   }
 
   #setMark(topicId: TopicId, mirror: StoredMark | undefined): void {
-    const { mirror: _old, ...topic } = this.#topic(topicId);
+    const { mirror: old, ...topic } = this.#topic(topicId);
+    assertMark(topic.name, old, mirror);
     this.#topics.change().set(topicId, mirror === undefined ? topic : { mirror, ...topic });
   }
 
@@ -461,12 +478,18 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
   }
   for (const topicId of [...image.topics.keys()].sort(compareText)) {
     const topic = image.topics.get(topicId) as TopicImage;
-    yield { type: "topic", topicId, name: topic.name };
+    yield {
+      type: "topic",
+      topicId,
+      name: topic.name,
+      ...(topic.origin && { origin: topic.origin }),
+    };
     if (topic.restoring) yield { type: "topic-restoring", topicId, source: topic.restoring };
     if (topic.mirror) yield { type: "topic-mirror", topicId, mark: topic.mirror };
     for (const [partition, state] of topic.partitions.entries()) {
       yield { type: "partition", topicId, partition, ...state };
     }
+    if (topic.settingOrigins) yield { type: "setting-origins", topicId, ...topic.settingOrigins };
   }
   for (const resourceId of [...image.configs.keys()].sort(compareText)) {
     const values = image.configs.get(resourceId) as ReadonlyMap<string, string>;
@@ -479,6 +502,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
   }
   yield* remoteRecords(image);
   if (image.backups !== undefined) yield { type: "backups", ...image.backups };
+  if (image.uncopied) yield { type: "uncopied", entries: image.uncopied, cleared: [] };
   yield* securityRecords(image);
   if (image.reassignmentJob !== undefined)
     yield { type: "reassignment-job", ...image.reassignmentJob };

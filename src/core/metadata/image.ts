@@ -13,11 +13,13 @@ import type {
   Term,
   TopicId,
 } from "../model/ids.ts";
+import type { UncopiedEntry } from "../model/uncopied.ts";
 import type { Acls } from "../security/acl/binding.ts";
 import type { ClientQuotas } from "../security/quota/entity.ts";
 import type { ScramCredentials } from "../security/scram-credential.ts";
 import type { Backups } from "./backups.ts";
 import type { StoredMark } from "./mirrors.ts";
+import type { SettingOrigins, TopicOrigin } from "./origins.ts";
 import type { ReassignmentJob } from "./reassignment-job.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
 import type { RemoteLogs } from "./remote-logs.ts";
@@ -46,6 +48,9 @@ export interface TopicImage {
   /** Present until the restore that created the topic has finished. */
   readonly restoring?: RestoreSource;
   readonly mirror?: StoredMark;
+  /** Absent for a topic from before `metadata.version` 12, and one that a recovery found on a disk. */
+  readonly origin?: TopicOrigin;
+  readonly settingOrigins?: SettingOrigins;
 }
 
 export interface MetadataImage {
@@ -76,6 +81,8 @@ export interface MetadataImage {
   readonly reassignmentJob?: ReassignmentJob;
   /** Absent until the first backup starts. */
   readonly backups?: Backups;
+  /** What copiers cannot copy into this cluster. Absent if empty. */
+  readonly uncopied?: readonly UncopiedEntry[];
 }
 
 export const EMPTY_IMAGE: MetadataImage = {

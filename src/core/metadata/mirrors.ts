@@ -1,7 +1,11 @@
 /** Mirroring in the metadata: the mark on a topic, and the copier's requests to the controller. */
+import { assert } from "../base/assert.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { ClusterId, LeaderEpoch, Offset, TopicId } from "../model/ids.ts";
+import type { UncopiedEntry } from "../model/uncopied.ts";
+import { type SettingOrigins, settingsFrom } from "./origins.ts";
 import type { ItemOutcome } from "./security-commands.ts";
+import type { UncopiedChange } from "./uncopied.ts";
 
 /**
  * - `mirroring`: only a copier writes.
@@ -100,7 +104,14 @@ export interface MirrorsSwitchedRecord {
 export type MirrorRecord = TopicMirrorRecord | MirrorProgressRecord | MirrorsSwitchedRecord;
 
 interface Image {
-  readonly topics: ReadonlyMap<TopicId, { readonly name: string; readonly mirror?: StoredMark }>;
+  readonly topics: ReadonlyMap<
+    TopicId,
+    {
+      readonly name: string;
+      readonly mirror?: StoredMark;
+      readonly settingOrigins?: SettingOrigins;
+    }
+  >;
 }
 
 export function mirrorOf(image: Image, topicId: TopicId): StoredMark | undefined {
@@ -115,9 +126,12 @@ interface ConfiguredImage extends Image {
 export function overriddenKeys(image: ConfiguredImage, topicId: TopicId): string[] {
   const topic = image.topics.get(topicId);
   if (topic?.mirror === undefined) return [];
-  const { settings } = topic.mirror;
+  const { settings, state } = topic.mirror;
+  const local = settingsFrom(image, topicId, "local");
   const own = image.configs.get(`topic:${topic.name}`);
-  return Object.keys(settings).filter((key) => own?.get(key) !== settings[key]);
+  // A promoted topic lacks the settings that it inherits again.
+  const keys = Object.keys(settings).filter((key) => state !== "promoted" || own?.has(key));
+  return keys.filter((key) => own?.get(key) !== settings[key] || key in local);
 }
 
 export function hasOwnRetention(image: ConfiguredImage, topicId: TopicId): boolean {
@@ -180,6 +194,27 @@ export function switchedMark(
   return { ...mark, state: "promoted", ...(isFailover && { failoverMs: atMs }) };
 }
 
+/** The invariants of every mark, and of every change from one to the next. */
+export function assertMark(
+  name: string,
+  old: StoredMark | undefined,
+  mark: StoredMark | undefined,
+): void {
+  const check = (holds: boolean, fault: string): void => {
+    if (!holds) assert(false, `topic ${name} (${old?.state}, then ${mark?.state}) ${fault}`);
+  };
+  check(mark !== undefined || !old?.source, "loses its source without a demotion");
+  if (mark === undefined) return;
+  const { endOffsets, ownEpoch, source, state, stop } = mark;
+  check((source === null) === (state === "demoted"), "must have a source unless it is demoted");
+  check(state === "promoted" || (stop !== null) === (state === "stopped"), "has the wrong stop");
+  check(state === "promoted" || endOffsets === null, "has end offsets before its promotion");
+  if (old === undefined) return;
+  check(ownEpoch >= old.ownEpoch, "lowers its epoch, so copied batches would count as its own");
+  check(old.state !== "promoted" || !isMirror(mark), "mirrors again without a demotion");
+  check(!old.source || !source || old.source.topicId === source.topicId, "changes its source");
+}
+
 export function lastFailoverMs({ topics }: Image): number | undefined {
   let lastMs: number | undefined;
   for (const { mirror } of topics.values())
@@ -196,6 +231,12 @@ export interface DescribedMirror extends MirrorMark {
   /** Keys of `settings` to which an operator gave another value here. The copier leaves them alone. */
   readonly overridden: readonly string[];
   readonly hasFailedOver: boolean;
+  /** Keys that are set here because they are defaults of the source. Absent unless `hasOrigins`. */
+  readonly inherited?: readonly string[] | undefined;
+  /** What is set on the topic and does not follow the source. Absent unless `hasOrigins`. */
+  readonly ownSettings?: Readonly<Record<string, string>> | undefined;
+  /** Absent before release 0.5.0. */
+  readonly replicationFactor?: number | undefined;
 }
 
 /** Creates the mirror, or brings its partitions, leader epochs and settings up to the source's. */
@@ -210,6 +251,8 @@ export interface FollowedTopic {
   /** The highest of the source's partitions. Epochs here stay well above it. */
   readonly sourceEpoch: LeaderEpoch;
   readonly settings: Readonly<Record<string, string>>;
+  /** The `SettingOrigin` of those settings that have one on the source. */
+  readonly origins?: Readonly<Record<string, string>> | undefined;
   /** Only for a new topic. -1 is the cluster's default. */
   readonly replicationFactor: number;
   /** Only for a new topic. They win over `settings`. */
@@ -227,11 +270,17 @@ export interface MirrorReport {
 /** Every request can be repeated. */
 export interface MirrorRequests {
   readonly "describe-mirrors": {
-    readonly request: Record<string, never>;
+    /** With `statesOnly`, a caller without Describe on the cluster gets the states of its topics. */
+    readonly request: { readonly statesOnly?: boolean | undefined };
     readonly reply: {
       readonly clusterId: ClusterId;
       readonly nowMs: number;
       readonly mirrors: readonly DescribedMirror[];
+      /** The cluster stores origins and `uncopied`, as it does from `metadata.version` 12. */
+      readonly hasOrigins?: boolean;
+      readonly uncopied?: readonly UncopiedEntry[];
+      /** `nowMs` may be wrong, and the controller refuses the copiers' reports. */
+      readonly isClockUnconfirmed?: boolean;
     };
   };
   readonly "follow-topics": {
@@ -240,7 +289,10 @@ export interface MirrorRequests {
     readonly reply: { readonly errors: readonly ItemOutcome[] };
   };
   readonly "report-mirrors": {
-    readonly request: { readonly reports: readonly MirrorReport[] };
+    readonly request: {
+      readonly reports: readonly MirrorReport[];
+      readonly uncopied?: UncopiedChange | undefined;
+    };
     readonly reply: Record<string, never>;
   };
   /**
@@ -251,6 +303,8 @@ export interface MirrorRequests {
     readonly request: {
       readonly action: "promote" | "failover" | "demote";
       readonly topicIds: readonly TopicId[];
+      /** What topics inherit. The receiving broker adds it, because a controller has other properties. */
+      readonly defaults?: Readonly<Record<string, string>> | undefined;
     };
     readonly reply: Record<string, never>;
   };

@@ -14,6 +14,7 @@ import {
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
   SECURITY_METADATA_VERSION,
+  STANDBY_METADATA_VERSION,
 } from "../model/metadata-version.ts";
 import type { MetadataRecord } from "./records.ts";
 
@@ -75,7 +76,13 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     optional: ["fenced", "inControlledShutdown"],
   },
   "unregister-broker": { version: 1, since: 1, required: ["brokerId"] },
-  topic: { version: 1, since: 1, required: ["topicId", "name"] },
+  topic: { version: 1, since: 1, required: ["topicId", "name"], optional: ["origin"] },
+  "setting-origins": {
+    version: 1,
+    since: STANDBY_METADATA_VERSION,
+    required: ["topicId", "inherited", "local"],
+  },
+  uncopied: { version: 1, since: STANDBY_METADATA_VERSION, required: ["entries", "cleared"] },
   "topic-restoring": {
     version: 1,
     since: REMOTE_STORAGE_METADATA_VERSION,
@@ -132,7 +139,7 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     since: REMOTE_STORAGE_METADATA_VERSION,
     required: ["running", "last", "failure", "lastCompleteMs", "firstStartedMs"],
   },
-  acl: { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
+  acl: { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS, optional: ["origin"] },
   "remove-acl": { version: 1, since: SECURITY_METADATA_VERSION, required: ACL_FIELDS },
   "scram-credential": {
     version: 1,
@@ -195,6 +202,7 @@ export function checkRecordLevels(records: readonly MetadataRecord[], current: n
     const isGroups = record.type === "config" && record.resource === "group";
     const since = isGroups ? CONSUMER_GROUPS_METADATA_VERSION : LAYOUTS[record.type].since;
     if (level < since) requireMetadataVersion(level, since, `a ${record.type} record`);
+    if ("origin" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "an origin");
   }
 }
 

@@ -15,14 +15,16 @@ import type {
   PartitionIndex,
   TopicId,
 } from "../model/ids.ts";
-import type { AclBinding } from "../security/acl/binding.ts";
+import type { AclBinding, StoredAcl } from "../security/acl/binding.ts";
 import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
 import type { BackupsRecord } from "./backups.ts";
 import type { MirrorRecord } from "./mirrors.ts";
+import type { SettingOriginsRecord, TopicOrigin } from "./origins.ts";
 import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reassignment-job.ts";
 import type { RemoteLogRecord, RemoteTokensRecord } from "./remote-logs.ts";
 import type { RestoreFinishedRecord, TopicRestoringRecord } from "./restores.ts";
+import type { UncopiedRecord } from "./uncopied.ts";
 
 /** Always the first record of a cluster. It determines which record types may be written. */
 export interface FeatureLevelRecord {
@@ -72,6 +74,7 @@ export interface TopicRecord {
   readonly type: "topic";
   readonly topicId: TopicId;
   readonly name: string;
+  readonly origin?: TopicOrigin;
 }
 
 export interface RemoveTopicRecord {
@@ -167,7 +170,7 @@ export interface CountersRecord {
   readonly uncleanElectionsCount: number;
 }
 
-export interface AclRecord extends AclBinding {
+export interface AclRecord extends StoredAcl {
   readonly type: "acl";
 }
 
@@ -207,6 +210,8 @@ export type MetadataRecord =
   | TopicRestoringRecord
   | RestoreFinishedRecord
   | MirrorRecord
+  | SettingOriginsRecord
+  | UncopiedRecord
   | RemoveTopicRecord
   | PartitionRecord
   | PartitionChangeRecord

@@ -13,6 +13,8 @@ export type ItemOutcome = {
 
 export interface CreateAcls {
   readonly acls: readonly AclBinding[];
+  /** From a copier: the id of its source cluster. */
+  readonly origin?: string | undefined;
 }
 
 export interface DeleteAcls {

@@ -2,7 +2,7 @@
 
 import { assert } from "../base/assert.ts";
 import { compareText } from "../base/text.ts";
-import { type AclBinding, aclKey, bindingOf } from "../security/acl/binding.ts";
+import { type AclBinding, aclKey, withOrigin } from "../security/acl/binding.ts";
 import { type ClientQuota, type QuotaKey, quotaEntityKey } from "../security/quota/entity.ts";
 import { SCRAM_MECHANISMS, type UserCredentials } from "../security/scram-credential.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
@@ -33,7 +33,8 @@ export class SecurityDelta {
   replay(record: SecurityRecord): void {
     if (record.type === "scram-credential") this.#setCredential(record);
     else if (record.type === "client-quota") this.#setQuota(record);
-    else if (record.type === "acl") this.#acls.change().set(aclKey(record), bindingOf(record));
+    else if (record.type === "acl")
+      this.#acls.change().set(aclKey(record), withOrigin(record, record.origin));
     else assert(this.#acls.change().delete(aclKey(record)), `${aclKey(record)} is removed twice`);
   }
 

@@ -12,6 +12,9 @@ export const SCHEDULED_TOPIC = "__scheduled";
 /** The client id of `ottla mirror`, the only client that may read `__scheduled`. */
 export const MIRROR_CLIENT_ID = "ottla-mirror";
 
+/** The default topic of `ottla monitor`. It is an ordinary topic, but each cluster needs its own. */
+export const MONITOR_TOPIC = "ottla-monitor";
+
 export type InternalTopicName =
   | typeof OFFSETS_TOPIC
   | typeof TRANSACTION_STATE_TOPIC

@@ -327,6 +327,10 @@ export const GAUGES = {
     help: "1 if a mirror has stopped because its source cannot continue it.",
     labels: ["topic"],
   },
+  ottla_mirror_uncopied_age_seconds: {
+    help: "For how long something has not been copied from a source cluster. Absent while everything is. The topic is empty for other kinds.",
+    labels: ["kind", "source", "topic"],
+  },
   ottla_backup_late: {
     help: "1 on the active controller while the schedule has missed a complete restore point by more than one interval.",
     labels: [],

@@ -1,7 +1,7 @@
 /** A mirror's mark as operators see it. The SDK, the HTTP API and the metrics share this view. */
 
 /** Many report intervals, so that a copier's restart or a leader change does not count. */
-const STALE_MS = 60_000;
+export const STALE_MS = 60_000;
 
 export interface MirrorStatus {
   /** Only a promoted topic takes writes. */
@@ -23,7 +23,7 @@ export interface MirrorStatus {
 }
 
 /** A part of the metadata's `MirrorMark`, which the SDK may not import. */
-interface Mark extends Pick<MirrorStatus, "state" | "lag" | "problem"> {
+export interface Mark extends Pick<MirrorStatus, "state" | "lag" | "problem"> {
   readonly source: { readonly clusterId: string } | null;
   readonly sinceMs: number;
   readonly caughtUpMs: number | null;

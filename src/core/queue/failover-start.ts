@@ -17,5 +17,10 @@ export function failoverStart(
   wallMs: number,
 ): number | "earliest" | undefined {
   if (mark?.failoverMs === undefined || wallMs - mark.failoverMs > RESTART_MS) return undefined;
+  return unpositionedSince(mark);
+}
+
+/** A group that first read a partition after this time may have no position in its mirror. */
+export function unpositionedSince(mark: MirrorMark): number | "earliest" {
   return isYoungMirror(mark) ? "earliest" : mark.caughtUpMs! - POSITIONS_LAG_MS;
 }

@@ -281,6 +281,14 @@ export class CallerApi implements Operations {
     return this.#broker.mirrorBatches(...args);
   }
 
+  /** What a topic inherits from this broker. It checks no right, so it must not reach the caller. */
+  topicDefaults(): Record<string, string> {
+    const [found] = this.#unguarded.describeConfigs([
+      { resource: "topic", name: "", overrides: new Map() },
+    ]);
+    return Object.fromEntries(found?.entries.map(({ key, value }) => [key, value]) ?? []);
+  }
+
   describeConfigs(...args: Args<"describeConfigs">): Result<"describeConfigs"> {
     return this.#broker.describeConfigs(...args);
   }

@@ -1,5 +1,7 @@
 /** Validators for the requests about mirrors. */
+
 import { MIRROR_LIMITS, type MirrorRequests } from "../../core/metadata/mirrors.ts";
+import { UNCOPIED_LIMITS } from "../../core/metadata/uncopied.ts";
 import { NONE } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { configs, leaderEpoch } from "./restore-shapes.ts";
@@ -27,10 +29,26 @@ const cause = oneOf(
   "unsupported-batch",
 );
 
+const uncopied = object({
+  entries: list(
+    object({
+      kind: string(64),
+      name: string(256),
+      sourceClusterId: string(100),
+      reason: string(UNCOPIED_LIMITS.reasonCharacters),
+      sinceMs: integer(0),
+      reportedMs: integer(0),
+      copierTopic: string(256),
+    }),
+    2 * UNCOPIED_LIMITS.topicsCount,
+  ),
+  cleared: list(name, UNCOPIED_LIMITS.entriesCount),
+});
+
 export const MIRROR_SHAPES: {
   readonly [Name in keyof MirrorRequests]: Shape<MirrorRequests[Name]["request"]>;
 } = {
-  "describe-mirrors": object({}),
+  "describe-mirrors": object({ statesOnly: optional(boolean) }),
   "follow-topics": object({
     topics: list(
       object({
@@ -41,6 +59,7 @@ export const MIRROR_SHAPES: {
         partitionsCount: integer(1),
         sourceEpoch: leaderEpoch,
         settings: configs,
+        origins: optional(configs),
         replicationFactor: integer(NONE),
         overrides: configs,
       }),
@@ -49,6 +68,7 @@ export const MIRROR_SHAPES: {
     validateOnly: boolean,
   }),
   "report-mirrors": object({
+    uncopied: optional(uncopied),
     reports: list(
       object({
         topicId,
@@ -64,5 +84,6 @@ export const MIRROR_SHAPES: {
   "switch-mirrors": object({
     action: oneOf("promote", "failover", "demote"),
     topicIds: list(topicId, MIRROR_LIMITS.switchedTopicsCount),
+    defaults: optional(configs),
   }),
 };

@@ -42,6 +42,7 @@ export const SECURITY_SHAPES: {
   readonly [Name in keyof SecurityRequests]: Shape<SecurityRequests[Name]["request"]>;
 } = {
   "create-acls": object({
+    origin: optional(string(100)),
     acls: items(
       object({
         resourceType: oneOf(...RESOURCE_TYPES),

@@ -82,12 +82,12 @@ export class Clients {
     }
   }
 
-  /** For each former mirror, whether it failed over. Undefined without Describe on the cluster. */
+  /** For each former mirror, whether it failed over. Undefined if a broker before 0.5.0 refuses to say. */
   async failovers(signal: AbortSignal): Promise<Map<string, boolean> | undefined> {
     try {
       const { mirrors } = await this.feed.cluster.find(
         "DescribeMirrors",
-        {},
+        { statesOnly: true },
         { signal, timeoutMs: MIRRORS_TIMEOUT_MS, hedge: true },
       );
       const writable = mirrors.filter(({ state }) => state === "promoted");

@@ -34,18 +34,31 @@ async function ask<Name extends keyof MirrorRequests>(
 }
 
 async function describe(
-  _request: object,
+  request: ottla.v1.DescribeMirrorsRequest.$Properties,
   call: AdminCall,
 ): Promise<ottla.v1.DescribeMirrorsResponse.$Properties> {
-  const { clusterId, mirrors, nowMs } = await ask(call, "describe-mirrors", {});
+  const statesOnly = request.statesOnly ?? false;
+  const { mirrors, uncopied = [], ...rest } = await ask(call, "describe-mirrors", { statesOnly });
   return {
-    clusterId,
-    nowMs,
-    mirrors: mirrors.map(({ endOffsets, overridden, ...mirror }) => ({
-      endOffsets: [...(endOffsets ?? [])],
-      overridden: [...overridden],
-      ...mirror,
-    })),
+    ...rest,
+    uncopied: [...uncopied],
+    mirrors: mirrors.map(
+      ({
+        endOffsets,
+        inherited = [],
+        overridden,
+        ownSettings = {},
+        replicationFactor = 0,
+        ...mirror
+      }) => ({
+        inherited: [...inherited],
+        ownSettings,
+        replicationFactor,
+        endOffsets: [...(endOffsets ?? [])],
+        overridden: [...overridden],
+        ...mirror,
+      }),
+    ),
   };
 }
 
@@ -64,6 +77,7 @@ async function follow(
     partitionsCount: topic.partitionsCount ?? 0,
     sourceEpoch: topic.sourceEpoch ?? 0,
     settings: { ...topic.settings },
+    origins: { ...topic.origins },
     replicationFactor: topic.replicationFactor ?? 0,
     overrides: { ...topic.overrides },
   }));
@@ -110,7 +124,19 @@ async function report(
       endOffsets: endOffsets?.length ? endOffsets : undefined,
     }),
   );
-  return await ask(call, "report-mirrors", { reports });
+  const entries = checkCount("uncopied.entries", request.uncopied?.entries).map((one) => ({
+    kind: checkName("uncopied.entries.kind", one.kind),
+    name: one.name ?? "",
+    sourceClusterId: checkName("uncopied.entries.source_cluster_id", one.sourceClusterId),
+    reason: one.reason ?? "",
+    sinceMs: one.sinceMs ?? 0,
+    reportedMs: 0,
+    copierTopic: one.copierTopic ?? "",
+  }));
+  const uncopied = request.uncopied
+    ? { entries, cleared: request.uncopied.cleared ?? [] }
+    : undefined;
+  return await ask(call, "report-mirrors", { reports, uncopied });
 }
 
 async function switchMirrors(
@@ -122,5 +148,9 @@ async function switchMirrors(
     request.action,
   ) as MirrorRequests["switch-mirrors"]["request"]["action"];
   const topicIds = checkCount("topic_ids", request.topicIds, MIRROR_LIMITS.switchedTopicsCount);
-  return await ask(call, "switch-mirrors", { action, topicIds });
+  return await ask(call, "switch-mirrors", {
+    action,
+    topicIds,
+    defaults: call.broker.topicDefaults(),
+  });
 }

@@ -29,7 +29,8 @@ export const SECURITY_METHODS = {
       { broker, timeoutMs },
     ): Promise<ottla.v1.CreateAclsResponse.$Properties> => {
       const acls = items("acls", request.acls).map(bindingOf);
-      return resultsOf(await broker.controller("create-acls", { acls }, timeoutMs));
+      const origin = request.origin || undefined;
+      return resultsOf(await broker.controller("create-acls", { acls, origin }, timeoutMs));
     },
   ),
 

@@ -1,13 +1,18 @@
 /** Creates, updates and switches mirrors. The copier drives them, and may repeat every request. */
+
 import { compareText } from "../../base/text.ts";
 import { OttlaError } from "../../model/errors.ts";
 import type { TopicId } from "../../model/ids.ts";
 import { isInternalTopic, SCHEDULED_TOPIC } from "../../model/internal-topics.ts";
-import { MIRRORS_METADATA_VERSION, requireMetadataVersion } from "../../model/metadata-version.ts";
+import {
+  MIRRORS_METADATA_VERSION,
+  requireMetadataVersion,
+  STANDBY_METADATA_VERSION,
+} from "../../model/metadata-version.ts";
 import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
-import type { ConfigOperation, ItemError, NewTopic } from "../commands.ts";
+import { DEMOTED_ORIGIN, withOrigin } from "../../security/acl/binding.ts";
+import type { ItemError, NewTopic } from "../commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
-import { configResource } from "../image-configs.ts";
 import {
   type DescribedMirror,
   type FollowedTopic,
@@ -18,9 +23,10 @@ import {
   overriddenKeys,
   type StoredMark,
 } from "../mirrors.ts";
+import { pickSettings, settingsFrom } from "../origins.ts";
 import type { MetadataRecord } from "../records.ts";
 import { LEADER_EPOCH_STEP } from "../restores.ts";
-import { decideAlterConfigs } from "./alter-configs.ts";
+import { uncopiedRecord } from "../uncopied.ts";
 import {
   confirmedWallMs,
   type DecideContext,
@@ -28,6 +34,14 @@ import {
   imageAfter,
   itemErrorOf,
 } from "./decision.ts";
+import {
+  attachedSettings,
+  changedKeys,
+  copySettings,
+  followedOrigins,
+  inheritAgain,
+  ownSettings,
+} from "./mirror-settings.ts";
 import { partitionsCountIn } from "./topics/assignment.ts";
 import { addedPartitions } from "./topics/create-partitions.ts";
 import { checkTotal, decideCreateTopics, withMarks } from "./topics/create-topics.ts";
@@ -42,12 +56,23 @@ const CLOCK_SKEW_MS = 20_000;
 export function decideDescribeMirrors(
   image: MetadataImage,
   _request: Asked<"describe-mirrors">,
-  { wallMs: nowMs = 0 }: DecideContext,
+  { isClockUnconfirmed = false, wallMs: nowMs = 0 }: DecideContext,
 ): Decided<"describe-mirrors"> {
   requireMirrors(image);
+  const mirrors = describeMirrors(image).map((mirror) => ({
+    replicationFactor: image.topics.get(mirror.topicId)?.partitions[0]?.replicas.length,
+    ...mirror,
+  }));
   return {
     records: [],
-    reply: { clusterId: image.clusterId ?? "", nowMs, mirrors: describeMirrors(image) },
+    reply: {
+      clusterId: image.clusterId ?? "",
+      nowMs,
+      mirrors,
+      hasOrigins: image.metadataVersion >= STANDBY_METADATA_VERSION,
+      uncopied: image.uncopied ?? [],
+      isClockUnconfirmed,
+    },
   };
 }
 
@@ -57,13 +82,17 @@ export function describeMirrors(image: MetadataImage): DescribedMirror[] {
     ({ id: topicId, mirror, name, partitions }) => {
       if (mirror === undefined) return [];
       const { ownEpoch: leaderEpoch, failoverMs, ...mark } = mirror;
+      const overridden = overriddenKeys(image, topicId);
+      const isOwn = (key: string): boolean => overridden.includes(key) || !(key in mark.settings);
       return [
         {
           name,
           topicId,
           partitionsCount: partitions.length,
           leaderEpoch,
-          overridden: overriddenKeys(image, topicId),
+          overridden,
+          inherited: Object.keys(settingsFrom(image, topicId, "inherited")),
+          ownSettings: pickSettings(ownSettings(image, name), isOwn),
           hasFailedOver: failoverMs !== undefined,
           ...mark,
         },
@@ -115,17 +144,24 @@ export function decideFollowTopics(
   const asked = { topics: [...missing.values()].map(newTopic), validateOnly };
   const creation = decideCreateTopics(imageAfter(image, records), asked, context);
   for (const { error, name } of creation.reply.topics) errors.set(name, error);
+  const origins: MetadataRecord[] = [];
   const created = withMarks(creation.records, ({ name, topicId }) => {
-    const { settings, source, sourceEpoch } = missing.get(name)!;
+    const wanted = missing.get(name)!;
+    const { overrides, settings, source, sourceEpoch } = wanted;
+    origins.push(...followedOrigins(image, topicId, wanted, overrides));
     const leaderEpoch = sourceEpoch + LEADER_EPOCH_STEP;
     const mark = {
       ...newMark(source, confirmedWallMs(context), leaderEpoch),
       settings: { ...settings },
     };
-    return { leaderEpoch, marks: [{ type: "topic-mirror", topicId, mark }] };
+    return {
+      leaderEpoch,
+      origin: { kind: "mirrored", ...source },
+      marks: [{ type: "topic-mirror", topicId, mark }],
+    };
   });
   return {
-    records: validateOnly ? [] : [...records, ...created],
+    records: validateOnly ? [] : [...records, ...created, ...origins],
     reply: { errors: topics.map(({ name }) => errors.get(name) ?? null) },
   };
 }
@@ -146,7 +182,7 @@ function newTopic({
     replicationFactor,
     configs: {
       ...settings,
-      ...(name === SCHEDULED_TOPIC || name === SCHEMAS_TOPIC ? DURABLE : overrides),
+      ...(isShared(name) ? DURABLE : overrides),
     },
     assignment: [],
   };
@@ -183,20 +219,18 @@ function updateMirror(
   return { records: [...marks, ...configs, ...added], reply: error };
 }
 
-/** A demoted topic gets new leader epochs. Its settings count as copied, so the source's replace them. */
+/** A demoted topic gets new leader epochs. */
 function attachedMark(
   image: MetadataImage,
-  { name, partitions }: TopicImage,
+  topic: TopicImage,
   wanted: FollowedTopic,
   context: DecideContext,
 ): StoredMark {
-  const ownEpoch = Math.max(...partitions.map(({ leaderEpoch }) => leaderEpoch)) + 1;
-  const own = [...(image.configs.get(configResource("topic", name)) ?? [])];
-  const settings = Object.fromEntries(own.filter(([key]) => key in wanted.settings));
+  const ownEpoch = Math.max(...topic.partitions.map(({ leaderEpoch }) => leaderEpoch)) + 1;
   return {
     ...newMark(wanted.source, confirmedWallMs(context), ownEpoch),
     wasDemoted: true,
-    settings,
+    settings: attachedSettings(image, topic, wanted),
   };
 }
 
@@ -227,33 +261,10 @@ function followedMark({ mirror, name, partitions }: TopicImage, wanted: Followed
   return mirror;
 }
 
-/** A key whose value here differs from the copied one is an operator's, and stays. */
-function copySettings(
-  image: MetadataImage,
-  { name, settings }: FollowedTopic,
-  copied: Settings,
-  context: DecideContext,
-): Decision<ItemError | null> {
-  const own = image.configs.get(configResource("topic", name));
-  const operations = changedKeys(copied, settings)
-    .filter((key) => own?.get(key) === (Object.hasOwn(copied, key) ? copied[key] : undefined))
-    .map((key): ConfigOperation => {
-      const value = settings[key] ?? null;
-      return { key, operation: value === null ? "delete" : "set", value };
-    });
-  const resources = [{ resource: "topic" as const, name, operations }];
-  const { records, reply } = decideAlterConfigs(image, { resources, validateOnly: false }, context);
-  return { records, reply: reply.resources[0]?.error ?? null };
-}
-
-function changedKeys(before: Settings, after: Settings): string[] {
-  return Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
-}
-
 /** A report may cross a deletion or a switch, so a topic in another state is no error. */
 export function decideReportMirrors(
   image: MetadataImage,
-  { reports }: Asked<"report-mirrors">,
+  { reports, uncopied }: Asked<"report-mirrors">,
   context: DecideContext,
 ): Decided<"report-mirrors"> {
   requireMirrors(image);
@@ -291,6 +302,7 @@ export function decideReportMirrors(
   }
   for (const [problem, topics] of byProblem)
     records.push({ type: "mirror-progress", reportedMs, problem, topics });
+  if (uncopied) records.push(uncopiedRecord(image, uncopied, confirmedWallMs(context)));
   return { records, reply: {} };
 }
 
@@ -301,7 +313,7 @@ export function decideSwitchMirrors(
 ): Decided<"switch-mirrors"> {
   requireMirrors(image);
   checkDistinct("topicIds", request.topicIds);
-  const { action } = request;
+  const { action, defaults = {} } = request;
   const topicIds = request.topicIds.filter((topicId) => {
     const topic = image.topics.get(topicId);
     if (topic === undefined) throw deleted(topicId);
@@ -315,7 +327,24 @@ export function decideSwitchMirrors(
     atMs,
     topicIds,
   } as const;
-  return { records: topicIds.length === 0 ? [] : [record], reply: {} };
+  if (topicIds.length === 0) return { records: [], reply: {} };
+  // A repeated request finds the topics switched, so the ACLs come first.
+  if (action === "demote") return { records: [...demotedAcls(image, topicIds), record], reply: {} };
+  const settings = topicIds.flatMap((topicId) => inheritAgain(image, topicId, defaults));
+  return { records: [record, ...settings], reply: {} };
+}
+
+/** A copier demotes the empty schemas and schedules of a new standby, whose ACLs stay its own. */
+function demotedAcls(image: MetadataImage, topicIds: readonly TopicId[]): MetadataRecord[] {
+  if (image.metadataVersion < STANDBY_METADATA_VERSION) return [];
+  if (topicIds.every((topicId) => isShared(image.topics.get(topicId)!.name))) return [];
+  return [...image.acls.values()]
+    .filter(({ origin }) => origin !== DEMOTED_ORIGIN)
+    .map((acl) => ({ type: "acl", ...withOrigin(acl, DEMOTED_ORIGIN) }));
+}
+
+function isShared(name: string): boolean {
+  return name === SCHEDULED_TOPIC || name === SCHEMAS_TOPIC;
 }
 
 /** False if the topic is as the action would leave it. Throws if the action cannot take it. */

@@ -103,6 +103,7 @@ export function decideStartRestore(
   }
   const created = withMarks(creation.records, ({ name, topicId }) => ({
     leaderEpoch: epochs.get(topicId)!,
+    origin: { kind: "restored", clusterId: source.clusterId, point: source.point },
     marks: [{ type: "topic-restoring", topicId, source }, ...(tiering.get(name) ?? [])],
   }));
   return {

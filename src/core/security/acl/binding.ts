@@ -56,6 +56,14 @@ export interface AclBinding {
   readonly permission: AclPermission;
 }
 
+export interface StoredAcl extends AclBinding {
+  /** The id of the cluster from which a copier took it, or `DEMOTED_ORIGIN`. Absent for the cluster's own. */
+  readonly origin?: string | undefined;
+}
+
+/** The cluster had the ACL when it was demoted, so the ACL follows the cluster that took over. */
+export const DEMOTED_ORIGIN = "demoted";
+
 /** An absent field matches every value. A present field must be equal, even if it is a wildcard. */
 export interface AclFilter {
   readonly resourceType?: ResourceType | undefined;
@@ -71,7 +79,7 @@ export interface AclFilter {
 }
 
 /** The ACLs of a cluster by `aclKey`. Immutable: every change makes a new map. */
-export type Acls = ReadonlyMap<string, AclBinding>;
+export type Acls = ReadonlyMap<string, StoredAcl>;
 
 /** Equal for equal bindings, and different for all others. */
 export function aclKey(acl: AclBinding): string {
@@ -90,6 +98,10 @@ export function aclKey(acl: AclBinding): string {
 export function bindingOf(from: AclBinding): AclBinding {
   const { resourceType, resourceName, patternType, principal, host, operation, permission } = from;
   return { resourceType, resourceName, patternType, principal, host, operation, permission };
+}
+
+export function withOrigin(acl: AclBinding, origin: string | undefined): StoredAcl {
+  return origin === undefined ? bindingOf(acl) : { origin, ...bindingOf(acl) };
 }
 
 /** One line for logs and messages. */

@@ -1,7 +1,10 @@
 /** The gauges of mirrored topics. They come from the metadata, so they outlive a dead copier. */
+
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { isMirror } from "../../../core/metadata/mirrors.ts";
+import { mirrorsState } from "../../../core/metadata/uncopied.ts";
 import { mirrorStatus } from "../../../core/model/mirror-status.ts";
+import { listUncopied } from "../../../core/model/uncopied.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { TimeSlices } from "../../concurrency/time-slices.ts";
@@ -23,6 +26,12 @@ export async function showMirrors(
     set("ottla_mirror_lag", { topic }, lag);
     set("ottla_mirror_stale", { topic }, Number(stale));
     set("ottla_mirror_stopped", { topic }, Number(mark.state === "stopped"));
+    if (slices.due) await slices.pause();
+  }
+  for (const { ageMs, kind, name, sourceClusterId: source } of listUncopied(
+    mirrorsState(image, nowMs),
+  )) {
+    set("ottla_mirror_uncopied_age_seconds", { kind, source, topic: name }, ageMs / 1_000);
     if (slices.due) await slices.pause();
   }
 }

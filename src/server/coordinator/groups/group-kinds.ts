@@ -9,7 +9,7 @@ import { ShareGroups, type ShareGroupsOptions } from "../../../core/group/share/
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
 import { isMirror, isReadOnly, mirrorOf } from "../../../core/metadata/mirrors.ts";
-import { LEADER_EPOCH_STEP } from "../../../core/metadata/restores.ts";
+import { hasCopiedRecords } from "../../../core/metadata/origins.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { Ports } from "../../../ports/ports.ts";
 
@@ -70,7 +70,7 @@ export function topicCatalog(image: () => MetadataImage): TopicCatalog {
       id: topic.id,
       name: topic.name,
       partitionsCount: topic.partitions.length,
-      isRestored: (topic.partitions[0]?.leaderEpoch ?? 0) >= LEADER_EPOCH_STEP,
+      isRestored: hasCopiedRecords(topic),
     };
   return {
     byName: (name) => known(topicByName(image(), name)),

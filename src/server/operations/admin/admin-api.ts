@@ -1,6 +1,8 @@
 /** Requests and results of the administrative operations that a broker handles itself. */
+
 import type { ConfigFallback, ConfigSource } from "../../../core/config/values.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import type { SettingOrigin } from "../../../core/metadata/origins.ts";
 import type { ConfigResourceType } from "../../../core/metadata/records.ts";
 import type { Offset, PartitionIndex, ProducerEpoch, ProducerId } from "../../../core/model/ids.ts";
 import type { LeaderHint } from "../leader-hint.ts";
@@ -85,6 +87,8 @@ export interface DescribedConfigEntry {
   readonly type: string;
   readonly documentation: string;
   readonly hasEffect: boolean;
+  /** Only for some settings of a topic that is or was a mirror. */
+  readonly origin?: SettingOrigin;
 }
 
 export interface DescribedConfigs extends ConfigResourceName {

@@ -16,6 +16,7 @@ import { unsupportedSettings } from "../../../core/config/warnings.ts";
 import { checkGroupResource } from "../../../core/metadata/decide/group-settings.ts";
 import { groupSources } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { settingsFrom } from "../../../core/metadata/origins.ts";
 import { tieringOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
@@ -156,10 +157,16 @@ export class Configs {
     if (overrides !== undefined) {
       return describe("topic", { ...this.#topicSources(image, name), topic: overrides });
     }
-    if (!image.topicIds.has(name)) {
+    const topicId = image.topicIds.get(name);
+    if (topicId === undefined) {
       throw new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${name} is not known`);
     }
-    return describe("topic", this.#topicSources(image, name));
+    const inherited = settingsFrom(image, topicId, "inherited");
+    const local = settingsFrom(image, topicId, "local");
+    return describe("topic", this.#topicSources(image, name)).map((entry) => {
+      if (entry.key in local) return { origin: "local", ...entry };
+      return entry.key in inherited ? { origin: "inherited", ...entry } : entry;
+    });
   }
 
   #describeGroup(groupId: string, isCurrent: boolean): DescribedConfigs["entries"] {

@@ -7,9 +7,9 @@ import {
 import {
   type AclBinding,
   aclKey,
-  bindingOf,
   CLUSTER_RESOURCE_NAME,
   findAcls,
+  withOrigin,
 } from "../../../security/acl/binding.ts";
 import { isHostPattern } from "../../../security/acl/host.ts";
 import { checkName, SECURITY_LIMITS } from "../../../security/limits.ts";
@@ -18,23 +18,25 @@ import type { MetadataRecord } from "../../records.ts";
 import type { CreateAcls, DeleteAcls, SecurityRequests } from "../../security-commands.ts";
 import { type Decision, itemErrorOf } from "../decision.ts";
 
-/** As in Kafka, creating an ACL that exists succeeds and changes nothing. */
+/** As in Kafka, creating an ACL that exists succeeds. It changes only its origin. */
 export function decideCreateAcls(
   image: MetadataImage,
   request: CreateAcls,
 ): Decision<SecurityRequests["create-acls"]["reply"]> {
   requireMetadataVersion(image.metadataVersion, SECURITY_METADATA_VERSION, "an ACL");
   const created = new Map<string, AclBinding>();
+  let aclsCount = image.acls.size;
   const errors = request.acls.map((acl) =>
     itemErrorOf(() => {
       checkBinding(acl);
       const key = aclKey(acl);
-      if (image.acls.has(key) || created.has(key)) return;
-      if (image.acls.size + created.size >= SECURITY_LIMITS.aclsCount) {
+      const old = image.acls.get(key);
+      if ((old && old.origin === request.origin) || created.has(key)) return;
+      if (old === undefined && aclsCount++ >= SECURITY_LIMITS.aclsCount) {
         const message = `the cluster has ${SECURITY_LIMITS.aclsCount} ACLs, which is the limit; use prefixed ACLs`;
         throw new OttlaError("POLICY_VIOLATION", message);
       }
-      created.set(key, bindingOf(acl));
+      created.set(key, withOrigin(acl, request.origin));
     }),
   );
   const records = inOrder([...created.values()], "deny").map(

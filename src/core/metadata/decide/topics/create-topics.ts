@@ -2,17 +2,22 @@
  * Creates topics. Each succeeds or fails independently. A request with very many partitions is
  * decided in parts.
  */
+
 import { validateConfigValue } from "../../../config/definitions.ts";
 import { levelOfKey } from "../../../config/keys/levels.ts";
 import { configNumber, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { type LeaderEpoch, NONE, type TopicId } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
-import { requireMetadataVersion } from "../../../model/metadata-version.ts";
+import {
+  requireMetadataVersion,
+  STANDBY_METADATA_VERSION,
+} from "../../../model/metadata-version.ts";
 import type { CreateTopicResult, CreateTopics, NewTopic } from "../../commands.ts";
 import type { MetadataImage } from "../../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
 import { partitionHosts } from "../../node-roles.ts";
+import type { TopicOrigin } from "../../origins.ts";
 import type { ConfigRecord, MetadataRecord, TopicRecord } from "../../records.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
 import {
@@ -110,6 +115,7 @@ export function withMarks(
   records: readonly MetadataRecord[],
   startOf: (topic: TopicRecord) => {
     readonly leaderEpoch: LeaderEpoch;
+    readonly origin: TopicOrigin;
     readonly marks: readonly MetadataRecord[];
   },
 ): MetadataRecord[] {
@@ -119,7 +125,7 @@ export function withMarks(
     if (record.type !== "topic") return [record];
     const start = startOf(record);
     leaderEpoch = start.leaderEpoch;
-    return [record, ...start.marks];
+    return [record.origin ? { ...record, origin: start.origin } : record, ...start.marks];
   });
 }
 
@@ -255,8 +261,9 @@ function topicRecords(
     ...topicSources(image, name, new Map()),
     topic: new Map(Object.entries(topic.configs)),
   });
+  const hasOrigin = image.metadataVersion >= STANDBY_METADATA_VERSION;
   return [
-    { type: "topic", topicId, name },
+    { type: "topic", topicId, name, ...(hasOrigin && { origin: { kind: "created" } }) },
     ...plan.configs,
     ...plan.replicas.map((replicas, partition) =>
       newPartition(image, { topicId, minIsr }, partition, replicas),

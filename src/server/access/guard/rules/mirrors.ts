@@ -1,11 +1,19 @@
 /** The rules of mirroring. A copier writes to any topic with any producer id, as a restore does. */
-import type { MirrorRequests } from "../../../../core/metadata/mirrors.ts";
+import {
+  type DescribedMirror,
+  type MirrorRequests,
+  newMark,
+} from "../../../../core/metadata/mirrors.ts";
 import { type AdminRule, audited, type Call, type Rules } from "./rule.ts";
 
 export const MIRROR_ADMIN_RULES: { readonly [Name in keyof MirrorRequests]: AdminRule<Name> } = {
   async "describe-mirrors"(call, asked, send) {
-    call.rights.require("DescribeMirrors", "describe", "cluster");
-    return await send(asked);
+    const { rights } = call;
+    if (!asked.statesOnly) rights.require("DescribeMirrors", "describe", "cluster");
+    const reply = await send(asked);
+    if (!asked.statesOnly) return reply;
+    const visible = reply.mirrors.filter(({ name }) => rights.allows("describe", "topic", name));
+    return { clusterId: reply.clusterId, nowMs: reply.nowMs, mirrors: visible.map(stateOnly) };
   },
   async "follow-topics"(call, asked, send) {
     const request = "FollowTopics";
@@ -50,4 +58,15 @@ export const MIRROR_RULES = {
 
 function topicOf({ broker }: Call, topicId: string): string {
   return `topic ${broker.image().topics.get(topicId)?.name ?? topicId}`;
+}
+
+function stateOnly({
+  hasFailedOver,
+  name,
+  partitionsCount,
+  state,
+  topicId,
+}: DescribedMirror): DescribedMirror {
+  const blank = { ...newMark(null, 0, 0), wasDemoted: false, leaderEpoch: 0, overridden: [] };
+  return { ...blank, name, topicId, partitionsCount, state, hasFailedOver };
 }

@@ -28,6 +28,8 @@ export interface CompanionResult {
   readonly count: number;
   /** One sentence for each thing that is left out or treated differently. */
   readonly warnings: readonly string[];
+  /** From `follow`: those of the warnings that name something that should be copied and is not. */
+  readonly uncopied?: readonly string[];
   /** From `finish`: the obstacles that only the last copy shows. */
   readonly obstacles?: readonly string[];
 }
@@ -43,7 +45,11 @@ export interface Companion {
   readonly copiedAtMs?: number;
   /** Changes nothing. Rejects if an address or a right is wrong. */
   check(topics: readonly string[]): Promise<CompanionResult>;
-  /** Called about once a second, and again after it rejects. It sets its own pace, and may do nothing. */
+  /**
+   * Called about once a second, and again after it rejects. It sets its own pace, and may do nothing.
+   * A rejection counts against the mirror's health until `copiedAtMs` rises, or without that field,
+   * until a call resolves.
+   */
   follow(topics: () => readonly CopiedTopic[]): Promise<CompanionResult>;
   /** One sentence for each reason why a promotion would lose or repeat something. */
   obstacles?(topics: readonly string[]): Promise<readonly string[]>;

@@ -2,11 +2,13 @@
  * Keeps the mirrors in line with the source, and reports their progress to the target's controller.
  * It learns all its state from the two clusters, so it can be killed, and two can run at once.
  */
+
 import type { DescribedMirror, MirrorReport, MirrorRequests } from "../core/metadata/mirrors.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import type { TopicId } from "../core/model/ids.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
 import type { CopiedTopic, MirrorContext } from "./context.ts";
+import type { CopierView } from "./core/health.ts";
 import type { CopyOptions } from "./core/options.ts";
 import { followRequest } from "./core/plan.ts";
 import { TopicCopy } from "./core/topic-copy.ts";
@@ -38,6 +40,8 @@ export class Copier {
   /** The controller's clock minus this one. The reply's delay makes it too small, never too large. */
   #clockOffsetMs = 0;
   #isClosed = false;
+  #here: CopierView["here"] | undefined;
+  #sourceClusterId: string | undefined;
 
   constructor(context: MirrorContext, options: CopyOptions) {
     this.#context = context;
@@ -62,6 +66,13 @@ export class Copier {
     }));
   }
 
+  /** Undefined until both clusters have answered. */
+  get view(): CopierView | undefined {
+    const [here, sourceClusterId] = [this.#here, this.#sourceClusterId];
+    if (here === undefined || sourceClusterId === undefined) return undefined;
+    return { here, sourceClusterId, clockOffsetMs: this.#clockOffsetMs };
+  }
+
   get copiedBytes(): number {
     return this.#transfer.copiedBytes;
   }
@@ -83,6 +94,7 @@ export class Copier {
         this.#known.onSurveyed(sources, startMs);
       }
       this.#failure = doubt;
+      this.#sourceClusterId = found.sourceClusterId;
       return found;
     } catch (thrown) {
       this.#failure = toOttlaError(thrown).message;
@@ -153,6 +165,7 @@ export class Copier {
   /** Also ends the copies of topics that were promoted, stopped or deleted. */
   async #describe(): Promise<MirrorRequests["describe-mirrors"]["reply"]> {
     const here = await this.#context.target.ask("describe-mirrors", {});
+    this.#here = here;
     this.#clockOffsetMs = here.nowMs - this.#nowMs;
     const mirroring = here.mirrors.filter(({ state }) => state === "mirroring");
     this.#marks = new Map(mirroring.map((mirror) => [mirror.topicId, mirror]));

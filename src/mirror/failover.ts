@@ -1,8 +1,16 @@
 /** The switches that need no source: `ottla mirror failover` and `ottla mirror demote`. */
+
 import { type DescribedMirror, isMirror } from "../core/metadata/mirrors.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../core/model/internal-topics.ts";
+import { listUncopied, type Uncopied } from "../core/model/uncopied.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
-import { isSelected, type Selection, SHARED_TOPICS, selectedForSwitch } from "./core/options.ts";
+import {
+  isSelected,
+  type Selection,
+  SHARED_TOPICS,
+  selectedForSwitch,
+  staysLocal,
+} from "./core/options.ts";
 import { mirrorLogs, type TargetContext } from "./requests.ts";
 import type { TargetTopic } from "./target.ts";
 
@@ -26,6 +34,10 @@ export interface Demotion {
 }
 
 export interface Failover extends Switch {
+  /** What was not being copied from the selected topics' sources. */
+  readonly uncopied: readonly Uncopied[];
+  /** The topics that this command made writable. */
+  readonly switched: readonly string[];
   /** Demoted topics that are writable again. */
   readonly reopened: readonly string[];
   /** The first offset of an open transaction in each partition that had one. */
@@ -37,7 +49,8 @@ export async function failover(
   selection: Selection,
   timeoutMs: number,
 ): Promise<Failover> {
-  const { mirrors } = await context.target.ask("describe-mirrors", {});
+  const here = await context.target.ask("describe-mirrors", {});
+  const { mirrors } = here;
   const selected = selectedMirrors(selection, mirrors);
   const open = selected.filter(({ state }) => state !== "promoted");
   const logs = await mirrorLogs(
@@ -56,6 +69,10 @@ export async function failover(
       ),
     ),
     switchedCount: open.length,
+    switched: open.map(({ name }) => name),
+    uncopied: listUncopied(here, here.uncopied).filter(({ sourceClusterId }) =>
+      selected.some(({ source }) => source?.clusterId === sourceClusterId),
+    ),
     remaining: remainingAfter(open, mirrors),
   };
 }
@@ -66,6 +83,7 @@ export async function demote({ target }: TargetContext, selection: Selection): P
   // The controller refuses a selected mirror, which shows that this is the wrong cluster.
   const own = (await target.listTopics())
     .filter(({ name }) => name !== OFFSETS_TOPIC && name !== TRANSACTION_STATE_TOPIC)
+    .filter(({ name }) => !staysLocal(selection, name))
     .filter(({ name }) => isSelected(selection, name) || !isMirror(marks.get(name)));
   const isWritable = ({ name }: TargetTopic): boolean => marks.get(name)?.state !== "demoted";
   const topics = selectedForSwitch(selection, own, "topic", isWritable);

@@ -1,7 +1,7 @@
 /** Tracks up to what time the copier knows every selected topic and partition of the source. */
 import type { TopicId } from "../core/model/ids.ts";
 import type { MirrorContext } from "./context.ts";
-import { isSelected, type Selection } from "./core/options.ts";
+import { needsMirror, type Selection } from "./core/options.ts";
 import type { TopicCopy } from "./core/topic-copy.ts";
 import type { SourceTopic } from "./source/source.ts";
 
@@ -47,7 +47,7 @@ export class KnownTopics {
     this.#nextCheckMs = ports.clock.monotonicMs() + CHECK_MS + listedCount * CHECK_PER_PARTITION_MS;
     const isNew = ({ isInternal, name, partitions, topicId }: SourceTopic): boolean =>
       !isInternal &&
-      isSelected(this.#selection, name) &&
+      needsMirror(this.#selection, { name, isInternal }) &&
       partitions.length > (this.#partitionsCounts.get(topicId) ?? 0);
     const copied = new Map(copies.map(({ partitions, sourceId }) => [sourceId, partitions]));
     const hasNewLeader = ({ partitions, topicId }: SourceTopic): boolean =>

@@ -4,13 +4,17 @@ import { groupBy } from "../core/base/group-by.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import type { Companion, MirrorContext } from "./context.ts";
 import { Copier } from "./copier.ts";
-import { type CopyOptions, SHARED_TOPICS } from "./core/options.ts";
+import { Health, type Rounds } from "./core/health.ts";
+import { ignoredOptions } from "./core/ignored-options.ts";
+import { type CopyOptions, SHARED_TOPICS, staysLocal } from "./core/options.ts";
 import { settingsNotes } from "./core/settings.ts";
 import type { TopicCopy } from "./core/topic-copy.ts";
+import { mirrorLogs } from "./requests.ts";
 import { checkTopics, faultsOf, type PlannedTopic, type Survey, survey } from "./survey.ts";
 
 const UPDATE_MS = 5_000;
 const COMPANION_MS = 1_000;
+const LOGS_MS = 5_000;
 
 export interface MirrorPlan extends Survey {
   /** By the companions' nouns. */
@@ -59,6 +63,11 @@ export async function planMirror(
     if (!found.topics.find((one) => one.name === name)?.source?.partitions[Number(partition)])
       faults.push(`--start-at names ${key}, which is not a partition of the selected topics`);
   }
+  warnings.push(...(await ignoredStarts(context, options, found)));
+  if (!here.hasOrigins)
+    warnings.push(
+      "below metadata.version 12, the target stores no origins of settings and ACLs, and only this output names what is not copied; finish its upgrade with `ottla cluster upgrade`",
+    );
   const counts = new Map<string, number>();
   for (const companion of companions) {
     try {
@@ -70,6 +79,22 @@ export async function planMirror(
     }
   }
   return { counts, warnings, faults, ...found };
+}
+
+async function ignoredStarts(
+  context: MirrorContext,
+  { startAt }: CopyOptions,
+  { topics }: Survey,
+): Promise<string[]> {
+  const names = new Set([...startAt.keys()].map((key) => key.split(":")[0]));
+  const mirrors = topics.flatMap(({ mirror, name }) => (mirror && names.has(name) ? mirror : []));
+  return [...(await mirrorLogs(context, mirrors, LOGS_MS))].flatMap(([name, logs]) =>
+    logs.flatMap(({ endOffset, startOffset }, partition) => {
+      const offset = startAt.get(`${name}:${partition}`) ?? startOffset;
+      if (endOffset === 0 || offset === startOffset) return [];
+      return `--start-at ${name}:${partition}:${offset} applies only to a new mirror, and this one starts at ${startOffset}; delete the topic here for a new copy`;
+    }),
+  );
 }
 
 /** Retries every failure, and ends only through the signal. */
@@ -97,18 +122,41 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
     }
   };
   const counts = new Map<string, number>();
+  const health = new Health(options);
+  const watched = (
+    kind: string,
+    round: (rounds: Rounds, shown: ReadonlySet<string>) => Promise<readonly string[]>,
+  ) => {
+    const rounds = health.watch(kind, clock.monotonicMs());
+    return (shown: ReadonlySet<string>) =>
+      round(rounds, shown).catch((thrown) => {
+        rounds.onFailed(toOttlaError(thrown).message, clock.monotonicMs());
+        throw thrown;
+      });
+  };
   let reportedAtMs = clock.monotonicMs();
   const report = async (): Promise<void> => {
     reportedAtMs = clock.monotonicMs();
     await copier.report();
+    const { view } = copier;
+    const uncopied = view && health.change(view, clock.monotonicMs());
+    if (uncopied) await context.target.ask("report-mirrors", { reports: [], uncopied });
   };
   let earlierState = "";
   await Promise.all([
-    repeat("topics", UPDATE_MS, async () => {
-      const found = await copier.update();
-      await report();
-      return [...warningsOf(found, options), ...faultsOf(found.topics)];
-    }),
+    repeat(
+      "topics",
+      UPDATE_MS,
+      watched("topic", async (rounds) => {
+        const found = await copier.update();
+        const refused = found.topics.flatMap(({ name, step }) =>
+          step.action === "refused" ? { name, reason: step.reason } : [],
+        );
+        rounds.onDone(refused, clock.monotonicMs());
+        await report();
+        return [...warningsOf(found, options), ...faultsOf(found.topics)];
+      }),
+    ),
     repeat("progress", COMPANION_MS, async () => {
       const { copiedBytes, topics } = copier;
       const behindCount = topics.filter(({ caughtUpAtMs }) => caughtUpAtMs === -Infinity).length;
@@ -122,12 +170,23 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
       return topics.flatMap((topic) => warningsOfCopy(topic, nowMs));
     }),
     ...companions.map((companion) =>
-      repeat(`${companion.noun}s`, COMPANION_MS, async (shown) => {
-        if (copier.topics.length === 0) return [...shown];
-        const result = await companion.follow(() => copier.surveyedTopics);
-        counts.set(companion.noun, result.count);
-        return result.warnings;
-      }),
+      repeat(
+        `${companion.noun}s`,
+        COMPANION_MS,
+        watched(companion.noun, async (rounds, shown) => {
+          if (copier.topics.length === 0) {
+            if (copier.view !== undefined) rounds.onDone([], clock.monotonicMs());
+            return [...shown];
+          }
+          const result = await companion.follow(() => copier.surveyedTopics);
+          counts.set(companion.noun, result.count);
+          const faults = result.uncopied?.length
+            ? [{ name: "", reason: result.uncopied.join("; ") }]
+            : [];
+          rounds.onDone(faults, clock.monotonicMs(), companion.copiedAtMs);
+          return result.warnings;
+        }),
+      ),
     ),
   ]);
   copier.close();
@@ -138,9 +197,9 @@ function warningsOfCopy(topic: TopicCopy, nowMs: number): string[] {
   return [...(problem ? [`topic ${topic.name}: ${problem}; retrying`] : []), ...topic.skipWarnings];
 }
 
-function warningsOf({ topics, unselected }: Survey, { overrides }: CopyOptions): string[] {
+function warningsOf({ topics, unselected }: Survey, options: CopyOptions): string[] {
   const notes = topics.flatMap((topic) =>
-    notesOf(topic, overrides).map((text) => ({ name: topic.name, text })),
+    notesOf(topic, options).map((text) => ({ name: topic.name, text })),
   );
   const warnings = [...groupBy(notes, ({ text }) => text)].map(
     ([text, some]) =>
@@ -155,23 +214,20 @@ function warningsOf({ topics, unselected }: Survey, { overrides }: CopyOptions):
 
 function notesOf(
   { mirror, name, settings, step }: PlannedTopic,
-  overrides: CopyOptions["overrides"],
+  options: CopyOptions,
 ): readonly string[] {
   if (step.action === "promoted") return ["promoted, so nothing more is copied"];
-  if (SHARED_TOPICS.has(name)) return [];
+  if (SHARED_TOPICS.has(name))
+    return step.action === "absent" ? [] : ignoredOptions(name, mirror, options);
+  if (staysLocal(options, name))
+    return [
+      `this mirror keeps \`ottla monitor\` from working here; run \`ottla topic delete ${name}\``,
+    ];
   if (step.action === "absent") return ["not on the source yet"];
-  const own = (mirror?.overridden ?? []).filter((key) => !(key in overrides));
-  const ignored = Object.keys(overrides).filter(
-    (key) =>
-      mirror?.settings[key] !== undefined &&
-      mirror.settings[key] !== overrides[key] &&
-      !mirror.overridden.includes(key),
-  );
+  const own = (mirror?.overridden ?? []).filter((key) => !(key in options.overrides));
   return [
     ...(settings === undefined ? [] : settingsNotes(name, settings)),
     ...own.map((key) => `${key} was set on the mirror, and does not follow the source`),
-    ...ignored.map(
-      (key) => `--config ${key} applies only to new mirrors; change it with \`ottla config set\``,
-    ),
+    ...ignoredOptions(name, mirror, options),
   ];
 }

@@ -7,7 +7,7 @@ import type { ClusterId, TopicId } from "../core/model/ids.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
 import { checkContinued, checkReadable } from "./checks.ts";
 import type { MirrorContext } from "./context.ts";
-import { type CopyOptions, isSelected, SHARED_TOPICS } from "./core/options.ts";
+import { type CopyOptions, isSelected, SHARED_TOPICS, staysLocal } from "./core/options.ts";
 import { followRequest, nextStep, type Step, type TopicPair } from "./core/plan.ts";
 import { firstStep } from "./shared-topics.ts";
 import type { SourceSettings } from "./source/source.ts";
@@ -53,6 +53,7 @@ export async function survey(
   ]
     .filter((name) => isSelected(options, name))
     .filter((name) => SHARED_TOPICS.has(name) || !sources.get(name)?.isInternal)
+    .filter((name) => !staysLocal(options, name) || own.some((one) => one.name === name))
     .sort(compareText);
   // Only a request by name tells a missing topic from a missing right.
   const hidden = names.filter((name) => !sources.has(name));

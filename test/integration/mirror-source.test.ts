@@ -256,8 +256,7 @@ it("copies ACLs, follows revocations, and keeps the target's own and the copier'
 
   await from.deleteAcls([{ principal: "User:reader" }]);
   const restarted = await aclCompanion(context, cluster, scope).finish(topics);
-  expect(restarted.warnings.join()).toMatch(/only the target has the ACL "allow User:reader/);
-  await copier.finish(topics);
+  expect(restarted.warnings.join()).toMatch(/deleted from the target.*allow User:reader/);
   expect(await users()).toEqual(["ANONYMOUS", "member", "writer"]);
 
   await from.createAcls([

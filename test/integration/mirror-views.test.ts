@@ -1,9 +1,11 @@
 /** Mirrors as the SDK, the command, the HTTP API and the metrics show them. */
+
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import https from "node:https";
 import { text as textOf } from "node:stream/consumers";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
 import { Admin } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { createSampleMirrors } from "../../tools/support/sample-mirrors.ts";
@@ -30,7 +32,10 @@ const get = async (path: string, login = cluster.security.auth) =>
   JSON.parse((await read(`/api/v1${path}`, login)).text);
 
 const describeTopics = (names: readonly string[], login = cluster.security.auth) =>
-  ottla(["topic", "describe", ...names, "-b", cluster.bootstrapServers.join()], {
+  command(["topic", "describe", ...names], login);
+
+const command = (args: readonly string[], login = cluster.security.auth) =>
+  ottla([...args, "-b", cluster.bootstrapServers.join()], {
     environment: {
       OTTLA_CA_FILE: cluster.security.caFile,
       OTTLA_USERNAME: login.username,
@@ -62,6 +67,10 @@ it("counts stopped and stale mirrors as problems, and stays ready", async () => 
   expect((await get("/cluster")).problems).toMatchObject([
     { kind: "mirror-stopped", topics: ["halted"] },
     { kind: "mirror-stale", topics: ["behind"] },
+    {
+      kind: "mirror-incomplete",
+      sentence: expect.stringMatching(/source: topic refused \(for 6\d min\)\./),
+    },
   ]);
   expect((await read("/health/caught-up")).status).toBe(200);
 });
@@ -95,4 +104,25 @@ it("shows a topic without its mirror to a user who may not describe the cluster"
   expect((await get("/cluster", login)).problems).toEqual([]);
   const { code, stderr, stdout } = await describeTopics(["behind"], login);
   expect([code, stderr, stdout.match(/^(Topic|Mirror):/gm)]).toEqual([0, "", ["Topic:"]]);
+
+  const client = new ClusterClient({ ...cluster.clientOptions, auth: login });
+  onTestFinished(() => client.close());
+  const ask = (statesOnly: boolean) =>
+    client.find("DescribeMirrors", { statesOnly }, { timeoutMs: 60_000, hedge: false });
+  await expect(ask(false)).rejects.toMatchObject({ code: "CLUSTER_AUTHORIZATION_FAILED" });
+  expect(await ask(true)).toMatchObject({
+    mirrors: [{ name: "behind", state: "mirroring", source: null, problem: null }],
+    uncopied: [],
+  });
+});
+
+it("names all that is not copied in every view", async () => {
+  const uncopied = ["behind", "refused", "halted"].map((name) => ({ kind: "topic", name }));
+  expect(await admin.describeUncopied()).toMatchObject(uncopied);
+  expect(await get("/mirrors/uncopied")).toMatchObject({ uncopied });
+  expect((await read("/metrics")).text).toMatch(/uncopied_age_seconds.*"refused"\} 3\d{3}\b/);
+  for (const name of ["status", "failover"]) {
+    const { stderr } = await command(["mirror", name, "--topics", ".*"]);
+    expect(stderr.match(/\w+(?=: not copied for \d)/g)).toEqual(uncopied.map((one) => one.name));
+  }
 });

@@ -29,6 +29,20 @@ export async function createSampleMirrors(options: ClientOptions): Promise<void>
     const problem = "cannot connect to the source at kafka-1:9092";
     const reason = "the source's topic was deleted";
     await target.ask("report-mirrors", {
+      uncopied: {
+        cleared: [],
+        entries: [
+          {
+            kind: "topic",
+            name: "refused",
+            sourceClusterId: SOURCE_ID,
+            reason: "it exists already",
+            sinceMs: nowMs - 3_600_000,
+            reportedMs: 0,
+            copierTopic: "behind",
+          },
+        ],
+      },
       reports: [
         { topicId: idOf("current"), progress: { caughtUpMs: nowMs, lag: 0, problem: null } },
         { topicId: idOf("copying"), progress: { caughtUpMs: null, lag: 5e9, problem: null } },

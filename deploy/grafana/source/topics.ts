@@ -185,6 +185,7 @@ export const TOPICS_DASHBOARD: Dashboard = {
       [
         { expr: `sum(ottla_mirror_stale{${T}})`, legend: "stale" },
         { expr: `sum(ottla_mirror_stopped{${T}})`, legend: "stopped" },
+        { expr: `count(ottla_mirror_uncopied_age_seconds{${C}})`, legend: "not copied" },
       ],
       { width: 6 },
     ),

@@ -1307,6 +1307,27 @@ tests:
               summary: "The mirror of losing is stale"
               description: "A failover would lose the records that were written since it was last caught up."
               runbook: "docs/runbook.md#ottlamirrorstale"
+  - name: "mirrors: a topic is refused, and another has stopped"
+    interval: 1m
+    input_series:
+      - series: 'ottla_mirror_uncopied_age_seconds{kind="topic",source="a",topic="payments",instance="broker-1:9292",cluster="ottla"}'
+        values: '0+60x7'
+      - series: 'ottla_mirror_uncopied_age_seconds{kind="topic",source="a",topic="orders",instance="broker-1:9292",cluster="ottla"}'
+        values: '0+60x7'
+      - series: 'ottla_mirror_stopped{topic="orders",instance="broker-1:9292",cluster="ottla"}'
+        values: '1x7'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaMirrorIncomplete
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaMirrorIncomplete
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, kind: topic, topic: payments }
+            exp_annotations:
+              summary: "Not copied from the source: topic payments"
+              description: "After a failover, it would be missing or out of date."
+              runbook: "docs/runbook.md#ottlamirrorincomplete"
   - name: "mirrors: one stops"
     interval: 1m
     input_series:

@@ -15,6 +15,7 @@ import {
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { shortened } from "../../mirror/core/health.ts";
 import type { MirrorTarget } from "../../mirror/target.ts";
 import { itemError } from "../../server/operations/partitions.ts";
 import { type Asks, ATTEMPT_MS, retryingCalls } from "../cluster/restore/retrying-calls.ts";
@@ -29,7 +30,10 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
   cluster.keepTopics((topic) => mirrored?.has(topic) ?? true);
   const asks: Asks<MirrorRequests> = {
     async "describe-mirrors"() {
-      const { clusterId, mirrors, nowMs } = await call("DescribeMirrors", {});
+      const { clusterId, hasOrigins, isClockUnconfirmed, mirrors, nowMs, uncopied } = await call(
+        "DescribeMirrors",
+        {},
+      );
       mirrored = new Set(mirrors.map(({ name }) => name));
       // A spread would lose the fields at their defaults, which a message keeps on its prototype.
       const described = mirrors.map((one) => ({
@@ -49,9 +53,12 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
         stop: one.stop && { cause: one.stop.cause as MirrorStopCause, reason: one.stop.reason },
         settings: one.settings,
         overridden: one.overridden,
+        inherited: hasOrigins ? one.inherited : undefined,
+        ownSettings: hasOrigins ? one.ownSettings : undefined,
+        replicationFactor: one.replicationFactor || undefined,
         endOffsets: one.endOffsets.length === 0 ? null : one.endOffsets,
       }));
-      return { clusterId, nowMs, mirrors: described };
+      return { clusterId, nowMs, mirrors: described, hasOrigins, uncopied, isClockUnconfirmed };
     },
     async "follow-topics"({ topics: all, validateOnly }) {
       const errors: (ItemError | null)[] = [];
@@ -60,6 +67,7 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
           ...topic,
           topicId: topic.topicId ?? "",
           state: topic.state ?? "",
+          origins: topic.origins ?? {},
           sourceEpoch: Math.max(0, topic.sourceEpoch),
         }));
         const reply = await call("FollowTopics", { topics, validateOnly });
@@ -67,9 +75,9 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
       }
       return { errors };
     },
-    async "report-mirrors"({ reports }) {
+    async "report-mirrors"({ reports, uncopied }) {
       for (const some of requestsOf(reports, LIMITS.topicsPerRequestCount)) {
-        await call("ReportMirrors", { reports: some.map(reportMessage) });
+        await call("ReportMirrors", { reports: some.map(reportMessage), uncopied });
       }
       return {};
     },
@@ -137,18 +145,16 @@ function reportMessage({ endOffsets = [], progress, stop, topicId }: MirrorRepor
   return {
     topicId,
     endOffsets,
-    stop: stop && { cause: stop.cause, reason: shortened(stop.reason) },
+    stop: stop && {
+      cause: stop.cause,
+      reason: shortened(stop.reason, MIRROR_LIMITS.reasonCharacters),
+    },
     progress: progress && {
       caughtUpMs: progress.caughtUpMs === null ? undefined : Math.floor(progress.caughtUpMs),
       lag: progress.lag,
-      problem: shortened(progress.problem ?? ""),
+      problem: shortened(progress.problem ?? "", MIRROR_LIMITS.reasonCharacters),
     },
   };
-}
-
-function shortened(reason: string): string {
-  const most = MIRROR_LIMITS.reasonCharacters;
-  return reason.length <= most ? reason : `${reason.slice(0, most - 3)}...`;
 }
 
 function itemErrorFrom(error: ErrorMessage): ItemError {

@@ -1,4 +1,5 @@
 /** The options of `ottla mirror`. */
+
 import { InvalidArgumentError } from "commander";
 import type { SchemaRegistry } from "../../client/schema/index.ts";
 import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
@@ -6,11 +7,13 @@ import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 import {
   type CopyOptions,
   DEFAULT_COPY_OPTIONS,
+  isSelected,
   type Selection,
   SHARED_TOPICS,
 } from "../../mirror/core/options.ts";
 import { configs } from "../arguments.ts";
 import type { ClusterOptions, OutputOptions } from "../common.ts";
+import { note } from "../output.ts";
 
 /** Each subcommand has some of them. */
 export interface MirrorOptions extends ClusterOptions, OutputOptions {
@@ -71,7 +74,9 @@ export function startOffsets(
 ): ReadonlyMap<string, number> {
   const [, topic, partition, offset] = /^([^:]+):(\d{1,10}):(\d{1,15})$/.exec(text) ?? [];
   if (topic === undefined) throw new InvalidArgumentError("It must be TOPIC:PARTITION:OFFSET.");
-  return new Map(earlier).set(`${topic}:${Number(partition)}`, Number(offset));
+  const key = `${topic}:${Number(partition)}`;
+  if (earlier?.has(key)) note(`warning: --start-at ${text} replaces ${key}:${earlier.get(key)}`);
+  return new Map(earlier).set(key, Number(offset));
 }
 
 /** Without `--topics`, it selects everything. */
@@ -87,6 +92,29 @@ export function selectionOf({ exclude, schedules, schemas, topics }: MirrorOptio
     ),
     matches: (name) => (topics?.matches(name) ?? true) && !exclude?.matches(name),
   };
+}
+
+/** One sentence for each option that another one cancels. */
+export function cancelledOptions(options: MirrorOptions): string[] {
+  const { config = [], schedules, schemas, skipDeleted, topics } = options;
+  const selection = selectionOf(options);
+  const asked = [
+    ...(topics?.names ?? []).map((name) => [name, "--topics"] as const),
+    ...[...SHARED_TOPICS].filter(([name]) => (name === SCHEMAS_TOPIC ? schemas : schedules)),
+  ];
+  const last = configs(config);
+  return [
+    ...asked
+      .filter(([name]) => !isSelected(selection, name))
+      .map(([name, option]) => `--exclude leaves out ${name}, although ${option} asks for it`),
+    ...(skipDeleted?.names ?? [])
+      .filter((name) => !isSelected(selection, name))
+      .map((name) => `--skip-deleted names ${name}, which is not among the selected topics`),
+    ...config
+      .flatMap((one) => Object.entries(configs([one])))
+      .filter(([key, value]) => last[key] !== value)
+      .map(([key, value]) => `--config ${key}=${last[key]} replaces ${key}=${value}`),
+  ];
 }
 
 export function copyOptionsOf(options: MirrorOptions): CopyOptions {

@@ -17,6 +17,8 @@ export function schemaCompanion(
   target: SchemaRegistry,
 ): Companion {
   let last: CompanionResult = { count: 0, warnings: [] };
+  /** The last import. If it failed, each call during the pause fails too. */
+  let importing: Promise<unknown> | undefined;
   let nextMs = Number.NEGATIVE_INFINITY;
   /** Returns what the target lacks afterwards. */
   const copy = async (): Promise<string[]> => {
@@ -30,7 +32,7 @@ export function schemaCompanion(
         `the target registry's mode is ${mode}; after the promotion, run: ottla schema mode --set READWRITE`,
       );
     }
-    last = { count: imported + present, warnings: [...failures, ...warnings] };
+    last = { count: imported + present, warnings: [...failures, ...warnings], uncopied: failures };
     return failures;
   };
   return {
@@ -41,11 +43,12 @@ export function schemaCompanion(
     },
     async follow() {
       const startedMs = clock.monotonicMs();
-      if (startedMs < nextMs) return last;
-      await copy().finally(() => {
-        const nowMs = clock.monotonicMs();
-        nextMs = nowMs + Math.max(PAUSE_MS, PAUSE_FACTOR * (nowMs - startedMs));
-      });
+      if (startedMs >= nextMs)
+        importing = copy().finally(() => {
+          const nowMs = clock.monotonicMs();
+          nextMs = nowMs + Math.max(PAUSE_MS, PAUSE_FACTOR * (nowMs - startedMs));
+        });
+      await importing;
       return last;
     },
     async finish() {

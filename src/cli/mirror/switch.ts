@@ -1,4 +1,5 @@
 /** Runs `ottla mirror failover` and `demote`. */
+
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { demote, failover } from "../../mirror/failover.ts";
@@ -7,7 +8,9 @@ import { count, formatTable, writeJson, writeLine } from "../output.ts";
 import { warn, withTarget } from "./connect.ts";
 import { storedGroups } from "./groups.ts";
 import { type MirrorOptions, selectionOf } from "./options.ts";
-import { mirrorJson } from "./status.ts";
+import { storeStartPositions } from "./start-positions.ts";
+import { keptDefaults, mirrorJson } from "./status.ts";
+import { formatUncopied } from "./uncopied.ts";
 
 export async function runFailover(options: MirrorOptions): Promise<void> {
   const { mirrors, ...result } = await withTarget(options, (context) =>
@@ -33,10 +36,14 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
       ({ offset, partition, topic }) =>
         `aborted the open transactions of ${topic}-${partition} from offset ${offset}; they may be committed in other partitions`,
     ),
+    ...result.uncopied.map(formatUncopied),
+    ...keptDefaults(mirrors),
     ...unrecorded(mirrors),
     ...stillReadOnly(remaining),
   ]);
   // This comes last, so that a slow coordinator does not delay the result.
+  const switched = mirrors.filter(({ name }) => result.switched.includes(name));
+  warn(await withTarget(options, (_, cluster) => storeStartPositions(cluster, switched)));
   if (mirrors.length > 0)
     warn(
       await withTarget(options, (_, cluster) => missingPositions(storedGroups(cluster), mirrors)),

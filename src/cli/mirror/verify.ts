@@ -1,16 +1,17 @@
 /** `ottla mirror verify`: prints the progress and the results. */
+
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
+import { listUncopied, type Uncopied } from "../../core/model/uncopied.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import type { MirrorContext } from "../../mirror/context.ts";
-import { isSelected, requireNamed } from "../../mirror/core/options.ts";
+import { isSelected, needsMirror, requireNamed } from "../../mirror/core/options.ts";
 import { type TopicVerdict, verifyTopic } from "../../mirror/verify/verify.ts";
 import {
   type Cell,
   count,
   formatTable,
   note,
-  type OutputFormat,
   printable,
   styledIf,
   writeJson,
@@ -18,31 +19,67 @@ import {
 } from "../output.ts";
 import { withClusters } from "./connect.ts";
 import { type MirrorOptions, selectionOf } from "./options.ts";
+import { formatUncopied, selectedUncopied, topicOf } from "./uncopied.ts";
 import { targetSide } from "./verify-target.ts";
 
 const PROGRESS_MS = 2_000;
 /** For each topic. Under load, every partition has some lag. */
 const OMISSIONS_COUNT = 5;
 
+/** Something that is not being copied. `topic` is empty for other kinds. */
+interface Failure {
+  readonly topic: string;
+  readonly error: string;
+  readonly uncopied?: Uncopied;
+}
+
 export async function runVerify(options: MirrorOptions): Promise<void> {
   const selection = selectionOf(options);
   const isEqual = await withClusters(options, async (context, cluster) => {
-    const { mirrors } = await context.target.ask("describe-mirrors", {});
-    const selected = mirrors.filter(({ name, source }) => source && isSelected(selection, name));
-    requireNamed(options.topics === undefined ? [] : selection.names, selected, "mirror");
-    return await printVerification(context, cluster, selected, options);
+    const here = await context.target.ask("describe-mirrors", {});
+    const { clusterId, topics } = await context.source.describe();
+    const selected = here.mirrors.filter(
+      ({ name, source }) => source && isSelected(selection, name),
+    );
+    const uncopied = selectedUncopied(listUncopied(here), selection).filter(
+      ({ sourceClusterId }) => sourceClusterId === clusterId,
+    );
+    const known = new Set([...selected.map(({ name }) => name), ...uncopied.map(topicOf)]);
+    // Without --topics, only the copiers know which topics are wanted.
+    const unreported =
+      options.topics === undefined
+        ? []
+        : topics.filter((one) => needsMirror(selection, one) && !known.has(one.name));
+    requireNamed(
+      options.topics === undefined ? [] : selection.names,
+      [...selected, ...uncopied],
+      "mirror",
+    );
+    const failures = [
+      ...uncopied.map((one) => ({
+        topic: topicOf(one) ?? "",
+        error: formatUncopied(one),
+        uncopied: one,
+      })),
+      ...unreported.map(({ name }) => ({
+        topic: name,
+        error: `topic ${name}: never copied: no copier reports on it; mirror it with \`ottla mirror run\`, or leave it out with --exclude`,
+      })),
+    ];
+    return await printVerification(context, cluster, selected, { ...options, failures });
   });
   if (!isEqual) process.exitCode = EXIT.RECORDS_FAILED;
 }
 
-/** Resolves true if every topic could be compared, and none differs. `rateLimit` is in bytes a second. */
-export async function printVerification(
+/** Resolves true if everything is being copied, could be compared, and is equal. */
+async function printVerification(
   context: MirrorContext,
   cluster: ClusterClient,
   mirrors: readonly DescribedMirror[],
-  { output, rateLimit }: { readonly output: OutputFormat; readonly rateLimit?: number | undefined },
+  { failures, output, rateLimit }: MirrorOptions & { readonly failures: readonly Failure[] },
 ): Promise<boolean> {
   const verdicts: TopicVerdict[] = [];
+  const byTopic = new Map(failures.map((one) => [one.topic, one]));
   let shownMs = cluster.nowMs();
   for (const [at, mirror] of mirrors.entries()) {
     const onProgress = (done: number, total: number): void => {
@@ -57,28 +94,44 @@ export async function printVerification(
       onProgress,
     });
     verdicts.push(verdict);
-    if (output === "json") await writeJson(verdict);
+    if (output === "json")
+      await writeJson({ ...verdict, uncopied: byTopic.get(mirror.name)?.uncopied });
   }
-  if (output !== "json") {
-    await writeLine(
-      formatTable(["TOPIC", "PARTITIONS", "EQUAL RECORDS", "RESULT"], verdicts.map(rowOf)),
+  const compared = new Set(mirrors.map(({ name }) => name));
+  const others = failures
+    .filter(({ topic }) => !compared.has(topic))
+    .map((one): TopicVerdict => ({ result: "failed", partitions: [], ...one }));
+  if (output === "json") for (const other of others) await writeJson(other);
+  else {
+    const rows = [...verdicts, ...others.filter(({ topic }) => topic !== "")].map((one) =>
+      rowOf(one, byTopic.has(one.topic)),
     );
-    const details = [...verdicts.flatMap(omissionsOf), ...verdicts.flatMap(faultsOf)];
+    await writeLine(formatTable(["TOPIC", "PARTITIONS", "EQUAL RECORDS", "RESULT"], rows));
+    const details = [
+      ...verdicts.flatMap(omissionsOf),
+      ...verdicts.flatMap(faultsOf),
+      ...failures.map(({ error }) => error),
+    ];
     if (details.length > 0)
       await writeLine(`\n${details.map((line) => printable(line)).join("\n")}`);
   }
-  return verdicts.every(({ result }) => result === "equal");
+  return failures.length === 0 && verdicts.every(({ result }) => result === "equal");
 }
 
-function rowOf({ partitions, result, topic }: TopicVerdict): Cell[] {
+function rowOf({ partitions, result, topic }: TopicVerdict, isUncopied: boolean): Cell[] {
   const records = partitions.reduce((sum, { equalRecords }) => sum + equalRecords, 0);
   const isPartial =
     result === "equal" && partitions.some(({ notCompared }) => notCompared.length > 0);
+  const text = isPartial ? "equal where compared" : result;
   return [
     topic,
     partitions.length,
     records,
-    styledIf(result !== "equal", "bad", isPartial ? "equal where compared" : result),
+    styledIf(
+      isUncopied || result !== "equal",
+      "bad",
+      isUncopied ? `${text}, not being copied` : text,
+    ),
   ];
 }
 

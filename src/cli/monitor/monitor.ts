@@ -1,5 +1,7 @@
 /** `ottla monitor`: measures a cluster as a client sees it. */
+
 import { type Command, Option } from "commander";
+import { MONITOR_TOPIC } from "../../core/model/internal-topics.ts";
 import { integer } from "../arguments.ts";
 import { withCluster, withOutput } from "../common.ts";
 import type { MonitorOptions } from "./run.ts";
@@ -8,7 +10,7 @@ export function registerMonitor(program: Command): void {
   withOutput(withCluster(program.command("monitor")))
     .description("probe every broker; export availability, latency and loss")
     .option("--once", "run a smoke test and exit", false)
-    .option("--topic <name>", "the probe topic, which the monitor manages", "ottla-monitor")
+    .option("--topic <name>", "the probe topic, which the monitor manages", MONITOR_TOPIC)
     .option("--interval-ms <n>", "time between probes of a partition", integer(10, 60_000), 100)
     .option("--probe-timeout-ms <n>", "a slower probe fails", integer(10, 60_000), 2_000)
     .option("--metrics-host <host>", "address to serve /metrics on", "127.0.0.1")

@@ -5,6 +5,7 @@
 
 import type { BrokerId } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { Uncopied } from "../../core/model/uncopied.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
@@ -58,7 +59,7 @@ import {
 } from "./group-listing.ts";
 import { throwFirst, throwItem, throwPartitions } from "./item-errors.ts";
 import * as logs from "./log-admin.ts";
-import { describeMirrors, type MirrorDescription } from "./mirror-admin.ts";
+import { describeMirrors, describeUncopied, type MirrorDescription } from "./mirror-admin.ts";
 import { PendingCalls } from "./pending-calls.ts";
 import * as jobs from "./reassignment-admin.ts";
 import * as parseJob from "./reassignment-arguments.ts";
@@ -878,6 +879,13 @@ export class Admin implements AsyncDisposable {
   async describeMirrors(options: CallOptions = {}): Promise<readonly MirrorDescription[]> {
     return await this.#run(parse.callOptions(options), (call) =>
       describeMirrors(this.#cluster, call),
+    );
+  }
+
+  /** Lists all that should be mirrored into this cluster and is not. Empty for a healthy standby. */
+  async describeUncopied(options: CallOptions = {}): Promise<readonly Uncopied[]> {
+    return await this.#run(parse.callOptions(options), (call) =>
+      describeUncopied(this.#cluster, call),
     );
   }
 

@@ -1,4 +1,5 @@
 /** Consumer group administration: the requests that `Admin` sends to coordinators. */
+
 import type { AnyGroupState, GroupType } from "../../core/group/calls.ts";
 import {
   CONSUMER_PROTOCOL_TYPE,
@@ -13,6 +14,8 @@ import type {
   AssignedTopicMessage,
   DescribedGroupMessage,
   DescribedMemberMessage,
+  OffsetFetchRequest,
+  OffsetFetchResponse,
   PartitionResultMessage,
 } from "../cluster/messages.ts";
 import type { CallOptions, Connection } from "../cluster/transport.ts";
@@ -153,11 +156,7 @@ export async function listGroupOffsets(
   requireStable = false,
 ): Promise<readonly GroupOffset[]> {
   const request = { groupId, partitions: partitions.map(named), requireStable };
-  const answer = await callOne(cluster, groupId, QUICK_ATTEMPT_MS, options, (connection, call) =>
-    connection.call("OffsetFetch", request, call),
-  );
-  throwPartition(answer.partitions);
-  return answer.partitions.map(
+  return (await fetchGroupOffsets(cluster, request, options)).map(
     ({ commitTimestampMs, leaderEpoch, metadata, offset, partition, topic }) => ({
       topic,
       partition,
@@ -167,6 +166,19 @@ export async function listGroupOffsets(
       commitTimestampMs,
     }),
   );
+}
+
+export async function fetchGroupOffsets(
+  cluster: ClusterClient,
+  request: OffsetFetchRequest,
+  options: CallOptions,
+): Promise<OffsetFetchResponse["partitions"]> {
+  const { groupId } = request;
+  const answer = await callOne(cluster, groupId, QUICK_ATTEMPT_MS, options, (connection, call) =>
+    connection.call("OffsetFetch", request, call),
+  );
+  throwPartition(answer.partitions);
+  return answer.partitions;
 }
 
 export async function alterGroupOffsets(

@@ -1,6 +1,8 @@
 /** The Admin's view of mirrored topics. Only `ottla mirror` changes them. */
+
 import { toOttlaError } from "../../core/model/errors.ts";
 import { type MirrorStatus, mirrorStatus } from "../../core/model/mirror-status.ts";
+import { listUncopied, type MirrorsState, type Uncopied } from "../../core/model/uncopied.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { CallOptions as Call } from "../cluster/transport.ts";
 
@@ -12,15 +14,23 @@ export async function describeMirrors(
   cluster: ClusterClient,
   call: Call,
 ): Promise<readonly MirrorDescription[]> {
+  const { mirrors, nowMs } = await readMirrors(cluster, call);
+  return mirrors.map((mirror) => ({ topic: mirror.name, ...mirrorStatus(mirror, nowMs) }));
+}
+
+export async function describeUncopied(
+  cluster: ClusterClient,
+  call: Call,
+): Promise<readonly Uncopied[]> {
+  return listUncopied(await readMirrors(cluster, call));
+}
+
+async function readMirrors(cluster: ClusterClient, call: Call): Promise<MirrorsState> {
   try {
-    const { mirrors, nowMs } = await cluster.find("DescribeMirrors", {}, { ...call, hedge: true });
-    return mirrors.map((mirror) => ({
-      topic: mirror.name,
-      ...mirrorStatus(mirror as typeof mirror & Pick<MirrorStatus, "state">, nowMs),
-    }));
+    return (await cluster.find("DescribeMirrors", {}, { ...call, hedge: true })) as MirrorsState;
   } catch (thrown) {
     // A cluster with an older broker or a lower metadata.version cannot have mirrors.
-    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return [];
+    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return { mirrors: [], nowMs: 0 };
     throw thrown;
   }
 }

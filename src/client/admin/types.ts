@@ -156,6 +156,7 @@ export interface ClusterProblem {
     | "under-min-isr"
     | "mirror-stopped"
     | "mirror-stale"
+    | "mirror-incomplete"
     | "under-replicated";
   readonly severity: "error" | "warning";
   /** What is wrong and what to do, for people. */

@@ -1,55 +1,105 @@
 /** Copies the ACLs of the mirrored topics, of groups, of transactional ids and of schema subjects. */
+
 import { describedBinding } from "../../api/kafka/handlers/security/acls.ts";
 import { count } from "../../core/base/text.ts";
 import { checkBinding } from "../../core/metadata/decide/security/acls.ts";
+import { type DescribedMirror, isMirror } from "../../core/metadata/mirrors.ts";
 import { ERRORS, OttlaError, toOttlaError } from "../../core/model/errors.ts";
-import { type AclBinding, aclKey } from "../../core/security/acl/binding.ts";
+import {
+  MONITOR_TOPIC,
+  OFFSETS_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+} from "../../core/model/internal-topics.ts";
+import {
+  type AclBinding,
+  aclKey,
+  type StoredAcl,
+  withOrigin,
+} from "../../core/security/acl/binding.ts";
 import type { Companion, CompanionResult, CopiedTopic, MirrorContext } from "../context.ts";
+import { SHARED_TOPICS } from "../core/options.ts";
 import { throwIfFailed } from "../source/core/responses.ts";
 import type { MirrorSource } from "../source/source.ts";
+import type { Moved } from "./core/moved.ts";
 import { type AclPlan, type AclScope, examples, planAcls } from "./core/plan.ts";
 
 const INTERVAL_MS = 10_000;
 /** Time for a new ACL to reach the target's brokers. */
 const PROPAGATION_MS = 500;
 const ANY = 1;
+/** These are writable without any application. */
+const SYSTEM_TOPICS = new Set([
+  MONITOR_TOPIC,
+  OFFSETS_TOPIC,
+  TRANSACTION_STATE_TOPIC,
+  ...SHARED_TOPICS.keys(),
+]);
 
 export interface TargetAcls {
-  list(): Promise<readonly AclBinding[]>;
+  list(): Promise<readonly StoredAcl[]>;
+  /** The groups that consume these mirrors on the target. */
+  consumers(mirrors: readonly DescribedMirror[]): Promise<Moved["groups"]>;
   users(): Promise<readonly string[]>;
   /** Keeps the order, and rejects if one ACL fails. So does `remove`. */
-  create(acls: readonly AclBinding[]): Promise<void>;
+  create(acls: readonly AclBinding[], origin?: string): Promise<void>;
   remove(acls: readonly AclBinding[]): Promise<void>;
 }
 
 export function aclCopier(
   { ports, source, target }: MirrorContext,
-  acls: TargetAcls,
+  stored: TargetAcls,
   scope: AclScope,
 ): Companion {
-  const created = new Set<string>();
+  const remembered = withRememberedOrigins(stored);
   /** A change that locked the copier out is tried again only after either cluster's ACLs change. */
   let lockedOutBy: string | undefined;
   let latest:
     | { readonly atMs: number; readonly topicsCount: number; readonly result: CompanionResult }
     | undefined;
 
-  async function plan(
-    topics: readonly string[],
-  ): Promise<AclPlan & { readonly existing: readonly AclBinding[] }> {
+  async function plan(topics: readonly string[]) {
+    const { clusterId: sourceClusterId } = await source.describe([]);
     const found = await sourceAcls(source);
+    // The target is read later, so that it shows every move that came before the source's changes.
+    const { hasOrigins, mirrors } = await target.ask("describe-mirrors", {});
+    const acls = hasOrigins ? stored : remembered;
     const existing = await acls.list();
     const targetTopics = (await target.listTopics()).map(({ name }) => name);
-    const planned = planAcls({
+    const followed = mirrors.filter(
+      (one) => isMirror(one) && one.source?.clusterId === sourceClusterId,
+    );
+    const isReversed = followed.some(
+      ({ name, wasDemoted }) => wasDemoted && !SYSTEM_TOPICS.has(name),
+    );
+    const states = new Map(mirrors.map(({ name, state }) => [name, state]));
+    // After a demotion of some topics, applications still use the others.
+    const writable = targetTopics
+      .filter((name) => !SYSTEM_TOPICS.has(name))
+      .filter((name) => (states.has(name) ? states.get(name) === "promoted" : isReversed));
+    const state = {
       source: found.acls,
+      sourceClusterId,
       target: existing,
-      created,
+      isReversed,
       topics,
       targetTopics,
       scope,
-    });
+    };
+    const planWith = (groups: Moved["groups"]): AclPlan =>
+      planAcls({ moved: { topics: writable, groups }, ...state });
+    let planned = planWith(new Map());
+    // Reading every group is slow, and matters only if a right would be lost.
+    if (planned.remove.length > 0 || planned.create[0]?.permission === "deny")
+      planned = planWith(await acls.consumers(followed));
     const users = await missingUsers(source, new Set(await acls.users()));
-    return { ...planned, existing, warnings: [...found.warnings, ...planned.warnings, ...users] };
+    return {
+      ...planned,
+      acls,
+      existing,
+      sourceClusterId,
+      uncopied: found.uncopied,
+      warnings: [...found.warnings, ...planned.warnings, ...users],
+    };
   }
 
   async function isLockedOut(topics: readonly string[]): Promise<boolean> {
@@ -60,31 +110,26 @@ export function aclCopier(
     );
   }
 
-  async function remove(some: readonly AclBinding[]): Promise<void> {
-    await acls.remove(some);
-    for (const acl of some) created.delete(aclKey(acl));
-  }
-
   async function copy(copied: readonly CopiedTopic[]): Promise<CompanionResult> {
     const topics = copied.map(({ name }) => name);
     const planned = await plan(topics);
-    const { create, existing } = planned;
+    const { acls, create, existing, sourceClusterId } = planned;
+    await acls.create(planned.keep);
+    await acls.create(planned.adopt, sourceClusterId);
     // A revocation must not wait for a creation that fails, and a deny stays until its replacement exists.
-    await remove(planned.remove.filter(({ permission }) => permission === "allow"));
+    await acls.remove(planned.remove.filter(({ permission }) => permission === "allow"));
     if (create.length > 0) {
       const change = [create, existing].map((some) => some.map(aclKey).sort()).join("\n");
       if (change === lockedOutBy) throw lockedOut();
-      // A request that times out may still take effect.
-      for (const acl of create) created.add(aclKey(acl));
-      await acls.create(create);
+      await acls.create(create, sourceClusterId);
       if (await isLockedOut(topics)) {
-        await remove(create.toReversed());
+        await acls.remove(create.toReversed());
         lockedOutBy = change;
         throw lockedOut();
       }
     }
-    await remove(planned.remove.filter(({ permission }) => permission === "deny"));
-    return { count: planned.count, warnings: planned.warnings };
+    await acls.remove(planned.remove.filter(({ permission }) => permission === "deny"));
+    return { count: planned.count, warnings: planned.warnings, uncopied: planned.uncopied };
   }
 
   return {
@@ -101,6 +146,24 @@ export function aclCopier(
   };
 }
 
+/** For a target below `metadata.version` 12. The origins end with this process. */
+function withRememberedOrigins(acls: TargetAcls): TargetAcls {
+  const origins = new Map<string, string | undefined>();
+  return {
+    ...acls,
+    list: async () => (await acls.list()).map((acl) => withOrigin(acl, origins.get(aclKey(acl)))),
+    async create(some, origin) {
+      // A request that times out may still take effect.
+      for (const acl of some) origins.set(aclKey(acl), origin);
+      await acls.create(some);
+    },
+    async remove(some) {
+      await acls.remove(some);
+      for (const acl of some) origins.delete(aclKey(acl));
+    },
+  };
+}
+
 function lockedOut(): OttlaError {
   const message =
     "the source's new ACLs are not copied, because they would deny the copier Describe on a mirrored topic of the target; run the copier as a super user, or as a user that keeps this right";
@@ -109,7 +172,7 @@ function lockedOut(): OttlaError {
 
 async function sourceAcls(
   source: MirrorSource,
-): Promise<{ acls: AclBinding[]; warnings: string[] }> {
+): Promise<{ acls: AclBinding[]; warnings: string[]; uncopied: string[] }> {
   const { errorCode, resources } = await source.ask("any", "DescribeAcls", () => ({
     resourceTypeFilter: ANY,
     resourceNameFilter: null,
@@ -126,6 +189,7 @@ async function sourceAcls(
   throwIfFailed(errorCode, "list its ACLs", "Describe on the cluster");
   const acls: AclBinding[] = [];
   const warnings = new Set<string>();
+  const uncopied = new Set<string>();
   for (const { acls: entries, patternType, resourceName, resourceType } of resources) {
     for (const entry of entries) {
       try {
@@ -143,13 +207,13 @@ async function sourceAcls(
           );
         }
       } catch (thrown) {
-        warnings.add(
+        uncopied.add(
           `an ACL of ${entry.principal} on ${resourceName} cannot be copied: ${toOttlaError(thrown).message}`,
         );
       }
     }
   }
-  return { acls, warnings: [...warnings] };
+  return { acls, warnings: [...warnings, ...uncopied], uncopied: [...uncopied] };
 }
 
 async function missingUsers(source: MirrorSource, known: ReadonlySet<string>): Promise<string[]> {

@@ -1,7 +1,7 @@
 /** Which topics a mirror command works on, and how the copier treats them. */
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
-import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import { MONITOR_TOPIC, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 
 /** No pattern selects or excludes these. Each has its own option. */
@@ -46,6 +46,23 @@ export const DEFAULT_COPY_OPTIONS: Omit<CopyOptions, "matches"> = {
 
 export function isSelected({ matches, names }: Selection, topic: string): boolean {
   return SHARED_TOPICS.has(topic) ? names.includes(topic) : matches(topic);
+}
+
+/** The monitor's topic belongs to its cluster. Only its name makes it a mirror, or demotes it. */
+export function staysLocal({ names }: Selection, topic: string): boolean {
+  return topic === MONITOR_TOPIC && !names.includes(topic);
+}
+
+/** Whether a topic of the source should get a mirror. */
+export function needsMirror(
+  selection: Selection,
+  { isInternal, name }: { readonly name: string; readonly isInternal: boolean },
+): boolean {
+  return (
+    isSelected(selection, name) &&
+    !staysLocal(selection, name) &&
+    (!isInternal || SHARED_TOPICS.has(name))
+  );
 }
 
 /** Refuses an empty selection, and a name with a typing error. */

@@ -5,7 +5,7 @@ import { LEADER_EPOCH_STEP } from "../../core/metadata/restores.ts";
 import type { ClusterId, TopicId } from "../../core/model/ids.ts";
 import type { SourceSettings, SourceTopic } from "../source/source.ts";
 import { type CopyOptions, SHARED_TOPICS } from "./options.ts";
-import { copiedSettings, DELETE_RETENTION, deleteRetentionOf } from "./settings.ts";
+import { copiedSettings, DELETE_RETENTION, deleteRetentionOf, originsOf } from "./settings.ts";
 
 export interface TopicPair {
   readonly name: string;
@@ -50,12 +50,16 @@ export function nextStep(pair: TopicPair, options: CopyOptions): Step {
   return { action: "stop", cause: "topic-recreated", reason };
 }
 
-export function explainStop({ cause, reason }: MirrorStop): string {
+export function explainStop(stop: MirrorStop): string {
+  return `${stop.reason}. ${stopAdvice(stop)}`;
+}
+
+export function stopAdvice({ cause }: MirrorStop): string {
   const skip =
     cause === "records-deleted"
       ? " `ottla mirror run --skip-deleted` goes on from the source's start, and drops the older records."
       : "";
-  return `${reason}. The mirror keeps its records. Delete it for a new copy, or make it writable with \`ottla mirror failover\`.${skip}`;
+  return `The mirror keeps its records. Delete it for a new copy, or make it writable with \`ottla mirror failover\`.${skip}`;
 }
 
 /** The request that brings the mirror in line with its source. Undefined if it is. */
@@ -71,12 +75,17 @@ export function followRequest(
   if (!isCaughtUp && earlierMs < Number(settings[DELETE_RETENTION]))
     settings[DELETE_RETENTION] = `${earlierMs}`;
   const sourceEpoch = highestEpoch(source!);
+  const origins = originsOf(described!, settings);
+  const hasOrigin = (key: string): boolean =>
+    mirror?.inherited === undefined ||
+    mirror.overridden.includes(key) ||
+    mirror.inherited.includes(key) === (origins[key] === "inherited");
   const isInLine =
     mirror?.state === "mirroring" &&
     mirror.partitionsCount >= partitions.length &&
     mirror.leaderEpoch - sourceEpoch >= LEADER_EPOCH_STEP / 2 &&
     Object.keys({ ...settings, ...mirror.settings }).every(
-      (key) => settings[key] === mirror.settings[key],
+      (key) => settings[key] === mirror.settings[key] && hasOrigin(key),
     );
   if (isInLine) return undefined;
   return {
@@ -87,6 +96,7 @@ export function followRequest(
     partitionsCount: partitions.length,
     sourceEpoch,
     settings,
+    origins,
     replicationFactor: options.replicationFactor,
     overrides: SHARED_TOPICS.has(name) ? {} : options.overrides,
   };

@@ -53,6 +53,17 @@ export function copiedSettings(source: SourceSettings): CopiedSettings {
   return { settings, notes };
 }
 
+/** The `SettingOrigin` of each copied setting that has one. */
+export function originsOf(source: SourceSettings, settings: Settings): Settings {
+  return Object.fromEntries(
+    Object.keys(settings).flatMap((key) => {
+      const found = source.get(key);
+      const origin = found?.isOwn ? found.origin : "inherited";
+      return origin === undefined ? [] : [[key, origin]];
+    }),
+  );
+}
+
 /**
  * How far a mirror may fall behind a source that compacts. The ledger of an Ottla streams application
  * has no limit: it has no tombstones, and a task continues from the group's offsets, not from its rows.

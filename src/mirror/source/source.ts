@@ -59,6 +59,8 @@ export interface SourceSetting {
   readonly value: string;
   /** Set on the topic, not inherited from the brokers. */
   readonly isOwn: boolean;
+  /** A `SettingOrigin`. Only an Ottla source gives one. */
+  readonly origin?: string;
 }
 
 export type SourceSettings = ReadonlyMap<string, SourceSetting>;

@@ -98,6 +98,7 @@ export const Problem = z.object({
     "diverged-replicas",
     "mirror-stopped",
     "mirror-stale",
+    "mirror-incomplete",
     "broker-set-aside",
     "broker-saturated",
   ]),
@@ -208,6 +209,17 @@ export const Mirror = z.object({
   stopReason: z.string().nullable(),
 });
 export type Mirror = z.infer<typeof Mirror>;
+
+const Uncopied = z.object({
+  kind: z.string().describe("Such as topic, group, ACL or schema"),
+  name: z.string().describe("Empty if it concerns several of this kind"),
+  sourceClusterId: z.string(),
+  reason: z.string(),
+  ageMs: int.describe("For how long it has not been copied"),
+});
+
+/** `GET /api/v1/mirrors/uncopied` */
+export const UncopiedPage = z.object({ uncopied: z.array(Uncopied), ...page });
 
 /** `GET /api/v1/mirrors` */
 export const MirrorPage = z.object({ mirrors: z.array(Mirror), ...page });

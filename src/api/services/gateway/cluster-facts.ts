@@ -1,7 +1,10 @@
 /** Gathers what `clusterProblems` needs, as far as the caller may see it. */
+
 import { configuredMinIsr } from "../../../core/metadata/image-configs.ts";
 import { mirrorOf } from "../../../core/metadata/mirrors.ts";
+import { mirrorsState } from "../../../core/metadata/uncopied.ts";
 import { mirrorStatus } from "../../../core/model/mirror-status.ts";
+import { listUncopied } from "../../../core/model/uncopied.ts";
 import type { TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
@@ -44,6 +47,7 @@ export function clusterFacts(
     minIsrOf: (topic: string) => configuredMinIsr(image, topic),
     reports,
     mirrors: mirrorsAmong(broker, topics, nowMs),
+    uncopied: broker.allows("describe", "cluster") ? listUncopied(mirrorsState(image, nowMs)) : [],
   };
 }
 

@@ -1,9 +1,12 @@
 /** Says in sentences what is wrong with a cluster, the most serious problem first. */
+
 import type { ClusterProblem, MirrorDescription } from "../../../client/index.ts";
 import { compareText, count } from "../../../core/base/text.ts";
 import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
+import { subjectOf, type Uncopied } from "../../../core/model/uncopied.ts";
 import { saturationProblem, setAsideProblem } from "./broker-conditions.ts";
 import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
+import { span } from "./group-wording.ts";
 
 export interface ClusterState {
   readonly hasController: boolean;
@@ -15,6 +18,7 @@ export interface ClusterState {
   /** What each broker says about itself. Default: nothing. */
   readonly reports?: ReadonlyMap<number, BrokerReport | undefined>;
   readonly mirrors?: readonly Pick<MirrorDescription, "topic" | "state" | "stale">[];
+  readonly uncopied?: readonly Uncopied[];
 }
 
 interface BrokerReport {
@@ -108,7 +112,22 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     state.mirrors?.filter(({ stale }) => stale),
     "stale: the copier is down, cannot read the source, or is falling behind.",
   );
-  return problems;
+  return [...problems, ...incompleteMirror(state)];
+}
+
+/** Stopped and stale mirrors have their own problems. */
+function incompleteMirror({ mirrors = [], uncopied = [] }: ClusterState): ClusterProblem[] {
+  const named = new Set(
+    mirrors.filter(({ stale, state }) => stale || state === "stopped").map(({ topic }) => topic),
+  );
+  const found = uncopied.filter(({ name }) => !named.has(name));
+  if (found.length === 0) return [];
+  const listed = found
+    .slice(0, NAMED_COUNT)
+    .map((one) => `${subjectOf(one)} (for ${span(one.ageMs)})`);
+  const more = found.length > NAMED_COUNT ? ` and ${found.length - NAMED_COUNT} more` : "";
+  const sentence = `Not copied from the source: ${listed.join(", ")}${more}. Run "ottla mirror status" for the reasons.`;
+  return [{ kind: "mirror-incomplete", severity: "warning", sentence, topics: [] }];
 }
 
 function firstFew(names: readonly string[]): { text: string; topics: readonly string[] } {

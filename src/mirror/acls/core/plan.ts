@@ -1,13 +1,21 @@
-/** Decides which ACLs to create and delete on the target. */
+/**
+ * Decides which ACLs to create and delete on the target. An ACL follows the cluster that it came from,
+ * and those of a demoted cluster follow its successor. The source takes no right from a moved application.
+ */
+
 import { count } from "../../../core/base/text.ts";
+import { MONITOR_TOPIC } from "../../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
 import {
   type AclBinding,
   aclKey,
   coversName,
+  DEMOTED_ORIGIN,
   formatAcl,
+  type StoredAcl,
   WILDCARD,
 } from "../../../core/security/acl/binding.ts";
+import { affectsMoved, type Moved, overlap } from "./moved.ts";
 
 const EXAMPLES_COUNT = 5;
 
@@ -20,9 +28,11 @@ export interface AclScope {
 export interface AclState {
   readonly scope: AclScope;
   readonly source: readonly AclBinding[];
-  readonly target: readonly AclBinding[];
-  /** The keys of the ACLs that this process created. Any other one may be the target's own. */
-  readonly created: ReadonlySet<string>;
+  readonly sourceClusterId: string;
+  readonly target: readonly StoredAcl[];
+  /** The target was demoted, and now mirrors the cluster that took over. */
+  readonly isReversed: boolean;
+  readonly moved: Moved;
   readonly topics: readonly string[];
   readonly targetTopics: readonly string[];
 }
@@ -33,11 +43,17 @@ export interface AclPlan {
   readonly create: readonly AclBinding[];
   /** Allows come first, for the same reason. */
   readonly remove: readonly AclBinding[];
+  /** The target has these, and they get the source as their origin. */
+  readonly adopt: readonly AclBinding[];
+  /** The source has deleted these, and they become the target's own. */
+  readonly keep: readonly AclBinding[];
   readonly warnings: readonly string[];
 }
 
 export function planAcls({
-  created,
+  isReversed,
+  moved,
+  sourceClusterId,
   scope,
   source,
   target,
@@ -49,18 +65,38 @@ export function planAcls({
     if (acl.resourceType === "subject") return scope.hasSchemas || topics.includes(SCHEMAS_TOPIC);
     if (acl.resourceType !== "topic")
       return ["group", "transactional-id"].includes(acl.resourceType);
+    if (acl.resourceName === MONITOR_TOPIC) return coversMirror(acl);
     // An application creates some topics only when it needs them, such as those for dead letters.
     return coversMirror(acl) || (scope.matches(acl.resourceName) && !coversExisting(acl));
   };
   const wanted = source.filter(isInScope);
   const [sourceKeys, targetKeys] = [new Set(source.map(aclKey)), new Set(target.map(aclKey))];
-  const extra = target.filter((acl) => !sourceKeys.has(aclKey(acl)) && isInScope(acl));
-  const remove = deniesFirst(extra.filter((acl) => created.has(aclKey(acl)))).reverse();
-  const ofTopics = wanted.filter(({ resourceType }) => resourceType === "topic");
+  const isMoved = affectsMoved(target, moved);
+  const wasDemoted = (acl: StoredAcl): boolean =>
+    isReversed && acl.origin === DEMOTED_ORIGIN && isInScope(acl);
+  const admins = new Set(target.filter(makesAdministrator).map(({ principal }) => principal));
+  // A deny may fence the old primary, and an administrator may be this copier.
+  const isFollowed = (acl: StoredAcl): boolean =>
+    acl.origin === sourceClusterId ||
+    (wasDemoted(acl) && acl.permission === "allow" && !admins.has(acl.principal));
+  const extra = target.filter((acl) => !sourceKeys.has(aclKey(acl)));
+  const revoked = extra.filter(isFollowed);
+  const keep = revoked.filter(isMoved);
+  const remove = deniesFirst(revoked.filter((acl) => !isMoved(acl))).reverse();
+  const missing = wanted.filter((acl) => !targetKeys.has(aclKey(acl)));
+  const denies = missing.filter((acl) => acl.permission === "deny" && isMoved(acl));
+  // Without its deny, a new allow would grant more than it does on the source.
+  const withheld = new Set([
+    ...denies,
+    ...missing.filter((acl) => denies.some((deny) => restricts(deny, acl))),
+  ]);
+  const ofTopics = wanted.filter((acl) => acl.resourceType === "topic" && !withheld.has(acl));
   return {
-    count: wanted.length,
-    create: deniesFirst(wanted.filter((acl) => !targetKeys.has(aclKey(acl)))),
+    count: wanted.length - withheld.size,
+    create: deniesFirst(missing.filter((acl) => !withheld.has(acl))),
     remove,
+    keep,
+    adopt: target.filter((acl) => wasDemoted(acl) && sourceKeys.has(aclKey(acl))),
     warnings: [
       ...about(
         source.filter((acl) => acl.resourceType === "subject" && !isInScope(acl)),
@@ -82,12 +118,20 @@ export function planAcls({
         "will also deny writes on the target after a promotion",
       ),
       ...about(remove, "deleted from the target, as on the source"),
+      ...about(
+        keep,
+        "deleted on the source, but kept for an application that has moved to the target",
+      ),
+      ...about(
+        [...withheld],
+        "not copied, because a deny would reach an application that has moved to the target",
+      ),
       // Each is named, because it may be a right that the source has revoked.
       ...extra
-        .filter((acl) => !created.has(aclKey(acl)))
+        .filter((acl) => !isFollowed(acl) && isInScope(acl))
         .map(
           (acl) =>
-            `only the target has the ACL "${formatAcl(acl)}"; delete it if the source revoked it`,
+            `only the target has the ACL "${formatAcl(acl)}"; delete it unless an application here needs it`,
         ),
     ],
   };
@@ -102,6 +146,18 @@ function about(acls: readonly AclBinding[], what: string): string[] {
   return acls.length === 0
     ? []
     : [`${count(acls.length, "ACL")} ${what}: ${examples(acls.map(formatAcl))}`];
+}
+
+function makesAdministrator({ operation, permission, resourceType }: AclBinding): boolean {
+  return (
+    resourceType === "cluster" && permission === "allow" && ["alter", "all"].includes(operation)
+  );
+}
+
+function restricts(deny: AclBinding, allow: AclBinding): boolean {
+  const isSame =
+    deny.operation === allow.operation || [deny.operation, allow.operation].includes("all");
+  return allow.permission === "allow" && isSame && overlap(deny, allow);
 }
 
 function coverage(topics: readonly string[]): (acl: AclBinding) => boolean {

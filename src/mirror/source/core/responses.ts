@@ -126,8 +126,13 @@ export function settingsOf({
     return { error: sourceError(errorCode, what, "DescribeConfigs on the topic") };
   }
   const settings = new Map<string, SourceSetting>();
-  for (const { configSource, name, value } of configs) {
-    if (value !== null) settings.set(name, { value, isOwn: configSource === DYNAMIC_TOPIC_CONFIG });
+  for (const { configSource, name, origin, value } of configs) {
+    if (value !== null)
+      settings.set(name, {
+        value,
+        isOwn: configSource === DYNAMIC_TOPIC_CONFIG,
+        ...(origin && { origin }),
+      });
   }
   return { settings };
 }

@@ -1,6 +1,6 @@
 /** Mirrored topics in the HTTP API. */
 
-import { MirrorPage, PageQuery } from "../contract.ts";
+import { MirrorPage, PageQuery, UncopiedPage } from "../contract.ts";
 import { pageOf } from "../paging.ts";
 import { type Route, route } from "../route.ts";
 
@@ -17,6 +17,22 @@ export const MIRROR_ROUTES: readonly Route[] = [
       const all = await gateway.withLocalAdmin(exchange.caller, (admin) => admin.describeMirrors());
       const [mirrors, page] = pageOf(all, query);
       return { mirrors, ...page };
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/mirrors/uncopied",
+    api: "admin",
+    name: "listUncopied",
+    summary: "List all that should be mirrored and is not, the oldest first",
+    query: PageQuery,
+    response: UncopiedPage,
+    handle: async ({ exchange, gateway, query }) => {
+      const all = await gateway.withLocalAdmin(exchange.caller, (admin) =>
+        admin.describeUncopied(),
+      );
+      const [uncopied, page] = pageOf(all, query);
+      return { uncopied, ...page };
     },
   }),
 ];

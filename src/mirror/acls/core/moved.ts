@@ -1,0 +1,56 @@
+/**
+ * Finds the ACLs of the applications that have moved to the target. A principal has moved if it may
+ * read or write a topic that is writable there, or consume as a group that consumes there.
+ */
+import {
+  type AclBinding,
+  coversName,
+  WILDCARD_PRINCIPAL,
+} from "../../../core/security/acl/binding.ts";
+
+export interface Moved {
+  readonly topics: readonly string[];
+  /** With the mirrors that each reads. */
+  readonly groups: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Returns a test for whether an ACL affects a moved application. `target` has the target's ACLs. */
+export function affectsMoved(
+  target: readonly AclBinding[],
+  { groups, topics }: Moved,
+): (acl: AclBinding) => boolean {
+  if (topics.length + groups.size === 0) return () => false;
+  const covers = (
+    acl: AclBinding,
+    type: AclBinding["resourceType"],
+    names: readonly string[],
+  ): boolean => acl.resourceType === type && names.some((name) => coversName(acl, name));
+  const allows = target.filter(({ permission }) => permission === "allow");
+  const uses = allows.filter(({ operation }) => ["read", "write", "all"].includes(operation));
+  const usersOf = (type: AclBinding["resourceType"], names: readonly string[]): Set<string> =>
+    new Set(uses.filter((acl) => covers(acl, type, names)).map(({ principal }) => principal));
+  const principals = usersOf("topic", topics);
+  for (const [groupId, inputs] of groups) {
+    const sides = [usersOf("group", [groupId]), usersOf("topic", inputs)];
+    for (const principal of sides.flatMap((side) => [...side]))
+      if (sides.every((side) => side.has(principal) || side.has(WILDCARD_PRINCIPAL)))
+        principals.add(principal);
+  }
+  const rights = allows.filter(
+    ({ principal }) => principals.has(principal) || principal === WILDCARD_PRINCIPAL,
+  );
+  return (acl) =>
+    principals.has(acl.principal) ||
+    (acl.principal === WILDCARD_PRINCIPAL && rights.some((right) => overlap(acl, right))) ||
+    (acl.permission === "deny" && covers(acl, "topic", topics));
+}
+
+/** Whether some principal and some resource match both. */
+export function overlap(left: AclBinding, right: AclBinding): boolean {
+  return (
+    left.resourceType === right.resourceType &&
+    (left.principal === right.principal ||
+      [left.principal, right.principal].includes(WILDCARD_PRINCIPAL)) &&
+    (coversName(left, right.resourceName) || coversName(right, left.resourceName))
+  );
+}

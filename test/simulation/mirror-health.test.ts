@@ -1,0 +1,105 @@
+/** What a standby says about the things that it lacks, and what a switch does to settings. */
+import { expect, test } from "vitest";
+import { storeStartPositions } from "../../src/cli/mirror/start-positions.ts";
+import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
+import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
+
+const create = ({ admin }: Site, ...names: string[]) =>
+  admin.createTopics(names.map((name) => ({ name, partitions: 2 })));
+const uncopied = async ({ admin }: Site) =>
+  (await admin.describeUncopied())
+    .map(({ kind, name }) => name || kind)
+    .sort()
+    .join();
+const hasCaughtUp = async ({ admin }: Site) =>
+  (await admin.describeMirrors()).some(
+    ({ caughtUpAgeMs, state }) => state === "mirroring" && caughtUpAgeMs !== null,
+  );
+
+async function settingsOf({ admin }: Site): Promise<Record<string, string | null>> {
+  const [{ entries }] = await admin.describeConfigs([{ type: "topic", name: "orders" }]);
+  const own = entries.filter(({ source }) => source === "DYNAMIC_TOPIC_CONFIG");
+  return Object.fromEntries(own.map(({ key, value }) => [key, value]));
+}
+
+test("what is not copied outlives its copier, and goes when it is fixed or left out", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "x1", "x2", "y1", "y2", "y3");
+    await create(b, "x2", "y2", "y3");
+    const failing = () => {
+      const commands = mirror(a, b, /^x/);
+      commands.groups.follow = () => Promise.reject(new OttlaError("MIRROR_REFUSED", "denied"));
+      return commands.run();
+    };
+    let copier = failing();
+    mirror(a, b, /^y/).run();
+    await until(async () => (await uncopied(b)) === "group,x2,y2,y3");
+    copier.kill();
+    await sleep(25_000);
+    copier = failing();
+    await sleep(25_000);
+    expect((await b.admin.describeUncopied()).filter(({ ageMs }) => ageMs > 60_000)).toHaveLength(
+      4,
+    );
+    copier.kill();
+    mirror(a, b, /^x1/).run();
+    await b.admin.deleteTopics(["y2"]);
+    await until(async () => (await uncopied(b)) === "y3");
+    expect((await mirror(a, b).failover()).uncopied).toMatchObject([{ name: "y3" }]);
+  }));
+
+test.each([["the same defaults", {}, {}, {}]])(
+  "a switch there and back with %s changes no setting and leaves the monitor alone",
+  (_, defaults, local, kept) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      const configs = { "segment.ms": "604800000" };
+      await a.admin.createTopics([{ name: "orders", partitions: 1, configs }]);
+      const set = (type: "broker" | "topic", name: string, values: Record<string, string>) =>
+        b.admin.alterConfigs([
+          {
+            type,
+            name,
+            changes: Object.entries(values).map(([key, value]) => ({
+              key,
+              value,
+              operation: "set" as const,
+            })),
+          },
+        ]);
+      await set("broker", "", defaults);
+      for (const site of [a, b]) await create(site, "ottla-monitor");
+      for (const [round, [from, to]] of [
+        [a, b],
+        [b, a],
+        [a, b],
+      ].entries()) {
+        const copier = mirror(from, to).run();
+        await until(() => hasCaughtUp(to));
+        if (round === 0) await set("topic", "orders", local);
+        expect((await mirror(to, from).demote()).topics).toEqual(["orders"]);
+        await mirror(from, to).promote();
+        copier.kill();
+        await sleep(100);
+        expect(await settingsOf(to)).toEqual(
+          to === a ? configs : { ...configs, ...local, ...kept },
+        );
+        expect(await uncopied(to)).toBe("");
+      }
+    }),
+);
+
+test("a failover stores the positions that a group lacks in a topic that it reads", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    await create(a, "orders");
+    for (const partition of [0, 1])
+      await a.producer.send({ topic: "orders", partition, value: "1" });
+    await a.admin.alterGroupOffsets("g", [{ topic: "orders", partition: 0, offset: 1 }]);
+    mirror(a, b).run();
+    await until(async () => (await b.admin.listGroups()).length > 0);
+    const { mirrors } = await mirror(a, b).failover();
+    expect(await storeStartPositions(new ClusterClient(b.options), mirrors)).toEqual([
+      expect.stringContaining("no position in orders-1"),
+    ]);
+    expect(await b.admin.listGroupOffsets("g")).toMatchObject([{ offset: 1 }, { offset: 0 }]);
+  }));

@@ -1,0 +1,86 @@
+import { expect, test } from "vitest";
+import type { StoredAcl } from "../../../src/core/security/acl/binding.ts";
+import { type AclState, planAcls } from "../../../src/mirror/acls/core/plan.ts";
+
+/** A name that ends in a dash is a prefix. */
+function acl(text: string): StoredAcl {
+  const [permission, user, operation, resourceType, resourceName, origin = "old"] = text.split(" ");
+  const patternType = resourceName.endsWith("-") ? "prefixed" : "literal";
+  return {
+    permission,
+    principal: `User:${user}`,
+    host: "*",
+    operation,
+    resourceType,
+    resourceName,
+    patternType,
+    origin,
+  } as StoredAcl;
+}
+
+const NOTHING = { topics: [], groups: new Map() };
+const MOVED = { topics: ["bill-out"], groups: new Map([["report", ["clicks"]]]) };
+const OF_MOVED = [
+  "allow billing write topic bill-",
+  "allow billing read topic clicks",
+  "allow billing read group billing",
+  "allow billing write transactional-id bill-",
+  "deny billing write topic bill-secret",
+  "allow report read topic clicks",
+  "allow report read group report",
+  "allow * describe topic *",
+].map(acl);
+const OF_OTHERS = ["allow web write topic clicks", "allow audit read group *"].map(acl);
+const ALL = [...OF_MOVED, ...OF_OTHERS];
+
+const plan = (state: Partial<AclState>) =>
+  planAcls({
+    scope: { matches: () => true, hasSchemas: false },
+    source: [],
+    sourceClusterId: "old",
+    target: ALL,
+    isReversed: false,
+    moved: NOTHING,
+    topics: ["clicks"],
+    targetTopics: ["clicks", "bill-out"],
+    ...state,
+  });
+
+test("only the cluster that an ACL came from revokes it", () => {
+  expect(plan({}).remove).toHaveLength(ALL.length);
+  expect(plan({ sourceClusterId: "another" }).remove).toEqual([]);
+});
+
+test("tidying the source takes nothing from a moved application", () => {
+  const { keep, remove, warnings } = plan({ moved: MOVED });
+  expect([keep, remove]).toEqual([OF_MOVED, OF_OTHERS.toReversed()]);
+  expect(warnings.join()).toContain("8 ACLs deleted on the source, but kept");
+});
+
+test.each([
+  [["deny billing all topic *"], 0],
+  [["deny * read group report"], 0],
+  [["deny report read topic clicks", "allow report read topic *"], 0],
+  [["deny web write topic clicks", "allow billing read group second"], 2],
+])("of the new ACLs %j, %i are copied after a move", (texts, count) => {
+  const source = [...ALL, ...texts.map(acl)];
+  expect(plan({ source, moved: MOVED }).create).toHaveLength(count);
+  expect(plan({ source }).create).toHaveLength(texts.length);
+});
+
+test("a demoted cluster follows its successor, but keeps its denies and administrators", () => {
+  const target = [
+    "allow web write topic clicks",
+    "allow fired read topic clicks",
+    "deny web read topic clicks",
+    "allow mirror describe topic *",
+    "allow mirror alter cluster kafka-cluster",
+    "allow monitor all topic ottla-monitor",
+  ].map((text) => acl(`${text} demoted`));
+  const state = { target, source: [target[0]] };
+  expect(plan({ ...state, isReversed: true })).toMatchObject({
+    adopt: [target[0]],
+    remove: [target[1]],
+  });
+  expect(plan(state)).toMatchObject({ adopt: [], remove: [] });
+});

@@ -34,10 +34,12 @@ export function aclCompanion(
   return aclCopier(
     context,
     {
-      list: async () =>
-        (await cluster.find("DescribeAcls", { filter: {} }, call).catch(onTarget)).acls.map((acl) =>
-          withOrigin(describedAcl(acl), acl.origin ?? undefined),
-        ),
+      async list() {
+        const { acls, origins } = await cluster
+          .find("DescribeAcls", { filter: {} }, call)
+          .catch(onTarget);
+        return acls.map((acl, at) => withOrigin(describedAcl(acl), origins[at] || undefined));
+      },
       users: async () =>
         (await cluster.find("ListUsers", {}, call).catch(onTarget)).users.map(({ name }) => name),
       consumers: (mirrors) => consumersOf(cluster, mirrors).catch(onTarget),

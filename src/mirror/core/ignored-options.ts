@@ -13,7 +13,7 @@ export function ignoredOptions(
   const replicasCount = mirror?.replicationFactor ?? replicationFactor;
   if (replicationFactor > 0 && replicasCount !== replicationFactor)
     notes.push(
-      `--replication-factor ${replicationFactor} applies only to new mirrors, so the factor stays ${replicasCount}; change it with \`ottla reassign\``,
+      `--replication-factor ${replicationFactor} applies only to new mirrors, so the factor stays ${replicasCount}; change it with \`ottla partition reassign execute\``,
     );
   if (SHARED_TOPICS.has(name))
     return keys.length === 0

@@ -9,6 +9,7 @@ import {
   type AclFilter,
   PATTERN_TYPES,
   RESOURCE_TYPES,
+  type StoredAcl,
 } from "../../../core/security/acl/binding.ts";
 import { SECURITY_LIMITS } from "../../../core/security/limits.ts";
 import { QUOTA_ENTITY_FIELDS, type QuotaEntity } from "../../../core/security/quota/entity.ts";
@@ -40,9 +41,10 @@ export const SECURITY_METHODS = {
     async (
       request: ottla.v1.DescribeAclsRequest.$Properties,
       { broker },
-    ): Promise<ottla.v1.DescribeAclsResponse.$Properties> => ({
-      acls: [...broker.describeAcls(filterOf(request.filter ?? {}))],
-    }),
+    ): Promise<ottla.v1.DescribeAclsResponse.$Properties> => {
+      const acls: StoredAcl[] = [...broker.describeAcls(filterOf(request.filter ?? {}))];
+      return { acls, origins: acls.map(({ origin = "" }) => origin) };
+    },
   ),
 
   DeleteAcls: method(

@@ -1,11 +1,13 @@
 /** Moves the records: one fetch at a time from each source broker, while earlier ones are appended. */
+import { AssertionError } from "../core/base/assert.ts";
 import { groupBy } from "../core/base/group-by.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { type BrokerId, NONE, type Offset } from "../core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../core/model/internal-topics.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { MirrorContext } from "./context.ts";
-import type { FetchResponse, PartitionCopy, Side } from "./core/partition-copy.ts";
+import type { FetchResponse } from "./core/partition/pieces.ts";
+import type { PartitionCopy, Side } from "./core/partition-copy.ts";
 import type { TopicCopy } from "./core/topic-copy.ts";
 import type { KnownTopics } from "./known-topics.ts";
 import { APPEND_PARTITIONS_COUNT, failAll } from "./requests.ts";
@@ -109,7 +111,9 @@ export class Transfer {
   async #fetch(leader: BrokerId, copies: PartitionCopy[], maxBytes: number): Promise<void> {
     const { ports, source } = this.#context;
     this.#fetching.add(leader);
-    void this.#listEnds(copies.filter((copy) => copy.listedEnd?.leaderEpoch !== copy.leaderEpoch));
+    void this.#listEnds(
+      copies.filter((copy) => copy.catchUp.listedEnd?.leaderEpoch !== copy.leaderEpoch),
+    );
     copies.sort((left, right) => left.servedAtMs - right.servedAtMs);
     const behindCount = copies.filter(({ lag }) => lag > 0).length;
     const eachBytes = Math.ceil(maxBytes / Math.min(4, Math.max(1, behindCount)));
@@ -160,6 +164,7 @@ export class Transfer {
           { ...response },
         );
     } catch (thrown) {
+      if (thrown instanceof AssertionError) throw thrown;
       this.#fail(copy, "source", toOttlaError(thrown).message);
     }
   }
@@ -171,27 +176,28 @@ export class Transfer {
   async #listEnds(copies: readonly PartitionCopy[]): Promise<void> {
     if (copies.length === 0) return;
     const asked = copies.map((copy) => copy.position(0));
-    for (const copy of copies) copy.listedEnd = { leaderEpoch: copy.leaderEpoch, offset: Infinity };
+    for (const copy of copies)
+      copy.catchUp.listedEnd = { leaderEpoch: copy.leaderEpoch, offset: Infinity };
     const ends = await this.#context.source
       .listOffsets(asked, "end")
       .catch((thrown) => failAll(asked, thrown));
     for (const [index, end] of ends.entries()) {
       const [copy, { leaderEpoch }] = [copies[index]!, asked[index]!];
-      copy.listedEnd = "error" in end ? undefined : { leaderEpoch, offset: end.offset };
+      copy.catchUp.listedEnd = "error" in end ? undefined : { leaderEpoch, offset: end.offset };
       if ("error" in end) this.#fail(copy, "source", end.error.message);
     }
   }
 
   /** The source's log start tells a deletion from a truncation. */
   async #locate(misplaced: readonly Misplaced[]): Promise<void> {
-    for (const { copy } of misplaced) copy.isLocating = true;
+    for (const { copy } of misplaced) copy.startLocating();
     const positions = misplaced.map(({ asked }) => asked);
     const starts = await this.#context.source
       .listOffsets(positions, "start")
       .catch((thrown) => failAll(positions, thrown));
     for (const [index, start] of starts.entries()) {
       const { asked, copy, divergesAt } = misplaced[index]!;
-      copy.isLocating = false;
+      copy.endLocating();
       this.#stale.source.add(asked.topic);
       if ("error" in start) this.#fail(copy, "source", start.error.message);
       else copy.onMisplaced(asked, { sourceStart: start.offset, divergesAt }, this.#nowMs);

@@ -1,6 +1,5 @@
 /** The copy of one partition: what to fetch, what to append, and when the source no longer fits. */
 import { assert } from "../../core/base/assert.ts";
-import { concatBytes } from "../../core/base/bytes.ts";
 import type { MirrorStop, MirrorStopCause } from "../../core/metadata/mirrors.ts";
 import {
   type BrokerId,
@@ -8,7 +7,6 @@ import {
   NONE,
   type Offset,
   type PartitionIndex,
-  type TopicId,
 } from "../../core/model/ids.ts";
 import { markDeletedGap } from "../../core/replica/mirror-gaps.ts";
 import type { Checksum } from "../../core/tier/document.ts";
@@ -21,181 +19,160 @@ import {
   type LogEnd,
   unsupportedBatch,
 } from "./batches.ts";
-import { REPARTITION_TOPICS } from "./options.ts";
+import { CatchUp } from "./partition/catch-up.ts";
+import { LogStart } from "./partition/log-start.ts";
+import { type FetchResponse, Pieces } from "./partition/pieces.ts";
+import { Retries } from "./partition/retries.ts";
+import type { CopyRules } from "./partition/rules.ts";
+import { SourceGaps } from "./partition/source-gaps.ts";
 
-const RETRY_MS = 200;
-/** A stop is final, so the copier first asks both clusters again. */
-const CONFIRM_MS = 1_000;
-/** Shorter failures are leader changes. */
-const PROBLEM_MS = 5_000;
-const EMPTY_FETCHES_COUNT = 3;
+/**
+ * - `probing`: the target must be asked for its end, once the waiting pieces are appended.
+ * - `copying`: the source is fetched from `fetched`, while the pieces below that are appended.
+ * - `locating`: the source has refused that position, and is being asked for its log start.
+ * - `stopped`: the source does not continue this log.
+ * - `closed`: the topic is no longer copied.
+ */
+type State =
+  | { readonly name: "probing" | "closed" }
+  | { readonly name: "copying" | "locating"; readonly fetched: LogEnd }
+  | { readonly name: "stopped"; readonly stop: MirrorStop };
 
-/** What a partition needs of its topic. */
-export interface CopyRules {
-  readonly name: string;
-  readonly sourceId: TopicId;
-  readonly topicId: TopicId;
-  readonly skipsDeleted: boolean;
-  /** False during the first copy, which begins wherever the source starts. */
-  readonly wasCaughtUp: boolean;
-  readonly followsStart: boolean;
-  readonly positionsAtMs: () => number;
-  /** How long the source keeps tombstones and markers. Infinity without compaction. */
-  readonly deleteRetentionMs: number;
-  /** The mirror has every tombstone and marker that it needs from before this time. */
-  readonly safeSinceMs: number;
-  /** Kafka's cleaner can remove the last batches of a log. */
-  readonly mayEndInGap: boolean;
-}
-
-/** Its memory is in use while any of its pieces waits. */
-export interface FetchResponse {
-  readonly sentMs: number;
-  readonly receivedMs: number;
-  readonly bytesCount: number;
-  readonly isThrottled: boolean;
-  piecesCount: number;
-}
-
-interface Piece {
-  readonly bytes: Uint8Array;
-  readonly endOffset: Offset;
-  readonly response: FetchResponse;
-}
+const NEXT_STATES: Readonly<Record<State["name"], readonly State["name"][]>> = {
+  probing: ["probing", "copying", "closed"],
+  copying: ["probing", "copying", "locating", "stopped", "closed"],
+  locating: ["probing", "copying", "closed"],
+  stopped: [],
+  closed: [],
+};
 
 export type Side = "source" | "target";
 
 export class PartitionCopy {
   readonly rules: CopyRules;
   readonly partition: PartitionIndex;
+  readonly start: LogStart;
+  readonly catchUp = new CatchUp();
   leader: BrokerId = NONE;
   leaderEpoch: LeaderEpoch = NONE;
-  /** The mirror's committed end. */
-  endOffset: Offset = NONE;
-  caughtUpAtMs = -Infinity;
-  /** A broker fills a response in the order of the request, so the longest wait goes first. */
-  servedAtMs = 0;
-  stop: MirrorStop | undefined;
-  /** Offsets that the source deleted before they were copied. */
-  skippedCount = 0;
-  /** See `CopiedTopic`. */
-  purgedAtMs = -Infinity;
-  /** The source is being asked for its log start. */
-  isLocating = false;
-  /** An end that the leader of this epoch has listed. Infinity while it is being asked. */
-  listedEnd: { readonly leaderEpoch: LeaderEpoch; readonly offset: Offset } | undefined = {
-    leaderEpoch: 0,
-    offset: 0,
-  };
 
   readonly #crc32c: Checksum;
-  readonly #pieces: Piece[] = [];
-  /** The end of the last piece. Undefined while the target must be asked for its end. */
-  #fetched: LogEnd | undefined;
-  /** As of `endOffset`. */
-  #mayHaveOpenTransaction = false;
+  readonly #gaps: SourceGaps;
+  readonly #pieces = new Pieces();
+  readonly #retries = { source: new Retries(), target: new Retries() };
+  #state: State = { name: "probing" };
+  /** The target's last answer. */
+  #log: Pick<MirrorLog, "startOffset" | "lastStableOffset" | "endOffset"> = {
+    startOffset: 0,
+    lastStableOffset: NONE,
+    endOffset: NONE,
+  };
   #isAppending = false;
-  #isClosed = false;
-  /** Nothing below it is fetched. */
-  #floor: Offset = 0;
-  /** A streams application's copied position may be below the floor, so the start waits for the next one. */
-  #keepsStart = false;
-  readonly #startAt: Offset;
   /** A log that ends at this offset ends in a filler, whose epoch the source need not have. */
   #uncheckedAt: Offset = NONE;
-  #startOffset: Offset = 0;
-  #sourceStart: Offset = 0;
-  /** A later start of the source, which waits for the groups' positions of that time. */
-  #nextStart: { readonly offset: Offset; readonly atMs: number } | undefined;
-  /** The oldest and the newest end of the source that the mirror has not reached. */
-  #goals: { readonly offset: Offset; readonly atMs: number }[] = [];
-  #firstFetchMs = -Infinity;
-  #emptyFetches = { highWatermark: NONE as Offset, count: 0 };
+  /** A fault that was seen once, and its offset. */
   #suspicion: string | undefined;
-  readonly #retryAtMs: Record<Side, number> = { source: -Infinity, target: -Infinity };
-  readonly #failures: { [Key in Side]?: { message: string; sinceMs: number } | undefined } = {};
 
   constructor(rules: CopyRules, partition: PartitionIndex, startAt: Offset, crc32c: Checksum) {
     this.rules = rules;
     this.partition = partition;
-    this.#startAt = startAt;
+    this.start = new LogStart(rules, startAt);
+    this.#gaps = new SourceGaps(rules);
     this.#crc32c = crc32c;
   }
 
+  get state(): State["name"] {
+    return this.#state.name;
+  }
+
+  get stop(): MirrorStop | undefined {
+    return this.#state.name === "stopped" ? this.#state.stop : undefined;
+  }
+
+  /** The mirror's committed end. */
+  get endOffset(): Offset {
+    return this.#log.endOffset;
+  }
+
+  get caughtUpAtMs(): number {
+    return this.catchUp.atMs;
+  }
+
   get lag(): number {
-    const from = Math.max(this.endOffset, this.#floor);
-    return Math.max(0, (this.#goals.at(-1)?.offset ?? 0) - from);
+    return this.catchUp.lagOf(Math.max(this.endOffset, this.start.floor));
   }
 
   /** Whether the source has records that were not fetched yet. */
   get hasBacklog(): boolean {
-    return (this.#goals.at(-1)?.offset ?? 0) > (this.#fetched?.offset ?? Infinity);
+    return "fetched" in this.#state && this.catchUp.lagOf(this.#fetched.offset) > 0;
+  }
+
+  /** A broker fills a response in the order of the request, so the longest wait goes first. */
+  get servedAtMs(): number {
+    return this.#pieces.servedAtMs;
   }
 
   /** When the oldest piece that waits was fetched. */
   get waitingSinceMs(): number | undefined {
-    return this.#pieces[0]?.response.receivedMs;
+    return this.#pieces.first?.response.receivedMs;
   }
 
   get nextBytes(): number {
-    return this.#pieces[0]?.bytes.length ?? 0;
+    return this.#pieces.first?.bytes.length ?? 0;
   }
 
   problem(nowMs: number): string | undefined {
-    const lasting = Object.values(this.#failures).find(
-      (failure) => failure !== undefined && nowMs - failure.sinceMs >= PROBLEM_MS,
-    );
-    return lasting && `partition ${this.partition}: ${lasting.message}`;
+    const message = this.#retries.target.problem(nowMs) ?? this.#retries.source.problem(nowMs);
+    return message && `partition ${this.partition}: ${message}`;
   }
 
-  /** The earlier leader may have been deposed at any time since `confirmedAtMs`, without knowing it. */
   setLeader(leader: BrokerId, leaderEpoch: LeaderEpoch, confirmedAtMs: number): void {
-    if (leaderEpoch !== this.leaderEpoch) {
-      this.caughtUpAtMs = Math.min(this.caughtUpAtMs, confirmedAtMs);
-      this.#goals = this.#goals.map(({ atMs, offset }) => ({
-        offset,
-        atMs: Math.min(atMs, confirmedAtMs),
-      }));
-    }
+    if (leaderEpoch !== this.leaderEpoch) this.catchUp.onLeaderChanged(confirmedAtMs);
     this.leader = leader;
     this.leaderEpoch = leaderEpoch;
   }
 
   canFetch(nowMs: number): boolean {
-    return !this.isLocating && this.#fetched !== undefined && nowMs >= this.#retryAtMs.source;
+    return this.state === "copying" && this.#retries.source.isDue(nowMs);
   }
 
   position(maxBytes: number): FetchPosition {
-    const { offset, epoch } = this.#fetched!;
-    const isChecked = offset > this.#floor && offset !== this.#uncheckedAt;
+    const { offset, epoch } = this.#fetched;
+    const isChecked = offset > this.start.floor && offset !== this.#uncheckedAt;
     return {
       topic: this.rules.name,
       topicId: this.rules.sourceId,
       partition: this.partition,
       leaderEpoch: this.leaderEpoch,
-      offset: Math.max(offset, this.#floor),
+      offset: Math.max(offset, this.start.floor),
       lastFetchedEpoch: isChecked ? epoch : NONE,
       maxBytes,
     };
   }
 
   onFetched(asked: FetchPosition, fetched: FetchedRecords, response: FetchResponse): void {
-    const from = this.#continuedBy(asked);
-    if (from === undefined) return;
-    const converted =
-      this.#gapAtEnd(asked, fetched, response) ??
-      convertBatches(fetched.records, from, this.#crc32c);
+    if (!this.#isCurrent(asked)) return;
+    const converted = this.#convert(asked, fetched, response);
+    const { receivedMs, sentMs } = response;
     // Without earlier records, no missed tombstone or marker can matter.
-    const isFirst = from.offset <= this.#floor;
-    if (isFirst) this.#firstFetchMs = response.sentMs;
-    const { receivedMs } = response;
+    const isFirst = this.#fetched.offset <= this.start.floor;
+    if (isFirst) this.#gaps.onFirstFetch(sentMs);
+    const hasGap = converted.removedAt !== undefined && !isFirst;
     const unsupported = unsupportedBatch(fetched.records, asked);
     if (unsupported !== undefined) this.#suspect("unsupported-batch", unsupported, receivedMs);
     else if (converted.isMisaligned) this.#suspectTruncation(undefined, receivedMs);
-    else if (converted.removedAt !== undefined && !isFirst && this.#isTooLate(receivedMs)) {
+    else if (hasGap && this.#gaps.isTooLate(this.caughtUpAtMs, receivedMs)) {
       const reason = `the source compacted partition ${this.partition} at offset ${converted.removedAt} while the mirror was more than delete.retention.ms (${this.rules.deleteRetentionMs}) behind, so tombstones or transaction markers may be gone`;
       this.#suspect("compacted", reason, receivedMs);
     } else this.#accept(converted, fetched, response);
+  }
+
+  startLocating(): void {
+    if (this.state === "copying") this.#become({ name: "locating", fetched: this.#fetched });
+  }
+
+  endLocating(): void {
+    if (this.state === "locating") this.#become({ name: "copying", fetched: this.#fetched });
   }
 
   /** The source called the position out of range, or said that its log differs from `divergesAt` on. */
@@ -204,192 +181,160 @@ export class PartitionCopy {
     { sourceStart, divergesAt }: { sourceStart: Offset; divergesAt: Offset | undefined },
     nowMs: number,
   ): void {
-    const from = this.#continuedBy(asked);
-    if (from === undefined) return;
+    if (!this.#isCurrent(asked)) return;
+    const { epoch, offset } = this.#fetched;
     if (sourceStart > asked.offset) {
-      const isLoss = from.offset > 0 || this.rules.wasCaughtUp;
-      if (isLoss && !this.rules.skipsDeleted) {
-        const reason = `the source deleted offsets ${from.offset} to ${sourceStart - 1} of partition ${this.partition} before they were copied`;
-        this.#suspect("records-deleted", reason, nowMs);
-        return;
-      }
-      if (isLoss) this.skippedCount += sourceStart - asked.offset;
-      this.#floor = sourceStart;
-      const isPurge = REPARTITION_TOPICS.test(this.rules.name);
-      if (isPurge) this.purgedAtMs = nowMs;
-      this.#keepsStart = isLoss && isPurge;
+      if (this.start.skip(offset, sourceStart, nowMs)) return;
+      const reason = `the source deleted offsets ${offset} to ${sourceStart - 1} of partition ${this.partition} before they were copied`;
+      this.#suspect("records-deleted", reason, nowMs);
     } else if (
       asked.lastFetchedEpoch !== NONE &&
-      [sourceStart, this.#startAt].includes(from.offset)
+      [sourceStart, this.start.requested].includes(offset)
     ) {
-      this.#uncheckedAt = from.offset;
+      this.#uncheckedAt = offset;
     } else if (asked.leaderEpoch < asked.lastFetchedEpoch) {
-      const message = `the source's leader has epoch ${asked.leaderEpoch}, but the mirror has records of epoch ${from.epoch}`;
+      const message = `the source's leader has epoch ${asked.leaderEpoch}, but the mirror has records of epoch ${epoch}`;
       this.onFailed("source", message, nowMs);
     } else this.#suspectTruncation(divergesAt, nowMs);
   }
 
   canAppend(nowMs: number): boolean {
-    if (this.#isAppending || nowMs < this.#retryAtMs.target) return false;
-    const start = this.#wantedStart;
-    const raisesStart = start > this.#startOffset && start <= this.endOffset;
-    return this.#pieces.length > 0 || this.#fetched === undefined || raisesStart;
+    if (this.#hasEnded || this.#isAppending || !this.#retries.target.isDue(nowMs)) return false;
+    const { wanted } = this.start;
+    const raisesStart = wanted > this.#log.startOffset && wanted <= this.endOffset;
+    return this.nextBytes > 0 || this.state === "probing" || raisesStart;
   }
 
   /** Takes at least one piece, if any waits. */
   startAppend(maxBytes: number): MirrorAppend {
+    assert(!this.#isAppending, "one append is in flight at a time");
+    assert(!this.#hasEnded, "a copy that has ended appends nothing");
     this.#isAppending = true;
-    const parts: Uint8Array[] = [];
-    let leftBytes = maxBytes;
-    for (const { bytes } of this.#pieces) {
-      leftBytes -= bytes.length;
-      if (parts.length > 0 && leftBytes < 0) break;
-      parts.push(bytes);
-    }
-    const isQuestion = parts.length === 0 && this.#fetched === undefined;
+    const batches = this.#pieces.peek(maxBytes);
+    const isProbe = batches.length === 0 && this.state === "probing";
     return {
       topic: this.rules.name,
       topicId: this.rules.topicId,
       partition: this.partition,
-      baseOffset: isQuestion ? NONE : this.endOffset,
-      batches: parts.length === 1 ? parts[0]! : concatBytes(parts),
-      startOffset: isQuestion ? 0 : this.#wantedStart,
+      baseOffset: isProbe ? NONE : this.endOffset,
+      batches,
+      startOffset: isProbe ? 0 : this.start.wanted,
     };
   }
 
   onAppended(log: MirrorLog): void {
     assert(this.#isAppending, "an answer follows an append");
     this.#isAppending = false;
-    const isIdle = this.lag === 0 && this.#floor <= log.endOffset;
-    // A leader that refuses every batch still answers questions.
-    if (log.isAppended || log.endOffset > this.endOffset || isIdle)
-      this.#failures.target = undefined;
+    const { endOffset, isAppended, lastEpoch } = log;
+    const earlierEnd = this.endOffset;
+    const isIdle = this.lag === 0 && this.start.floor <= endOffset;
+    // A leader that refuses every batch still answers probes.
+    if (isAppended || endOffset > earlierEnd || isIdle) this.#retries.target.onSucceeded();
     // An unclean election in the target lost records.
-    if (log.endOffset < this.endOffset) this.caughtUpAtMs = -Infinity;
-    const isExpected = log.isAppended && log.endOffset === this.endOffset;
-    this.endOffset = log.endOffset;
-    this.#startOffset = log.startOffset;
-    // The stable offset is never below the start, so an emptied log hides its open transactions.
-    const isEmptied = log.startOffset > 0 && log.startOffset === log.endOffset;
-    this.#mayHaveOpenTransaction = log.lastStableOffset < log.endOffset || isEmptied;
-    const doneCount = this.#pieces.findIndex(({ endOffset }) => endOffset === log.endOffset) + 1;
-    if (isExpected || (log.isAppended && doneCount > 0)) this.#release(doneCount);
-    else {
-      this.#discard();
-      this.#fetched = { offset: log.endOffset, epoch: log.lastEpoch };
-      if (log.endOffset === 0) this.#floor = Math.max(this.#floor, this.#startAt);
+    if (endOffset < earlierEnd) this.catchUp.onRecordsLost();
+    this.#log = log;
+    this.catchUp.onMirrorEnd(endOffset);
+    if (isAppended && (endOffset === earlierEnd || this.#pieces.releaseUpTo(endOffset))) {
+      this.#assertInvariants();
+      return;
     }
-    this.#reachGoals();
+    if (endOffset === 0) this.start.onEmptyMirror();
+    this.#discard({ name: "copying", fetched: { offset: endOffset, epoch: lastEpoch } });
   }
 
   /** After a failed append the pieces are fetched again, so one bad partition holds no memory. */
   onFailed(side: Side, message: string, nowMs: number): void {
-    const sinceMs = this.#failures[side]?.sinceMs ?? nowMs;
-    this.#failures[side] = { message, sinceMs };
-    this.#retryAtMs[side] = nowMs + (nowMs - sinceMs < PROBLEM_MS ? RETRY_MS : CONFIRM_MS);
+    this.#retries[side].onFailed(message, nowMs);
     if (side === "source") return;
     this.#isAppending = false;
-    this.#discard();
+    this.#discard({ name: "probing" });
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#discard();
+    this.#discard({ name: "closed" });
   }
 
-  #discard(): void {
-    this.#release(this.#pieces.length);
-    this.#fetched = undefined;
+  get #hasEnded(): boolean {
+    return NEXT_STATES[this.state].length === 0;
   }
 
-  get #wantedStart(): Offset {
-    if (this.#keepsStart) return this.#sourceStart;
-    return Math.max(this.#floor, this.rules.followsStart ? this.#sourceStart : 0);
+  get #fetched(): LogEnd {
+    assert("fetched" in this.#state, "a position follows a probe");
+    return this.#state.fetched;
   }
 
-  /** Undefined if the mirror's end or the source's leader has changed since the fetch was sent. */
-  #continuedBy(asked: FetchPosition): LogEnd | undefined {
-    if (this.#fetched === undefined || this.#isClosed) return undefined;
+  #become(next: State): void {
+    assert(
+      NEXT_STATES[this.state].includes(next.name),
+      `a ${this.state} copy cannot be ${next.name}`,
+    );
+    this.#state = next;
+    this.#assertInvariants();
+  }
+
+  #assertInvariants(): void {
+    const { endOffset = this.endOffset, first } = this.#pieces;
+    assert(first === undefined || !this.#hasEnded, "a copy that has ended holds no memory");
+    assert(first === undefined || first.endOffset > this.endOffset, "no appended piece waits");
+    if ("fetched" in this.#state)
+      assert(this.#fetched.offset === endOffset, "the next fetch continues the last piece");
+  }
+
+  /** Drops the pieces. An answer that arrives after the copy has ended does not revive it. */
+  #discard(next: State): void {
+    this.#pieces.clear();
+    if (!this.#hasEnded) this.#become(next);
+  }
+
+  /** False if the mirror's end or the source's leader has changed since the fetch was sent. */
+  #isCurrent(asked: FetchPosition): boolean {
+    if (this.state !== "copying" || asked.leaderEpoch !== this.leaderEpoch) return false;
     const { offset, lastFetchedEpoch } = this.position(0);
-    const isSame = offset === asked.offset && lastFetchedEpoch === asked.lastFetchedEpoch;
-    return isSame && asked.leaderEpoch === this.leaderEpoch ? this.#fetched : undefined;
+    return offset === asked.offset && lastFetchedEpoch === asked.lastFetchedEpoch;
+  }
+
+  #convert(asked: FetchPosition, fetched: FetchedRecords, response: FetchResponse): Converted {
+    const from = this.#fetched;
+    const end = this.#gaps.trailingGap(from, asked, fetched, response);
+    if (end === undefined) return convertBatches(fetched.records, from, this.#crc32c);
+    const bytes = filler(from.offset, end.offset, end.epoch, this.#crc32c);
+    return { bytes, end, removedAt: from.offset };
   }
 
   #accept({ bytes, end }: Converted, fetched: FetchedRecords, response: FetchResponse): void {
-    this.#failures.source = undefined;
-    if (fetched.logStartOffset > this.#sourceStart)
-      this.#nextStart ??= { offset: fetched.logStartOffset, atMs: response.receivedMs };
-    if (this.#nextStart !== undefined && this.#nextStart.atMs <= this.rules.positionsAtMs()) {
-      this.#sourceStart = this.#nextStart.offset;
-      this.#nextStart = undefined;
-    }
+    this.#retries.source.onSucceeded();
+    this.start.onSourceStart(fetched.logStartOffset, response.receivedMs);
     if (bytes.length > 0) {
-      const mayBeInTransaction = this.#mayHaveOpenTransaction || this.#pieces.length > 0;
-      if (mayBeInTransaction && this.#fetched!.offset < this.#floor)
+      assert(end.epoch >= this.#fetched.epoch, "leader epochs never fall");
+      if (this.#fetched.offset < this.start.floor && this.#mayBeInTransaction)
         markDeletedGap(bytes, this.#crc32c);
       this.#pieces.push({ bytes, endOffset: end.offset, response });
-      response.piecesCount++;
-      this.#fetched = end;
-      this.servedAtMs = response.receivedMs;
+      this.#become({ name: "copying", fetched: end });
     }
     if (bytes.length > 0 || end.offset >= fetched.highWatermark) this.#suspicion = undefined;
-    const { highWatermark: offset } = fetched;
-    const isCurrent =
-      this.listedEnd?.leaderEpoch === this.leaderEpoch && offset >= this.listedEnd.offset;
-    const goal = { offset, atMs: isCurrent ? response.sentMs : -Infinity };
-    this.#goals = [this.#goals[0] ?? goal, goal];
-    this.#reachGoals();
+    this.catchUp.onSourceEnd(fetched.highWatermark, this.leaderEpoch, response.sentMs);
+    this.catchUp.onMirrorEnd(this.endOffset);
   }
 
-  /** A filler for offsets that no batch follows. */
-  #gapAtEnd(
-    asked: FetchPosition,
-    { highWatermark, records }: FetchedRecords,
-    { bytesCount, isThrottled }: FetchResponse,
-  ): Converted | undefined {
-    const { offset, epoch: lastEpoch } = this.#fetched!;
-    if (records.length > 0) this.#emptyFetches.count = 0;
-    if (records.length > 0 || highWatermark <= offset || highWatermark < asked.offset)
-      return undefined;
-    let epoch = Math.max(lastEpoch, 0);
-    if (highWatermark > asked.offset) {
-      // Kafka sends at least one batch if any partition of the request has one.
-      if (!this.rules.mayEndInGap || bytesCount > 0 || isThrottled) return undefined;
-      if (this.#emptyFetches.highWatermark !== highWatermark)
-        this.#emptyFetches = { highWatermark, count: 0 };
-      if (++this.#emptyFetches.count < EMPTY_FETCHES_COUNT) return undefined;
-      epoch = Math.max(epoch, asked.leaderEpoch);
-    }
-    const bytes = filler(offset, highWatermark, epoch, this.#crc32c);
-    return { bytes, end: { offset: highWatermark, epoch }, removedAt: offset };
-  }
-
-  #isTooLate(nowMs: number): boolean {
-    const safeSinceMs = Math.max(this.rules.safeSinceMs, this.#firstFetchMs, this.caughtUpAtMs);
-    return nowMs - safeSinceMs > this.rules.deleteRetentionMs;
+  get #mayBeInTransaction(): boolean {
+    const { endOffset, lastStableOffset, startOffset } = this.#log;
+    // The stable offset is never below the start, so an emptied log hides its open transactions.
+    const isEmptied = startOffset > 0 && startOffset === endOffset;
+    return lastStableOffset < endOffset || isEmptied || this.nextBytes > 0;
   }
 
   #suspectTruncation(divergesAt: Offset | undefined, nowMs: number): void {
     const where = divergesAt === undefined ? "" : ` at offset ${divergesAt}`;
-    const reason = `the source truncated partition ${this.partition}${where}, and lacks records that the mirror has below offset ${this.#fetched!.offset}`;
+    const reason = `the source truncated partition ${this.partition}${where}, and lacks records that the mirror has below offset ${this.#fetched.offset}`;
     this.#suspect("truncated", reason, nowMs);
   }
 
   /** Another copier may have moved the mirror on, so the same fault must appear twice at its end. */
   #suspect(cause: MirrorStopCause, reason: string, nowMs: number): void {
-    const suspicion = `${cause} ${this.#fetched!.offset}`;
-    if (this.#suspicion === suspicion) this.stop = { cause, reason };
+    const suspicion = `${cause} ${this.#fetched.offset}`;
+    if (this.#suspicion === suspicion) this.#discard({ name: "stopped", stop: { cause, reason } });
+    else this.#become({ name: "probing" });
     this.#suspicion = suspicion;
-    this.#fetched = undefined;
-    this.#retryAtMs.source = nowMs + CONFIRM_MS;
-  }
-
-  #reachGoals(): void {
-    while (this.#goals[0] !== undefined && this.#goals[0].offset <= this.endOffset)
-      this.caughtUpAtMs = Math.max(this.caughtUpAtMs, this.#goals.shift()!.atMs);
-  }
-
-  #release(piecesCount: number): void {
-    for (const { response } of this.#pieces.splice(0, piecesCount)) response.piecesCount--;
+    this.#retries.source.pause(nowMs);
   }
 }

@@ -1,28 +1,39 @@
 /** The copy of one topic: its partitions, and the rules that follow from its settings and its mark. */
 import { count } from "../../core/base/text.ts";
-import type { DescribedMirror, MirrorStop } from "../../core/metadata/mirrors.ts";
+import {
+  type DescribedMirror,
+  isRetentionKey,
+  type MirrorStop,
+} from "../../core/metadata/mirrors.ts";
 import type { Offset, TopicId } from "../../core/model/ids.ts";
 import type { Checksum } from "../../core/tier/document.ts";
-import { RETENTION_KEYS } from "../../server/backup/restore/core/topic-settings.ts";
 import type { CopiedTopic } from "../context.ts";
 import type { SourceSettings, SourceTopic } from "../source/source.ts";
-import type { CopyOptions } from "./options.ts";
-import { type CopyRules, PartitionCopy } from "./partition-copy.ts";
+import { type CopyOptions, REPARTITION_TOPICS } from "./options.ts";
+import type { CopyRules } from "./partition/rules.ts";
+import { PartitionCopy } from "./partition-copy.ts";
+import { retentionOf } from "./retention.ts";
 import { copiedSettings, isOfOttla, lagLimitMs } from "./settings.ts";
+
+/** A first copy begins where the source's retention is deleting, so it skips what it misses there. */
+export function isFirstCopy({ caughtUpMs, wasDemoted }: DescribedMirror): boolean {
+  return caughtUpMs === null && !wasDemoted;
+}
 
 export class TopicCopy implements CopiedTopic, CopyRules {
   readonly name: string;
   readonly sourceId: TopicId;
   readonly topicId: TopicId;
-  readonly skipsDeleted: boolean;
   readonly partitions: PartitionCopy[] = [];
   wasCaughtUp = false;
   followsStart = true;
+  hasRetention = false;
   deleteRetentionMs = Infinity;
   safeSinceMs = -Infinity;
   mayEndInGap = false;
   /** When the source last confirmed the leaders. */
   confirmedAtMs = -Infinity;
+  #isFirstCopy = false;
   readonly #options: CopyOptions;
   readonly #crc32c: Checksum;
 
@@ -30,10 +41,15 @@ export class TopicCopy implements CopiedTopic, CopyRules {
     this.name = mirror.name;
     this.sourceId = mirror.source!.topicId;
     this.topicId = mirror.topicId;
-    this.skipsDeleted = options.skipsDeleted(mirror.name);
     this.deleteRetentionMs = lagLimitMs(this.name, mirror.settings);
     this.#options = options;
     this.#crc32c = crc32c;
+  }
+
+  get skipsDeleted(): boolean {
+    // The mark learns that the first copy has ended only with the next report.
+    const isFirst = this.#isFirstCopy && this.caughtUpAtMs === -Infinity;
+    return isFirst || this.#options.skipsDeleted(this.name);
   }
 
   get endOffsets(): readonly Offset[] {
@@ -45,14 +61,17 @@ export class TopicCopy implements CopiedTopic, CopyRules {
   }
 
   get purgedAtMs(): number {
-    return this.partitions.reduce((last, one) => Math.max(last, one.purgedAtMs), -Infinity);
+    return this.partitions.reduce((last, one) => Math.max(last, one.start.purgedAtMs), -Infinity);
   }
 
   get skipWarnings(): string[] {
-    const skippedCount = this.partitions.reduce((sum, one) => sum + one.skippedCount, 0);
+    const skippedCount = this.partitions.reduce((sum, one) => sum + one.start.skippedCount, 0);
     if (skippedCount === 0) return [];
+    const when = this.#options.skipsDeleted(this.name)
+      ? ""
+      : " during the first copy; if this keeps happening, copy faster or raise the source's retention";
     return [
-      `topic ${this.name}: skipped ${count(skippedCount, "offset")} that the source had deleted`,
+      `topic ${this.name}: skipped ${count(skippedCount, "offset")} that the source had deleted${when}`,
     ];
   }
 
@@ -78,8 +97,10 @@ export class TopicCopy implements CopiedTopic, CopyRules {
     const sinceMs = mirror.caughtUpMs ?? (mirror.wasDemoted ? -Infinity : mirror.sinceMs);
     this.safeSinceMs = sinceMs - clockOffsetMs;
     this.wasCaughtUp = mirror.caughtUpMs !== null;
-    const hasOwnRetention = mirror.overridden.some((key) => RETENTION_KEYS.includes(key));
-    this.followsStart = this.skipsDeleted || !hasOwnRetention;
+    this.#isFirstCopy = isFirstCopy(mirror);
+    this.followsStart =
+      REPARTITION_TOPICS.test(this.name) || !mirror.overridden.some(isRetentionKey);
+    this.hasRetention = retentionOf(mirror.settings) !== undefined;
     this.#grow(mirror.partitionsCount);
   }
 

@@ -8,7 +8,12 @@ import type { TopicConfig } from "../../core/config/topic-config.ts";
 import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
-import { mirrorOf, type StoredMark } from "../../core/metadata/mirrors.ts";
+import {
+  hasOwnRetention,
+  isMirror,
+  mirrorOf,
+  type StoredMark,
+} from "../../core/metadata/mirrors.ts";
 import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -77,9 +82,15 @@ const LAG_WARNING_MS = 15_000;
 const FULL_DISK_CHECK_MS = 5_000;
 const LOCAL_RETENTIONS_AT_ONCE_COUNT = 4;
 
-/** Retention and compaction wait until a restore has finished. Tiering does not. */
-function keepingAll(config: TopicConfig): TopicConfig {
-  const minCompactionLagMs = Number.MAX_SAFE_INTEGER;
+/** Such a mirror keeps what its source keeps, because only the copier raises its log start. */
+function followsSource(image: MetadataImage, { id, mirror }: TopicImage): boolean {
+  return isMirror(mirror) && !hasOwnRetention(image, id);
+}
+
+/** A restore suspends retention and compaction, and a mirror retention. Tiering goes on. */
+function appliedConfig(image: MetadataImage, topic: TopicImage, config: TopicConfig): TopicConfig {
+  if (!topic.restoring && !followsSource(image, topic)) return config;
+  const minCompactionLagMs = topic.restoring ? Number.MAX_SAFE_INTEGER : config.minCompactionLagMs;
   return { ...config, retentionMs: -1, retentionBytes: -1, minCompactionLagMs };
 }
 
@@ -235,7 +246,12 @@ export class ReplicaManager implements ReplicaOwner {
     const all = image.configs !== before.configs;
     if (all || image.topics !== before.topics) {
       for (const topic of image.topics.values()) {
-        if (all || before.topics.get(topic.id)?.partitions !== topic.partitions)
+        const old = before.topics.get(topic.id);
+        if (
+          all ||
+          old?.partitions !== topic.partitions ||
+          (old !== topic && followsSource(before, old) !== followsSource(image, topic))
+        )
           this.#sync(topic, NONE);
       }
     }
@@ -384,14 +400,12 @@ export class ReplicaManager implements ReplicaOwner {
    * own registration.
    */
   #sync(topic: TopicImage, inherited: typeof NONE | undefined): void {
+    const image = this.#image as MetadataImage;
     let config: TopicConfig | undefined;
     for (const [partition, state] of topic.partitions.entries()) {
       if (!state.replicas.includes(this.self)) continue;
-      config ??= this.#options.topicConfig(this.#image as MetadataImage, topic.name);
-      const assignment: Assignment = {
-        state,
-        config: topic.restoring ? keepingAll(config) : config,
-      };
+      config ??= appliedConfig(image, topic, this.#options.topicConfig(image, topic.name));
+      const assignment: Assignment = { state, config };
       const host = this.get(topic.id, partition);
       if (host !== undefined) {
         host.assign(assignment);

@@ -177,7 +177,49 @@ describe("the copy of a partition", () => {
     const { copy, log, fetch, misplace } = copyAt(5, { skipsDeleted: true });
     misplace(9);
     fetch(1, 10, [at(9)]);
-    expect([copy.skippedCount, log.startOffset, log.endOffset]).toEqual([4, 9, 10]);
+    expect([copy.start.skippedCount, log.startOffset, log.endOffset]).toEqual([4, 9, 10]);
+  });
+
+  it.each([
+    [Infinity, 0],
+    [1_000, 9],
+  ])(
+    "with its own retention and tombstones kept for %d ms, starts at %d after a gap",
+    (deleteRetentionMs, start) => {
+      const { log, fetch, misplace } = copyAt(5, {
+        skipsDeleted: true,
+        followsStart: false,
+        deleteRetentionMs,
+      });
+      misplace(9);
+      fetch(1, 10, [at(9)], { logStartOffset: 9 });
+      expect([log.startOffset, log.endOffset]).toEqual([start, 10]);
+    },
+  );
+
+  it.each([
+    [true, 3],
+    [false, 0],
+  ])(
+    "waits for stuck positions only so long if the source has retention (%s)",
+    (hasRetention, start) => {
+      const { log, fetch } = copyAt(5, { hasRetention, positionsAtMs: () => 0 });
+      for (const atMs of [10, 300_010]) fetch(atMs, 5, [], { logStartOffset: 3 });
+      expect(log.startOffset).toBe(start);
+    },
+  );
+
+  it("probes after a failed append, and stays closed after a late answer", () => {
+    const { copy, log } = copyAt(5);
+    copy.startLocating();
+    expect([copy.state, copy.canFetch(0)]).toEqual(["locating", false]);
+    copy.onFailed("target", "no leader", 0);
+    copy.endLocating();
+    expect([copy.state, copy.startAppend(1).baseOffset]).toEqual(["probing", -1]);
+    expect(() => copy.startAppend(1)).toThrow("one append");
+    copy.close();
+    copy.onAppended({ isAppended: false, lastStableOffset: 0, ...log });
+    expect([copy.state, copy.canAppend(Infinity)]).toEqual(["closed", false]);
   });
 
   it("stops past delete.retention.ms only if records were removed", () => {

@@ -1,4 +1,5 @@
 /** `ottla mirror promote`: makes mirrors writable once they have everything that their source has. */
+import type { DescribedMirror, MirrorRequests } from "../core/metadata/mirrors.ts";
 import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import type { Offset } from "../core/model/ids.ts";
@@ -9,14 +10,24 @@ import { explainStop, highestEpoch } from "./core/plan.ts";
 import { recordEnds, remainingAfter, type Switch, selectedMirrors } from "./failover.ts";
 import { sourceOffsets } from "./requests.ts";
 import type { MirrorSource, SourceTopic } from "./source/source.ts";
-import { faultsOf, type PlannedTopic, survey } from "./survey.ts";
+import { faultsOf, type PlannedTopic, type Survey, survey } from "./survey.ts";
 
 const POLL_MS = 250;
 const GROWTH_CHECK_MS = 2_000;
 const LISTED_COUNT = 20;
 
+export interface PromotionCompanion
+  extends Pick<Companion, "noun" | "check" | "obstacles" | "finish"> {
+  /** It has work to do even if no topic is promoted. */
+  readonly needsNoTopic?: boolean;
+  /** The first call. Returns the offsets that other mirrors must reach before `finish`. */
+  begin?(topics: readonly string[]): Promise<Ends>;
+}
+
 export interface PromoteOptions extends CopyOptions {
-  readonly companions: readonly Companion[];
+  readonly companions: readonly PromotionCompanion[];
+  /** No topic is selected. */
+  readonly isGroupsOnly?: boolean;
   /** The source must not grow for this long. */
   readonly quietMs: number;
   /** How long the drain may make no progress. */
@@ -33,23 +44,64 @@ export interface Promotion extends Switch {
   readonly leftBehind: readonly string[];
 }
 
-type Ends = ReadonlyMap<string, readonly Offset[]>;
+export type Ends = ReadonlyMap<string, readonly Offset[]>;
 
-export async function promote(context: MirrorContext, given: PromoteOptions): Promise<Promotion> {
-  const { source, target } = context;
-  const here = await target.ask("describe-mirrors", {});
-  const selected = selectedMirrors(given, here.mirrors).filter(
+interface PromotionPlan extends Survey {
+  readonly options: PromoteOptions;
+  readonly here: MirrorRequests["describe-mirrors"]["reply"];
+  readonly selected: readonly DescribedMirror[];
+  /** The topics that are still to be promoted. */
+  readonly open: readonly PlannedTopic[];
+  readonly faults: string[];
+  readonly warnings: string[];
+}
+
+interface Writers {
+  /** The source's ends when the watch began. */
+  readonly ends: Ends;
+  readonly transactions: readonly string[];
+  readonly stillGrowing: (now?: readonly SourceTopic[]) => Promise<string[]>;
+}
+
+/** Changes nothing. */
+export async function planPromotion(
+  context: MirrorContext,
+  given: PromoteOptions,
+): Promise<PromotionPlan> {
+  const here = await context.target.ask("describe-mirrors", {});
+  const selected = (given.isGroupsOnly ? [] : selectedMirrors(given, here.mirrors)).filter(
     ({ name, state }) => state !== "demoted" || isSelected(given, name),
   );
-  const options = { ...given, names: [...given.names, ...selected.map(({ name }) => name)] };
-  const { sourceClusterId, topics, unselected } = await survey(context, options, here);
-  refuseFor([...faultsOf(topics), ...topics.flatMap(notMirrored)]);
+  const options = given.isGroupsOnly
+    ? { ...given, names: [], matches: () => false }
+    : { ...given, names: [...given.names, ...selected.map(({ name }) => name)] };
+  const found = await survey(context, options, here);
+  const { topics, unselected } = found;
   const open = topics.filter(({ step }) => step.action === "continue" || step.action === "resume");
-  const result = open.length > 0 ? await drainAndSwitch(context, options, open) : undefined;
-  const warnings = [...(result?.warnings ?? [])];
-  for (const name of unselected)
-    if (!here.mirrors.some((mirror) => mirror.name === name && mirror.source !== null))
-      warnings.push(`the source's ${name} was not mirrored, so this cluster lacks its contents`);
+  const companions = given.companions.filter(({ needsNoTopic }) => open.length > 0 || needsNoTopic);
+  return {
+    ...found,
+    options: { ...options, companions },
+    here,
+    selected,
+    open,
+    faults: [...faultsOf(topics), ...topics.flatMap(notMirrored)],
+    warnings: unselected
+      .filter(
+        (name) => !here.mirrors.some((mirror) => mirror.name === name && mirror.source !== null),
+      )
+      .map((name) => `the source's ${name} was not mirrored, so this cluster lacks its contents`),
+  };
+}
+
+export async function promote(context: MirrorContext, given: PromoteOptions): Promise<Promotion> {
+  const { source } = context;
+  const plan = await planPromotion(context, given);
+  const { here, open, options, selected, sourceClusterId, topics } = plan;
+  refuseFor(plan.faults);
+  const hasWork = open.length > 0 || options.companions.length > 0;
+  const result = hasWork ? await drainAndSwitch(context, options, open) : undefined;
+  const warnings = [...(result?.warnings ?? []), ...plan.warnings];
   const promoted = selected.filter(({ state }) => state !== "demoted");
   const mirrors = await recordEnds(context, promoted, options.timeoutMs);
   for (const { name, source: origin } of mirrors)
@@ -93,6 +145,24 @@ function notMirrored({ name, step, mirror }: PlannedTopic): string[] {
   ];
 }
 
+export async function watchWriters(
+  source: MirrorSource,
+  topics: readonly PlannedTopic[],
+): Promise<Writers> {
+  const sources = topics.map((topic) => topic.source!);
+  const ends = await sourceOffsets(source, sources, "end");
+  const stable = await sourceOffsets(source, sources, "stable");
+  return {
+    ends,
+    transactions: differences(stable, ends).map(
+      ({ from, name, partition }) =>
+        `topic ${name}: partition ${partition} has an open transaction at offset ${from} on the source; stop its producer, and wait until it ends`,
+    ),
+    stillGrowing: async (now = sources) =>
+      (await growth(source, now, ends)).map((text) => `${text}; stop its producers first`),
+  };
+}
+
 async function drainAndSwitch(
   context: MirrorContext,
   options: PromoteOptions,
@@ -100,34 +170,33 @@ async function drainAndSwitch(
 ): Promise<Pick<Promotion, "counts" | "warnings"> & { readonly ends: Ends }> {
   const { source, target } = context;
   const names = topics.map(({ name }) => name);
-  const sources = topics.map((topic) => topic.source!);
   const obstacles = async (): Promise<string[]> =>
     (await Promise.all(options.companions.map((one) => one.obstacles?.(names) ?? []))).flat();
-  const ends = await sourceOffsets(source, sources, "end");
-  const stable = await sourceOffsets(source, sources, "stable");
-  const transactions = differences(stable, ends).map(
-    ({ from, name, partition }) =>
-      `topic ${name}: partition ${partition} has an open transaction at offset ${from} on the source; stop its producer, and wait until it ends`,
-  );
-  const stillGrowing = async (now: readonly SourceTopic[] = sources) =>
-    (await growth(source, now, ends)).map((text) => `${text}; stop its producers first`);
+  const { ends, stillGrowing, transactions } = await watchWriters(source, topics);
+  const inputs = new Map<string, readonly Offset[]>();
+  for (const companion of options.companions)
+    for (const [name, offsets] of (await companion.begin?.(names)) ?? []) inputs.set(name, offsets);
   refuseFor([
     ...(await stillGrowing()),
     ...transactions,
     ...(options.force ? [] : await obstacles()),
   ]);
   const wanted = new Set(names);
-  const copier = new Copier(context, { ...options, names, matches: (name) => wanted.has(name) });
+  const copier = new Copier(context, {
+    ...options,
+    names: [...names, ...inputs.keys()],
+    matches: (name) => wanted.has(name) || inputs.has(name),
+  });
   const skipped = (): string[] => copier.topics.flatMap(({ skipWarnings }) => skipWarnings);
   try {
     refuseFor(faultsOf((await copier.update()).topics));
-    await drain(context, options, copier, { ends, stillGrowing });
+    await drain(context, options, copier, { ends, inputs, stillGrowing });
     refuseFor(faultsOf((await copier.update()).topics));
     const counts = new Map<string, number>();
     const warnings = skipped();
     const found: string[] = [];
     for (const companion of options.companions) {
-      const result = await companion.finish(copier.topics);
+      const result = await companion.finish(copier.topics.filter(({ name }) => wanted.has(name)));
       counts.set(companion.noun, result.count);
       warnings.push(...result.warnings);
       found.push(...(result.obstacles ?? []));
@@ -159,7 +228,7 @@ async function drainAndSwitch(
       ),
     );
     const topicIds = topics.map(({ mirror }) => mirror!.topicId);
-    await target.ask("switch-mirrors", { action: "promote", topicIds });
+    if (topicIds.length > 0) await target.ask("switch-mirrors", { action: "promote", topicIds });
     return { counts, warnings, ends };
   } catch (thrown) {
     if (skipped().length === 0) throw thrown;
@@ -175,7 +244,7 @@ async function drain(
   { ports: { clock, timers } }: MirrorContext,
   { onDraining, quietMs, timeoutMs }: PromoteOptions,
   copier: Copier,
-  { ends, stillGrowing }: { readonly ends: Ends; readonly stillGrowing: () => Promise<string[]> },
+  { ends, inputs, stillGrowing }: Omit<Writers, "transactions"> & { readonly inputs: Ends },
 ): Promise<void> {
   const startMs = clock.monotonicMs();
   let checkedMs = startMs;
@@ -189,10 +258,11 @@ async function drain(
     if (stops.length > 0) await copier.report();
     refuseFor(stops);
     // Only a fetch at the mirror's end shows that the source has not diverged from it.
-    const behind = topics.filter(
-      ({ caughtUpAtMs, endOffsets, name }) =>
-        caughtUpAtMs === -Infinity ||
-        endOffsets.some((end, at) => end !== (ends.get(name)![at] ?? 0)),
+    const behind = topics.filter(({ caughtUpAtMs, endOffsets, name }) =>
+      inputs.has(name)
+        ? inputs.get(name)!.some((goal, at) => (endOffsets[at] ?? -1) < goal)
+        : caughtUpAtMs === -Infinity ||
+          endOffsets.some((end, at) => end !== (ends.get(name)![at] ?? 0)),
     );
     const nowMs = clock.monotonicMs();
     if (behind.length === 0 && nowMs - startMs >= quietMs) return;

@@ -2,16 +2,20 @@
 
 import { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
+import { brokerComparison } from "../../mirror/brokers/comparison.ts";
 import type { Companion, MirrorContext } from "../../mirror/context.ts";
 import { isSelected } from "../../mirror/core/options.ts";
+import type { PromotionCompanion } from "../../mirror/promote.ts";
 import type { TargetContext } from "../../mirror/requests.ts";
 import { note, UsageError } from "../output.ts";
 import { aclCompanion } from "./acls.ts";
-import { groupCompanion } from "./groups.ts";
+import type { PromoteFlags } from "./conflicts.ts";
+import { groupCompanion, groupMove } from "./groups.ts";
 import { grpcMirrorTarget } from "./grpc-target.ts";
 import { type MirrorOptions, selectionOf } from "./options.ts";
 import { schemaCompanion } from "./schemas.ts";
 import { openSource } from "./source/open-source.ts";
+import { targetBrokers } from "./target-facts.ts";
 
 export async function withTarget<Result>(
   options: MirrorOptions,
@@ -52,12 +56,33 @@ export function companionsOf(
   cluster: ClusterClient,
   options: MirrorOptions,
 ): Companion[] {
-  const companions: Companion[] = [
-    groupCompanion(context, cluster, options.groups?.matches ?? (() => true), {
-      names: options.groups?.names,
-      hasMoved: options.movedGroups?.matches,
-    }),
+  const { matches = () => true, names } = options.groups ?? {};
+  return [
+    groupCompanion(context, cluster, matches, { names }),
+    ...besideGroups(context, cluster, options),
   ];
+}
+
+export function promotionCompanionsOf(
+  context: MirrorContext,
+  cluster: ClusterClient,
+  options: PromoteFlags,
+): PromotionCompanion[] {
+  const { matches = () => true, names } = options.groups ?? {};
+  const { force, moveGroups, movedGroups } = options;
+  const choices = { names, hasMoved: movedGroups?.matches, moving: moveGroups, force };
+  return [
+    groupMove(context, cluster, matches, choices),
+    ...besideGroups(context, cluster, options),
+  ];
+}
+
+function besideGroups(
+  context: MirrorContext,
+  cluster: ClusterClient,
+  options: MirrorOptions,
+): Companion[] {
+  const companions: Companion[] = [];
   if (options.acls) {
     const selection = selectionOf(options);
     const scope = {
@@ -68,6 +93,7 @@ export function companionsOf(
   }
   if (options.registries)
     companions.push(schemaCompanion(context.ports.clock, ...options.registries));
+  if (options.dryRun) companions.push(brokerComparison(context.source, targetBrokers(cluster)));
   return companions;
 }
 

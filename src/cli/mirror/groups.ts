@@ -2,6 +2,7 @@
 
 import { listGroupOffsets } from "../../client/admin/group-admin.ts";
 import { listGroups } from "../../client/admin/group-listing.ts";
+import { listShareGroupOffsets } from "../../client/admin/share-offsets.ts";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { errorFrom } from "../../client/errors.ts";
 import { encodeRanges } from "../../core/group/share/records.ts";
@@ -13,7 +14,9 @@ import {
   type StoredGroups,
 } from "../../mirror/groups/group-checks.ts";
 import { GroupCopier } from "../../mirror/groups/group-copier.ts";
+import { GroupMove, type MoveChoices, type MoveTarget } from "../../mirror/groups/group-move.ts";
 import type { SendGroups } from "../../mirror/groups/target-groups.ts";
+import { targetLogs } from "./target-facts.ts";
 
 const CALL = { timeoutMs: 10_000 };
 
@@ -23,7 +26,33 @@ export function groupCompanion(
   matches: (groupId: string) => boolean,
   choices: GroupChoices = {},
 ): Companion {
-  const send: SendGroups = async (broker, all) => {
+  const checks = new GroupChecks(context, storedGroups(cluster), matches, choices);
+  return new GroupCopier(context, groupSender(cluster), matches, checks);
+}
+
+export function groupMove(
+  context: MirrorContext,
+  cluster: ClusterClient,
+  matches: (groupId: string) => boolean,
+  choices: MoveChoices,
+): GroupMove {
+  const target: MoveTarget = {
+    ...storedGroups(cluster),
+    send: groupSender(cluster),
+    logs: targetLogs(cluster),
+    types: async () =>
+      new Map((await listGroups(cluster, [], CALL)).map(({ groupId, type }) => [groupId, type])),
+    queueStarts: async (groupId) =>
+      (await listShareGroupOffsets(cluster, groupId, CALL)).map((one) => ({
+        ...one,
+        offset: one.startOffset,
+      })),
+  };
+  return new GroupMove(context, target, matches, choices);
+}
+
+export function groupSender(cluster: ClusterClient): SendGroups {
+  return async (broker, all) => {
     const groups = all.map(({ positions, settings, ...group }) => ({
       ...group,
       positions: positions.map((one) => ({ ...one, ranges: encodeRanges(one.ranges) })),
@@ -45,12 +74,6 @@ export function groupCompanion(
       };
     });
   };
-  return new GroupCopier(
-    context,
-    send,
-    matches,
-    new GroupChecks(context, storedGroups(cluster), matches, choices),
-  );
 }
 
 export function storedGroups(cluster: ClusterClient): StoredGroups {

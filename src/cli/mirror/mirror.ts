@@ -5,6 +5,7 @@ import { withCluster, withOutput } from "../common.ts";
 import { UsageError } from "../output.ts";
 import { byteRate } from "../reassign/options.ts";
 import { openRegistry, registryOf, withRegistry } from "../schema/connection.ts";
+import { refusingConflicts } from "./conflicts.ts";
 import { type MirrorOptions, namePattern, startOffsets } from "./options.ts";
 
 const PATTERNS = `
@@ -17,7 +18,7 @@ export function registerMirror(program: Command): void {
   const command = (name: string, description: string, help: string): Command => {
     const topics = new Option("--topics <pattern>", "the topics, such as 'orders,billing-.*'")
       .argParser(namePattern)
-      .makeOptionMandatory(name !== "status" && name !== "verify");
+      .makeOptionMandatory(!["status", "verify", "promote"].includes(name));
     return mirror
       .command(name)
       .description(description)
@@ -28,7 +29,7 @@ export function registerMirror(program: Command): void {
       .addHelpText("after", `${PATTERNS}\n${help}`);
   };
   const action = (given: Command, load: () => Promise<(options: MirrorOptions) => Promise<void>>) =>
-    withOutput(withCluster(given)).action(async (options: MirrorOptions) =>
+    withOutput(withCluster(refusingConflicts(given))).action(async (options: MirrorOptions) =>
       (await load())({ ...options, ...(await registriesOf(given)) }),
     );
 
@@ -85,16 +86,30 @@ Example:
     "copy the rest from a source that has stopped growing, and make the topics writable",
     `Stop the applications first, and start them with this cluster's address afterwards.
 
-Example:
-  $ ottla mirror promote --source kafka:9092 --topics '.*'`,
+Examples:
+  $ ottla mirror promote --source kafka:9092 --topics '.*' --dry-run
+  $ ottla mirror promote --source kafka:9092 --topics '.*'
+  $ ottla mirror promote --source kafka:9092 --topics invoices --move-groups billing
+  $ ottla mirror promote --source kafka:9092 --move-groups reports`,
   );
   withCopying(promote)
-    .option("--quiet-ms <n>", "how long the source must not grow", integer(0, 86_400_000), 3_000)
+    .option(
+      "--quiet-ms <n>",
+      "how long topics and positions must not change",
+      integer(0, 86_400_000),
+      3_000,
+    )
+    .option(
+      "--move-groups <pattern>",
+      "also move these stopped groups, in all topics that they read; works without --topics",
+      namePattern,
+    )
     .option(
       "--moved-groups <pattern>",
       "groups that already consume from this cluster, and keep their offsets here",
       namePattern,
     )
+    .option("--dry-run", "check everything while the applications run, and change nothing", false)
     .option("--force", "promote although groups would skip or repeat records", false);
   action(promote, async () => (await import("./promote.ts")).runPromote);
 

@@ -57,17 +57,21 @@ export interface Verdicts {
 
 /** The groups in one request. */
 export const MIRRORED_GROUPS_COUNT = 500;
+/** Offsets that were read at this time replace nothing. The answer only shows which ones are `local`. */
+export const PROBE_READ_AT_MS = 0;
 /** A stored time further in the future comes from a wrong clock, and must not block later copies. */
 const CLOCK_SKEW_MS = 20_000;
 
 export function judgeOffset(entry: OffsetEntry | undefined, position: PlacedPosition): Verdict {
-  if (entry === undefined) return "write";
+  const isProbe = position.readAtMs === PROBE_READ_AT_MS;
+  if (entry === undefined) return isProbe ? "skip" : "write";
   const { pendingCount, transactional, value } = entry;
   if (transactional.length > 0) return "local";
   // `sinceMs` serves as an id, because the clocks of the controller and the coordinator can differ.
   if (value !== undefined && value.mirrorSinceMs === position.sinceMs) {
     return value.offset === position.offset ? "skip" : "local";
   }
+  if (isProbe) return "skip";
   if (pendingCount > 0) return "busy";
   return value?.isCopied ? judgeCopy(value.offset, value.commitTimestampMs, position) : "write";
 }

@@ -6,7 +6,7 @@ import { isYoungMirror } from "../../core/queue/failover-start.ts";
 import { slices } from "../../server/backup/restore/core/plan.ts";
 import type { CopiedTopic, MirrorContext } from "../context.ts";
 import { SHARED_TOPICS } from "../core/options.ts";
-import { compareOffsets, type GroupOffset, holdsStateOf, named } from "./core/positions.ts";
+import { compareOffsets, type GroupOffset, named, stateTopicsOf } from "./core/positions.ts";
 import type { SourceGroup } from "./source-groups.ts";
 
 const READ_AT_ONCE_COUNT = 50;
@@ -59,12 +59,7 @@ export class GroupChecks {
       .filter((name) => !here.has(name));
     for (const { groupId, positions } of groups) {
       if (positions.length === 0) continue;
-      // The topics of "app-v2" also begin with "app-".
-      const own = absent.filter(
-        (topic) =>
-          holdsStateOf(groupId, topic) &&
-          !ids.some((id) => id.length > groupId.length && holdsStateOf(id, topic)),
-      );
+      const own = stateTopicsOf(groupId, absent, groups);
       if (own.length === 0) continue;
       problems.push(
         `group ${groupId} would continue without its state in ${named(own)}; mirror those topics too, or leave the group out with --groups`,
@@ -75,12 +70,14 @@ export class GroupChecks {
 
   /**
    * Reads the offsets back after the last copy. `isDoubtful` says that the target has warned about a
-   * group, which then counts as an obstacle if its offsets cannot be read.
+   * group, which then counts as an obstacle if its offsets cannot be read. Before the last copy,
+   * `isLocal` must tell offsets that were committed here from copies that are merely old.
    */
   async checkStored(
     groups: readonly SourceGroup[],
     mirrors: ReadonlyMap<string, CopiedTopic>,
     isDoubtful: (groupId: string) => boolean,
+    isLocal?: (group: SourceGroup, stored: readonly GroupOffset[]) => Promise<boolean>,
   ): Promise<{ obstacles: string[]; warnings: string[] }> {
     const obstacles: string[] = [];
     const warnings: string[] = [];
@@ -94,15 +91,15 @@ export class GroupChecks {
       (id) => this.#matches(id) && !this.#choices.hasMoved?.(id) && byId.get(id)?.type !== "share",
     );
     const check = async (id: string): Promise<void> => {
-      const { conflicts, extra } = compareOffsets(
-        byId.get(id)?.positions ?? [],
-        await this.#stored.offsets(id),
-        mirrors,
-      );
-      for (const [topic, effect] of conflicts)
+      const stored = await this.#stored.offsets(id);
+      const { conflicts, extra } = compareOffsets(byId.get(id)?.positions ?? [], stored, mirrors);
+      for (const [topic, effect] of conflicts) {
+        const inTopic = stored.filter((one) => one.topic === topic && one.offset >= 0);
+        if (isLocal !== undefined && !(await isLocal(byId.get(id)!, inTopic))) continue;
         obstacles.push(
           `group ${id} has committed on this cluster, and ${effect}. To continue from the source's offsets, run \`ottla group delete-offsets ${id} --topic ${topic}\` here. If its consumers moved here on purpose, add --moved-groups ${id}`,
         );
+      }
       if (extra.length > 0)
         warnings.push(
           `group ${id} continues from offsets of ${named(extra)} that the source does not have; if the source deleted them, delete them here too`,

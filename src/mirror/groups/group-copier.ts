@@ -3,13 +3,14 @@
  * source had at its time, so that a failover repeats work instead of losing its results.
  */
 import { count } from "../../core/base/text.ts";
-import type { MirroredGroup } from "../../core/group/mirrored.ts";
-import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type MirroredGroup, PROBE_READ_AT_MS } from "../../core/group/mirrored.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type TopicId } from "../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import type { Companion, CompanionResult, CopiedTopic, MirrorContext } from "../context.ts";
 import type { SourceCluster } from "../source/source.ts";
 import {
+  type GroupOffset,
   holdsStateOf,
   named,
   onMirror,
@@ -18,6 +19,7 @@ import {
   TopicGate,
 } from "./core/positions.ts";
 import type { GroupChecks } from "./group-checks.ts";
+import { retrying } from "./retrying.ts";
 import {
   configuredGroups,
   consumedTopics,
@@ -45,8 +47,6 @@ interface Reading {
 const ROUND_MS = 5_000;
 /** Unchanged groups are sent again this often, because their positions on the target may have changed. */
 const REFRESH_MS = 60_000;
-const RETRY_MS = 250;
-const TIMEOUT_MS = 30_000;
 
 export class GroupCopier implements Companion {
   readonly noun = "group";
@@ -78,7 +78,7 @@ export class GroupCopier implements Companion {
 
   async check(topics: readonly string[]): Promise<CompanionResult> {
     const ids = await this.#idsOf(topics);
-    const { groups, warnings } = await this.#retrying(() => this.#read(ids, "complete"));
+    const { groups, warnings } = await retrying(this.#context, () => this.#read(ids, "complete"));
     const repeats = groups.flatMap(({ groupId, positions }) => repeatsWarning(groupId, positions));
     const problems = await this.#checks.checkSelection(groups, topics);
     return {
@@ -111,7 +111,7 @@ export class GroupCopier implements Companion {
 
   async obstacles(topics: readonly string[]): Promise<readonly string[]> {
     const ids = await this.#idsOf(topics);
-    const consumed = await this.#retrying(async () => {
+    const consumed = await retrying(this.#context, async () => {
       const { groups } = await this.#read(ids, "complete");
       return await consumedTopics(
         this.#context.source,
@@ -128,7 +128,7 @@ export class GroupCopier implements Companion {
 
   finish(topics: readonly CopiedTopic[]): Promise<CompanionResult> {
     const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
-    return this.#retrying(async () => {
+    return retrying(this.#context, async () => {
       const reading = await this.#read(sourceIds(topics), "stable");
       const { failure, losses, warnings } = await this.#store(reading, topics);
       if (failure !== undefined) throw failure;
@@ -147,12 +147,55 @@ export class GroupCopier implements Companion {
         count: reading.groups.filter(hasPositions).length,
         warnings: [...warnings.filter((text) => !losses.has(text)), ...stored.warnings],
         obstacles: [
-          ...[...losses].map((text) => `${text}; fix that, or leave it out with --groups`),
+          ...[...losses].map(lossObstacle),
           ...(await this.#checks.checkSelection(reading.groups, [...mirrors.keys()])),
           ...stored.obstacles,
         ],
       };
     });
+  }
+
+  /** Finds what `finish` would, and stores nothing. */
+  async rehearse(topics: readonly CopiedTopic[]): Promise<CompanionResult> {
+    const { groups, losses, warnings } = await retrying(this.#context, () =>
+      this.#read(sourceIds(topics), "complete"),
+    );
+    const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
+    const isLocal = async (
+      group: SourceGroup,
+      offsets: readonly GroupOffset[],
+    ): Promise<boolean> => {
+      // A broker of 0.4.0 would store a probe for a partition that has no position.
+      const positions = group.positions
+        .filter(({ partition, topic }) =>
+          offsets.some((one) => one.topic === topic && one.partition === partition),
+        )
+        .flatMap((one) => onMirror(one, mirrors.get(one.topic)) ?? []);
+      const probe = {
+        groupId: group.groupId,
+        isShare: false,
+        readAtMs: PROBE_READ_AT_MS,
+        positions,
+        settings: null,
+      };
+      const results = [...(await this.#target.store([probe])).values()];
+      for (const { error } of results) if (error) throw new OttlaError(error.code, error.message);
+      return results.some((result) => result.warnings.length > 0);
+    };
+    const stored = await this.#checks.checkStored(groups, mirrors, () => false, isLocal);
+    return {
+      count: groups.filter(hasPositions).length,
+      warnings: [
+        ...warnings.filter((text) => !losses.includes(text)),
+        ...groups.flatMap(({ groupId, positions }) => repeatsWarning(groupId, positions)),
+        ...stored.warnings,
+      ],
+      obstacles: [
+        ...losses.map(lossObstacle),
+        ...(await this.#checks.checkSelection(groups, [...mirrors.keys()])),
+        ...stored.obstacles,
+      ],
+    };
   }
 
   async #readFollowed(topics: readonly CopiedTopic[]): Promise<Reading> {
@@ -351,18 +394,6 @@ export class GroupCopier implements Companion {
     const { topics } = await this.#context.source.describe(names);
     return new Map(topics.map(({ name, topicId }) => [topicId, name]));
   }
-
-  async #retrying<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    const { clock, timers } = this.#context.ports;
-    const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
-    for (; ; await timers.sleep(RETRY_MS)) {
-      try {
-        return await attempt();
-      } catch (thrown) {
-        if (!toOttlaError(thrown).retriable || clock.monotonicMs() >= deadlineMs) throw thrown;
-      }
-    }
-  }
 }
 
 const OUTDATED = new OttlaError(
@@ -384,6 +415,10 @@ function checkCoordinators(...clusters: [SourceCluster, SourceCluster]): void {
     "COORDINATOR_NOT_AVAILABLE",
     `${OFFSETS_TOPIC}-${at} has no stable leader on the source, so its groups cannot be read`,
   );
+}
+
+function lossObstacle(loss: string): string {
+  return `${loss}; fix that, or leave it out with --groups`;
 }
 
 function sourceIds(topics: readonly CopiedTopic[]): Map<TopicId, string> {

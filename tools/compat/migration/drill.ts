@@ -85,6 +85,10 @@ export class Drill {
 
   async #switchOver(): Promise<void> {
     const { driver, guide } = this.#parts;
+    this.#passed(
+      "the rehearsal passes while the applications run",
+      await this.#type("rehearse", /can move once the applications have stopped/),
+    );
     await assert.rejects(run(guide.promote), /group classic still has members|stop its producer/);
     this.#passed("promote refuses while the applications run");
     this.#passed("verify passes under load", await this.#type("verify", /^orders .* equal/m));

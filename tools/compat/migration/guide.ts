@@ -6,7 +6,7 @@ import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
 const GUIDE = "docs/migrating-from-kafka.md";
 const PRINTED_SOURCE = "127.0.0.1:29092";
 /** In the guide's order. */
-const STEPS = ["dryRun", "copy", "status", "verify", "promote"] as const;
+const STEPS = ["dryRun", "copy", "status", "verify", "rehearse", "promote"] as const;
 
 export type Guide = Readonly<Record<(typeof STEPS)[number], readonly string[]>>;
 

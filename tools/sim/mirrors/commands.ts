@@ -1,9 +1,10 @@
 /** The `ottla mirror` commands, as one process runs them between two simulated clusters. */
-import { groupCompanion } from "../../../src/cli/mirror/groups.ts";
+import { groupCompanion, groupMove } from "../../../src/cli/mirror/groups.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../../src/mirror/core/options.ts";
 import { demote, failover } from "../../../src/mirror/failover.ts";
-import type { GroupChoices } from "../../../src/mirror/groups/group-checks.ts";
+import type { MoveChoices } from "../../../src/mirror/groups/group-move.ts";
 import { type PromoteOptions, promote } from "../../../src/mirror/promote.ts";
+import { rehearse } from "../../../src/mirror/rehearsal.ts";
 import { planMirror, runMirror } from "../../../src/mirror/run.ts";
 import { type MirrorProcess, TIMEOUT_MS } from "./sites.ts";
 
@@ -12,7 +13,7 @@ export type MirrorCommands = ReturnType<typeof mirrorCommands>;
 export function mirrorCommands(
   { client, context, node }: MirrorProcess,
   pattern = /^[^_]/,
-  choices: GroupChoices = {},
+  choices: MoveChoices = {},
 ) {
   const groups = groupCompanion(context, client, () => true, choices);
   const options = {
@@ -21,7 +22,17 @@ export function mirrorCommands(
     companions: [groups],
   };
   const ignore = (): void => undefined;
+  const promotion = (given: Partial<PromoteOptions>): PromoteOptions => ({
+    ...options,
+    companions: [groupMove(context, client, () => true, choices)],
+    quietMs: 0,
+    timeoutMs: TIMEOUT_MS,
+    force: false,
+    onDraining: ignore,
+    ...given,
+  });
   return {
+    client,
     context,
     groups,
     plan: () => planMirror(context, options, options.companions),
@@ -39,15 +50,8 @@ export function mirrorCommands(
       });
       return { warnings, kill: () => node.crash() };
     },
-    promote: (given: Partial<PromoteOptions> = {}) =>
-      promote(context, {
-        ...options,
-        quietMs: 0,
-        timeoutMs: TIMEOUT_MS,
-        force: false,
-        onDraining: ignore,
-        ...given,
-      }),
+    promote: (given: Partial<PromoteOptions> = {}) => promote(context, promotion(given)),
+    rehearse: (given: Partial<PromoteOptions> = {}) => rehearse(context, promotion(given)),
     failover: () => failover(context, options, TIMEOUT_MS),
     demote: () => demote(context, options),
   };

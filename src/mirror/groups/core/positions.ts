@@ -54,6 +54,19 @@ export function holdsStateOf(groupId: string, topic: string): boolean {
   return topic.startsWith(`${groupId}-`) && /-(changelog|repartition)$/.test(topic);
 }
 
+/** The topics of "app-v2" also begin with "app-", so the longest id among `groups` counts. */
+export function stateTopicsOf(
+  groupId: string,
+  topics: readonly string[],
+  groups: readonly { readonly groupId: string }[],
+): string[] {
+  return topics.filter(
+    (topic) =>
+      holdsStateOf(groupId, topic) &&
+      !groups.some(({ groupId: id }) => id.length > groupId.length && holdsStateOf(id, topic)),
+  );
+}
+
 /** Undefined while the mirror lacks the partition. */
 export function onMirror(
   position: SourcePosition,

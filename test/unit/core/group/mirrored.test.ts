@@ -15,3 +15,9 @@ test.each([
   const position = { offset: 4, sinceMs: 50 } as PlacedPosition;
   expect(judgeOffset({ value, pendingCount: 0, transactional: [] }, position)).toBe(verdict);
 });
+
+test("a probe replaces neither a missing offset nor one from before the mirror", () => {
+  const probe = { offset: 4, sinceMs: 50, readAtMs: 0 } as PlacedPosition;
+  const older = { value: { offset: 9 }, pendingCount: 0, transactional: [] } as never;
+  expect([judgeOffset(undefined, probe), judgeOffset(older, probe)]).toEqual(["skip", "skip"]);
+});

@@ -1,0 +1,170 @@
+/** Asks both clusters what retention will take from the groups once the mirrors are promoted. */
+import { groupBy } from "../../core/base/group-by.ts";
+import { type DescribedMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
+import { NONE, type Offset } from "../../core/model/ids.ts";
+import type { MirrorContext } from "../context.ts";
+import { SHARED_TOPICS } from "../core/options.ts";
+import {
+  type RetainedLog,
+  type Retention,
+  retentionOf,
+  retentionWarnings,
+} from "../core/retention.ts";
+import { nameOf } from "../source/core/responses.ts";
+import type { SourcePartition } from "../source/source.ts";
+import type { GroupOffset } from "./core/positions.ts";
+
+type Lookup =
+  | "beginning"
+  | "end"
+  | { readonly timestampMs: number }
+  | { readonly fromOffset: Offset };
+
+export interface TargetLogs {
+  /** As `Admin.listOffsets`. Results keep the order. */
+  offsets(
+    queries: readonly (SourcePartition & { readonly offset: Lookup })[],
+  ): Promise<readonly Offset[]>;
+  /** Bytes by `topic-partition`. */
+  sizes(): Promise<ReadonlyMap<string, number>>;
+  settings(topic: string): Promise<Readonly<Record<string, string>>>;
+}
+
+export interface ReadingGroup {
+  /** Such as "queue mail". */
+  readonly name: string;
+  readonly positions: readonly GroupOffset[];
+  /** A queue's `share.retention.hold.ms`. */
+  readonly holdMs: number;
+}
+
+interface Log extends RetainedLog, SourcePartition {
+  readonly retention: Retention;
+  readonly expiredEnd: Offset;
+}
+
+const UNLIMITED: Retention = { ms: Infinity, bytes: Infinity };
+
+/** Returns warnings. It calls `readers` only if a topic has something to lose. */
+export async function checkRetention(
+  context: MirrorContext,
+  target: TargetLogs,
+  topics: ReadonlySet<string>,
+  readers: () => Promise<readonly ReadingGroup[]>,
+): Promise<string[]> {
+  const { mirrors, nowMs } = await context.target.ask("describe-mirrors", {});
+  const warnings: string[] = [];
+  const partitions: Pick<Log, "topic" | "partition" | "retention">[] = [];
+  for (const mirror of mirrors) {
+    const { name: topic, partitionsCount } = mirror;
+    if (!topics.has(topic) || SHARED_TOPICS.has(topic)) continue;
+    const settings = await settingsOf(target, mirror).catch(({ message }: Error) => {
+      warnings.push(`topic ${topic}: its own retention was not checked: ${message}`);
+      return {};
+    });
+    const retention = retentionOf(settings) ?? UNLIMITED;
+    for (let partition = 0; partition < partitionsCount; partition++)
+      partitions.push({ topic, partition, retention });
+  }
+  const all = await describeLogs(context, target, partitions, nowMs);
+  const atRisk = [...groupBy(all, ({ topic }) => topic)].filter(([, logs]) =>
+    logs.some((log) => isOverLimit(log) || log.startOffset > log.sourceStart),
+  );
+  const groups = atRisk.length > 0 ? await readers() : [];
+  const unread: string[] = [];
+  for (const [topic, logs] of atRisk) {
+    const own = groups.filter(({ positions }) => positions.some((one) => one.topic === topic));
+    if (own.length === 0 && logs.some(isOverLimit)) unread.push(topic);
+    for (const group of own) warnings.push(...(await lossesOf(target, logs, group, nowMs)));
+  }
+  if (unread.length > 0)
+    warnings.push(
+      `after the promotion, retention deletes the oldest records of ${unread.join(", ")}, where no group has a position; if an application still needs them, raise retention.ms and retention.bytes here now`,
+    );
+  return warnings;
+}
+
+/** The mark has the copied settings, so most topics need no right to describe theirs. */
+async function settingsOf(target: TargetLogs, { name, overridden, settings }: DescribedMirror) {
+  return overridden.some(isRetentionKey) ? await target.settings(name) : settings;
+}
+
+function isOverLimit({ expiredEnd, retention, sizeBytes, startOffset }: Log): boolean {
+  return expiredEnd > startOffset || sizeBytes > retention.bytes;
+}
+
+async function describeLogs(
+  { source }: MirrorContext,
+  target: TargetLogs,
+  partitions: readonly Pick<Log, "topic" | "partition" | "retention">[],
+  nowMs: number,
+): Promise<Log[]> {
+  const list = (offset: Lookup) => target.offsets(partitions.map((one) => ({ ...one, offset })));
+  const [starts, ends] = await Promise.all([list("beginning"), list("end")]);
+  // In the other order, a mirror that follows the source's start could seem to be ahead of it.
+  const sourceStarts = await source.listOffsets(partitions, "start");
+  const hasSizeLimit = partitions.some(({ retention }) => retention.bytes < Infinity);
+  const sizes = hasSizeLimit ? await target.sizes() : undefined;
+  const logs = partitions.map((one, at) => {
+    const start = sourceStarts[at]!;
+    if ("error" in start) throw new OttlaError(start.error.code, start.error.message);
+    const sizeBytes = sizes?.get(nameOf(one)) ?? 0;
+    return {
+      ...one,
+      sourceStart: start.offset,
+      startOffset: starts[at]!,
+      endOffset: ends[at]!,
+      sizeBytes,
+    };
+  });
+  const expired = await expiredEndsAt(target, logs, nowMs);
+  return logs.map((log, at) => ({ ...log, expiredEnd: expired[at]! }));
+}
+
+async function expiredEndsAt(
+  target: TargetLogs,
+  logs: readonly Omit<Log, "expiredEnd">[],
+  nowMs: number,
+): Promise<Offset[]> {
+  const offsets = await target.offsets(
+    logs.map(({ partition, retention, topic }) => {
+      const timestampMs = Math.floor(nowMs - retention.ms);
+      return { topic, partition, offset: timestampMs > 0 ? { timestampMs } : "beginning" };
+    }),
+  );
+  return offsets.map((offset, at) => (offset === NONE ? logs[at]!.endOffset : offset));
+}
+
+async function lossesOf(
+  target: TargetLogs,
+  logs: readonly Log[],
+  { holdMs, name, positions }: ReadingGroup,
+  nowMs: number,
+): Promise<string[]> {
+  const { retention, topic } = logs[0]!;
+  const committed = logs.map(() => 0);
+  for (const one of positions)
+    if (one.topic === topic) committed[one.partition] = Math.max(0, one.offset);
+  const judge = (offsets: readonly Offset[], expiredEnds: readonly Offset[]): string[] =>
+    retentionWarnings(topic, retention, logs, { name, offsets, expiredEnds });
+  if (
+    judge(
+      committed,
+      logs.map(({ expiredEnd }) => expiredEnd),
+    ).length === 0
+  )
+    return [];
+  // A group that has read every record may still stand before a transaction's marker.
+  const next = await target.offsets(
+    logs.map(({ partition }) => ({
+      topic,
+      partition,
+      offset: { fromOffset: committed[partition]! },
+    })),
+  );
+  return judge(
+    logs.map(({ startOffset }, at) => (committed[at]! < startOffset ? committed[at]! : next[at]!)),
+    await expiredEndsAt(target, logs, nowMs - holdMs),
+  );
+}

@@ -85,9 +85,11 @@ export async function checkRetention(
   return warnings;
 }
 
-/** The mark has the copied settings, so most topics need no right to describe theirs. */
-async function settingsOf(target: TargetLogs, { name, overridden, settings }: DescribedMirror) {
-  return overridden.some(isRetentionKey) ? await target.settings(name) : settings;
+/** The mark usually has the values, which saves the right to describe the topic's settings. */
+async function settingsOf(target: TargetLogs, mirror: DescribedMirror) {
+  const { name, overridden, ownSettings = {}, settings } = mirror;
+  const isKnown = overridden.filter(isRetentionKey).every((key) => key in ownSettings);
+  return isKnown ? { ...settings, ...ownSettings } : await target.settings(name);
 }
 
 function isOverLimit({ expiredEnd, retention, sizeBytes, startOffset }: Log): boolean {

@@ -8,6 +8,7 @@ import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 const AUTHORIZER = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
   "super.users": "User:ANONYMOUS",
+  "inter.broker.tls": "off",
 };
 
 const grant = ({ admin }: Site, user: string) =>

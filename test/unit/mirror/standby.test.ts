@@ -378,7 +378,11 @@ onTwoSites(
     await expect(a.register("long")).rejects.toThrow("read-only");
     const first = await failover(b.context, only("jobs"), 10_000);
     expect(first.switchedCount).toBe(3);
-    expect(await failover(b.context, only("jobs"), 10_000)).toEqual({ ...first, switchedCount: 0 });
+    expect(await failover(b.context, only("jobs"), 10_000)).toEqual({
+      ...first,
+      switchedCount: 0,
+      switched: [],
+    });
   },
 );
 

@@ -11,7 +11,12 @@ import { decideCreateTopics } from "../../../../src/core/metadata/decide/topics/
 import { imageToRecords, recordsToImage } from "../../../../src/core/metadata/delta.ts";
 import { topicByName } from "../../../../src/core/metadata/image.ts";
 import type { FollowedTopic, MirrorReport } from "../../../../src/core/metadata/mirrors.ts";
-import { decodeRecords, encodeRecords } from "../../../../src/core/metadata/record-codec.ts";
+import { hasCopiedRecords } from "../../../../src/core/metadata/origins.ts";
+import {
+  checkRecordLevels,
+  decodeRecords,
+  encodeRecords,
+} from "../../../../src/core/metadata/record-codec.ts";
 import { MIRROR_SHAPES } from "../../../../src/server/controller/mirror-shapes.ts";
 import { recoverImage } from "../../../../src/server/recovery/recovered-image.ts";
 import { MetadataCluster } from "../../../support/metadata-cluster.ts";
@@ -236,4 +241,36 @@ test("no time of an unconfirmed clock gets into a mirror's mark", () => {
   change("failover", "a");
   unconfirmed(decideReportMirrors, { reports: [{ topicId, endOffsets: [7] }] });
   expect(topic().mirror?.endOffsets).toEqual([7]);
+});
+
+test("origins are stored from level 12, and an override holds even if the source has that value", () => {
+  const { cluster, follow, settings, topic } = controller();
+  const overrides = { "retention.ms": "1000" };
+  const wanted = {
+    ...WANTED,
+    settings: overrides,
+    origins: { "retention.ms": "inherited" },
+    overrides,
+  };
+  const older = { ...cluster.image, metadataVersion: 11 };
+  const { records } = decideFollowTopics(
+    older,
+    { topics: [wanted], validateOnly: false },
+    cluster.context,
+  );
+  expect(() => checkRecordLevels(records, 11)).not.toThrow();
+  follow(wanted);
+  follow({ settings: { "retention.ms": "5" } });
+  expect(settings()).toEqual(overrides);
+  expect([topic().origin, topic("own").origin]).toEqual([
+    { kind: "mirrored", ...WANTED.source },
+    { kind: "created" },
+  ]);
+  const snapshot = decodeRecords(encodeRecords([...imageToRecords(cluster.image)]));
+  expect(recordsToImage(snapshot, 1, 1).topics).toEqual(cluster.image.topics);
+  const partitions = [{ leaderEpoch: 2_000_000 }];
+  expect([{ ...topic("own"), partitions }, { partitions }].map(hasCopiedRecords)).toEqual([
+    false,
+    true,
+  ]);
 });

@@ -53,6 +53,10 @@ export async function createSampleMirrors(options: ClientOptions): Promise<void>
         { topicId: idOf("halted"), stop: { cause: "topic-deleted", reason } },
       ],
     });
+    const topicId = idOf("current");
+    const cuts = [{ topicId, endOffsets: [0], stableOffsets: [0], positions: "" }];
+    await target.ask("change-cuts", { action: "begin", topicIds: [topicId] });
+    await target.ask("change-cuts", { action: "store", atMs: nowMs, cuts });
     await target.ask("switch-mirrors", { action: "failover", topicIds: [idOf("moved")] });
   } finally {
     cluster.close();

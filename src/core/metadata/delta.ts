@@ -25,6 +25,7 @@ import {
   type TopicImage,
 } from "./image.ts";
 import { configResource } from "./image-configs.ts";
+import { NO_CUT_YET } from "./mirror-cuts.ts";
 import { assertMark, type MirrorRecord, type StoredMark, switchedMark } from "./mirrors.ts";
 import { changeJob, type ReassignmentJob } from "./reassignment-job.ts";
 import type {
@@ -198,6 +199,7 @@ export class MetadataDelta {
         return;
       case "topic-mirror":
       case "mirror-progress":
+      case "mirror-cuts":
       case "mirrors-switched":
         this.#changeMirrors(record);
         return;
@@ -349,10 +351,21 @@ export class MetadataDelta {
         assert(mirror !== undefined, `topic ${topicId} is not a mirror`);
         this.#setMark(topicId, { ...mirror, reportedMs, caughtUpMs, lag, problem });
       }
+    } else if (record.type === "mirror-cuts") {
+      for (const [topicId, change] of record.topics) {
+        const topic = this.#topic(topicId);
+        assert(topic.mirror !== undefined, `topic ${topicId} is not a mirror`);
+        const { cut, ...mark } = topic.mirror;
+        this.#setMark(
+          topicId,
+          change ? { ...mark, cut: { ...NO_CUT_YET, ...cut, ...change } } : mark,
+        );
+        if (cut === undefined) this.#bumpLeaderEpochs(topic);
+      }
     } else if (record.type === "mirrors-switched") {
       for (const topicId of record.topicIds) {
         const topic = this.#topic(topicId);
-        this.#setMark(topicId, switchedMark(topic.mirror, record));
+        this.#setMark(topicId, switchedMark(topic.mirror, record, topic.partitions.length));
         this.#bumpLeaderEpochs(topic);
       }
     } else {

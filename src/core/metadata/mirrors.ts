@@ -3,6 +3,7 @@ import { assert } from "../base/assert.ts";
 import { OttlaError } from "../model/errors.ts";
 import type { ClusterId, LeaderEpoch, Offset, TopicId } from "../model/ids.ts";
 import type { UncopiedEntry } from "../model/uncopied.ts";
+import type { CutMark, CutRequests, MirrorCutsRecord, Rewind } from "./mirror-cuts.ts";
 import { type SettingOrigins, settingsFrom } from "./origins.ts";
 import type { ItemOutcome } from "./security-commands.ts";
 import type { UncopiedChange } from "./uncopied.ts";
@@ -67,7 +68,7 @@ export interface MirrorMark extends MirrorProgress {
   readonly endOffsets: readonly Offset[] | null;
 }
 
-export interface StoredMark extends MirrorMark {
+export interface StoredMark extends MirrorMark, CutMark {
   /** Copied batches have leader epochs below this one, and no partition has. */
   readonly ownEpoch: LeaderEpoch;
   /** When a failover promoted the topic. */
@@ -97,11 +98,17 @@ export interface MirrorsSwitchedRecord {
   readonly type: "mirrors-switched";
   readonly isWritable: boolean;
   readonly isFailover?: boolean;
+  /** Rewinds the mirrors that have a cut. It needs level 12. */
+  readonly toCut?: boolean;
   readonly atMs: number;
   readonly topicIds: readonly TopicId[];
 }
 
-export type MirrorRecord = TopicMirrorRecord | MirrorProgressRecord | MirrorsSwitchedRecord;
+export type MirrorRecord =
+  | TopicMirrorRecord
+  | MirrorProgressRecord
+  | MirrorsSwitchedRecord
+  | MirrorCutsRecord;
 
 interface Image {
   readonly topics: ReadonlyMap<
@@ -187,11 +194,49 @@ export function newMark(
 
 export function switchedMark(
   mark: StoredMark | undefined,
-  { atMs, isFailover, isWritable }: MirrorsSwitchedRecord,
+  { atMs, isFailover, isWritable, toCut }: MirrorsSwitchedRecord,
+  partitionsCount: number,
 ): StoredMark | undefined {
-  if (!isWritable) return newMark(null, atMs, mark?.ownEpoch ?? 0);
+  if (!isWritable)
+    return {
+      ...newMark(null, atMs, mark?.ownEpoch ?? 0),
+      ...(mark?.rewind && { rewind: mark.rewind }),
+    };
   if (!mark?.source) return undefined;
-  return { ...mark, state: "promoted", ...(isFailover && { failoverMs: atMs }) };
+  const { cut, ...rest } = mark;
+  const promoted = { ...rest, state: "promoted", ...(isFailover && { failoverMs: atMs }) } as const;
+  if (!toCut || cut === undefined || cut.atMs === null) return promoted;
+  assert(cut.isFrozen, "a mirror is frozen while the records past its cut are saved");
+  const endOffsets = Array.from({ length: partitionsCount }, (_, at) => cut.endOffsets[at] ?? 0);
+  return {
+    ...promoted,
+    caughtUpMs: cut.atMs,
+    cut: { ...cut, positions: "" },
+    rewind: { epoch: mark.ownEpoch, endOffsets },
+  };
+}
+
+/** What a cluster tells a copier about a topic that is or was a mirror. */
+export interface SourceMark
+  extends Pick<StoredMark, "state" | "ownEpoch" | "caughtUpMs" | "endOffsets"> {
+  /** The id of the topic that it copied. */
+  readonly origin: TopicId | undefined;
+  /** Empty unless it failed over to a cut. */
+  readonly stableOffsets: readonly Offset[];
+}
+
+export function sourceMarksOf({ topics }: Image): (readonly [TopicId, SourceMark])[] {
+  return [...topics].flatMap(([topicId, { mirror }]) => {
+    if (mirror === undefined) return [];
+    const { caughtUpMs, cut, endOffsets, ownEpoch, source, state } = mirror;
+    const stableOffsets = cut?.stableOffsets ?? [];
+    return [
+      [
+        topicId,
+        { state, ownEpoch, caughtUpMs, endOffsets, origin: source?.topicId, stableOffsets },
+      ] as const,
+    ];
+  });
 }
 
 /** The invariants of every mark, and of every change from one to the next. */
@@ -231,6 +276,9 @@ export interface DescribedMirror extends MirrorMark {
   /** Keys of `settings` to which an operator gave another value here. The copier leaves them alone. */
   readonly overridden: readonly string[];
   readonly hasFailedOver: boolean;
+  readonly followsCuts?: boolean;
+  /** The time of the newest whole cut, or of the one to which the topic failed over. */
+  readonly cutMs?: number;
   /** Keys that are set here because they are defaults of the source. Absent unless `hasOrigins`. */
   readonly inherited?: readonly string[] | undefined;
   /** What is set on the topic and does not follow the source. Absent unless `hasOrigins`. */
@@ -257,6 +305,8 @@ export interface FollowedTopic {
   readonly replicationFactor: number;
   /** Only for a new topic. They win over `settings`. */
   readonly overrides: Readonly<Record<string, string>>;
+  /** Only for a demoted topic: where the source took over, and in which epoch. Later records are removed. */
+  readonly rewind?: Rewind | undefined;
 }
 
 /** `progress` and `stop` count only while the topic is mirroring, and `endOffsets` once it is promoted. */
@@ -268,7 +318,7 @@ export interface MirrorReport {
 }
 
 /** Every request can be repeated. */
-export interface MirrorRequests {
+export interface MirrorRequests extends CutRequests {
   readonly "describe-mirrors": {
     /** With `statesOnly`, a caller without Describe on the cluster gets the states of its topics. */
     readonly request: { readonly statesOnly?: boolean | undefined };
@@ -297,11 +347,11 @@ export interface MirrorRequests {
   };
   /**
    * Changes all the topics or none. `promote` takes mirroring topics, and `failover` also stopped and
-   * demoted ones. A demoted topic then loses its mark.
+   * demoted ones. A demoted topic then loses its mark. `failover-to-cut` also rewinds the frozen mirrors.
    */
   readonly "switch-mirrors": {
     readonly request: {
-      readonly action: "promote" | "failover" | "demote";
+      readonly action: "promote" | "failover" | "failover-to-cut" | "demote";
       readonly topicIds: readonly TopicId[];
       /** What topics inherit. The receiving broker adds it, because a controller has other properties. */
       readonly defaults?: Readonly<Record<string, string>> | undefined;

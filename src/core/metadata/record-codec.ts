@@ -99,8 +99,9 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     version: 1,
     since: MIRRORS_METADATA_VERSION,
     required: ["isWritable", "atMs", "topicIds"],
-    optional: ["isFailover"],
+    optional: ["isFailover", "toCut"],
   },
+  "mirror-cuts": { version: 1, since: STANDBY_METADATA_VERSION, required: ["topics"] },
   "remove-topic": { version: 1, since: 1, required: ["topicId"] },
   partition: {
     version: 1,
@@ -202,6 +203,7 @@ export function checkRecordLevels(records: readonly MetadataRecord[], current: n
     const isGroups = record.type === "config" && record.resource === "group";
     const since = isGroups ? CONSUMER_GROUPS_METADATA_VERSION : LAYOUTS[record.type].since;
     if (level < since) requireMetadataVersion(level, since, `a ${record.type} record`);
+    if ("toCut" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "a cut");
     if ("origin" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "an origin");
   }
 }

@@ -327,6 +327,10 @@ export const GAUGES = {
     help: "1 if a mirror has stopped because its source cannot continue it.",
     labels: ["topic"],
   },
+  ottla_mirror_cut_age_seconds: {
+    help: "The age of the cut from which a failover would continue. Absent for a mirror without one.",
+    labels: ["topic"],
+  },
   ottla_mirror_uncopied_age_seconds: {
     help: "For how long something has not been copied from a source cluster. Absent while everything is. The topic is empty for other kinds.",
     labels: ["kind", "source", "topic"],

@@ -14,6 +14,8 @@ export interface MirrorStatus {
   readonly lag: number;
   /** Time since the mirror last had all of the source's records. Null during the first copy. */
   readonly caughtUpAgeMs: number | null;
+  /** The age of the cut from which a failover would continue. Absent without one. */
+  readonly cutAgeMs?: number;
   /** Time since a copier's last report, or since the mirror was created. */
   readonly reportAgeMs: number;
   /** Why copying is failing. */
@@ -28,6 +30,9 @@ export interface Mark extends Pick<MirrorStatus, "state" | "lag" | "problem"> {
   readonly sinceMs: number;
   readonly caughtUpMs: number | null;
   readonly reportedMs: number | null;
+  /** A stored mark has the first, and a described one the second. */
+  readonly cut?: { readonly atMs: number | null };
+  readonly cutMs?: number | null;
   readonly stop: { readonly reason: string } | null;
 }
 
@@ -42,12 +47,14 @@ export function mirrorStatus(mark: Mark, nowMs: number): MirrorStatus {
   const isSilent = reportAgeMs > STALE_MS;
   // The last error of a copier that has since died would point at the wrong cause.
   const current = isSilent ? "no copier has reported for over a minute" : problem;
+  const cutMs = state === "promoted" ? null : (mark.cut?.atMs ?? mark.cutMs);
   return {
     state,
     stale: isMirroring && (isSilent || isBehind),
     sourceClusterId: mark.source?.clusterId ?? null,
     lag,
     caughtUpAgeMs,
+    ...(cutMs && { cutAgeMs: ageOf(cutMs) }),
     reportAgeMs,
     problem: isMirroring ? current : null,
     stopReason: stop?.reason ?? null,

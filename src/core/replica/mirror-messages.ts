@@ -1,6 +1,7 @@
 /** What a copier and the leader of a mirrored partition exchange. */
 import type { ItemError } from "../metadata/commands.ts";
 import type { LeaderEpoch, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { CleanedEnds } from "./mirror-rewinds.ts";
 
 export interface MirrorAppend {
   readonly topic: string;
@@ -12,6 +13,8 @@ export interface MirrorAppend {
   readonly batches: Uint8Array;
   /** Raises the log start to this offset, if the log reaches it. */
   readonly startOffset: Offset;
+  /** Asks any replica about its own log, which need not be committed. */
+  readonly anyReplica?: boolean | undefined;
 }
 
 /** Everything below `endOffset` is committed. */
@@ -24,6 +27,10 @@ export interface MirrorLog {
   readonly endOffset: Offset;
   /** That of the last batch, or -1 without one. */
   readonly lastEpoch: LeaderEpoch;
+  /** Only if the topic follows cuts. */
+  readonly cleaned?: CleanedEnds;
+  /** With `anyReplica`: compaction and tiering, which a rewind cannot undo, stayed below this offset. */
+  readonly fixedEnd?: Offset;
 }
 
 export type MirrorAppended = MirrorLog | { readonly error: ItemError };

@@ -146,8 +146,11 @@ export function metadataProblems(
   ].map((text) => ({ kind: "changed", text }));
 }
 
-/** After an unclean election, a new leader may have uploaded other records at the offsets of the cut. */
+/** After an unclean election or a rewind, a leader may have uploaded other records at the offsets of the cut. */
 export function electionProblems(snapshot: MetadataImage, after: MetadataImage): CutProblem[] {
+  for (const { id, mirror, name } of after.topics.values())
+    if (mirror?.rewind?.epoch !== snapshot.topics.get(id)?.mirror?.rewind?.epoch)
+      return [{ kind: "changed", text: `topic ${name} was rewound during the backup` }];
   if (after.uncleanElectionsCount === snapshot.uncleanElectionsCount) return [];
   return [{ kind: "changed", text: "there was an unclean leader election during the backup" }];
 }

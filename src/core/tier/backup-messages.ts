@@ -1,4 +1,4 @@
-/** The calls of the `backup` channel, which the active controller makes on the brokers. */
+/** The calls of the `backup` channel, which the broker that takes a cut makes on the others. */
 import type { ItemError } from "../metadata/commands.ts";
 import type {
   LeaderEpoch,
@@ -58,6 +58,11 @@ export interface BackupCalls {
   readonly watermarks: {
     readonly request: readonly LedPartition[];
     readonly reply: readonly (Offset | null)[];
+  };
+  /** As `watermarks`, with the last stable offsets. It needs level 12. */
+  readonly "stable-ends": {
+    readonly request: readonly LedPartition[];
+    readonly reply: readonly (readonly [end: Offset, stable: Offset] | null)[];
   };
   /** Starts uploads, and answers within a few seconds. The controller asks again until they end. */
   readonly capture: {

@@ -328,6 +328,10 @@ export class CallerApi implements Operations {
     return this.#broker.upgradeCluster(...args);
   }
 
+  takeCut(...args: Args<"takeCut">): Result<"takeCut"> {
+    return this.#broker.takeCut(...args);
+  }
+
   describeBackups(...args: Args<"describeBackups">): Result<"describeBackups"> {
     return this.#broker.describeBackups(...args);
   }

@@ -1,6 +1,7 @@
 /** Assembles a broker's parts of a backup: its operations, its answers to the controller, and the job. */
 
 import { type BackupSettings, type Backups, backupsOf } from "../../core/metadata/backups.ts";
+import type { SourceCut, TakeCut } from "../../core/metadata/mirror-cuts.ts";
 import { brokerSources, remoteSettingsOf } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
@@ -21,6 +22,7 @@ import type { AskBroker } from "./backup-cluster.ts";
 import { BackupJob } from "./backup-job.ts";
 import { BackupParticipant, type ParticipantOptions } from "./participant.ts";
 import { listPoints, type StoredPoints } from "./points.ts";
+import { takeStandbyCut } from "./standby-cut.ts";
 import { type VerifiedStep, type VerifyStep, verifyStep } from "./verify.ts";
 
 export interface BrokerBackupsOptions
@@ -42,6 +44,7 @@ export class BrokerBackups implements BackupApi {
   readonly #verifications = new Semaphore(VERIFICATIONS_AT_ONCE_COUNT);
   /** The channel of the backup that this node makes, or made last. */
   #channel: BackupChannel | undefined;
+  readonly #standbyChannel: BackupChannel;
 
   constructor(ports: Ports, options: BrokerBackupsOptions) {
     const { barrier, lifecycle, transactions } = options;
@@ -63,6 +66,17 @@ export class BrokerBackups implements BackupApi {
         void participant.answer(call).then((reply) => stream.send({ id, reply }));
       };
     };
+    const { interBrokerListenerName, nodeId: self } = config;
+    const peers = { self, image, interBrokerListenerName };
+    const newChannel = (): BackupChannel =>
+      new CallChannel(ports, peers, {
+        channel: "backup",
+        sender: (send) => (id, call) => send({ id, call }),
+        receive: ({ id, reply }, settle) => settle(id, reply),
+        unanswered: (error) => error,
+        answerHere: (call) => participant.answer(call),
+      });
+    this.#standbyChannel = newChannel();
     this.#job = new BackupJob(ports, {
       settings: () => this.#settings(),
       image,
@@ -71,25 +85,16 @@ export class BrokerBackups implements BackupApi {
       catchUp: () => barrier.pass(),
       request: (name, body) => session.request(name, body, config.requestTimeoutMs),
       connect: () => {
-        const { interBrokerListenerName, nodeId: self } = config;
-        const peers = { self, image, interBrokerListenerName };
-        const channel: BackupChannel = new CallChannel(ports, peers, {
-          channel: "backup",
-          sender: (send) => (id, call) => send({ id, call }),
-          receive: ({ id, reply }, settle) => settle(id, reply),
-          unanswered: (error) => error,
-          answerHere: (call) => participant.answer(call),
-        });
+        const channel = newChannel();
         this.#channel = channel;
-        const ask = ((brokerId, name, request) =>
-          channel.call(brokerId, { name, request } as BackupCall)) as AskBroker;
-        return { ask, close: () => channel.close() };
+        return { ask: askOn(channel), close: () => channel.close() };
       },
       bucket: () => this.#tiering().bucket(),
       mayDelete: () => this.#tiering().mayDelete(),
     });
     loader.subscribe(() => {
       this.#channel?.onMetadata();
+      this.#standbyChannel.onMetadata();
       this.#job.onMetadata();
     });
     this.#registerMetrics();
@@ -120,7 +125,16 @@ export class BrokerBackups implements BackupApi {
     );
   }
 
+  takeCut(request: TakeCut): Promise<readonly SourceCut[]> {
+    const { barrier, lifecycle } = this.#options;
+    const image = () => lifecycle.loader.image;
+    const confirmedImage = async () => ((await barrier.pass()) ? image() : undefined);
+    const cluster = { image, confirmedImage, ask: askOn(this.#standbyChannel) };
+    return takeStandbyCut(this.#ports.clock, cluster, request);
+  }
+
   close(): void {
+    this.#standbyChannel.close();
     this.#job.close();
     this.#channel?.close();
   }
@@ -160,4 +174,9 @@ export class BrokerBackups implements BackupApi {
       set("ottla_backup_size_bytes", {}, last?.point.sizeBytes ?? 0);
     });
   }
+}
+
+function askOn(channel: BackupChannel): AskBroker {
+  return ((brokerId, name, request) =>
+    channel.call(brokerId, { name, request } as BackupCall)) as AskBroker;
 }

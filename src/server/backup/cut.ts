@@ -1,7 +1,13 @@
 /** One attempt at a consistent cut: a metadata snapshot, and an end offset for every partition. */
 
 import type { MetadataImage } from "../../core/metadata/image.ts";
-import { type BrokerId, NONE, type Offset, partitionKey } from "../../core/model/ids.ts";
+import {
+  type BrokerId,
+  NONE,
+  type Offset,
+  partitionKey,
+  type TopicId,
+} from "../../core/model/ids.ts";
 import { SCHEDULED_TOPIC, TRANSACTION_STATE_TOPIC } from "../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 import {
@@ -25,6 +31,8 @@ import { type BackupCluster, callsByLeader } from "./backup-cluster.ts";
 export interface CutEnd extends CutPartition {
   /** The high watermark. Null if no leader reported it. */
   readonly endOffset: Offset | null;
+  /** Only from `stable-ends`. */
+  readonly stableOffset?: Offset | undefined;
 }
 
 export interface Cut {
@@ -46,8 +54,6 @@ export const NO_QUORUM: CutProblem = {
 export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<Cut> {
   const before = cluster.image();
   const excluded = excludedTopics(before);
-  const offline = offlinePartitions(before, excluded);
-  const coordinators = partitionsOfTopic(before, TRANSACTION_STATE_TOPIC);
   const askingDefaults = readDefaults(cluster, before);
   // A consumer may delete what it has committed, so the starts are read before the positions.
   const starts = await pinRecords(cluster, [
@@ -55,6 +61,26 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
     ...userPartitions(before, excluded),
     ...partitionsOfTopic(before, SCHEMAS_TOPIC),
   ]);
+  const cut = await readCut(cluster, { before, excluded, holdMs, call: "watermarks" });
+  const { defaults, unanswered } = await askingDefaults;
+  const problems = [...cut.problems, ...exclusionProblems(excluded, cut.snapshot), ...unanswered];
+  return { ...cut, starts, defaults, problems };
+}
+
+interface CutRequest {
+  readonly before: MetadataImage;
+  readonly excluded: readonly TopicId[];
+  readonly holdMs: number;
+  readonly call: "watermarks" | "stable-ends";
+}
+
+/** The part that a backup and a standby share. */
+export async function readCut(
+  cluster: BackupCluster,
+  { before, call, excluded, holdMs }: CutRequest,
+): Promise<Pick<Cut, "snapshot" | "ends" | "problems">> {
+  const offline = offlinePartitions(before, excluded);
+  const coordinators = partitionsOfTopic(before, TRANSACTION_STATE_TOPIC);
   // Schedulers send nothing meanwhile, so no record is both pending and delivered in the cut.
   const holding = [...coordinators, ...partitionsOfTopic(before, SCHEDULED_TOPIC)];
   const held = await askCoordinators(cluster, holding, "hold", {
@@ -63,12 +89,12 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
     offline: offline.map(({ partition, topicId }) => ({ topicId, partition })),
   });
   // A position refers to records, and a record to its schema. So each is read before what it refers to.
-  const positions = await readEnds(cluster, positionPartitions(before));
+  const positions = await readEnds(cluster, call, positionPartitions(before));
   // The snapshot must have every topic that one of those positions is in.
   const confirmed = await cluster.confirmedImage();
   const snapshot = confirmed ?? before;
-  const records = await readEnds(cluster, userPartitions(snapshot, excluded));
-  const schemas = await readEnds(cluster, partitionsOfTopic(snapshot, SCHEMAS_TOPIC));
+  const records = await readEnds(cluster, call, userPartitions(snapshot, excluded));
+  const schemas = await readEnds(cluster, call, partitionsOfTopic(snapshot, SCHEMAS_TOPIC));
   const released = await askCoordinators(cluster, holding, "release", null);
   const after = await cluster.confirmedImage();
   const ends = [...positions, ...records, ...schemas];
@@ -77,18 +103,15 @@ export async function takeCut(cluster: BackupCluster, holdMs: number): Promise<C
     const isDeleted = topic !== undefined && after?.topics.has(topic.id) === false;
     return isDeleted ? deletedTopicProblem(topic) : missingEnd(end);
   };
-  const { defaults, unanswered } = await askingDefaults;
   const problems = [
     ...offline.map(offlineProblem),
     ...ends.filter((end) => end.endOffset === null).map(problemOf),
-    ...exclusionProblems(excluded, snapshot),
     ...commitProblems(coordinators, held, released),
-    ...unanswered,
     ...(confirmed === undefined || after === undefined
       ? [NO_QUORUM]
       : metadataProblems(before, [...coordinators, ...ends], after)),
   ];
-  return { snapshot, starts, ends, defaults, problems };
+  return { snapshot, ends, problems };
 }
 
 async function readDefaults(
@@ -140,15 +163,19 @@ async function askCoordinators<Name extends "hold" | "release">(
 
 async function readEnds(
   cluster: BackupCluster,
+  call: CutRequest["call"],
   partitions: readonly CutPartition[],
 ): Promise<CutEnd[]> {
   const calls = callsByLeader(partitions).map(async ([leader, some]) => {
     const asked = some.map(({ leaderEpoch, partition, topicId }) => {
       return { topicId, partition, leaderEpoch };
     });
-    const reply = leader === NONE ? [] : await cluster.ask(leader, "watermarks", asked);
+    const reply = leader === NONE ? [] : await cluster.ask(leader, call, asked);
     const offsets = "code" in reply ? [] : reply;
-    return some.map((one, index) => ({ endOffset: offsets[index] ?? null, ...one }));
+    return some.map((one, index) => {
+      const [endOffset = null, stableOffset] = [offsets[index] ?? []].flat();
+      return { endOffset, stableOffset, ...one };
+    });
   });
   return (await Promise.all(calls)).flat();
 }

@@ -53,6 +53,8 @@ export class BackupParticipant {
   readonly #options: ParticipantOptions;
   /** The uploads for the newest cut whose results the controller has not fetched. */
   #captures = { index: 0 as LogIndex, results: new Map<string, CaptureResult>() };
+  /** When each hold ends by itself, oldest first. The cuts of a backup and of standbys may overlap. */
+  #holdsUntilMs: readonly number[] = [];
 
   constructor(ports: Pick<Ports, "clock" | "timers">, options: ParticipantOptions) {
     this.#ports = ports;
@@ -72,7 +74,12 @@ export class BackupParticipant {
         case "release":
           return this.#release();
         case "watermarks":
-          return await this.#watermarks(call.request);
+          return (await this.#settled(call.request)).map((one) => one?.highWatermark ?? null);
+        case "stable-ends":
+          return (await this.#settled(call.request)).map(
+            (one) =>
+              one && ([one.highWatermark, one.log.lastStableOffset(one.highWatermark)] as const),
+          );
         case "capture":
           return await this.#capture(call.request);
         default:
@@ -98,8 +105,11 @@ export class BackupParticipant {
     const skipped = new Set<string>([...excluded, ...offline.map(keyOf)]);
     const reports = (): CommitsReport[] =>
       transactions.commitReports((at) => !skipped.has(at.topicId) && !skipped.has(keyOf(at)));
+    const nowMs = this.#ports.clock.monotonicMs();
+    const untilMs = Math.max(nowMs + holdMs, ...this.#holdsUntilMs);
+    this.#holdsUntilMs = [...this.#holdsUntilMs.filter((ms) => ms > nowMs), untilMs];
     transactions.commitHold.begin(holdMs);
-    this.#options.deliveryHold?.begin(holdMs);
+    this.#options.deliveryHold?.begin(untilMs - nowMs);
     const isQuiet = (): boolean =>
       transactions.commitHold.isIdle && !reports().some(({ isCommitting }) => isCommitting);
     await this.#until(isQuiet, holdMs);
@@ -109,19 +119,21 @@ export class BackupParticipant {
   #release(): CommitsReport[] {
     const { transactions } = this.#options;
     const reports = transactions.commitReports(() => true);
+    this.#holdsUntilMs = this.#holdsUntilMs.slice(1);
+    if (this.#holdsUntilMs.length > 0) return reports;
     transactions.commitHold.release();
     this.#options.deliveryHold?.release();
     return reports;
   }
 
-  async #watermarks(partitions: readonly LedPartition[]): Promise<(Offset | null)[]> {
-    const watermarkOf = ({ leaderEpoch, partition, topicId }: LedPartition): Offset | null => {
+  async #settled(partitions: readonly LedPartition[]): Promise<(LeaderReplica | null)[]> {
+    const leaderOf = ({ leaderEpoch, partition, topicId }: LedPartition): LeaderReplica | null => {
       const leader = this.#options.leaderHere(topicId, partition);
       // Until a new leader has settled, its predecessor may have acknowledged more.
-      return leader?.leaderEpoch === leaderEpoch && leader.settled ? leader.highWatermark : null;
+      return leader?.leaderEpoch === leaderEpoch && leader.settled ? leader : null;
     };
-    await this.#until(() => partitions.every((one) => watermarkOf(one) !== null), LEADER_WAIT_MS);
-    return partitions.map(watermarkOf);
+    await this.#until(() => partitions.every((one) => leaderOf(one) !== null), LEADER_WAIT_MS);
+    return partitions.map(leaderOf);
   }
 
   async #capture({

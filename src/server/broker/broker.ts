@@ -553,6 +553,10 @@ export class Broker implements ListenerApi, BrokerAccess {
     );
   }
 
+  takeCut(...call: Parameters<BackupApi["takeCut"]>): ReturnType<BackupApi["takeCut"]> {
+    return this.#backups.takeCut(...call);
+  }
+
   describeBackups(
     ...call: Parameters<BackupApi["describeBackups"]>
   ): ReturnType<BackupApi["describeBackups"]> {

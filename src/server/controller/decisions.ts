@@ -6,6 +6,7 @@ import { decideFinishBackup, decideStartBackup } from "../../core/metadata/decid
 import { decideReplicasFailed } from "../../core/metadata/decide/brokers/replica-reports.ts";
 import { decideUnregisterBroker } from "../../core/metadata/decide/brokers/unregister-broker.ts";
 import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
+import { decideChangeCuts } from "../../core/metadata/decide/mirror-cuts.ts";
 import {
   decideDescribeMirrors,
   decideFollowTopics,
@@ -81,6 +82,7 @@ export const DECISIONS: {
   "describe-mirrors": decideDescribeMirrors,
   "follow-topics": decideFollowTopics,
   "report-mirrors": decideReportMirrors,
+  "change-cuts": decideChangeCuts,
   "switch-mirrors": decideSwitchMirrors,
   "elect-leaders": decideElectLeaders,
   "allocate-producer-ids": decideAllocateProducerIds,

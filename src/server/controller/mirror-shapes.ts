@@ -1,5 +1,6 @@
 /** Validators for the requests about mirrors. */
 
+import { CUT_ACTIONS } from "../../core/metadata/mirror-cuts.ts";
 import { MIRROR_LIMITS, type MirrorRequests } from "../../core/metadata/mirrors.ts";
 import { UNCOPIED_LIMITS } from "../../core/metadata/uncopied.ts";
 import { NONE } from "../../core/model/ids.ts";
@@ -20,6 +21,7 @@ import {
 const topicId = string(64);
 const name = string(1_000);
 const reason = string(MIRROR_LIMITS.reasonCharacters);
+const offsets = list(integer(0), LIMITS.partitionsPerTopicCount);
 const cause = oneOf(
   "topic-deleted",
   "topic-recreated",
@@ -62,6 +64,7 @@ export const MIRROR_SHAPES: {
         origins: optional(configs),
         replicationFactor: integer(NONE),
         overrides: configs,
+        rewind: optional(object({ epoch: leaderEpoch, endOffsets: offsets })),
       }),
       LIMITS.topicsPerRequestCount,
     ),
@@ -76,13 +79,29 @@ export const MIRROR_SHAPES: {
           object({ caughtUpMs: nullable(integer(0)), lag: integer(0), problem: nullable(reason) }),
         ),
         stop: optional(object({ cause, reason })),
-        endOffsets: optional(list(integer(0), LIMITS.partitionsPerTopicCount)),
+        endOffsets: optional(offsets),
       }),
       LIMITS.topicsPerRequestCount,
     ),
   }),
+  "change-cuts": object({
+    action: oneOf(...CUT_ACTIONS),
+    topicIds: optional(list(topicId, MIRROR_LIMITS.switchedTopicsCount)),
+    cuts: optional(
+      list(
+        object({
+          topicId,
+          endOffsets: offsets,
+          stableOffsets: offsets,
+          positions: string(LIMITS.grpcMessageBytes),
+        }),
+        MIRROR_LIMITS.switchedTopicsCount,
+      ),
+    ),
+    atMs: optional(integer(0)),
+  }),
   "switch-mirrors": object({
-    action: oneOf("promote", "failover", "demote"),
+    action: oneOf("promote", "failover", "failover-to-cut", "demote"),
     topicIds: list(topicId, MIRROR_LIMITS.switchedTopicsCount),
     defaults: optional(configs),
   }),

@@ -9,6 +9,7 @@
 
 import { assert } from "../../core/base/assert.ts";
 import type { TopicConfig } from "../../core/config/topic-config.ts";
+import { heldFrom, rewindDue } from "../../core/metadata/mirror-cuts.ts";
 import { isMirror, type StoredMark } from "../../core/metadata/mirrors.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -293,7 +294,8 @@ export class ReplicaHost {
 
   #retain(log: PartitionLog, nowMs: number, confirmedEnd: Offset): Promise<void> {
     const isHeld = this.#isRetentionHeld(log);
-    const at = { nowMs, confirmedEnd, isHeld, highWatermark: this.highWatermark };
+    const highWatermark = Math.min(this.highWatermark, log.compaction.heldFrom());
+    const at = { nowMs, confirmedEnd, isHeld, highWatermark };
     return this.#tier.applyRetention(log, this.#assignment.config, at);
   }
 
@@ -362,6 +364,8 @@ export class ReplicaHost {
   #adopt(log: PartitionLog): void {
     if (this.#closed) return;
     this.#log = log;
+    log.compaction.heldFrom = () =>
+      heldFrom(this.#owner.mirrorOf(this.name), this.name.partition, log);
     log.configure(this.#assignment.config);
     this.#highWatermark = Math.max(
       log.logStartOffset,
@@ -442,8 +446,27 @@ export class ReplicaHost {
       if (leaderId === state.leader && leaderEpoch === state.leaderEpoch) return;
       this.#dropRole("NOT_LEADER_OR_FOLLOWER");
     }
-    if (leads) this.#lead(log);
+    const rewindTo = rewindDue(this.#owner.mirrorOf(this.name), this.name.partition, log);
+    if (rewindTo !== undefined) this.#rewind(log, rewindTo);
+    else if (leads) this.#lead(log);
     else if (state.leader !== NONE) this.#followLeader(log);
+  }
+
+  /** Every replica does this itself, so that none can be elected with the removed records. */
+  #rewind(log: PartitionLog, offset: Offset): void {
+    const { topic, partition } = this.name;
+    const fields = { topic, partition, offset, logEndOffset: log.logEndOffset };
+    this.#ports.logger.info("rewinding the log to where the failover continues", fields);
+    this.#run(async () => {
+      try {
+        await this.#raisingStart;
+        await log.truncateTo(offset);
+        if (this.#log === log)
+          this.#highWatermark = Math.min(this.#highWatermark, log.logEndOffset);
+      } catch (thrown) {
+        if (this.#log === log) this.#onFailure(toOttlaError(thrown));
+      }
+    });
   }
 
   #lead(log: PartitionLog): void {

@@ -8,6 +8,7 @@ import type { TopicConfig } from "../../core/config/topic-config.ts";
 import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
+import { predatesRewind } from "../../core/metadata/mirror-cuts.ts";
 import {
   hasOwnRetention,
   isMirror,
@@ -369,6 +370,8 @@ export class ReplicaManager implements ReplicaOwner {
     if (isRecoveryBetweenEpochs(epoch, state.leaderEpoch)) {
       return config.uncleanLeaderElectionEnable;
     }
+    // A replica that was down for two rewinds knows only the offset of the second.
+    if (host.log && predatesRewind(this.mirrorOf(host.name), host.log)) return true;
     const unclean = (this.#image?.uncleanElectionsCount ?? 0) > 0;
     return unclean || config.uncleanLeaderElectionEnable || config.flushMessages !== 1;
   }

@@ -128,6 +128,7 @@ export interface PartitionLog {
   /** The last saved high watermark, from which a restarted replica begins. */
   readonly savedHighWatermark: Offset;
   readonly sizeBytes: number;
+  readonly config: TopicConfig;
   readonly segmentsCount: number;
   /** Oldest first. The last one is active. */
   readonly segments: readonly SegmentExtent[];
@@ -232,6 +233,8 @@ export interface SegmentExtent {
 export interface CleaningControl {
   /** No cleaning begins beyond the offset that this returns. */
   limit: () => Offset;
+  /** The same for a mirror, which may be rewound to its cut. Retention and uploads stop there too. */
+  heldFrom: () => Offset;
   /** The highest offset that a cleaning may have looked at since the log was opened. */
   readonly reachedOffset: Offset;
   /** Rises whenever segments are replaced. */

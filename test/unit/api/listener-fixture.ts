@@ -94,6 +94,7 @@ export function fakeBroker(overrides: Partial<ListenerApi> = {}): FakeBroker {
     describeLogDirectories: unexpected,
     initProducerId: unexpected,
     describeQuorum: unexpected,
+    takeCut: unexpected,
     describeBackups: unexpected,
     startBackup: unexpected,
     listRestorePoints: unexpected,

@@ -124,6 +124,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     moveReplicas: (items) => api.moveReplicas(items),
     describeLogDirectories: () => api.describeLogDirectories(),
     initProducerId: () => api.initProducerId(),
+    takeCut: (...call) => api.takeCut(...call),
     describeBackups: (...call) => api.describeBackups(...call),
     startBackup: (...call) => api.startBackup(...call),
     listRestorePoints: (...call) => api.listRestorePoints(...call),

@@ -357,3 +357,15 @@ export function isMirrored(
   const topic = context.newestImage().topics.get(key.slice(0, key.lastIndexOf("-")));
   return leaderEpoch < (topic?.mirror?.ownEpoch ?? 0);
 }
+
+/** Whether an operator's last rewind of the topic gives up this batch. */
+export function isRewound(
+  context: RunContext,
+  key: string,
+  { baseOffset, leaderEpoch }: { readonly baseOffset: Offset; readonly leaderEpoch: number },
+): boolean {
+  const at = key.lastIndexOf("-");
+  const rewind = context.newestImage().topics.get(key.slice(0, at))?.mirror?.rewind;
+  if (rewind === undefined || leaderEpoch >= rewind.epoch) return false;
+  return baseOffset >= (rewind.endOffsets[Number(key.slice(at + 1))] ?? Number.POSITIVE_INFINITY);
+}

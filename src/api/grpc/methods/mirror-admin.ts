@@ -1,5 +1,5 @@
 /** The Admin service's methods that `ottla mirror` calls. The controller validates their values. */
-import { EMPTY_BYTES } from "../../../core/base/bytes.ts";
+import { EMPTY_BYTES, text, utf8 } from "../../../core/base/bytes.ts";
 import type { ControllerRequests } from "../../../core/metadata/commands.ts";
 import {
   MIRROR_LIMITS,
@@ -8,7 +8,10 @@ import {
   type MirrorStopCause,
 } from "../../../core/metadata/mirrors.ts";
 import { NONE } from "../../../core/model/ids.ts";
-import { MIRRORS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import {
+  MIRRORS_METADATA_VERSION,
+  STANDBY_METADATA_VERSION,
+} from "../../../core/model/metadata-version.ts";
 import { ottla } from "../../../gen/ottla.js";
 import { checkCount, checkKnownLevel, checkName, checkNumber } from "../calls/checks.ts";
 import { type AdminCall, method } from "../calls/method.ts";
@@ -22,6 +25,7 @@ export const MIRROR_METHODS = {
   MirrorBatches: method(v1.MirrorBatchesRequest, v1.MirrorBatchesResponse, append),
   ReportMirrors: method(v1.ReportMirrorsRequest, v1.ReportMirrorsResponse, report),
   SwitchMirrors: method(v1.SwitchMirrorsRequest, v1.SwitchMirrorsResponse, switchMirrors),
+  ChangeCuts: method(v1.ChangeCutsRequest, v1.ChangeCutsResponse, changeCuts),
 } as const;
 
 async function ask<Name extends keyof MirrorRequests>(
@@ -80,6 +84,9 @@ async function follow(
     origins: { ...topic.origins },
     replicationFactor: topic.replicationFactor ?? 0,
     overrides: { ...topic.overrides },
+    rewind: topic.rewind
+      ? { epoch: topic.rewind.epoch ?? 0, endOffsets: topic.rewind.endOffsets ?? [] }
+      : undefined,
   }));
   const { errors } = await ask(call, "follow-topics", {
     topics,
@@ -99,6 +106,7 @@ async function append(
     baseOffset: checkNumber("partitions.base_offset", one.baseOffset, NONE),
     batches: one.batches?.length ? one.batches : EMPTY_BYTES,
     startOffset: checkNumber("partitions.start_offset", one.startOffset, NONE),
+    anyReplica: one.anyReplica ?? undefined,
   }));
   const logs = await broker.mirrorBatches(appends, timeoutMs);
   return {
@@ -153,4 +161,34 @@ async function switchMirrors(
     topicIds,
     defaults: call.broker.topicDefaults(),
   });
+}
+
+async function changeCuts(
+  request: ottla.v1.ChangeCutsRequest.$Properties,
+  call: AdminCall,
+): Promise<ottla.v1.ChangeCutsResponse.$Properties> {
+  checkKnownLevel(call.broker.image(), STANDBY_METADATA_VERSION, "a consistent mirror");
+  const mostCount = MIRROR_LIMITS.switchedTopicsCount;
+  const reply = await ask(call, "change-cuts", {
+    action: checkName(
+      "action",
+      request.action,
+    ) as MirrorRequests["change-cuts"]["request"]["action"],
+    topicIds: checkCount("topic_ids", request.topicIds, mostCount),
+    atMs: request.atMs ?? 0,
+    cuts: checkCount("cuts", request.cuts, mostCount).map((cut) => ({
+      topicId: checkName("cuts.topic_id", cut.topicId),
+      endOffsets: cut.endOffsets ?? [],
+      stableOffsets: cut.stableOffsets ?? [],
+      positions: cut.positions?.length ? text(cut.positions) : "",
+    })),
+  });
+  return {
+    cuts: reply.cuts.map((cut) => ({
+      ...cut,
+      positions: utf8(cut.positions),
+      endOffsets: [...cut.endOffsets],
+      stableOffsets: [...cut.stableOffsets],
+    })),
+  };
 }

@@ -204,6 +204,7 @@ export const Mirror = z.object({
   sourceClusterId: z.string().nullable().describe("Null for a demoted topic"),
   lag: int.describe("Offsets that the source has and the mirror lacks, at the last report"),
   caughtUpAgeMs: int.nullable().describe("Null during the first copy"),
+  cutAgeMs: int.optional().describe("Of the cut from which a failover would continue"),
   reportAgeMs: int.describe("Since a copier's last report, or since the mirror was created"),
   problem: z.string().nullable().describe("Why copying is failing"),
   stopReason: z.string().nullable(),

@@ -34,6 +34,7 @@ import {
   imageAfter,
   itemErrorOf,
 } from "./decision.ts";
+import { cutOfNewMirror, rewindOfAttached } from "./mirror-cuts.ts";
 import {
   attachedSettings,
   changedKeys,
@@ -81,7 +82,7 @@ export function describeMirrors(image: MetadataImage): DescribedMirror[] {
   const mirrors = [...image.topics.values()].flatMap(
     ({ id: topicId, mirror, name, partitions }) => {
       if (mirror === undefined) return [];
-      const { ownEpoch: leaderEpoch, failoverMs, ...mark } = mirror;
+      const { ownEpoch: leaderEpoch, failoverMs, cut, rewind: _rewind, ...mark } = mirror;
       const overridden = overriddenKeys(image, topicId);
       const isOwn = (key: string): boolean => overridden.includes(key) || !(key in mark.settings);
       return [
@@ -94,6 +95,8 @@ export function describeMirrors(image: MetadataImage): DescribedMirror[] {
           inherited: Object.keys(settingsFrom(image, topicId, "inherited")),
           ownSettings: pickSettings(ownSettings(image, name), isOwn),
           hasFailedOver: failoverMs !== undefined,
+          ...(cut && { followsCuts: mark.state !== "promoted" }),
+          ...(cut?.atMs && { cutMs: cut.atMs }),
           ...mark,
         },
       ];
@@ -152,6 +155,7 @@ export function decideFollowTopics(
     const leaderEpoch = sourceEpoch + LEADER_EPOCH_STEP;
     const mark = {
       ...newMark(source, confirmedWallMs(context), leaderEpoch),
+      ...cutOfNewMirror(image, source.clusterId),
       settings: { ...settings },
     };
     return {
@@ -229,6 +233,7 @@ function attachedMark(
   const ownEpoch = Math.max(...topic.partitions.map(({ leaderEpoch }) => leaderEpoch)) + 1;
   return {
     ...newMark(wanted.source, confirmedWallMs(context), ownEpoch),
+    ...rewindOfAttached(image, topic, wanted),
     wasDemoted: true,
     settings: attachedSettings(image, topic, wanted),
   };
@@ -323,7 +328,8 @@ export function decideSwitchMirrors(
   const record = {
     type: "mirrors-switched",
     isWritable: action !== "demote",
-    isFailover: action === "failover",
+    isFailover: action.startsWith("failover"),
+    ...(action === "failover-to-cut" && { toCut: true }),
     atMs,
     topicIds,
   } as const;
@@ -354,7 +360,9 @@ function mustSwitch(
 ): boolean {
   if (restoring !== undefined) throw refusal(`topic ${name} is being restored`);
   const isWritable = mirror === undefined || mirror.state === "promoted";
-  if (action === "failover") return !isWritable;
+  if (action === "failover-to-cut" && !isWritable && mirror.cut?.isFrozen === false)
+    throw refusal(`topic ${name} is no longer frozen at its cut; repeat the failover`);
+  if (action.startsWith("failover")) return !isWritable;
   if (action === "demote") {
     if (isWritable || mirror.state === "demoted") return isWritable;
     throw refusal(`topic ${name} is a mirror, and is read-only already`);

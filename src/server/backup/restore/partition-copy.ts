@@ -3,22 +3,12 @@ import { concatBytes, EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
-import { LIMITS } from "../../../core/model/limits.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
-import {
-  type Batch,
-  compressionOf,
-  isControl,
-  isTransactional,
-  lastOffset,
-  placeBatch,
-  readBatchHeader,
-  recordsSection,
-} from "../../../core/record/batch.ts";
-import { readMarker } from "../../../core/record/markers.ts";
-import { BatchBuilder, visitRecords } from "../../../core/record/records.ts";
+import { type Batch, lastOffset, placeBatch, readBatchHeader } from "../../../core/record/batch.ts";
+import { BatchBuilder } from "../../../core/record/records.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import type { Ports } from "../../../ports/ports.ts";
+import { openBatch } from "../../storage/open-batch.ts";
 import type { Bucket } from "../../tiering/bucket.ts";
 import { readPieces } from "./backup-reader.ts";
 import { emptyBatches, moveRegistryMark, NO_PRODUCER, retireProducer } from "./core/batches.ts";
@@ -194,20 +184,7 @@ async function foldPositions(context: CopyContext, source: Batches): Promise<Gro
   const { codecs } = context.ports;
   const positions = new GroupPositions(context.topics);
   for await (const batches of source) {
-    for (const batch of batches) {
-      const { header } = batch;
-      const marker = readMarker(batch);
-      if (marker !== undefined) positions.addMarker(marker);
-      if (isControl(header)) continue;
-      const codec = compressionOf(header) ?? "none";
-      const stored = recordsSection(batch);
-      const limit = LIMITS.decompressedBatchBytes;
-      const section = codec === "none" ? stored : await codecs.decompress(codec, stored, limit);
-      const producerId = isTransactional(header) ? header.producerId : undefined;
-      visitRecords(header, section, (_offset, _timestamp, key, value) => {
-        if (key !== null) positions.add(key, value, producerId);
-      });
-    }
+    for (const batch of batches) positions.addBatch(batch, await openBatch(batch, codecs));
   }
   return positions;
 }

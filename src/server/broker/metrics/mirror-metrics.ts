@@ -18,10 +18,11 @@ export async function showMirrors(
   const nowMs = ports.clock.wallMs();
   for (const { mirror: mark, name: topic } of image.topics.values()) {
     if (mark === undefined || !isMirror(mark)) continue;
-    const { caughtUpAgeMs, lag, reportAgeMs, stale } = mirrorStatus(mark, nowMs);
+    const { caughtUpAgeMs, cutAgeMs, lag, reportAgeMs, stale } = mirrorStatus(mark, nowMs);
     if (caughtUpAgeMs !== null) {
       set("ottla_mirror_caught_up_age_seconds", { topic }, caughtUpAgeMs / 1_000);
     }
+    if (cutAgeMs !== undefined) set("ottla_mirror_cut_age_seconds", { topic }, cutAgeMs / 1_000);
     set("ottla_mirror_report_age_seconds", { topic }, reportAgeMs / 1_000);
     set("ottla_mirror_lag", { topic }, lag);
     set("ottla_mirror_stale", { topic }, Number(stale));

@@ -1,4 +1,6 @@
 /** The leader's part of mirroring: it appends batches at the offsets that they have in the source. */
+
+import { frozenError } from "../../../core/metadata/decide/mirror-cuts.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { mirrorOf, type StoredMark } from "../../../core/metadata/mirrors.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
@@ -11,6 +13,11 @@ import type {
   MirrorAppended,
   MirrorLog,
 } from "../../../core/replica/mirror-messages.ts";
+import {
+  type CleanedEnds,
+  cleanedEndsAfter,
+  continuingRewound,
+} from "../../../core/replica/mirror-rewinds.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
@@ -29,6 +36,14 @@ export interface MirrorBatchesContext extends DeletionContext {
 /** One slow partition delays the others of its request by no more than this. */
 const ITEM_MS = 5_000;
 const POLL_MS = 25;
+
+const cleanedEnds = new WeakMap<LeaderReplica, CleanedEnds>();
+
+/** A leader knows nothing of the batches that it inherited. */
+function cleanedEndsOf(leader: LeaderReplica): CleanedEnds {
+  const { logEndOffset } = leader.log;
+  return cleanedEnds.get(leader) ?? { removedEnd: logEndOffset, decidedEnd: logEndOffset };
+}
 
 /** Each result describes a log that is committed to its end. */
 export async function mirrorBatches(
@@ -50,6 +65,7 @@ export async function mirrorBatches(
             "the broker cannot confirm that its metadata is current",
           );
       }
+      if (one.anyReplica) return describeReplica(context, one);
       return await mirrorPartition(context, one, deadlineMs);
     } catch (thrown) {
       return { error: partitionError(one.topic, one.partition, thrown) };
@@ -61,6 +77,27 @@ export async function mirrorBatches(
     answers.push(answer(one));
   }
   return await Promise.all(answers);
+}
+
+function describeReplica(
+  { partitions }: MirrorBatchesContext,
+  { partition, topic }: MirrorAppend,
+): MirrorLog {
+  const { highWatermark, log, whole } =
+    partitions.readable(topic, partition, true) ?? partitions.require(topic, partition);
+  // A cleaning that was interrupted leaves no note of how far it got, but it never reads the active segment.
+  const isCompacted = log.config.cleanupPolicy.includes("compact");
+  const cleanedEnd = isCompacted
+    ? (log.segments.at(-1)?.baseOffset ?? 0)
+    : log.compaction.cleanedOffset;
+  return {
+    isAppended: false,
+    startOffset: whole.logStartOffset,
+    lastStableOffset: log.lastStableOffset(highWatermark),
+    endOffset: log.logEndOffset,
+    lastEpoch: log.epochs.latest,
+    fixedEnd: Math.max(cleanedEnd, whole.tiered?.endOffset ?? 0),
+  };
 }
 
 async function mirrorPartition(
@@ -94,6 +131,7 @@ async function mirrorPartition(
       `topic ${topic} is ${mark?.state ?? "not a mirror"}, and takes no copied records`,
     );
   }
+  if (baseOffset !== NONE && mark?.cut?.isFrozen) throw frozenError(topic);
   const { log, whole } = leader;
   const isAppended = mark !== undefined && baseOffset === log.logEndOffset;
   if (isAppended && one.batches.length > 0) append(context, leader, mark, one.batches);
@@ -105,17 +143,25 @@ async function mirrorPartition(
     await within(ports, ITEM_MS, raiseStart(context, leader, startOffset));
   }
   const lastStableOffset = Math.min(endOffset, log.lastStableOffset(leader.highWatermark));
-  return { isAppended, startOffset: whole.logStartOffset, lastStableOffset, endOffset, lastEpoch };
+  const cleaned = mark?.cut && { cleaned: cleanedEndsOf(leader) };
+  return {
+    isAppended,
+    startOffset: whole.logStartOffset,
+    lastStableOffset,
+    endOffset,
+    lastEpoch,
+    ...cleaned,
+  };
 }
 
 function append(
   { ports, traffic }: MirrorBatchesContext,
   leader: LeaderReplica,
-  { ownEpoch }: StoredMark,
+  { ownEpoch, rewind }: StoredMark,
   bytes: Uint8Array,
 ): void {
   requireMinIsr(leader);
-  const batches = splitBatches(bytes);
+  let batches = splitBatches(bytes);
   let recordsCount = 0;
   for (const { header } of batches) {
     const { baseOffset, leaderEpoch, producerId } = header;
@@ -130,6 +176,10 @@ function append(
     recordsCount += header.recordsCount;
   }
   checkCopiedBatches(ports, leader, batches);
+  const { producers } = leader.log;
+  if (rewind?.endOffsets[leader.name.partition] !== undefined)
+    batches = continuingRewound(batches, rewind.epoch, producers, ports.codecs.crc32c);
+  cleanedEnds.set(leader, cleanedEndsAfter(cleanedEndsOf(leader), batches, producers));
   let from = 0;
   for (const [at, { header }] of batches.entries()) {
     if (!isDeletedGap(header)) continue;

@@ -18,6 +18,7 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
   othersCleanedOffset: Offset = 0;
   onCleaned: (() => void) | undefined;
   limit: () => Offset = () => Number.POSITIVE_INFINITY;
+  heldFrom: () => Offset = () => Number.POSITIVE_INFINITY;
   reachedOffset: Offset = 0;
   swapsCount = 0;
   readonly #parts: LogParts;
@@ -50,7 +51,11 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
       config: state.config,
       segments: state.layout.segments,
       logStartOffset: state.logStartOffset,
-      lastStableOffset: Math.min(state.lastStableOffset(state.savedHighWatermark), this.limit()),
+      lastStableOffset: Math.min(
+        state.lastStableOffset(state.savedHighWatermark),
+        this.limit(),
+        this.heldFrom(),
+      ),
       cleanedOffset: context.directory.states.get(context.key).cleanedOffset,
     };
     const cleanable = cleanableOf(view, nowMs);

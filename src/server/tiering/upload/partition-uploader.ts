@@ -76,7 +76,7 @@ export class PartitionUploader {
     const from = kept?.endOffset ?? startOffset;
     const isDue =
       uploadsAhead(policy) &&
-      from < log.lastStableOffset(highWatermark) &&
+      from < Math.min(log.lastStableOffset(highWatermark), log.compaction.heldFrom()) &&
       isUploadDue(log, from, this.#shared.objectBytes);
     const nowMs = this.#shared.ports.clock.monotonicMs();
     this.#dueSinceMs = isDue ? (this.#dueSinceMs ?? nowMs) : undefined;
@@ -247,7 +247,11 @@ export class PartitionUploader {
       policy,
     );
     const from = plan.kept?.endOffset ?? plan.startOffset;
-    const upTo = Math.min(log.lastStableOffset(highWatermark), cut ?? highWatermark);
+    const upTo = Math.min(
+      log.lastStableOffset(highWatermark),
+      log.compaction.heldFrom(),
+      cut ?? highWatermark,
+    );
     const uploads = from < goal && (cut !== undefined || uploadsAhead(policy));
     return { ...base, ...plan, policy, cut, from, upTo: uploads ? upTo : from };
   }

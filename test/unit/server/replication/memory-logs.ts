@@ -40,6 +40,7 @@ export class MemoryLog implements PartitionLog {
     cleanedOffset: 0,
     othersCleanedOffset: 0,
     limit: (): number => Number.POSITIVE_INFINITY,
+    heldFrom: () => Number.POSITIVE_INFINITY,
     reachedOffset: 0,
     swapsCount: 0,
     pausedDuring: (read: () => Promise<void>) => read(),

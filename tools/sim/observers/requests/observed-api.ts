@@ -148,6 +148,7 @@ export function observedApi(
       if (incarnation.alive) told.emit("onProducerId", where, given);
       return given;
     },
+    takeCut: (...call) => api.takeCut(...call),
     describeBackups: (...call) => api.describeBackups(...call),
     startBackup: (...call) => api.startBackup(...call),
     listRestorePoints: (...call) => api.listRestorePoints(...call),

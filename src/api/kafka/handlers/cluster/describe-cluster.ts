@@ -1,5 +1,8 @@
-/** DescribeCluster: the cluster id, the controller and the brokers. */
+/** DescribeCluster: the cluster id, the controller and the brokers. Tagged fields serve `ottla mirror`. */
+import { utf8 } from "../../../../core/base/bytes.ts";
+import { sourceMarksOf } from "../../../../core/metadata/mirrors.ts";
 import { partitionHosts } from "../../../../core/metadata/node-roles.ts";
+import { toOttlaError } from "../../../../core/model/errors.ts";
 import { nodeEndpoints } from "../../endpoints.ts";
 import type { Handler } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
@@ -25,7 +28,7 @@ export const describeCluster: Handler<"DescribeCluster"> = (request, { broker })
   const shown = request.includeFencedBrokers
     ? nodeEndpoints(partitionHosts(image), broker.caller.listenerName)
     : live;
-  return {
+  const response = {
     errorCode: 0,
     clusterId,
     controllerId: controllerOf(broker.controllerId(), live),
@@ -37,5 +40,14 @@ export const describeCluster: Handler<"DescribeCluster"> = (request, { broker })
       ...node,
       isFenced: image.brokers.get(nodeId)?.fenced === true,
     })),
+    ...(request.includeMirrors && { mirrors: utf8(JSON.stringify(sourceMarksOf(image))) }),
   };
+  if (!request.cutAttempt) return response;
+  return broker.takeCut({ attempt: request.cutAttempt, excluded: request.cutExcludes }).then(
+    (cut) => ({ ...response, cut: utf8(JSON.stringify(cut)) }),
+    (thrown) => {
+      const error = toOttlaError(thrown);
+      return { ...response, errorCode: errorNumber(error), errorMessage: error.message };
+    },
+  );
 };

@@ -14,6 +14,13 @@ export const BACKUP_RULES = {
     return await audited(call, change, call.broker.startBackup(id, timeoutMs));
   },
 
+  // It delays every producer's commits, and names every topic.
+  async takeCut({ broker, rights }, request) {
+    if (!rights.holds("alter", "cluster"))
+      rights.require("DescribeCluster", "cluster-action", "cluster");
+    return await broker.takeCut(request);
+  },
+
   async listRestorePoints({ broker, rights }) {
     rights.require("ListRestorePoints", "describe", "cluster");
     return await broker.listRestorePoints();

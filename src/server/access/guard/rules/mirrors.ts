@@ -20,7 +20,8 @@ export const MIRROR_ADMIN_RULES: { readonly [Name in keyof MirrorRequests]: Admi
     call.rights.require(request, "alter", "cluster");
     const { topics, validateOnly } = asked;
     const resources = topics.map(
-      ({ name, source }) => `topic ${name} from cluster ${source.clusterId}`,
+      ({ name, rewind, source }) =>
+        `${rewind ? "rewind " : ""}topic ${name} from cluster ${source.clusterId}`,
     );
     return await audited(
       call,
@@ -35,6 +36,13 @@ export const MIRROR_ADMIN_RULES: { readonly [Name in keyof MirrorRequests]: Admi
     const resources = asked.reports.flatMap(({ stop, topicId }) =>
       stop ? [`stop ${topicOf(call, topicId)}`] : [],
     );
+    return await audited(call, { request, resources }, send(asked));
+  },
+  /** Cuts are stored every few seconds, so only the other actions are audited. */
+  async "change-cuts"(call, asked, send) {
+    const request = "ChangeCuts";
+    call.rights.require(request, "alter", "cluster");
+    const resources = (asked.topicIds ?? []).map((id) => `${asked.action} ${topicOf(call, id)}`);
     return await audited(call, { request, resources }, send(asked));
   },
   async "switch-mirrors"(call, asked, send) {

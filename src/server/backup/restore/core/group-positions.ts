@@ -4,6 +4,7 @@
  */
 
 import type { ProposedRecord } from "../../../../core/coordinator/proposal-queue.ts";
+import { CommittedRecords } from "../../../../core/group/offsets-topic/committed-records.ts";
 import {
   decodeGroupValue,
   decodeKey,
@@ -16,56 +17,26 @@ import {
   type ShareRecord,
   stateRecord,
 } from "../../../../core/group/share/records.ts";
-import { NONE, type ProducerId, type TopicId } from "../../../../core/model/ids.ts";
-import type { Marker } from "../../../../core/record/markers.ts";
+import { NONE, type TopicId } from "../../../../core/model/ids.ts";
 import type { PlannedTopic } from "./plan.ts";
 
 export interface RestoredTopic extends Pick<PlannedTopic, "name" | "sourceId" | "backups"> {
   readonly topicId: TopicId;
 }
 
-interface Entry extends ProposedRecord {
-  readonly position: number;
-}
-
-export class GroupPositions {
+export class GroupPositions extends CommittedRecords {
   readonly #byName: ReadonlyMap<string, RestoredTopic>;
   readonly #bySourceId: ReadonlyMap<TopicId, RestoredTopic>;
-  /** Tombstones stay, because they also win over an earlier record whose marker comes later. */
-  readonly #latest = new Map<string, Entry>();
-  readonly #open = new Map<ProducerId, Entry[]>();
-  #position = 0;
 
   constructor(topics: readonly RestoredTopic[]) {
+    super();
     this.#byName = new Map(topics.map((topic) => [topic.name, topic]));
     this.#bySourceId = new Map(topics.map((topic) => [topic.sourceId, topic]));
   }
 
-  /** `producerId` is given for a record of a transaction. The bytes are copied. */
-  add(key: Uint8Array, value: Uint8Array | null, producerId?: ProducerId): void {
-    const position = this.#position++;
-    const entry = { key: Uint8Array.from(key), value: value && Uint8Array.from(value), position };
-    if (producerId === undefined) this.#apply(entry);
-    else if (this.#open.get(producerId)?.push(entry) === undefined) {
-      this.#open.set(producerId, [entry]);
-    }
-  }
-
-  addMarker({ producerId, committed }: Marker): void {
-    if (committed) for (const entry of this.#open.get(producerId) ?? []) this.#apply(entry);
-    this.#open.delete(producerId);
-  }
-
-  /** As in the coordinator, the later record wins, whichever marker comes last. */
-  #apply(entry: Entry): void {
-    const id = entry.key.join();
-    if (entry.position > (this.#latest.get(id)?.position ?? NONE)) this.#latest.set(id, entry);
-  }
-
   /** The offsets' retention starts anew at `nowMs`, so that those of an old point do not expire. */
   records(nowMs: number): ProposedRecord[] {
-    const kept = [...this.#latest.values()].sort((left, right) => left.position - right.position);
-    return kept.flatMap(({ key, value }) => (value && this.#restored(key, value, nowMs)) ?? []);
+    return this.values().flatMap(({ key, value }) => this.#restored(key, value, nowMs) ?? []);
   }
 
   #restored(key: Uint8Array, value: Uint8Array, nowMs: number): ProposedRecord | undefined {

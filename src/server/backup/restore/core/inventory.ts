@@ -1,6 +1,8 @@
 /** What a point has, in a form that is small enough to compare many points. */
 
 import { utf8 } from "../../../../core/base/bytes.ts";
+import type { Rewind } from "../../../../core/metadata/mirror-cuts.ts";
+import type { TopicOrigin } from "../../../../core/metadata/origins.ts";
 import { isRecoveryBetweenEpochs, recoveriesOf } from "../../../../core/metadata/recoveries.ts";
 import { LEADER_EPOCH_STEP } from "../../../../core/metadata/restores.ts";
 import type { LeaderEpoch, Offset, TopicId } from "../../../../core/model/ids.ts";
@@ -23,6 +25,8 @@ interface HeldTopic {
   readonly id: TopicId;
   readonly isInternal: boolean;
   readonly leaderEpoch: LeaderEpoch;
+  readonly origin?: TopicOrigin | undefined;
+  readonly rewind?: Rewind | undefined;
   /** Undefined if the point has only the topic's settings. */
   readonly logs: readonly HeldLog[] | undefined;
 }
@@ -71,7 +75,7 @@ export function inventoryOf(
   const acls = only === undefined ? [...image.acls.values()].map(formatAcl) : [];
   const shape: unknown[] = [brokers.map(({ incarnationId }) => incarnationId), users, acls];
   const topics = new Map<string, HeldTopic>();
-  for (const { id: topicId, name, partitions } of image.topics.values()) {
+  for (const { id: topicId, mirror, name, origin, partitions } of image.topics.values()) {
     if (only === undefined ? name === TRANSACTION_STATE_TOPIC : name !== only) continue;
     const own = backups.get(topicId);
     const logs =
@@ -82,7 +86,14 @@ export function inventoryOf(
       });
     const epochs = partitions.map(({ leaderEpoch }) => leaderEpoch);
     const isInternal = isInternalTopic(name, image.metadataVersion);
-    topics.set(name, { id: topicId, isInternal, leaderEpoch: epochs[0] ?? 0, logs });
+    topics.set(name, {
+      id: topicId,
+      isInternal,
+      leaderEpoch: epochs[0] ?? 0,
+      origin,
+      rewind: mirror?.rewind,
+      logs,
+    });
     shape.push(topicId, epochs, own === undefined);
   }
   const ids = new Set([
@@ -157,6 +168,8 @@ function isRestoredFrom(own: HeldTopic | undefined, source: HeldTopic): boolean 
 }
 
 function isRestoredAfter(own: HeldTopic, source: HeldTopic): boolean {
+  if (own.origin !== undefined) return own.origin.kind === "restored" && own.id !== source.id;
+  // A topic from below level 12 has no origin, so only the step in its epochs shows a restore.
   if (isRecoveryBetweenEpochs(source.leaderEpoch, own.leaderEpoch)) return false;
   return own.leaderEpoch - source.leaderEpoch > LEADER_EPOCH_STEP / 2;
 }
@@ -187,7 +200,12 @@ function isShorter(topic: HeldTopic, other: HeldTopic): boolean {
 
 function wentBack(older: HeldTopic, newer: HeldTopic | undefined): boolean {
   const logs = newer?.id === older.id ? newer.logs : undefined;
-  return logs?.some(({ end }, at) => end < (older.logs?.[at]?.stableEnd ?? 0)) === true;
+  const rewound = newer?.rewind?.epoch === older.rewind?.epoch ? [] : newer?.rewind?.endOffsets;
+  return (
+    logs?.some(
+      ({ end }, at) => Math.min(end, rewound?.[at] ?? end) < (older.logs?.[at]?.stableEnd ?? 0),
+    ) === true
+  );
 }
 
 function hasRecords({ logs }: HeldTopic): boolean {

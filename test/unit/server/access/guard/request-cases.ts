@@ -352,6 +352,7 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
   FollowTopics: [[ALTER], { validateOnly: true }],
   MirrorBatches: [[ALTER], {}],
   ReportMirrors: [[ALTER], {}],
+  ChangeCuts: [[ALTER], { action: "begin" }],
   SwitchMirrors: [[ALTER], { action: "promote" }],
   UpgradeCluster: [[ALTER], { validateOnly: true }],
   AlterReplicaLogDirs: [[ALTER], { replicas: [{ topic: "t", partition: 0, path: "/data" }] }],

@@ -9,6 +9,7 @@ import { unsupportedBatch } from "./core/batches.ts";
 import type { CopyOptions } from "./core/options.ts";
 import { highestEpoch, type TopicPair } from "./core/plan.ts";
 import { failAll, mirrorLogs, partitionsOf } from "./requests.ts";
+import { type SourceMarks, sourceMarks } from "./source/ottla-source.ts";
 import type { Fetched, FetchPosition, MirrorSource, SourceTopic } from "./source/source.ts";
 import type { MirrorLog } from "./target.ts";
 
@@ -88,17 +89,32 @@ export async function checkContinued(
     pairs.map(({ mirror }) => mirror!),
     LOGS_MS,
   );
-  for (const { name, source } of pairs) {
-    const refusal = await continuationRefusal(context.source, source!, logs.get(name));
-    if (refusal !== undefined) refusals.set(name, refusal);
+  const marks = pairs.length > 0 ? await sourceMarks(context.source) : undefined;
+  for (const pair of pairs) {
+    const refusal = await continuationRefusal(
+      context.source,
+      pair.source!,
+      logs.get(pair.name),
+      lastCopiedEpoch(pair, marks),
+    );
+    if (refusal !== undefined) refusals.set(pair.name, refusal);
   }
   return refusals;
+}
+
+/** No batch that the source copied from here has a higher epoch. Undefined if it copied another topic, or none. */
+function lastCopiedEpoch({ mirror, source }: TopicPair, marks: SourceMarks): number | undefined {
+  // Release 0.4.0 tells no marks. A mirror's epochs are one step above its source's.
+  if (marks === undefined) return highestEpoch(source!) - LEADER_EPOCH_STEP / 2;
+  const mark = marks.get(source!.topicId);
+  return mark?.origin === mirror!.topicId ? mark.ownEpoch - 1 : undefined;
 }
 
 async function continuationRefusal(
   source: MirrorSource,
   topic: SourceTopic,
   logs: readonly MirrorLog[] | undefined,
+  mostEpoch: number | undefined,
 ): Promise<string | undefined> {
   if (logs === undefined) return "one of its partitions has no working leader here";
   if (logs.some(({ endOffset, lastStableOffset }) => lastStableOffset < endOffset))
@@ -106,7 +122,7 @@ async function continuationRefusal(
   if (logs.every(({ endOffset }) => endOffset === 0)) return undefined;
   const unrelated =
     "the source's topic is not a promoted mirror of it; delete it here for a new copy";
-  const mostEpoch = highestEpoch(topic) - LEADER_EPOCH_STEP / 2;
+  if (mostEpoch === undefined) return unrelated;
   if (logs.length > topic.partitions.length || logs.some(({ lastEpoch }) => lastEpoch > mostEpoch))
     return unrelated;
   const asked = logs.flatMap(({ lastEpoch, startOffset, endOffset }, partition) => {
@@ -129,5 +145,5 @@ async function continuationRefusal(
     topic.name === SCHEDULED_TOPIC
       ? "compare `ottla schedule list` in both clusters"
       : "save them with `ottla consume`";
-  return `the source never got offsets ${lost.join(", ")}; ${save}, and delete the topic here for a new copy`;
+  return `the source never got offsets ${lost.join(", ")}; \`ottla mirror rewind\` saves and removes them. Or ${save}, and delete the topic here for a new copy`;
 }

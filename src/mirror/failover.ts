@@ -11,6 +11,8 @@ import {
   selectedForSwitch,
   staysLocal,
 } from "./core/options.ts";
+import { type CutChoice, continuesFromCut, failOverToCut } from "./cuts/to-cut.ts";
+import { named } from "./groups/core/positions.ts";
 import { mirrorLogs, type TargetContext } from "./requests.ts";
 import type { TargetTopic } from "./target.ts";
 
@@ -34,6 +36,7 @@ export interface Demotion {
 }
 
 export interface Failover extends Switch {
+  readonly warnings: readonly string[];
   /** What was not being copied from the selected topics' sources. */
   readonly uncopied: readonly Uncopied[];
   /** The topics that this command made writable. */
@@ -48,18 +51,23 @@ export async function failover(
   context: TargetContext,
   selection: Selection,
   timeoutMs: number,
+  choice?: CutChoice,
 ): Promise<Failover> {
   const here = await context.target.ask("describe-mirrors", {});
   const { mirrors } = here;
   const selected = selectedMirrors(selection, mirrors);
   const open = selected.filter(({ state }) => state !== "promoted");
-  const logs = await mirrorLogs(
-    context,
-    open.filter(({ state }) => state !== "demoted"),
-    INSPECT_MS,
-  );
+  const toCut = choice !== undefined && continuesFromCut(open, choice.to);
+  const inexact = open.filter(({ cutMs, state }) => state !== "demoted" && !(toCut && cutMs));
+  const logs = await mirrorLogs(context, inexact, INSPECT_MS);
   const topicIds = open.map(({ topicId }) => topicId);
-  if (open.length > 0) await context.target.ask("switch-mirrors", { action: "failover", topicIds });
+  const warnings = toCut ? await failOverToCut(context, choice, topicIds, timeoutMs) : [];
+  if (!toCut && open.length > 0)
+    await context.target.ask("switch-mirrors", { action: "failover", topicIds });
+  if (inexact.length > 0 && open.some(({ followsCuts }) => followsCuts))
+    warnings.push(
+      `${named(inexact.map(({ name }) => name))} did not continue from a cut, so transactions may be torn, and groups may repeat work`,
+    );
   return {
     mirrors: await recordEnds(context, selected, timeoutMs),
     reopened: open.filter(({ state }) => state === "demoted").map(({ name }) => name),
@@ -68,6 +76,7 @@ export async function failover(
         offset < endOffset ? [{ topic, partition, offset }] : [],
       ),
     ),
+    warnings,
     switchedCount: open.length,
     switched: open.map(({ name }) => name),
     uncopied: listUncopied(here, here.uncopied).filter(({ sourceClusterId }) =>

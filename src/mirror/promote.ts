@@ -9,6 +9,7 @@ import { type CopyOptions, isSelected } from "./core/options.ts";
 import { explainStop, highestEpoch } from "./core/plan.ts";
 import { recordEnds, remainingAfter, type Switch, selectedMirrors } from "./failover.ts";
 import { sourceOffsets } from "./requests.ts";
+import { type SourceMarks, sourceMarks } from "./source/ottla-source.ts";
 import type { MirrorSource, SourceTopic } from "./source/source.ts";
 import { faultsOf, type PlannedTopic, type Survey, survey } from "./survey.ts";
 
@@ -111,10 +112,15 @@ export async function promote(context: MirrorContext, given: PromoteOptions): Pr
     mirrors.flatMap(({ endOffsets, name }) => (endOffsets ? [[name, endOffsets]] : [])),
   );
   for (const [name, drained] of result?.ends ?? []) if (!ends.has(name)) ends.set(name, drained);
-  const sources = topics
-    .filter((one) => ends.has(one.name) && isOldOriginal(one))
-    .map((one) => one.source!);
-  const leftBehind = await growth(source, sources, ends).catch((thrown) => {
+  const grown = sourceMarks(source).then((marks) => {
+    const originals = topics.filter((one) => ends.has(one.name) && isOldOriginal(one, marks));
+    return growth(
+      source,
+      originals.map((one) => one.source!),
+      ends,
+    );
+  });
+  const leftBehind = await grown.catch((thrown) => {
     warnings.push(
       `the source was not checked again after the promotion: ${toOttlaError(thrown).message}`,
     );
@@ -130,10 +136,15 @@ export async function promote(context: MirrorContext, given: PromoteOptions): Pr
   };
 }
 
-/** False once the source's topic mirrors this one, which puts its epochs one step above those here. */
-function isOldOriginal({ mirror, source }: PlannedTopic): boolean {
+/** False once the source's topic mirrors this one. */
+function isOldOriginal({ mirror, source }: PlannedTopic, marks: SourceMarks): boolean {
   if (source === undefined || mirror === undefined || source.topicId !== mirror.source?.topicId)
     return false;
+  if (marks !== undefined) {
+    const mark = marks.get(source.topicId);
+    return mark?.origin !== mirror.topicId || mark.ownEpoch < mirror.leaderEpoch;
+  }
+  // Release 0.4.0 tells no marks. A mirror's epochs are one step above its source's.
   return Math.round((highestEpoch(source) - mirror.leaderEpoch) / LEADER_EPOCH_STEP) !== 1;
 }
 

@@ -9,6 +9,7 @@ import { ignoredOptions } from "./core/ignored-options.ts";
 import { type CopyOptions, SHARED_TOPICS, staysLocal } from "./core/options.ts";
 import { settingsNotes } from "./core/settings.ts";
 import type { TopicCopy } from "./core/topic-copy.ts";
+import { CUT_NOUN, endCuts } from "./cuts/companions.ts";
 import { mirrorLogs } from "./requests.ts";
 import { checkTopics, faultsOf, type PlannedTopic, type Survey, survey } from "./survey.ts";
 
@@ -154,7 +155,9 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
         );
         rounds.onDone(refused, clock.monotonicMs());
         await report();
-        return [...warningsOf(found, options), ...faultsOf(found.topics)];
+        const hasCuts = companions.some(({ noun }) => noun === CUT_NOUN);
+        const ended = hasCuts ? [] : await endCuts(context, found);
+        return [...warningsOf(found, options), ...faultsOf(found.topics), ...ended];
       }),
     ),
     repeat("progress", COMPANION_MS, async () => {

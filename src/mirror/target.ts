@@ -23,6 +23,8 @@ export interface MirrorTarget {
   endOffsets(topic: string): Promise<readonly Offset[]>;
   /** From the cache that `refreshLeaders` fills; -1 if unknown. */
   leaderOf(topic: string, partition: PartitionIndex): BrokerId;
+  /** By partition. */
+  replicasOf(topic: string): Promise<readonly (readonly BrokerId[])[]>;
   refreshLeaders(topics: readonly string[]): Promise<void>;
   /** One attempt, with up to 1,000 partitions and 8 MiB, or one larger batch. Results keep the order. */
   append(leader: BrokerId, appends: readonly MirrorAppend[]): Promise<readonly MirrorAppended[]>;

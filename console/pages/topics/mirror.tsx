@@ -78,6 +78,8 @@ export function MirrorNotice({ topic }: { topic: Topic }): VNode {
           <span class="mono">{printable(mirror.sourceClusterId ?? "")}</span>.
           <p>
             Lag: {number(mirror.lag)} · Caught up: {caughtUp(mirror)}
+            {mirror.cutAgeMs !== undefined &&
+              ` · Newest cut: ${duration(Math.max(mirror.cutAgeMs, 1000))} ago`}
           </p>
           {problem && <p>Problem: {problem}</p>}
         </>

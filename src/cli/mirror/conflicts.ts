@@ -2,14 +2,14 @@
 import type { Command } from "commander";
 import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 import type { Selection } from "../../mirror/core/options.ts";
-import { UsageError } from "../output.ts";
+import { note, UsageError } from "../output.ts";
 import type { MirrorOptions } from "./options.ts";
 
 export interface PromoteFlags extends MirrorOptions {
   readonly moveGroups?: Selection;
 }
 
-/** Patterns add up when they are repeated, but of these only the last value would count. */
+/** Patterns add up when they are repeated, but of these only the last value counts. */
 const SINGLE = [
   "source",
   "source-config",
@@ -29,9 +29,10 @@ export function refusingConflicts(command: Command): Command {
       PromoteFlags & { schemaRegistry?: string }
     >();
     // The values are not shown, because a URL may have a password.
-    const repeated = SINGLE.find((name) => (given.get(name)?.size ?? 0) > 1);
-    if (repeated !== undefined)
-      throw new UsageError(`--${repeated} is repeated with different values; give it once`);
+    for (const repeated of SINGLE.filter((name) => (given.get(name)?.size ?? 0) > 1))
+      note(
+        `warning: --${repeated} is repeated with different values, and only the last one counts`,
+      );
     if (schemaRegistry !== undefined && topics?.names.includes(SCHEMAS_TOPIC))
       throw new UsageError(
         `--topics names ${SCHEMAS_TOPIC}, but --schema-registry imports into that topic; leave out one of them`,

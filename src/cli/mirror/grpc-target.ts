@@ -4,6 +4,7 @@ import { listOffsets } from "../../client/admin/log-admin.ts";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import type { ErrorMessage } from "../../client/cluster/messages.ts";
 import { errorFrom } from "../../client/errors.ts";
+import { text, utf8 } from "../../core/base/bytes.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import {
   MIRROR_LIMITS,
@@ -46,6 +47,8 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
         sinceMs: one.sinceMs,
         wasDemoted: one.wasDemoted,
         hasFailedOver: one.hasFailedOver,
+        ...(one.followsCuts && { followsCuts: true }),
+        ...(one.cutMs && { cutMs: one.cutMs }),
         reportedMs: one.reportedMs,
         caughtUpMs: one.caughtUpMs,
         lag: one.lag,
@@ -81,6 +84,18 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
       }
       return {};
     },
+    async "change-cuts"({ action, atMs = 0, cuts = [], topicIds = [] }) {
+      const encoded = cuts.map((cut) => ({ ...cut, positions: utf8(cut.positions) }));
+      const reply = await call("ChangeCuts", { action, atMs, cuts: encoded, topicIds });
+      return {
+        cuts: reply.cuts.map(({ endOffsets, positions, stableOffsets, topicId }) => ({
+          topicId,
+          endOffsets,
+          stableOffsets,
+          positions: positions.length > 0 ? text(positions) : "",
+        })),
+      };
+    },
     async "switch-mirrors"(request) {
       await call("SwitchMirrors", request);
       return {};
@@ -107,6 +122,15 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
       return listed.map(({ offset }) => offset);
     },
     leaderOf: (topic, partition) => cluster.cache.leader(topic, partition)?.leader ?? NONE,
+    async replicasOf(topic) {
+      const { topics } = await cluster.refresh([topic], {
+        timeoutMs,
+        allowAutoTopicCreation: false,
+      });
+      return (
+        topics.find(({ name }) => name === topic)?.partitions.map(({ replicas }) => replicas) ?? []
+      );
+    },
     async refreshLeaders(names) {
       cluster.rotateBroker();
       const { topics } = await cluster.refresh(names, { timeoutMs, allowAutoTopicCreation: false });
@@ -127,9 +151,26 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
         { timeoutMs: ATTEMPT_MS },
       );
       return reply.partitions.map(
-        ({ endOffset, error, isAppended, lastEpoch, lastStableOffset, startOffset }) =>
+        ({
+          cleaned,
+          endOffset,
+          error,
+          fixedEnd,
+          isAppended,
+          lastEpoch,
+          lastStableOffset,
+          startOffset,
+        }) =>
           error === null
-            ? { isAppended, startOffset, lastStableOffset, endOffset, lastEpoch }
+            ? {
+                isAppended,
+                startOffset,
+                lastStableOffset,
+                endOffset,
+                lastEpoch,
+                ...(cleaned && { cleaned }),
+                ...(fixedEnd && { fixedEnd }),
+              }
             : { error: itemErrorFrom(error) },
       );
     },

@@ -58,6 +58,12 @@ Examples:
       "where a new mirror starts; repeatable",
       startOffsets,
     )
+    .addOption(
+      new Option(
+        "--consistent",
+        "follow an Ottla source's cuts, so that a failover is exact",
+      ).conflicts("schemaRegistry"),
+    )
     .option("--dry-run", "show sizes and differences, and change nothing", false);
   action(run, async () => (await import("./run.ts")).runCopier);
 
@@ -121,7 +127,13 @@ Examples:
 Example:
   $ ottla mirror failover --topics '.*'`,
   );
-  action(failover, async () => (await import("./switch.ts")).runFailover);
+  failover.addOption(
+    new Option(
+      "--to <where>",
+      "continue from the cut, or keep all records (default: the cut, if there is one)",
+    ).choices(["cut", "latest"]),
+  );
+  action(withSaving(failover), async () => (await import("./switch.ts")).runFailover);
 
   const demote = command(
     "demote",
@@ -132,6 +144,23 @@ Example:
   $ ottla mirror demote --topics '.*'`,
   );
   action(demote, async () => (await import("./switch.ts")).runDemote);
+
+  const rewind = command(
+    "rewind",
+    "after a failover, make the old primary's demoted topics mirrors without a new copy",
+    `It saves the records that the source lacks, and then removes them. It exits with 5 if a topic is left.
+
+Example:
+  $ ottla mirror rewind -b primary:9192 --source standby:9092 --topics '.*'`,
+  );
+  action(withSaving(withSource(rewind)), async () => (await import("./rewind.ts")).runRewind);
+}
+
+function withSaving(command: Command): Command {
+  return command.option(
+    "--save-to <dir>",
+    "where to save removed records (default: the working directory)",
+  );
 }
 
 /** The URL is parsed here, because Commander's error would print a password in it. */

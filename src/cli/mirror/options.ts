@@ -33,6 +33,9 @@ export interface MirrorOptions extends ClusterOptions, OutputOptions {
   readonly config?: readonly string[];
   readonly replicationFactor?: number;
   readonly startAt?: ReadonlyMap<string, number>;
+  readonly consistent?: boolean;
+  readonly to?: "cut" | "latest";
+  readonly saveTo?: string;
   readonly dryRun: boolean;
   readonly quietMs: number;
   readonly force: boolean;

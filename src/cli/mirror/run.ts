@@ -2,6 +2,8 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import type { MirrorContext } from "../../mirror/context.ts";
+import { withCuts } from "../../mirror/cuts/companions.ts";
+import { CutCopier } from "../../mirror/cuts/cut-copier.ts";
 import { type MirrorPlan, planMirror, type RunProgress, runMirror } from "../../mirror/run.ts";
 import { count, formatTable, note, styledIf, writeJson, writeLine } from "../output.ts";
 import { formatSize } from "../topic/topic-usage.ts";
@@ -15,7 +17,9 @@ const STEADY_PROGRESS_MS = 60_000;
 export async function runCopier(options: MirrorOptions): Promise<void> {
   const copying = copyOptionsOf(options);
   await withClusters(options, async (context, cluster) => {
-    const companions = companionsOf(context, cluster, options);
+    const plain = companionsOf(context, cluster, options);
+    const cuts = new CutCopier(context, copying, options.groups?.matches ?? (() => true));
+    const companions = options.consistent ? withCuts(context, cuts, plain) : plain;
     const plan = await planMirror(context, copying, companions);
     await writePlan(context, plan, options);
     warn(plan.warnings);

@@ -40,6 +40,10 @@ export async function runStatus(options: MirrorOptions): Promise<void> {
   }
   const isSilent = ({ reportedMs, sinceMs, state }: DescribedMirror): boolean =>
     state === "mirroring" && (isClockUnconfirmed || nowMs - (reportedMs ?? sinceMs) > SILENT_MS);
+  const hasCuts = mirrors.some(({ followsCuts }) => followsCuts);
+  const cutColumn = (text: string): string[] => (hasCuts ? [text] : []);
+  const ago = (timeMs: number | null = null): string =>
+    timeMs === null ? "not yet" : `${formatDuration(Math.max(0, nowMs - timeMs))} ago`;
   const rows = mirrors.map((mirror): Cell[] => {
     const { caughtUpMs, lag, name, partitionsCount, problem, source, state } = mirror;
     const isMirror = state === "mirroring" || state === "stopped";
@@ -47,14 +51,13 @@ export async function runStatus(options: MirrorOptions): Promise<void> {
       state === "mirroring" &&
       !isSilent(mirror) &&
       (lag > 0 || (problem === null && caughtUpMs !== null));
-    const caughtUp =
-      caughtUpMs === null ? "not yet" : `${formatDuration(Math.max(0, nowMs - caughtUpMs))} ago`;
-    const progress = isMirror ? [isKnown ? lag : "unknown", caughtUp] : ["-", "-"];
+    const progress = isMirror ? [isKnown ? lag : "unknown", ago(caughtUpMs)] : ["-", "-"];
     return [
       name,
       styledIf(state === "stopped", "bad", state),
       partitionsCount,
       ...progress,
+      ...cutColumn(mirror.followsCuts ? ago(mirror.cutMs) : "-"),
       source?.clusterId ?? "-",
     ];
   });
@@ -66,11 +69,15 @@ export async function runStatus(options: MirrorOptions): Promise<void> {
       "-",
       "unknown",
       "-",
+      ...cutColumn("-"),
       one.sourceClusterId,
     ]);
   }
   await writeLine(
-    formatTable(["TOPIC", "STATE", "PARTITIONS", "LAG", "CAUGHT UP", "SOURCE"], rows),
+    formatTable(
+      ["TOPIC", "STATE", "PARTITIONS", "LAG", "CAUGHT UP", ...cutColumn("CUT"), "SOURCE"],
+      rows,
+    ),
   );
   for (const one of uncopied) {
     const stop = byName.get(topicOf(one) ?? "")?.stop;

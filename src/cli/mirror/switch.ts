@@ -6,16 +6,22 @@ import { demote, failover } from "../../mirror/failover.ts";
 import { missingPositions } from "../../mirror/groups/group-checks.ts";
 import { count, formatTable, writeJson, writeLine } from "../output.ts";
 import { warn, withTarget } from "./connect.ts";
-import { storedGroups } from "./groups.ts";
+import { groupSender, storedGroups } from "./groups.ts";
 import { type MirrorOptions, selectionOf } from "./options.ts";
+import { SavedRecords } from "./removed-records.ts";
 import { storeStartPositions } from "./start-positions.ts";
 import { keptDefaults, mirrorJson } from "./status.ts";
 import { formatUncopied } from "./uncopied.ts";
 
 export async function runFailover(options: MirrorOptions): Promise<void> {
-  const { mirrors, ...result } = await withTarget(options, (context) =>
-    failover(context, selectionOf(options), options.timeoutMs),
-  );
+  const { mirrors, ...result } = await withTarget(options, async (context, cluster) => {
+    const removed = new SavedRecords(cluster, options.saveTo);
+    const choice = { removed, to: options.to, sendGroups: groupSender(cluster) };
+    const done = await failover(context, selectionOf(options), options.timeoutMs, choice).finally(
+      () => removed.tell(),
+    );
+    return { ...done, savedTo: removed.directory };
+  });
   const { aborted, remaining, switchedCount } = result;
   if (options.output === "json") await writeJson({ topics: mirrors.map(mirrorJson), ...result });
   else {
@@ -36,6 +42,7 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
       ({ offset, partition, topic }) =>
         `aborted the open transactions of ${topic}-${partition} from offset ${offset}; they may be committed in other partitions`,
     ),
+    ...result.warnings,
     ...result.uncopied.map(formatUncopied),
     ...keptDefaults(mirrors),
     ...unrecorded(mirrors),
@@ -74,8 +81,9 @@ export function stillReadOnly(names: readonly string[]): string[] {
   return names.length > 0 ? [`these topics stay read-only: ${names.join(", ")}`] : [];
 }
 
-function mayBeMissing({ caughtUpMs, hasFailedOver, lag }: DescribedMirror): string {
+function mayBeMissing({ caughtUpMs, cutMs, hasFailedOver, lag }: DescribedMirror): string {
   if (!hasFailedOver) return "writes after its earlier promotion";
+  if (cutMs !== undefined) return `writes after the cut of ${new Date(cutMs).toISOString()}`;
   const known = lag > 0 ? ` (last lag ${lag})` : "";
   return caughtUpMs === null
     ? `the rest of the first copy${known}`

@@ -1,4 +1,4 @@
-/** Reads a mirror for `verify`, over the fetch stream that consumers use. */
+/** Reads a mirror for `verify` and for a rewind, over the fetch stream that consumers use. */
 import { listOffsets } from "../../client/admin/log-admin.ts";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { callLeaders } from "../../client/cluster/leader-calls.ts";
@@ -16,6 +16,7 @@ const WHOLE_CALL = { timeoutMs: 60_000 } as const;
 const ATTEMPT_MS = 15_000;
 /** The most that a broker sends of one partition at a time. More credit would buy a second response. */
 const CREDIT_BYTES = PAGE_BYTES / 4;
+const FETCH_START = { handle: 1, currentLeaderEpoch: NONE, maxBytes: CREDIT_BYTES } as const;
 
 export function targetSide(cluster: ClusterClient, { name: topic, topicId }: TargetTopic): Side {
   return {
@@ -43,17 +44,7 @@ export function targetSide(cluster: ClusterClient, { name: topic, topicId }: Tar
       }));
     },
     async read(partition, offset) {
-      const start = [
-        {
-          handle: 1,
-          topic,
-          topicId,
-          partition,
-          offset,
-          currentLeaderEpoch: NONE,
-          maxBytes: CREDIT_BYTES,
-        },
-      ];
+      const start = [{ ...FETCH_START, topic, topicId, partition, offset }];
       const send = async (connection: Connection, _: unknown, call: CallOptions) => {
         const fetch = (readCommitted: boolean): Promise<Fetched> =>
           fetchOnce(
@@ -78,6 +69,24 @@ export function targetSide(cluster: ClusterClient, { name: topic, topicId }: Tar
       return page as Page;
     },
   };
+}
+
+/** At least one batch, as it is stored. */
+export async function readUncommitted(
+  cluster: ClusterClient,
+  { name: topic, topicId }: TargetTopic,
+  partition: number,
+  offset: Offset,
+): Promise<Batch[]> {
+  const start = [{ ...FETCH_START, topic, topicId, partition, offset }];
+  const request = { start, stop: [], creditBytes: CREDIT_BYTES, readCommitted: false };
+  const send = async (connection: Connection, _: unknown, call: CallOptions) => {
+    const { batches, error, leader } = await fetchOnce(cluster, connection, request, call);
+    return [{ topic, partition, error, leader, batches }];
+  };
+  const items = [{ topic, partition }];
+  const [fetched] = await callLeaders(cluster, { items, attemptMs: ATTEMPT_MS, send }, WHOLE_CALL);
+  return splitBatches(fetched!.batches);
 }
 
 function pageOf(all: readonly Batch[], committed: readonly Batch[]): Page {

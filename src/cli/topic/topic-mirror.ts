@@ -20,6 +20,7 @@ export function formatMirror(mirror: MirrorDescription): string {
   if (state === "mirroring" || state === "stopped") {
     const caughtUp = caughtUpAgeMs === null ? "not yet" : `${span(caughtUpAgeMs)} ago`;
     parts.push(`Lag: ${lag}`, `CaughtUp: ${caughtUp}`);
+    if (mirror.cutAgeMs !== undefined) parts.push(`Cut: ${span(mirror.cutAgeMs)} ago`);
     const reason = stopReason ?? problem;
     if (reason !== null) parts.push(`Problem: ${reason}`);
   }

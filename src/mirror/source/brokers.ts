@@ -86,7 +86,7 @@ export class SourceBrokers {
   ): Promise<Responses[Name]> {
     const { ports, timeoutMs } = this.#options;
     if (!this.hasConnected) await this.#connectFirst();
-    const link = await (broker === "any" ? this.#anyLink() : this.#linkTo(broker, api));
+    const link = await (broker === "any" ? this.#anyLink() : this.#linkTo(broker, waitMs));
     const throttleMs = link.throttledUntilMs - ports.clock.monotonicMs();
     if (throttleMs > 0) await this.sleep(throttleMs);
     const session = await this.#sessionOf(link).catch((error: OttlaError) => {
@@ -124,9 +124,9 @@ export class SourceBrokers {
     this.hasConnected = true;
   }
 
-  async #linkTo(broker: BrokerId, api: ApiName): Promise<Link> {
+  async #linkTo(broker: BrokerId, waitMs: number): Promise<Link> {
     const current = (): Link | undefined =>
-      this.#links.get(broker)?.[api === "Fetch" ? "fetch" : "other"];
+      this.#links.get(broker)?.[waitMs > 0 ? "fetch" : "other"];
     const known = current();
     if (known === undefined || known.failedAtMs > -Infinity) await this.metadata([]);
     const link = current();

@@ -1,9 +1,9 @@
 import { Command } from "commander";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { refusingConflicts } from "../../../src/cli/mirror/conflicts.ts";
 import { registerMirror } from "../../../src/cli/mirror/mirror.ts";
 
 it.each([
-  ["run --topics x --rate-limit 1MB --rate-limit 2MB", "--rate-limit is repeated"],
   ["run --topics _schemas --schema-registry url", "imports into that topic"],
   ["promote --groups g", "name them with --move-groups"],
   ["promote --move-groups g --acls", "--acls has no effect without --topics"],
@@ -14,4 +14,13 @@ it.each([
   await expect(
     program.parseAsync(["mirror", ...line.split(" ")], { from: "user" }),
   ).rejects.toThrow(message);
+});
+
+it("warns of a repeated option, and uses its last value", () => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const command = refusingConflicts(new Command().option("--source <x>")).action(() => {});
+  command.parse(["--source", "a", "--source", "b"], { from: "user" });
+  expect(command.opts().source).toBe("b");
+  expect(write.mock.calls.join()).toContain("--source is repeated");
 });

@@ -1,6 +1,14 @@
 /** The `ottla mirror` commands, as one process runs them between two simulated clusters. */
-import { groupCompanion, groupMove } from "../../../src/cli/mirror/groups.ts";
+
+import { groupCompanion, groupMove, groupSender } from "../../../src/cli/mirror/groups.ts";
+import { readUncommitted } from "../../../src/cli/mirror/verify-target.ts";
+import { text } from "../../../src/core/base/bytes.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../../src/mirror/core/options.ts";
+import { withCuts } from "../../../src/mirror/cuts/companions.ts";
+import { CutCopier } from "../../../src/mirror/cuts/cut-copier.ts";
+import type { RemovedRecords } from "../../../src/mirror/cuts/removed-records.ts";
+import { rewind } from "../../../src/mirror/cuts/rewind.ts";
+import type { CutChoice } from "../../../src/mirror/cuts/to-cut.ts";
 import { demote, failover } from "../../../src/mirror/failover.ts";
 import type { MoveChoices } from "../../../src/mirror/groups/group-move.ts";
 import { type PromoteOptions, promote } from "../../../src/mirror/promote.ts";
@@ -13,13 +21,29 @@ export type MirrorCommands = ReturnType<typeof mirrorCommands>;
 export function mirrorCommands(
   { client, context, node }: MirrorProcess,
   pattern = /^[^_]/,
-  choices: MoveChoices = {},
+  {
+    isConsistent,
+    shared = [],
+    ...choices
+  }: MoveChoices & { isConsistent?: boolean; shared?: string[] } = {},
 ) {
   const groups = groupCompanion(context, client, () => true, choices);
-  const options = {
+  const selection = {
     ...DEFAULT_COPY_OPTIONS,
-    matches: (topic: string) => pattern.test(topic),
-    companions: [groups],
+    names: shared,
+    matches: (topic: string) => pattern.test(topic) || shared.includes(topic),
+  };
+  const options = { ...selection, companions: [groups] };
+  const cuts = new CutCopier(context, selection, () => true);
+  const companions = isConsistent ? withCuts(context, cuts, [groups]) : [groups];
+  const saved: string[] = [];
+  const removed: RemovedRecords = {
+    read: (...place) => readUncommitted(client, ...place),
+    async write(topic, partition, outcome, records) {
+      for (const { value } of records)
+        saved.push(`${topic}-${partition} ${outcome} ${value && text(value)}`);
+    },
+    sync: async () => undefined,
   };
   const ignore = (): void => undefined;
   const promotion = (given: Partial<PromoteOptions>): PromoteOptions => ({
@@ -35,11 +59,14 @@ export function mirrorCommands(
     client,
     context,
     groups,
-    plan: () => planMirror(context, options, options.companions),
+    removed,
+    saved,
+    plan: () => planMirror(context, options, companions),
     run(shown: readonly string[] = []) {
       const warnings: string[] = [];
       void runMirror(context, {
         ...options,
+        companions,
         shown,
         signal: new AbortController().signal,
         onWarning(text) {
@@ -52,7 +79,9 @@ export function mirrorCommands(
     },
     promote: (given: Partial<PromoteOptions> = {}) => promote(context, promotion(given)),
     rehearse: (given: Partial<PromoteOptions> = {}) => rehearse(context, promotion(given)),
-    failover: () => failover(context, options, TIMEOUT_MS),
+    failover: (to?: CutChoice["to"]) =>
+      failover(context, options, TIMEOUT_MS, { to, removed, sendGroups: groupSender(client) }),
+    rewind: () => rewind({ ...context, options, removed, timeoutMs: TIMEOUT_MS }),
     demote: () => demote(context, options),
   };
 }

@@ -70,7 +70,7 @@ export function stateTopicsOf(
 /** Undefined while the mirror lacks the partition. */
 export function onMirror(
   position: SourcePosition,
-  mirror: Mirror | undefined,
+  mirror: Pick<Mirror, "endOffsets" | "topicId"> | undefined,
 ): MirroredPosition | undefined {
   const { leaderEpoch, metadata, offset, partition } = position;
   const end = mirror?.endOffsets[partition] ?? NONE;

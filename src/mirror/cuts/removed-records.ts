@@ -1,0 +1,85 @@
+/** Reads the records that a rewind takes from consumers, so that they can be saved first. */
+
+import type { CutOffsets } from "../../core/metadata/mirror-cuts.ts";
+import type { Offset, PartitionIndex, ProducerId } from "../../core/model/ids.ts";
+import { type Batch, isControl, isTransactional, lastOffset } from "../../core/record/batch.ts";
+import { readMarker } from "../../core/record/markers.ts";
+import { decodeRecords, type StoredRecord } from "../../core/record/records.ts";
+import { openBatch } from "../../server/storage/open-batch.ts";
+import type { TargetContext } from "../requests.ts";
+import type { MirrorLog, TargetTopic } from "../target.ts";
+
+/** A transaction is `undecided` if this cluster lacks its marker. */
+export type Outcome = "committed" | "undecided";
+
+export interface RemovedRecords {
+  /** At least one batch, with those of open and aborted transactions. */
+  read(topic: TargetTopic, partition: PartitionIndex, offset: Offset): Promise<readonly Batch[]>;
+  write(
+    topic: string,
+    partition: PartitionIndex,
+    outcome: Outcome,
+    records: readonly StoredRecord[],
+  ): Promise<void>;
+  /** Resolves once everything that was written is durable. */
+  sync(): Promise<void>;
+}
+
+/**
+ * Saves the records past the cut, and the earlier ones of the transactions that are open there. Aborted
+ * records are left out. Returns the number of saved records.
+ */
+export async function saveRemoved(
+  { ports }: TargetContext,
+  removed: RemovedRecords,
+  topic: TargetTopic & CutOffsets,
+  logs: readonly MirrorLog[],
+): Promise<number> {
+  let savedCount = 0;
+  for (const [partition, { endOffset, startOffset }] of logs.entries()) {
+    const cut = topic.endOffsets[partition] ?? 0;
+    const from = Math.max(startOffset, topic.stableOffsets[partition] ?? cut);
+    const batches = () => batchesIn(removed, topic, partition, [from, endOffset]);
+    const markers = new Map<ProducerId, { offset: Offset; committed: boolean }[]>();
+    for await (const batch of batches()) {
+      const marker = readMarker(batch);
+      if (marker === undefined) continue;
+      const own = markers.get(marker.producerId) ?? [];
+      own.push({ offset: batch.header.baseOffset, committed: marker.committed });
+      markers.set(marker.producerId, own);
+    }
+    for await (const batch of batches()) {
+      const { header } = batch;
+      if (readMarker(batch) !== undefined) markers.get(header.producerId)?.shift();
+      if (isControl(header) || header.recordsCount === 0) continue;
+      const end = isTransactional(header)
+        ? markers.get(header.producerId)?.[0]
+        : { offset: header.baseOffset, committed: true };
+      if (end !== undefined && (end.offset < cut || !end.committed)) continue;
+      const records = decodeRecords(header, await openBatch(batch, ports.codecs));
+      await removed.write(
+        topic.name,
+        partition,
+        end === undefined ? "undecided" : "committed",
+        records,
+      );
+      savedCount += records.length;
+    }
+  }
+  return savedCount;
+}
+
+async function* batchesIn(
+  removed: RemovedRecords,
+  topic: TargetTopic,
+  partition: PartitionIndex,
+  [from, to]: readonly [Offset, Offset],
+): AsyncGenerator<Batch> {
+  for (let offset = from; offset < to; ) {
+    for (const batch of await removed.read(topic, partition, offset)) {
+      if (batch.header.baseOffset >= to) return;
+      yield batch;
+      offset = lastOffset(batch.header) + 1;
+    }
+  }
+}

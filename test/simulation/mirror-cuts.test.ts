@@ -1,0 +1,186 @@
+/** A standby that follows cuts, its failover, and the primary's return. */
+import { expect, test } from "vitest";
+import { Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
+import { topicByName } from "../../src/core/metadata/image.ts";
+import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
+
+const CUTS = { isConsistent: true };
+const EAGER = {
+  "cleanup.policy": "compact",
+  "segment.ms": "200",
+  "min.cleanable.dirty.ratio": "0",
+};
+const CLEANER = { "log.cleaner.backoff.ms": "100" };
+
+const markOf = ({ cluster }: Site, topic: string) =>
+  topicByName(cluster.newestImage(), topic)?.mirror;
+const cutOf = (site: Site, topic: string) => markOf(site, topic)?.cut?.endOffsets[0];
+const create = ({ admin }: Site, ...names: string[]) =>
+  admin.createTopics(names.map((name) => ({ name, partitions: 1 })));
+const send = ({ producer }: Site, topic: string, value: string, key = value) =>
+  producer.send({ topic, key, value });
+
+async function read({ options }: Site, topic: string, sleep: (ms: number) => Promise<void>) {
+  const consumer = new Consumer({ ...options, isolationLevel: "read_committed" });
+  await consumer.assign([{ topic, partition: 0, offset: "beginning" }]);
+  void sleep(500).then(() => consumer.close());
+  const values: string[] = [];
+  for await (const { value } of consumer) values.push(Buffer.from(value).toString());
+  return values;
+}
+
+test("a torn transaction is saved and removed, and the old primary continues from the cut", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "debits", "credits");
+    await send(a, "debits", "before");
+    await a.admin.alterGroupOffsets("readers", [{ topic: "debits", partition: 0, offset: 1 }]);
+    const link = mirror(a, b, undefined, CUTS);
+    const copier = link.run();
+    const payer = new Producer({ ...a.options, transactionalId: "payer" });
+    await payer.transaction(async (transaction) => {
+      await transaction.send({ topic: "debits", value: "open at the cut" });
+      await until(() => cutOf(b, "debits") === 2);
+      failFetches(link, "credits");
+      await sleep(600);
+      await transaction.send({ topic: "credits", value: "never copied" });
+    });
+    await payer
+      .transaction((one) =>
+        one.send({ topic: "debits", value: "aborted" }).then(() => Promise.reject()),
+      )
+      .catch(() => {});
+    await send(a, "debits", "after");
+    await create(a, "young");
+    await send(a, "young", "new");
+    for (const group of ["readers", "late"])
+      await a.admin.alterGroupOffsets(group, [{ topic: "debits", partition: 0, offset: 6 }]);
+    // By now, a plain mirror has stopped waiting for the stuck topic, and has stored these positions.
+    await sleep(75_000);
+    expect(await b.admin.describeUncopied()).toContainEqual(
+      expect.objectContaining({ kind: "cut", reason: expect.stringContaining("credits") }),
+    );
+
+    const operator = mirror(a, b);
+    expect((await operator.failover()).warnings).toEqual([
+      expect.stringContaining("young is empty"),
+    ]);
+    copier.kill();
+    expect(operator.saved).toEqual([
+      "debits-0 committed open at the cut",
+      "debits-0 committed after",
+      "young-0 committed new",
+    ]);
+    expect(await b.admin.listGroupOffsets("readers")).toMatchObject([{ offset: 1 }]);
+    expect(await b.admin.listGroupOffsets("late")).toEqual([]);
+    expect(await read(b, "young", sleep)).toEqual([]);
+    await send(b, "debits", "on b");
+    expect(await read(b, "debits", sleep)).toEqual(["before", "on b"]);
+
+    const back = mirror(b, a, undefined, CUTS);
+    await expect(back.rewind()).rejects.toThrow("run `ottla mirror demote` first");
+    await back.demote();
+    expect((await back.rewind()).map(({ result }) => result)).toEqual(Array(3).fill("rewound"));
+    expect(back.saved).toEqual(["credits-0 committed never copied", ...operator.saved]);
+    expect(await back.rewind()).toEqual([]);
+    back.run();
+    await until(() => cutOf(a, "debits") === 4);
+    expect(await read(a, "debits", sleep)).toEqual(["before", "on b"]);
+    expect(await read(a, "credits", sleep)).toEqual([]);
+  }));
+
+test("the standby compacts nothing past its cut, and a primary that did needs a new copy", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "stuck");
+    await a.admin.createTopics([{ name: "table", partitions: 1, configs: EAGER }]);
+    await send(a, "table", "old", "key");
+    const link = mirror(a, b, undefined, CUTS);
+    link.run();
+    await until(() => cutOf(b, "table") === 1);
+    failFetches(link, "stuck");
+    await sleep(600);
+    await send(a, "stuck", "1");
+    for (const value of "xyz") await send(a, "table", value, "key").then(() => sleep(1_000));
+    expect(await read(a, "table", sleep)).not.toContain("old");
+    await mirror(a, b).failover();
+    expect(await read(b, "table", sleep)).toEqual(["old"]);
+    await mirror(b, a).demote();
+    expect(await mirror(b, a).rewind()).toMatchObject([
+      { name: "stuck", result: "rewound", savedCount: 1 },
+      { name: "table", result: "needs-copy" },
+    ]);
+    expect(markOf(a, "table")).not.toHaveProperty("cut");
+  }, CLEANER));
+
+test("scheduled records and jobs continue from the cut", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "due", "jobs", "stuck");
+    await a.producer.send({ topic: "due", value: "once", delayMs: 15_000 });
+    for (const value of "012") await send(a, "jobs", value);
+    const queueOn = ({ options }: Site) =>
+      new QueueConsumer({
+        ...options,
+        groupId: "workers",
+        topics: ["jobs"],
+        autoOffsetReset: "earliest",
+      });
+    const first = queueOn(a);
+    for await (const job of first.messages()) {
+      if (job.offset !== 1) continue;
+      await job.ack();
+      break;
+    }
+    const link = mirror(a, b, undefined, { ...CUTS, shared: ["__scheduled"] });
+    link.run();
+    await until(() => cutOf(b, "jobs") === 3);
+    const { ask } = link.context.target;
+    link.context.target.ask = (name, request) =>
+      name === "change-cuts" ? new Promise(() => {}) : ask(name, request);
+    await until(async () => (await read(b, "due", sleep)).length === 1);
+    await sleep(2_000);
+    const operator = mirror(a, b);
+    await operator.failover();
+    expect(operator.saved).toContain("due-0 committed once");
+    const offsets: number[] = [];
+    void (async () => {
+      for await (const job of queueOn(b).messages()) offsets.push(job.offset);
+    })();
+    await sleep(8_000);
+    expect(await read(b, "due", sleep)).toEqual(["once"]);
+    expect(offsets).toEqual([0, 2]);
+  }));
+
+test("a failover that cannot save changes nothing, and one from an old cut must be asked for", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "orders");
+    const link = mirror(a, b, undefined, CUTS);
+    link.run();
+    await until(() => cutOf(b, "orders") === 0);
+    const { ask } = link.context.target;
+    link.context.target.ask = (name, request) =>
+      name === "change-cuts" ? new Promise(() => {}) : ask(name, request);
+    await send(a, "orders", "1");
+    await sleep(1_000);
+    const operator = mirror(a, b);
+    operator.removed.sync = () => Promise.reject(new Error("a full disk"));
+    await expect(operator.failover()).rejects.toThrow(/no topic was made writable: .*a full disk/);
+    await send(a, "orders", "2");
+    await sleep(130_000);
+    await expect(operator.failover()).rejects.toThrow("2 minutes older than its records");
+    expect((await operator.failover("latest")).warnings.join()).toContain(
+      "orders did not continue from a cut",
+    );
+    expect(await read(b, "orders", sleep)).toEqual(["1", "2"]);
+  }));
+
+test("cuts go on without a topic that cannot be mirrored, and end with a plain copier", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "orders", "taken");
+    await create(b, "taken");
+    const copier = mirror(a, b, undefined, CUTS).run();
+    await sleep(20_000);
+    await until(() => cutOf(b, "orders") === 0);
+    copier.kill();
+    const { warnings } = mirror(a, b).run();
+    await until(() => warnings.join().includes("runs without --consistent"));
+    await expect(mirror(a, b).failover("cut")).rejects.toThrow("no selected mirror has a cut");
+  }));

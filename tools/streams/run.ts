@@ -1,10 +1,11 @@
 /** `npm run streams`: compares random topologies with a batch computation. */
-import { Command, InvalidArgumentError } from "commander";
+import { Command, InvalidArgumentError, Option } from "commander";
 import { batchResults } from "./batch.ts";
 import type { Case } from "./case.ts";
 import { randomCase, withTiming } from "./generate.ts";
 import { checkOnBrokers } from "./on-brokers.ts";
 import { checkOnDriver } from "./on-driver.ts";
+import { checkOnStandby } from "./on-standby.ts";
 import { describeCase, shrink } from "./shrink.ts";
 
 interface Options {
@@ -12,6 +13,7 @@ interface Options {
   readonly seeds?: number;
   readonly minutes?: number;
   readonly brokers?: boolean;
+  readonly standby?: boolean;
   readonly loops?: boolean;
   readonly faults: boolean;
   readonly shrink?: number;
@@ -37,6 +39,11 @@ const options = new Command("streams")
     matching(/^(?=.*[1-9])\d*\.?\d+$/, "a number above 0"),
   )
   .option("--brokers", "run on simulated brokers instead of TestDriver")
+  .addOption(
+    new Option("--standby", "lose the site twice, and fail over to a cut").implies({
+      brokers: true,
+    }),
+  )
   .option("--loops", "only topologies in which both sides of a keyBy meet again")
   .option("--no-faults", "with --brokers: one broker and no faults, which is faster")
   .option(
@@ -50,7 +57,7 @@ const options = new Command("streams")
 
 function failureOf(given: Case): Promise<string | undefined> {
   const check = options.brokers
-    ? checkOnBrokers(given, { hasFaults: options.faults })
+    ? (options.standby ? checkOnStandby : checkOnBrokers)(given, { hasFaults: options.faults })
     : checkOnDriver(given);
   return check.then(() => undefined, String);
 }

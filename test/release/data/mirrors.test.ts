@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
 import { readPartition } from "../read-partition.ts";
-import { hasMirrors, MIRRORING, openSite, VALUES } from "./mirrors.ts";
+import { hasCuts, hasMirrors, MIRRORING, openSite, VALUES } from "./mirrors.ts";
 
 const build = await loadBuild(REPOSITORY);
 
@@ -25,7 +25,8 @@ describe.each([...RELEASES, ...FORMATS].filter(hasMirrors))(
         expect(await producer.send({ topic, value: "d" })).toMatchObject({ offset: VALUES.length });
       expect(await standby.register("string")).toBe(10_003);
 
-      await standby.mirror("failover --topics mirroring");
+      const { stdout } = await standby.mirror("failover --topics mirroring");
+      expect(stdout.includes("after the cut of")).toBe(hasCuts(fixtures));
       expect(await admin.listGroupOffsets("readers")).toMatchObject([{ offset: 1 }]);
       await using queue = standby.queue();
       const offsets = [];

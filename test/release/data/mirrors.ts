@@ -1,9 +1,12 @@
-/** Format 11: a source and its standby, with a mirror in each state and copied positions. */
+/** Format 11: a source and its standby, with a mirror in each state and copied positions. Format 12 adds cuts and a rewind. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { MIRRORS_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";
+import {
+  MIRRORS_METADATA_VERSION,
+  STANDBY_METADATA_VERSION,
+} from "../../../src/core/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import { type Build, type FixtureSet, fixturesOf } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
@@ -18,6 +21,10 @@ export const VALUES = ["a", "b", "c"];
 
 export function hasMirrors({ formatVersion }: FixtureSet): boolean {
   return formatVersion >= MIRRORS_METADATA_VERSION;
+}
+
+export function hasCuts({ formatVersion }: FixtureSet): boolean {
+  return formatVersion >= STANDBY_METADATA_VERSION;
 }
 
 function archiveOf(fixtures: FixtureSet, side: string): string {
@@ -85,13 +92,19 @@ export async function writeMirrorFixture(build: Build, fixtures: FixtureSet): Pr
   await queue.close({ timeoutMs: 0 });
 
   const from = `--source ${source.cluster.kafkaBootstrapServers}`;
-  const run = standby.mirrorArguments(`run ${from} --topics .*`);
+  const run = standby.mirrorArguments(
+    `run ${from} --topics .*${hasCuts(fixtures) ? " --consistent" : ""}`,
+  );
   const copier = spawn(process.execPath, run, { stdio: "ignore" });
   try {
     await eventually(
       "the groups are copied",
       async () => (await standby.admin.listGroups()).length === 2,
     );
+    if (hasCuts(fixtures))
+      await eventually("a cut is stored", async () =>
+        (await standby.admin.describeMirrors()).every(({ cutMs }) => cutMs),
+      );
     await source.admin.deleteTopics(["stopped"]);
     await eventually("the mirror has stopped", async () =>
       (await standby.admin.describeMirrors()).some(({ state }) => state === "stopped"),

@@ -9,7 +9,12 @@ import { mirrorCommands } from "./commands.ts";
 import { mirrorProcess } from "./sites.ts";
 
 /** Starts one or two copiers, which meet faults until the target heals. The result kills them. */
-export function startCopiers(source: Cluster, target: Stage, prng: Prng): () => void {
+export function startCopiers(
+  source: Cluster,
+  target: Stage,
+  prng: Prng,
+  isConsistent: boolean,
+): () => void {
   const { cluster } = target;
   const { world } = cluster;
   const running = new Set<SimNode>();
@@ -20,7 +25,7 @@ export function startCopiers(source: Cluster, target: Stage, prng: Prng): () => 
     const process = mirrorProcess(source, cluster, `copier-${cluster.name}${++startsCount}`);
     world.note(`${process.node.name} starts`);
     running.add(process.node);
-    mirrorCommands(process).run();
+    mirrorCommands(process, undefined, { isConsistent }).run();
   };
   const cutOff = ({ network, nodes }: Cluster, { name }: SimNode): (() => void) =>
     network.cut(

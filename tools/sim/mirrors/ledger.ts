@@ -36,6 +36,26 @@ const ONLY_COMMITTED = "M2 only committed records are read";
 const COMPLETE = "M3 a failover loses only what it reports";
 const POSITIONS = "M4 groups keep their positions";
 
+/**
+ * For a run whose failovers continued from cuts. A lost record has replaced no other, and a transaction
+ * of which one record is read has committed. The ledgers then ask for all its records.
+ */
+export function requireWholeTransactions(
+  contents: ReadonlyMap<PartitionLedger, PartitionContents>,
+): void {
+  const read = new Set([...contents.values()].flatMap((one) => [...one.read.values()]));
+  const writes = [...contents.keys()].flatMap((ledger) => ledger.writes);
+  const transactionsWith = (has: (write: Write) => boolean) =>
+    new Set(writes.filter(has).flatMap(({ transaction }) => transaction ?? []));
+  const lost = transactionsWith(({ outcome }) => outcome === "lost");
+  const committed = transactionsWith(({ content }) => read.has(content));
+  for (const write of writes) {
+    const { outcome, transaction } = write;
+    if (outcome === "lost" || lost.has(transaction!)) write.outcome = "aborted";
+    else if (outcome === "unknown" && committed.has(transaction!)) write.outcome = "committed";
+  }
+}
+
 export class PartitionLedger {
   readonly place: TopicPartition;
   readonly isCompacted: boolean;

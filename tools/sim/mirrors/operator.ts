@@ -35,6 +35,16 @@ export async function demoteTopics(primary: Cluster, standby: Cluster): Promise<
   await repeat(standby, primary, "demote", (commands) => commands.demote());
 }
 
+/** Deletes the old primary's topics that cannot be rewound. */
+export async function rewindTopics(from: Cluster, to: Cluster): Promise<void> {
+  await repeat(from, to, "rewind", async (commands, admin) => {
+    const left = (await commands.rewind()).filter(({ result }) => result !== "rewound");
+    for (const { name, reason } of left) to.note(`${name}: ${reason}`);
+    await deleteForNewCopy(admin, left);
+    return left;
+  });
+}
+
 /** Deletes the old primary's topics for which the copier asks that. */
 export async function deleteDiverged(from: Cluster, to: Cluster): Promise<void> {
   await repeat(from, to, "run --dry-run", async (commands, admin) => {

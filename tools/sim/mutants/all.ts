@@ -13,6 +13,7 @@ import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
 import { LINK_MUTANTS } from "./link-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import { MIRROR_COPIER_MUTANTS } from "./mirror-copier-mutants.ts";
+import { MIRROR_CUT_MUTANTS } from "./mirror-cut-mutants.ts";
 import { MIRRORED_LOG_MUTANTS } from "./mirrored-log-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
@@ -50,6 +51,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...OLDER_METADATA_MUTANTS,
   ...RESTORE_MUTANTS,
   ...MIRROR_COPIER_MUTANTS,
+  ...MIRROR_CUT_MUTANTS,
   ...MIRRORED_LOG_MUTANTS,
   ...CLIENT_MUTANTS,
   ...GROUP_MUTANTS,

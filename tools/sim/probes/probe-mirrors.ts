@@ -23,6 +23,8 @@ export function mirrorProbes(context: RunContext, hit: Hit): Invariant {
       for (const { id, mirror, partitions } of before.topics.values()) {
         if (mirror === undefined) continue;
         const now = after.topics.get(id);
+        if ((now?.mirror?.rewind?.epoch ?? 0) > (mirror.rewind?.epoch ?? 0))
+          hit(mirror.state === "demoted" ? "primary-rewound" : "failover-to-cut");
         if (now === undefined) hit("mirror-deleted-for-new-copy");
         else if (mirror.state !== "mirroring") continue;
         else if (now.mirror?.state === "stopped") hit("mirror-stopped");

@@ -174,6 +174,8 @@ export const MIRROR_PROBES = [
   "copied-transaction-aborted",
   "mirror-got-partition",
   "mirror-stopped",
+  "failover-to-cut",
+  "primary-rewound",
   "mirror-deleted-for-new-copy",
 ] as const;
 

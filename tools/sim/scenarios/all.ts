@@ -65,6 +65,7 @@ import { joinWhileBehind } from "./replication/join-while-behind.ts";
 import { lastReplicaStanding } from "./replication/last-replica-standing.ts";
 import { leaderWithoutFollowers } from "./replication/leader-without-followers.ts";
 import { MIRROR_COPIER_SCENARIOS } from "./replication/mirror-copier.ts";
+import { MIRROR_CUT_SCENARIOS } from "./replication/mirror-cuts.ts";
 import { MIRRORED_LOG_SCENARIOS } from "./replication/mirrored-log.ts";
 import { readBound } from "./replication/read-bound.ts";
 import { staleIsrProposal } from "./replication/stale-isr-proposal.ts";
@@ -187,6 +188,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...TIERED_READ_SCENARIOS,
   ...RESTORE_SCENARIOS,
   ...MIRROR_COPIER_SCENARIOS,
+  ...MIRROR_CUT_SCENARIOS,
   ...MIRRORED_LOG_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...OVERLOAD_SCENARIOS,

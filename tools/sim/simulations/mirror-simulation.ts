@@ -22,8 +22,19 @@ import { allInvariants } from "../invariants/all.ts";
 import { hangingIn } from "../invariants/transactions/t8-stable-offset.ts";
 import { Applications, COMPACTED_TOPIC, TOPICS } from "../mirrors/applications.ts";
 import { startCopiers } from "../mirrors/copiers.ts";
-import type { PartitionLedger, Violation } from "../mirrors/ledger.ts";
-import { deleteDiverged, demoteTopics, failOver, promoteMirrors } from "../mirrors/operator.ts";
+import {
+  type PartitionContents,
+  type PartitionLedger,
+  requireWholeTransactions,
+  type Violation,
+} from "../mirrors/ledger.ts";
+import {
+  deleteDiverged,
+  demoteTopics,
+  failOver,
+  promoteMirrors,
+  rewindTopics,
+} from "../mirrors/operator.ts";
 import { formSite, newSite } from "../mirrors/sites.ts";
 import { highWatermarkTap } from "../observers/requests/high-watermark-tap.ts";
 import { keyByName, logEnd, partitionsOf } from "../observers/run-context.ts";
@@ -49,6 +60,13 @@ const STORIES: readonly (readonly Switch[])[] = [
   ["demote-and-promote", "failover"],
   ["failover", "demote-and-promote"],
 ];
+const STORIES_WITH_CUTS: readonly (readonly Switch[])[] = [
+  ["failover", "failover"],
+  ["failover", "demote-and-promote"],
+  ["demote-and-promote", "failover"],
+];
+/** One seed in this many runs the copiers with `--consistent`. */
+const CUTS_ONE_IN = 3;
 const FAULTS_MS = 12_000;
 const HEAL_MS = 120_000;
 /** A copier's fault can outlast it. */
@@ -82,6 +100,7 @@ class MirrorRun implements Play {
   readonly #applications: Applications;
   readonly #probes = new ProbeCounts(MIRROR_PROBES);
   readonly #hasShortRetention: boolean;
+  readonly #hasCuts: boolean;
   #primary: Site;
   #standby: Site;
   #isHealed = false;
@@ -92,7 +111,8 @@ class MirrorRun implements Play {
     const drawn = drawBothPlans(world.prng.fork("nemesis"), options);
     this.#plan = options.plan ?? drawn;
     this.#applications = new Applications(world.prng.fork("applications"));
-    this.#hasShortRetention = this.#prng.chance(1, 4);
+    this.#hasCuts = options.seed % CUTS_ONE_IN === 0;
+    this.#hasShortRetention = this.#prng.chance(1, 4) && !this.#hasCuts;
     this.#primary = this.#newSite("a", options);
     this.#standby = this.#newSite("b", options);
   }
@@ -100,7 +120,7 @@ class MirrorRun implements Play {
   async play(): Promise<void> {
     const [world, prng, applications] = [this.#world, this.#prng, this.#applications];
     const { durationMs } = this.#plan;
-    const story = prng.pick(STORIES);
+    const story = prng.pick(this.#hasCuts ? STORIES_WITH_CUTS : STORIES);
     world.note(`switches: ${story.join(", ")}`);
     for (const { cluster } of this.#sites) await formSite(cluster);
     await this.#createTopics();
@@ -210,7 +230,12 @@ class MirrorRun implements Play {
     const { committedEnds, nemesis } = this.#standby;
     const marks = (): (StoredMark | undefined)[] =>
       TOPICS.map((name) => topicByName(to.newestImage(), name)?.mirror);
-    const killCopiers = startCopiers(from, nemesis.stage, this.#prng.fork("copiers"));
+    const killCopiers = startCopiers(
+      from,
+      nemesis.stage,
+      this.#prng.fork("copiers"),
+      this.#hasCuts,
+    );
     // A demoted topic stops if its new source compacts before the mirror has first caught up.
     await this.#until("demoted topics become mirrors", () =>
       marks().every((mark) => !mark?.wasDemoted || mark.caughtUpMs !== null || mark.stop !== null),
@@ -222,6 +247,12 @@ class MirrorRun implements Play {
     );
     await this.#world.runFor(copyMs);
     await this.#until("every topic has a mirror", () => marks().every(Boolean));
+    if (this.#hasCuts && how === "failover") {
+      await this.#until("every mirror has a cut", () =>
+        marks().every((mark) => mark?.cut?.endOffsets.length),
+      );
+      await this.#world.runFor(this.#prng.below(2_000));
+    }
     if (how === "demote-and-promote") await this.#settle("demote succeeds", demoteTopics(from, to));
     killApplications();
     if (how === "failover") await this.#failOver();
@@ -257,6 +288,7 @@ class MirrorRun implements Play {
   async #takeBackOldPrimary(): Promise<void> {
     const [from, to] = [this.#primary.cluster, this.#standby.cluster];
     await this.#settle("demote succeeds", demoteTopics(to, from));
+    if (this.#hasCuts) await this.#settle("rewind succeeds", rewindTopics(from, to));
     await this.#settle("the old primary can mirror every topic", deleteDiverged(from, to));
   }
 
@@ -270,6 +302,7 @@ class MirrorRun implements Play {
     const { cluster } = this.#primary;
     const reader = processOn(cluster, "reader");
     const all = await readPositions(reader.options);
+    const contents = new Map<PartitionLedger, PartitionContents>();
     for (const ledger of this.#applications.ledgers) {
       const { partition, topic } = ledger.place;
       if (topicByName(cluster.newestImage(), topic)?.partitions[partition] === undefined) {
@@ -283,11 +316,13 @@ class MirrorRun implements Play {
       );
       const own = all.filter((one) => one.partition === historyKey(topic, partition));
       const positions = new Map(own.map(({ group, offset }) => [group, offset]));
-      this.#report(
-        ledger,
-        ledger.check({ ...(await readCommitted(reader, ledger.place, endOffset)), positions }),
-      );
+      contents.set(ledger, {
+        ...(await readCommitted(reader, ledger.place, endOffset)),
+        positions,
+      });
     }
+    if (this.#hasCuts) requireWholeTransactions(contents);
+    for (const [ledger, found] of contents) this.#report(ledger, ledger.check(found));
   }
 
   #report({ place }: PartitionLedger, violations: Iterable<Violation>): void {

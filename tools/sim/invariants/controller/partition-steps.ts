@@ -40,6 +40,8 @@ export function partitionSteps({ records, before, after }: MetadataStep): readon
     if (record.type === "partition" || record.type === "partition-change") apply(record);
     if (record.type === "topic-mirror") renew(record.topicId, record.mark.ownEpoch);
     if (record.type === "mirrors-switched") for (const id of record.topicIds) renew(id);
+    for (const [id] of record.type === "mirror-cuts" ? record.topics : [])
+      if (before.topics.get(id)?.mirror?.cut === undefined) renew(id);
     if (record.type !== "restore-finished") continue;
     for (const { id: topicId, restoring } of before.topics.values()) {
       if (restoring === undefined || after.topics.get(topicId)?.restoring !== undefined) continue;

@@ -12,7 +12,7 @@
 import type { Offset } from "../../../../src/core/model/ids.ts";
 import type { ObservedLog } from "../../observers/logs/observed-logs.ts";
 import type { Acknowledged, Fetching, Invariant, RunContext } from "../../observers/run-context.ts";
-import { logStart, partitionsOf, topicOfKey } from "../../observers/run-context.ts";
+import { isRewound, logStart, partitionsOf, topicOfKey } from "../../observers/run-context.ts";
 
 interface Held extends Acknowledged {
   /** Of the batch that was acknowledged. */
@@ -82,6 +82,9 @@ export function noAcknowledgedLoss(context: RunContext): Invariant {
       );
     },
     onPartition({ key, before, after }) {
+      if (after.leaderEpoch !== before?.leaderEpoch)
+        for (const [offset, held] of acknowledged.get(key) ?? [])
+          if (isRewound(context, key, held)) acknowledged.get(key)?.delete(offset);
       if (after.leader === -1 || after.leader === before?.leader) return;
       const node = context.nodeOf(after.leader);
       // One that was wiped and has not registered since may be elected, but never leads.

@@ -1,10 +1,10 @@
 /**
  * P12, truncation: a replica truncates its log only when its leader reports a divergence or an offset
  * out of range, or when it opens a log whose end may be torn. It never removes a batch that it has
- * saved as committed, except after an unclean election. Sources: KIP-101, KIP-279, KIP-595;
+ * saved as committed, except after an unclean election or a rewind. Sources: KIP-101, KIP-279, KIP-595;
  * KAFKA-1211 (truncation to the replica's own high watermark).
  */
-import type { Invariant, RunContext } from "../../observers/run-context.ts";
+import { type Invariant, isRewound, type RunContext } from "../../observers/run-context.ts";
 
 const STATEMENT = "P12 only a divergence truncates";
 
@@ -27,7 +27,7 @@ export function truncation(context: RunContext): Invariant {
       // Whole segments go with the log start, or with the replica.
       if (how !== "truncated" || boot === undefined) return;
       const head = context.states.head(node, key);
-      if (head?.cut?.reset === true) return;
+      if (head?.cut?.reset === true || isRewound(context, key, batch)) return;
       const saved = context.states.savedHighWatermark(node, key);
       if (batch.endOffset <= saved && context.newestImage().uncleanElectionsCount === 0) {
         context.fail(

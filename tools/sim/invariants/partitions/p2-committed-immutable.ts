@@ -16,6 +16,7 @@ import {
   describeBatch,
   type HighWatermarkExposed,
   type Invariant,
+  isRewound,
   logEnd,
   logStart,
   partitionByKey,
@@ -25,7 +26,7 @@ import {
 import { WatermarksByProcess } from "../../observers/watermarks-by-process.ts";
 
 interface Shadow {
-  /** Committed batches, append only. */
+  /** Committed batches. Only a rewind removes any. */
   readonly batches: ObservedBatch[];
   readonly byBase: Map<Offset, ObservedBatch>;
   /** From where to where nothing was known as the end moved on. */
@@ -58,7 +59,7 @@ export function committedImmutable(context: RunContext): Invariant {
     if (log === undefined) return;
     for (let index = log.indexOf(shadow.end); index < log.batches.length; index++) {
       const batch = log.batches[index] as ObservedBatch;
-      if (batch.endOffset > highWatermark) break;
+      if (batch.endOffset > highWatermark || isRewound(context, log.key, batch)) break;
       // What lay between was deleted before anybody was shown that it was committed.
       if (logStart(context, log.node, log.key) > shadow.end) {
         shadow.gaps.push({ from: shadow.end, to: batch.baseOffset });
@@ -137,6 +138,10 @@ export function committedImmutable(context: RunContext): Invariant {
     onPartition({ key, after }) {
       const shadow = shadows.get(key);
       if (shadow === undefined) return;
+      while (shadow.batches.length > 0 && isRewound(context, key, shadow.batches.at(-1)!)) {
+        shadow.end = shadow.batches.pop()!.baseOffset;
+        shadow.byBase.delete(shadow.end);
+      }
       for (const id of [...after.isr, ...after.elr]) {
         const node = context.nodeOf(id);
         const end = logEnd(context, node, key);
@@ -161,7 +166,8 @@ export function committedImmutable(context: RunContext): Invariant {
         }
         const committed = shadow.byBase.get(header.baseOffset);
         if (committed?.crc === header.crc && committed.leaderEpoch === header.leaderEpoch) continue;
-        if (context.transactions.isEmptiedAbort(key, header)) continue;
+        if (context.transactions.isEmptiedAbort(key, header) || isRewound(context, key, header))
+          continue;
         // Deleted by the leader before it was shown, and not yet by this replica.
         const { baseOffset } = header;
         if (shadow.gaps.some(({ from, to }) => from <= baseOffset && baseOffset < to)) continue;

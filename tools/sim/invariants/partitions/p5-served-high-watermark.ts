@@ -1,12 +1,12 @@
 /**
  * P5: once a client has seen a high watermark, neither that leader nor a later one reports a lower
  * latest offset. A leader that does not know the offset yet returns an error. A deposed leader that
- * has not heard of its successor may lag. Source: KIP-207.
+ * has not heard of its successor may lag. Only a rewind lowers it. Source: KIP-207.
  *
  * As in Kafka, the high watermark in a fetch response may lag after an election. It bounds that
  * response and does not mark the log's end. P2's check covers it within a leader epoch.
  */
-import type { Offset } from "../../../../src/core/model/ids.ts";
+import { type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
 import {
   type Invariant,
   type ListCall,
@@ -26,6 +26,15 @@ export function servedHighWatermark(context: RunContext): Invariant {
     epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, offset));
   };
   return {
+    onMetadata({ after, before }) {
+      for (const { id, mirror } of after.topics.values()) {
+        if (mirror?.rewind?.epoch === before.topics.get(id)?.mirror?.rewind?.epoch) continue;
+        for (const [partition, end] of mirror?.rewind?.endOffsets.entries() ?? []) {
+          const epochs = served.get(partitionKey(id, partition));
+          for (const [epoch, offset] of epochs ?? []) epochs?.set(epoch, Math.min(offset, end));
+        }
+      }
+    },
     onFetched({ where, key }, { error, highWatermark }) {
       const image = context.imageOf(where.node);
       if (key === undefined || error !== undefined || image === undefined) return;

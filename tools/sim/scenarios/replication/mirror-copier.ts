@@ -14,10 +14,10 @@ import { IDS_COUNT } from "../script/scripted-clients.ts";
 import { expectRead } from "../script/scripted-mirror.ts";
 import { settle } from "../script/scripted-transactions.ts";
 
-const ONE_BROKER = { brokers: 1, voters: 1, replicas: [1], minIsr: 1 };
-const COPY = "copy";
+export const ONE_BROKER = { brokers: 1, voters: 1, replicas: [1], minIsr: 1 };
+export const COPY = "copy";
 
-async function newSource(
+export async function newSource(
   script: Script,
   configs: Record<string, string> = {},
   replicas = [1],
@@ -38,7 +38,7 @@ async function newSource(
 }
 
 /** Each record has a new producer, and so the cluster's next producer id. */
-async function send(
+export async function send(
   script: Script,
   cluster: Cluster,
   key: string,
@@ -57,7 +57,7 @@ function commands({ cluster, world }: Script, source: Cluster): MirrorCommands {
   return mirrorCommands(mirrorProcess(source, cluster, `command-${world.eventsCount}`));
 }
 
-function markOf({ image }: Script): StoredMark | undefined {
+export function markOf({ image }: Script): StoredMark | undefined {
   return topicByName(image, COPY)?.mirror;
 }
 

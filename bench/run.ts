@@ -26,6 +26,7 @@ import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { logins } from "./workloads/logins/logins.ts";
 import { mirror } from "./workloads/mirror/mirror.ts";
+import { standby } from "./workloads/mirror/standby.ts";
 import { mixedOverload, overload } from "./workloads/overload/overload.ts";
 import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
@@ -58,7 +59,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover slow-broker overload overload-mixed logins logins-node reassignment remote mirror small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover slow-broker overload overload-mixed logins logins-node reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -128,6 +129,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "logins-node": () => logins(runs, "node"),
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
+  standby: () => standby(Number(options.scale)),
   mirror: () => mirror(Number(options.scale)),
   "small-backups": () => smallBackups(runs, Number(options.scale)),
   groups: () => groups(runs),

@@ -179,6 +179,7 @@ describe("Admin", () => {
     startBackup: [call],
     describeBackups: [call],
     describeMirrors: [call],
+    describeUncopied: [call],
     listRestorePoints: [call],
     verifyBackup: [{ ...call, point: "p" }],
     upgradeCluster: [{ ...change, metadataVersion: 1 }],

@@ -1,0 +1,85 @@
+/** The origins of ACLs, and `verify` without a copier. Each copy is made as by a new process. */
+import { expect, onTestFinished, test } from "vitest";
+import { aclCompanion } from "../../src/cli/mirror/acls.ts";
+import { withClusters } from "../../src/cli/mirror/connect.ts";
+import type { MirrorOptions } from "../../src/cli/mirror/options.ts";
+import { Admin } from "../../src/client/index.ts";
+import { Copier } from "../../src/mirror/copier.ts";
+import { DEFAULT_COPY_OPTIONS } from "../../src/mirror/core/options.ts";
+import { demote, failover } from "../../src/mirror/failover.ts";
+import { startCluster } from "../../src/testing/index.ts";
+import { ottla } from "../support/cli.ts";
+
+const ALL = { ...DEFAULT_COPY_OPTIONS, matches: () => true, hasSchemas: false };
+const properties = {
+  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  "super.users": "User:ANONYMOUS",
+};
+
+type Site = Awaited<ReturnType<typeof start>>;
+
+async function start(...topics: string[]) {
+  const cluster = await startCluster({ brokers: 1, topics, properties });
+  const admin = new Admin(cluster.clientOptions);
+  onTestFinished(() => admin.close().then(() => cluster.stop()));
+  return { admin, grpc: cluster.bootstrapServers, kafka: cluster.kafkaBootstrapServers };
+}
+
+const between = (from: Site, to: Site) =>
+  ({ source: from.kafka, bootstrapServer: to.grpc, timeoutMs: 60_000 }) as unknown as MirrorOptions;
+const grant = ({ admin }: Site, user: string) =>
+  admin.createAcls([
+    { principal: `User:${user}`, operation: "read", resourceType: "topic", resourceName: "orders" },
+    { principal: `User:${user}`, operation: "read", resourceType: "group", resourceName: user },
+  ]);
+const revoke = ({ admin }: Site, user: string) => admin.deleteAcls([{ principal: `User:${user}` }]);
+
+/** Returns the users that have ACLs on the target afterwards. */
+const copy = (from: Site, to: Site) =>
+  withClusters(between(from, to), async (context, cluster) => {
+    const copier = new Copier(context, ALL);
+    await copier.update();
+    await aclCompanion(context, cluster, ALL).finish(copier.topics);
+    copier.close();
+    const users = (await to.admin.describeAcls()).map(({ principal }) => principal.slice(5));
+    return [...new Set(users)].sort().join();
+  });
+
+test("a revocation reaches the standby, also after a switch", async () => {
+  const [a, b] = [await start("orders"), await start()];
+  for (const user of ["ann", "bob", "cy"]) await grant(a, user);
+  expect(await copy(a, b)).toBe("ann,bob,cy");
+  await revoke(a, "ann");
+  expect(await copy(a, b)).toBe("bob,cy");
+  await withClusters(between(b, a), (context) => demote(context, ALL));
+  await withClusters(between(a, b), (context) => failover(context, ALL, 60_000));
+  await revoke(b, "bob");
+  await grant(a, "own");
+  expect(await copy(b, a)).toBe("cy,own");
+  await revoke(b, "cy");
+  expect(await copy(b, a)).toBe("own");
+});
+
+test("verify fails for a stopped mirror, and names a topic without one", async () => {
+  const [a, b] = [await start("orders"), await start()];
+  await copy(a, b);
+  await a.admin.createTopics([{ name: "later", partitions: 1 }]);
+  await withClusters(between(a, b), async ({ target }) => {
+    const [{ topicId }] = (await target.ask("describe-mirrors", {})).mirrors;
+    await target.ask("report-mirrors", {
+      reports: [{ topicId, stop: { cause: "compacted", reason: "too late" } }],
+    });
+  });
+  const { code, stdout } = await ottla([
+    "mirror",
+    "verify",
+    "--topics",
+    ".*",
+    "--source",
+    a.kafka.join(),
+    "-b",
+    b.grpc.join(),
+  ]);
+  expect(stdout).toMatch(/orders: not copied for .* stopped: too late\ntopic later: never copied/);
+  expect(code).toBe(5);
+});

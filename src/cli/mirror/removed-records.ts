@@ -2,7 +2,19 @@
 import { appendFile, mkdir, mkdtemp, open } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
+import { text } from "../../core/base/bytes.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import type { StoredRecord } from "../../core/record/records.ts";
+import {
+  decodeContent,
+  idOfKey,
+  isRecordKey,
+  laneTarget,
+  recordKey,
+  type Timing,
+  unpack,
+} from "../../core/schedule/records.ts";
 import type { RemovedRecords } from "../../mirror/cuts/removed-records.ts";
 import { count, note } from "../output.ts";
 import { recordToJson } from "../records/record-json.ts";
@@ -36,7 +48,7 @@ export class SavedRecords implements RemovedRecords {
   ): Promise<void> {
     const file = join(outcome, `${topic}.jsonl`);
     const lines = records
-      .map((record) => `${JSON.stringify(recordToJson({ topic, partition, ...record }))}\n`)
+      .map((record) => `${JSON.stringify(savedJson(topic, partition, record))}\n`)
       .join("");
     this.#pending.set(file, (this.#pending.get(file) ?? "") + lines);
     this.#pendingCharacters += lines.length;
@@ -70,6 +82,30 @@ export class SavedRecords implements RemovedRecords {
     }
     this.#pendingCharacters = 0;
   }
+}
+
+/** `__scheduled` has a format of its own, so a pending record is also shown as it was sent. */
+export function savedJson(topic: string, partition: number, record: StoredRecord): object {
+  const json = recordToJson({ topic, partition, ...record });
+  const name = topic === SCHEDULED_TOPIC && record.key ? text(record.key) : "";
+  if (!isRecordKey(name) || name.startsWith(recordKey("", "")) || record.value === null)
+    return json;
+  const { body, head } = unpack<Timing>(record.value);
+  const { cron, dueMs: deliverAt, lane, timeZone } = head;
+  const { headers, key, value } = recordToJson({
+    topic,
+    partition,
+    ...record,
+    ...decodeContent(body),
+  });
+  const timing = {
+    topic: laneTarget(lane).topic,
+    scheduleId: idOfKey(name),
+    deliverAt,
+    cron,
+    timeZone,
+  };
+  return { ...json, scheduled: { ...timing, key, value, headers } };
 }
 
 async function syncPath(path: string, flags: string): Promise<void> {

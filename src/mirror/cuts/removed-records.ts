@@ -5,7 +5,7 @@ import type { Offset, PartitionIndex, ProducerId } from "../../core/model/ids.ts
 import { type Batch, isControl, isTransactional, lastOffset } from "../../core/record/batch.ts";
 import { readMarker } from "../../core/record/markers.ts";
 import { decodeRecords, type StoredRecord } from "../../core/record/records.ts";
-import { openBatch } from "../../server/storage/open-batch.ts";
+import { openBatch } from "../../ports/codecs.ts";
 import type { TargetContext } from "../requests.ts";
 import type { MirrorLog, TargetTopic } from "../target.ts";
 

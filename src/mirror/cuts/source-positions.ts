@@ -8,7 +8,7 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import { isCompacted, isTransactional, lastOffset, splitBatches } from "../../core/record/batch.ts";
-import { openBatch } from "../../server/storage/open-batch.ts";
+import { openBatch } from "../../ports/codecs.ts";
 import type { MirrorContext } from "../context.ts";
 import { sourceOffsets } from "../requests.ts";
 import type { Fetched, SourceTopic } from "../source/source.ts";

@@ -1,17 +1,15 @@
 /** One cluster's copy of a topic, as `verify` reads it. Nothing here is shared with the copier. */
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset, PartitionIndex } from "../../core/model/ids.ts";
-import { LIMITS } from "../../core/model/limits.ts";
 import {
   type Batch,
   compressionOf,
   hasValidCrc,
   isControl,
   lastOffset,
-  recordsSection,
 } from "../../core/record/batch.ts";
 import { decodeRecords, type StoredRecord } from "../../core/record/records.ts";
-import type { Codecs } from "../../ports/codecs.ts";
+import { type Codecs, openBatch } from "../../ports/codecs.ts";
 
 export const PAGE_BYTES: number = 1024 * 1024;
 
@@ -120,11 +118,6 @@ export class SideCursor {
     if (codec === undefined || !hasValidCrc(batch, this.#codecs.crc32c))
       throw new OttlaError("CORRUPT_MESSAGE", "the batch is corrupt");
     if (isControl(header) || header.recordsCount === 0) return [];
-    const stored = recordsSection(batch);
-    const section =
-      codec === "none"
-        ? stored
-        : await this.#codecs.decompress(codec, stored, LIMITS.decompressedBatchBytes);
-    return decodeRecords(header, section);
+    return decodeRecords(header, await openBatch(batch, this.#codecs));
   }
 }

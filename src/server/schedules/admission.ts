@@ -42,12 +42,12 @@ import {
   type When,
 } from "../../core/schedule/request.ts";
 import type { TimeBounds } from "../../core/schedule/steady-clock.ts";
+import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Caller } from "../operations/caller.ts";
 import type { MetadataBarrier } from "../operations/metadata-barrier.ts";
 import { SCHEMAS_TOPIC } from "../operations/schema-log.ts";
 import type { ReplicaName } from "../storage/log-api.ts";
-import { openBatch } from "../storage/open-batch.ts";
 
 export interface AdmissionOptions {
   readonly replica: ReplicaName;

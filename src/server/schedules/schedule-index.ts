@@ -31,10 +31,10 @@ import {
 } from "../../core/schedule/index-draft.ts";
 import { type Packed, type Timing, unpack } from "../../core/schedule/records.ts";
 import { type Holder, isExpiryLane } from "../../core/schedule/reservations.ts";
+import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { Condition } from "../concurrency/condition.ts";
 import type { PartitionLog } from "../storage/log-api.ts";
-import { openBatch } from "../storage/open-batch.ts";
 import { IndexStore } from "./index-store.ts";
 
 export interface IndexedRecord extends DuePlace {

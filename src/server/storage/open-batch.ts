@@ -1,35 +1,14 @@
-/** Decompresses stored batches for the few parts of a broker that need their records. */
-import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
-import { LIMITS } from "../../core/model/limits.ts";
-import { type Batch, compressionOf, recordsSection } from "../../core/record/batch.ts";
+import { type Batch, compressionOf } from "../../core/record/batch.ts";
 import { RecordCursor } from "../../core/record/record-cursor.ts";
 import type { Timers } from "../../ports/clock.ts";
-import type { Codecs } from "../../ports/codecs.ts";
+import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
 
 /** Records visited between two looks at the clock. */
 const STEP_RECORDS_COUNT = 16_384;
 
 export type WalkPorts = Pick<Ports, "codecs" | "memory" | "turns">;
-
-/**
- * Returns the uncompressed records section. Rejects with CORRUPT_MESSAGE, or with LIMIT_EXCEEDED
- * for a decompression bomb.
- */
-export async function openBatch(
-  batch: Batch,
-  codecs: Codecs,
-  maxBytes: number = LIMITS.decompressedBatchBytes,
-): Promise<Uint8Array> {
-  const codec = compressionOf(batch.header);
-  if (codec === "none") return recordsSection(batch);
-  if (codec === undefined) {
-    const { baseOffset } = batch.header;
-    throw new OttlaError("CORRUPT_MESSAGE", `batch at ${baseOffset} has no known codec`);
-  }
-  return codecs.decompress(codec, recordsSection(batch), maxBytes);
-}
 
 /**
  * Calls `visit` for each record until it returns true. A batch may decompress to 64 MiB and ten million

@@ -14,9 +14,9 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restore-keeps-uncommitted-offsets",
-    file: "src/server/backup/restore/partition-copy.ts",
-    find: "positions.add(key, value, producerId)",
-    replace: "positions.add(key, value)",
+    file: "src/core/group/offsets-topic/committed-records.ts",
+    find: "this.add(key, value, producerId)",
+    replace: "this.add(key, value)",
     scenario: "lost-cluster",
     seeds: "cluster",
   },

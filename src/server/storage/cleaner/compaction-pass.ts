@@ -30,10 +30,10 @@ import { isMarkerExpired, withMarkerHorizon } from "../../../core/record/marker-
 import { ProducerStates } from "../../../core/replica/producer-states.ts";
 import type { AbortedIndex } from "../../../core/replica/transaction-index.ts";
 import type { BackgroundCleaner } from "../../../ports/batch-cleaners.ts";
+import { openBatch } from "../../../ports/codecs.ts";
 import type { CleanedState } from "../directory/replica-states.ts";
 import { emptySegmentSummary } from "../log/checkpoint.ts";
 import type { LogContext } from "../log/log-context.ts";
-import { openBatch } from "../open-batch.ts";
 import { CleanedWriter } from "../segments/cleaned-writer.ts";
 import { Segment } from "../segments/segment.ts";
 import { cleanedPath } from "../segments/swap.ts";

@@ -23,8 +23,8 @@ import {
 import { OFFSET_MAP_ENTRY_BYTES, OffsetMap } from "../../../core/record/offset-map.ts";
 import { RecordCursor } from "../../../core/record/record-cursor.ts";
 import { decodeRecords, type StoredRecord } from "../../../core/record/records.ts";
+import { openBatch } from "../../../ports/codecs.ts";
 import type { Entry, EntryIterator, KeyValueStore } from "../../../ports/key-value-store.ts";
-import { openBatch } from "../open-batch.ts";
 import { parseStoredBatches } from "../segments/entries.ts";
 import { batchKey, isBatchKey } from "../segments/keys.ts";
 import {

@@ -21,13 +21,13 @@ import {
 } from "../../../../src/core/record/records.ts";
 import { type ProduceRules, validateBatchHeader } from "../../../../src/core/record/validate.ts";
 import type { Codecs } from "../../../../src/ports/codecs.ts";
+import { openBatch } from "../../../../src/ports/codecs.ts";
 import { FairTurns } from "../../../../src/server/concurrency/fair-turns.ts";
 import { MemoryBudget } from "../../../../src/server/concurrency/memory-budget.ts";
 import {
   BatchValidator,
   type ValidationConfig,
 } from "../../../../src/server/operations/produce/batch-validator.ts";
-import { openBatch } from "../../../../src/server/storage/open-batch.ts";
 
 const { crc32c } = nativeCodecs;
 const CODECS = COMPRESSIONS.filter((codec) => codec !== "none");

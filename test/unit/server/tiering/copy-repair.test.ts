@@ -13,8 +13,8 @@ import { batchOf } from "../../../../src/core/record/batch-compaction.ts";
 import { BatchBuilder, decodeRecords } from "../../../../src/core/record/records.ts";
 import { LogObjectBuilder } from "../../../../src/core/tier/log-object.ts";
 import { type Manifest, type Span, spanOfPage } from "../../../../src/core/tier/manifest.ts";
+import { openBatch } from "../../../../src/ports/codecs.ts";
 import { Semaphore } from "../../../../src/server/concurrency/semaphore.ts";
-import { openBatch } from "../../../../src/server/storage/open-batch.ts";
 import { Serial } from "../../../../src/server/storage/serial.ts";
 import { Bucket } from "../../../../src/server/tiering/bucket.ts";
 import {

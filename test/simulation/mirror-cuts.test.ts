@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { topicByName } from "../../src/core/metadata/image.ts";
+import { splitBatches } from "../../src/core/record/batch.ts";
 import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 
 const CUTS = { isConsistent: true };
@@ -138,6 +139,18 @@ test("scheduled records and jobs continue from the cut", () =>
     await until(async () => (await read(b, "due", sleep)).length === 1);
     await sleep(2_000);
     const operator = mirror(a, b);
+    // Reading __scheduled takes the copier's client id, which simulated gRPC calls do not carry.
+    const { source } = mirror(b, a).context;
+    await source.describe();
+    operator.removed.read = async ({ name: topic, topicId }, partition, offset) => {
+      const limits = { maxBytes: 100_000, maxWaitMs: 0, leaderEpoch: -1, lastFetchedEpoch: -1 };
+      const fetched = await source.fetch(
+        1,
+        [{ topic, topicId, partition, offset, ...limits }],
+        limits,
+      );
+      return splitBatches(fetched.partitions[0].records);
+    };
     await operator.failover();
     expect(operator.saved).toContain("due-0 committed once");
     const offsets: number[] = [];
@@ -183,4 +196,23 @@ test("cuts go on without a topic that cannot be mirrored, and end with a plain c
     const { warnings } = mirror(a, b).run();
     await until(() => warnings.join().includes("runs without --consistent"));
     await expect(mirror(a, b).failover("cut")).rejects.toThrow("no selected mirror has a cut");
+  }));
+
+test("after a failover without a cut, a rewind saves the transactions that it reopens", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "orders");
+    const copier = mirror(a, b).run();
+    const payer = new Producer({ ...a.options, transactionalId: "payer" });
+    await payer.transaction((one) => one.send({ topic: "orders", value: "whole" }));
+    await payer.transaction(async (one) => {
+      await one.send({ topic: "orders", value: "reopened" });
+      await until(() => markOf(b, "orders")?.caughtUpMs);
+      await sleep(1_000);
+      copier.kill();
+    });
+    await mirror(a, b).failover();
+    const back = mirror(b, a);
+    await back.demote();
+    await back.rewind();
+    expect(back.saved).toEqual(["orders-0 committed reopened"]);
   }));

@@ -36,10 +36,15 @@ export async function saveRemoved(
   logs: readonly MirrorLog[],
 ): Promise<number> {
   let savedCount = 0;
-  for (const [partition, { endOffset, startOffset }] of logs.entries()) {
+  for (const [partition, log] of logs.entries()) {
     const cut = topic.endOffsets[partition] ?? 0;
-    const from = Math.max(startOffset, topic.stableOffsets[partition] ?? cut);
-    const batches = () => batchesIn(removed, topic, partition, [from, endOffset]);
+    const between = (from: Offset, to: Offset) =>
+      batchesIn(removed, topic, partition, [
+        Math.max(from, log.startOffset),
+        Math.min(to, log.endOffset),
+      ]);
+    const stable = topic.stableOffsets[partition] ?? (await stableOffsetAt(cut, log, between));
+    const batches = () => between(stable, Infinity);
     const markers = new Map<ProducerId, { offset: Offset; committed: boolean }[]>();
     for await (const batch of batches()) {
       const marker = readMarker(batch);
@@ -67,6 +72,25 @@ export async function saveRemoved(
     }
   }
   return savedCount;
+}
+
+/** A failover without a cut has not stored this. The whole log is read only if a transaction ends later. */
+async function stableOffsetAt(
+  cut: Offset,
+  { lastStableOffset }: MirrorLog,
+  between: (from: Offset, to: Offset) => AsyncGenerator<Batch>,
+): Promise<Offset> {
+  const open = new Map<ProducerId, Offset>();
+  for await (const later of between(cut, Infinity)) {
+    if (!isControl(later.header)) continue;
+    for await (const { header } of between(0, cut)) {
+      if (isControl(header)) open.delete(header.producerId);
+      else if (isTransactional(header) && !open.has(header.producerId))
+        open.set(header.producerId, header.baseOffset);
+    }
+    break;
+  }
+  return Math.min(cut, lastStableOffset, ...open.values());
 }
 
 async function* batchesIn(

@@ -2,7 +2,7 @@ import type { Offset } from "../../core/model/ids.ts";
 import { type Batch, compressionOf } from "../../core/record/batch.ts";
 import { RecordCursor } from "../../core/record/record-cursor.ts";
 import type { Timers } from "../../ports/clock.ts";
-import { openBatch } from "../../ports/codecs.ts";
+import { type Codecs, openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
 
 /** Records visited between two looks at the clock. */

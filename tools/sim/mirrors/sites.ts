@@ -2,7 +2,6 @@
 import { grpcMirrorTarget } from "../../../src/cli/mirror/grpc-target.ts";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.ts";
 import type { ClientOptions } from "../../../src/client/index.ts";
-import { MIRROR_CLIENT_ID } from "../../../src/core/model/internal-topics.ts";
 import type { MirrorContext } from "../../../src/mirror/context.ts";
 import { kafkaSource } from "../../../src/mirror/source/kafka-source.ts";
 import { startProductionBroker } from "../../../src/simulation/cluster/production-broker.ts";
@@ -68,7 +67,7 @@ export function mirrorProcess(from: Cluster, to: Cluster, name: string): MirrorP
     timeoutMs: TIMEOUT_MS,
     connect: (address) => streams.connect(address),
   });
-  const client = new ClusterClient({ ...options, clientId: MIRROR_CLIENT_ID });
+  const client = new ClusterClient(options);
   const target = grpcMirrorTarget(client, TIMEOUT_MS);
   return { node, options, client, context: { ports, source, target } };
 }

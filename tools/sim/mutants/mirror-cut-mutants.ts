@@ -45,7 +45,7 @@ export const MIRROR_CUT_MUTANTS: readonly Mutant[] = [
   {
     name: "cut-saves-no-open-transaction",
     file: "src/mirror/cuts/removed-records.ts",
-    find: "topic.stableOffsets[partition] ?? cut",
+    find: "topic.stableOffsets[partition]",
     replace: "cut",
     scenario: "cut-reopened-transaction",
     seeds: "mirror",

@@ -198,21 +198,27 @@ test("cuts go on without a topic that cannot be mirrored, and end with a plain c
     await expect(mirror(a, b).failover("cut")).rejects.toThrow("no selected mirror has a cut");
   }));
 
-test("after a failover without a cut, a rewind saves the transactions that it reopens", () =>
-  onTwoSites(async ({ a, b, sleep, until }) => {
-    await create(a, "orders");
-    const copier = mirror(a, b).run();
-    const payer = new Producer({ ...a.options, transactionalId: "payer" });
-    await payer.transaction((one) => one.send({ topic: "orders", value: "whole" }));
-    await payer.transaction(async (one) => {
-      await one.send({ topic: "orders", value: "reopened" });
-      await until(() => markOf(b, "orders")?.caughtUpMs);
-      await sleep(1_000);
-      copier.kill();
-    });
-    await mirror(a, b).failover();
-    const back = mirror(b, a);
-    await back.demote();
-    await back.rewind();
-    expect(back.saved).toEqual(["orders-0 committed reopened"]);
-  }));
+test.each([{}, EAGER])(
+  "after a failover without a cut, a rewind saves the transactions that it reopens: %j",
+  (configs) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      await a.admin.createTopics([{ name: "orders", partitions: 1, configs }]);
+      const copier = mirror(a, b).run();
+      const payer = new Producer({ ...a.options, transactionalId: "payer" });
+      await payer.transaction((one) => one.send({ topic: "orders", key: "1", value: "whole" }));
+      await payer.transaction(async (one) => {
+        await one.send({ topic: "orders", key: "2", value: "reopened" });
+        await until(() => markOf(b, "orders")?.caughtUpMs);
+        await sleep(1_000);
+        copier.kill();
+      });
+      for (const value of "xy") await send(a, "orders", value).then(() => sleep(1_000));
+      await mirror(a, b).failover();
+      const back = mirror(b, a);
+      await back.demote();
+      await back.rewind();
+      expect(back.saved).toEqual(
+        ["reopened", "x", "y"].map((value) => `orders-0 committed ${value}`),
+      );
+    }, CLEANER),
+);

@@ -57,9 +57,11 @@ export async function saveRemoved(
       const { header } = batch;
       if (readMarker(batch) !== undefined) markers.get(header.producerId)?.shift();
       if (isControl(header) || header.recordsCount === 0) continue;
+      const marker = markers.get(header.producerId)?.[0];
+      // Compaction turns a committed transaction's batch into a plain one, but keeps its producer.
       const end = isTransactional(header)
-        ? markers.get(header.producerId)?.[0]
-        : { offset: header.baseOffset, committed: true };
+        ? marker
+        : { offset: marker?.offset ?? header.baseOffset, committed: true };
       if (end !== undefined && (end.offset < cut || !end.committed)) continue;
       const records = decodeRecords(header, await openBatch(batch, ports.codecs));
       await removed.write(
@@ -81,14 +83,13 @@ async function stableOffsetAt(
   between: (from: Offset, to: Offset) => AsyncGenerator<Batch>,
 ): Promise<Offset> {
   const open = new Map<ProducerId, Offset>();
-  for await (const later of between(cut, Infinity)) {
-    if (!isControl(later.header)) continue;
-    for await (const { header } of between(0, cut)) {
-      if (isControl(header)) open.delete(header.producerId);
-      else if (isTransactional(header) && !open.has(header.producerId))
-        open.set(header.producerId, header.baseOffset);
-    }
-    break;
+  const ending = new Set<ProducerId>();
+  for await (const { header } of between(cut, Infinity))
+    if (isControl(header)) ending.add(header.producerId);
+  for await (const { header } of between(0, ending.size > 0 ? cut : 0)) {
+    const { baseOffset, producerId } = header;
+    if (isControl(header)) open.delete(producerId);
+    else if (ending.has(producerId) && !open.has(producerId)) open.set(producerId, baseOffset);
   }
   return Math.min(cut, lastStableOffset, ...open.values());
 }

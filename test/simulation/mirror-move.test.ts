@@ -225,6 +225,21 @@ test("a rehearsal tells faults from running applications, and changes nothing", 
     expect([await positionOf(b, "g"), await offsetOf(b, "x", "end")]).toEqual([5, 10]);
   }));
 
+test("a group that the target refuses counts as not copied until that is fixed", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await Promise.all([fill(a, "x"), fill(b, "own")]);
+    await commit(b, "q", "own", 1);
+    await a.admin.alterShareGroupOffsets("q", [{ topic: "x", partition: 0, startOffset: 0 }]);
+    const isNamed = () =>
+      b.cluster.newestImage().uncopied?.some(({ reason }) => reason.includes("group q is not"));
+    mirror(a, b).run();
+    await until(isNamed);
+    await sleep(20_000);
+    expect(isNamed()).toBe(true);
+    await b.admin.deleteGroups(["q"]);
+    await until(() => !isNamed());
+  }));
+
 test("a dry run compares the brokers' settings, or names the missing right", () =>
   onTwoSites(async ({ a, b }) => {
     const { client, context } = mirror(a, b);

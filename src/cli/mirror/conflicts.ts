@@ -1,9 +1,9 @@
-/** Refuses the options of a mirror command that would silently override or ignore one another. */
+/** Refuses or names the options of a mirror command that would silently override or ignore one another. */
 import type { Command } from "commander";
 import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 import type { Selection } from "../../mirror/core/options.ts";
 import { note, UsageError } from "../output.ts";
-import type { MirrorOptions } from "./options.ts";
+import { cancelledOptions, type MirrorOptions } from "./options.ts";
 
 export interface PromoteFlags extends MirrorOptions {
   readonly moveGroups?: Selection;
@@ -42,6 +42,7 @@ export function refusingConflicts(command: Command): Command {
       throw new UsageError(
         `--move-groups gives group ${both} the source's offsets, but --moved-groups keeps its offsets here; leave it out of one of them`,
       );
+    for (const text of cancelledOptions(command.opts())) note(`warning: ${text}`);
     if (command.name() !== "promote" || topics !== undefined) return;
     if (moveGroups === undefined)
       throw new UsageError(

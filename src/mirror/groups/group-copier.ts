@@ -42,6 +42,8 @@ interface Reading {
   readonly warnings: readonly string[];
   /** Those of the warnings that are about missing positions. */
   readonly losses: readonly string[];
+  /** Those that are about missing positions or settings. */
+  readonly uncopied: readonly string[];
 }
 
 const ROUND_MS = 5_000;
@@ -263,7 +265,10 @@ export class GroupCopier implements Companion {
     noteErrors("settings", "DescribeConfigs", ({ groupId }) => this.#settings.get(groupId));
     const failure = errors.find(({ code }) => code !== "UNSUPPORTED_VERSION");
     if (kind !== "partial" && failure !== undefined) throw failure;
+    // A coordinator that is changing counts only once the positions are late.
+    const uncopied = [...warnings];
     if (errors[0] !== undefined) warnings.push(`some groups cannot be read: ${errors[0].message}`);
+    if (errors[0]?.retriable === false) uncopied.push(warnings.at(-1)!);
     for (const { groupId, type } of groups.filter(hasPositions))
       if (type === "streams")
         warnings.push(
@@ -279,6 +284,7 @@ export class GroupCopier implements Companion {
       startMs,
       doneMs,
       losses,
+      uncopied,
       isComplete: failure?.retriable !== true,
       groups: groups.filter(({ error }) => error === undefined),
       warnings,
@@ -324,13 +330,14 @@ export class GroupCopier implements Companion {
       ({ state, stop }) => state === "stopped" && stop?.cause !== "topic-deleted",
     );
     const behind = [...stuck, ...recreated, ...stopped.map(({ name }) => name)];
-    const warnings = [...reading.warnings];
+    const held: string[] = [];
     const groups = reading.groups.filter(({ groupId, positions }) => {
       const own = behind.find((topic) => holdsStateOf(groupId, topic));
       if (own === undefined || positions.length === 0) return true;
-      warnings.push(`the positions of group ${groupId} are not copied until ${own} has caught up`);
+      held.push(`the positions of group ${groupId} are not copied until ${own} has caught up`);
       return false;
     });
+    const warnings = [...reading.warnings, ...held];
     const copiedCount = groups.filter(hasPositions).length;
     if (behind.length > 0 && copiedCount > 0) {
       warnings.push(
@@ -341,7 +348,8 @@ export class GroupCopier implements Companion {
     if (stored.failure !== undefined && stored.failure !== OUTDATED) throw stored.failure;
     if (reading.isComplete && groups.length === reading.groups.length)
       this.copiedAtMs = reading.startMs;
-    return { count: copiedCount, warnings: stored.warnings };
+    const uncopied = [...new Set([...reading.uncopied, ...held, ...stored.losses])];
+    return { count: copiedCount, warnings: stored.warnings, uncopied };
   }
 
   /** With a `failure`, some groups need another attempt. */
@@ -370,6 +378,7 @@ export class GroupCopier implements Companion {
       });
     }
     let failure: OttlaError | undefined;
+    const refused = new Set<string>();
     const losses = new Set(reading.losses);
     for (const [{ groupId, positions }, result] of await this.#target.store(changed)) {
       const { error, isOutdated } = result;
@@ -377,13 +386,16 @@ export class GroupCopier implements Companion {
       const warnings = texts.map((text) => `group ${groupId} ${text}`);
       sent.get(groupId)?.warnings.push(...warnings);
       if (error && positions.length > 0) losses.add(warnings[0]!);
+      // A refused group is sent in every round, so that each round reports it.
+      if (error) refused.add(groupId);
       if (!isOutdated && !isRetriable(result)) continue;
       sent.delete(groupId);
       failure = error
         ? new OttlaError(error.code, `the target cannot store group ${groupId}: ${error.message}`)
         : (failure ?? OUTDATED);
     }
-    for (const [groupId, entry] of sent) this.#stored.set(groupId, entry);
+    for (const [groupId, entry] of sent)
+      this.#stored.set(groupId, refused.has(groupId) ? { ...entry, content: "" } : entry);
     const warnings = reading.groups.flatMap(
       ({ groupId }) => this.#stored.get(groupId)?.warnings ?? [],
     );

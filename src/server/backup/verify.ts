@@ -2,13 +2,15 @@
  * Reads every object of a restore point, and checks its size, checksums and offsets. The work is done in
  * steps that each fit into one request, and the caller keeps the cursor.
  */
+
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import { partitionFolder } from "../../core/tier/keys.ts";
-import type { ObjectEntry, Span } from "../../core/tier/manifest.ts";
+import type { ObjectEntry } from "../../core/tier/manifest.ts";
 import type { PartitionBackup } from "../../core/tier/restore-point.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Bucket } from "../tiering/bucket.ts";
+import { byOffset, readListed } from "../tiering/manifest-reader.ts";
 import { checkObject, markDamaged } from "../tiering/object-check.ts";
 import { findPointId } from "./points.ts";
 
@@ -123,10 +125,14 @@ class ObjectCheck {
     const { endOffset } = backup;
     let reached = Math.max(from, backup.startOffset);
     if (reached >= endOffset) return endOffset;
-    for await (const span of this.#spansOf(backup, reached)) {
+    const listed = { from: reached, to: backup.tail[0]?.baseOffset ?? endOffset };
+    const { lost, objects } = await readListed(this.#bucket, backup, backup.manifest, listed);
+    const tail = backup.tail.filter((object) => object.endOffset > reached);
+    for (const span of [...[...objects, ...lost].sort(byOffset), ...tail]) {
       if (span.baseOffset > reached) this.#noteGap(backup, reached, span.baseOffset);
-      if ("sizeBytes" in span) {
-        const key = this.#bucket.keyOf(backup, span.name);
+      const key = this.#bucket.keyOf(backup, span.name);
+      if ("damage" in span) this.damaged.push({ key, message: span.damage });
+      else {
         await this.#object(backup, key, span);
         this.objectsCount++;
         this.sizeBytes += span.sizeBytes;
@@ -136,29 +142,6 @@ class ObjectCheck {
     }
     this.#noteGap(backup, reached, endOffset);
     return endOffset;
-  }
-
-  /** Yields the objects in order. A range whose manifest or page is unreadable has no name. */
-  async *#spansOf(
-    backup: PartitionBackup,
-    from: Offset,
-  ): AsyncGenerator<ObjectEntry | Pick<Span, "baseOffset" | "endOffset">> {
-    const bucket = this.#bucket;
-    const { manifest: name, tail } = backup;
-    const isLeft = ({ endOffset }: Pick<Span, "endOffset">): boolean => endOffset > from;
-    const listed = { baseOffset: from, endOffset: tail[0]?.baseOffset ?? backup.endOffset };
-    if (name !== null && isLeft(listed)) {
-      const key = bucket.keyOf(backup, name);
-      const manifest = await this.reading(key, () => bucket.readManifest(backup, name));
-      if (manifest === undefined) yield listed;
-      for (const span of manifest?.pages.filter(isLeft) ?? []) {
-        const pageKey = bucket.keyOf(backup, span.name);
-        const page = await this.reading(pageKey, () => bucket.readPage(backup, span.name));
-        yield* page?.objects.filter(isLeft) ?? [span];
-      }
-      yield* manifest?.objects.filter(isLeft) ?? [];
-    }
-    yield* tail.filter(isLeft);
   }
 
   async #object(backup: PartitionBackup, key: string, object: ObjectEntry): Promise<void> {

@@ -14,7 +14,7 @@ import type { Ports } from "../../ports/ports.ts";
 import type { StoredReplica } from "../storage/directory/inventory.ts";
 import { inParallel } from "../storage/in-parallel.ts";
 import { Bucket } from "../tiering/bucket.ts";
-import { listPartition } from "../tiering/rejoin/partition-folder.ts";
+import { listPartition } from "../tiering/partition-folder.ts";
 import { findStoredLog } from "../tiering/rejoin/stored-log.ts";
 import {
   type KeptNote,

@@ -7,7 +7,7 @@ import type { CatalogTopic } from "../../core/tier/catalog.ts";
 import { dataFolder } from "../../core/tier/keys.ts";
 import { inParallel } from "../storage/in-parallel.ts";
 import type { Bucket } from "../tiering/bucket.ts";
-import { listPartition } from "../tiering/rejoin/partition-folder.ts";
+import { listPartition } from "../tiering/partition-folder.ts";
 import type { ForeignTokens } from "../tiering/sweep/tokens.ts";
 import { unlessDamaged } from "../tiering/unless-damaged.ts";
 

@@ -22,11 +22,7 @@ import {
   type Footer,
 } from "../../core/tier/log-object.ts";
 import type { Manifest, ObjectEntry, Page } from "../../core/tier/manifest.ts";
-import type {
-  PartitionBackup,
-  PointContents,
-  PointSummary,
-} from "../../core/tier/restore-point.ts";
+import type { PointContents, PointSummary } from "../../core/tier/restore-point.ts";
 import type { ByteRange, ListedObject, ObjectStore } from "../../ports/object-store.ts";
 
 export class Bucket {
@@ -78,20 +74,6 @@ export class Bucket {
     const last = blocks.at(-1)!;
     const range = { start: blocks[0]!.position, end: last.position + last.sizeBytes };
     return batchesOfBlocks(key, blocks, await this.#get(key, range), this.crc32c);
-  }
-
-  /** The objects that overlap the backup's offsets, in order. */
-  async *objectsOf(backup: PartitionBackup): AsyncGenerator<ObjectEntry> {
-    const overlaps = (span: Pick<ObjectEntry, "baseOffset" | "endOffset">): boolean =>
-      Math.max(span.baseOffset, backup.startOffset) < Math.min(span.endOffset, backup.endOffset);
-    if (backup.manifest !== null) {
-      const { pages, objects } = await this.readManifest(backup, backup.manifest);
-      for (const { name } of pages.filter(overlaps)) {
-        yield* (await this.readPage(backup, name)).objects.filter(overlaps);
-      }
-      yield* objects.filter(overlaps);
-    }
-    yield* backup.tail.filter(overlaps);
   }
 
   /** Oldest first. */

@@ -1,10 +1,12 @@
 /** B9 and B10: loses objects between backups, and checks what the objects of later points hold. */
+
 import type { Prng } from "../../../src/core/base/prng.ts";
 import { asksForTiering } from "../../../src/core/metadata/remote-settings.ts";
 import { type Offset, partitionKey } from "../../../src/core/model/ids.ts";
 import { partitionFolder } from "../../../src/core/tier/keys.ts";
 import type { PartitionBackup } from "../../../src/core/tier/restore-point.ts";
 import type { Bucket } from "../../../src/server/tiering/bucket.ts";
+import { objectsOf } from "../../support/backup-objects.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { ObservedLog, ObservedLogs } from "../observers/logs/observed-logs.ts";
 import { recordsOfBatch } from "../observers/logs/offsets-log.ts";
@@ -89,7 +91,7 @@ export class PointObjects {
 
 async function keysOf(bucket: Bucket, backup: PartitionBackup): Promise<string[]> {
   const names = backup.manifest === null ? [] : [backup.manifest];
-  for await (const { name } of bucket.objectsOf(backup)) names.push(name);
+  for await (const { name } of objectsOf(bucket, backup)) names.push(name);
   return names.map((name) => bucket.keyOf(backup, name));
 }
 

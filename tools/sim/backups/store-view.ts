@@ -1,4 +1,5 @@
 /** Reads restore points from the simulated store, for checks. */
+
 import type { ClusterId } from "../../../src/core/model/ids.ts";
 import type { Batch } from "../../../src/core/record/batch.ts";
 import type { PartitionBackup } from "../../../src/core/tier/restore-point.ts";
@@ -6,6 +7,7 @@ import type { ObjectStore } from "../../../src/ports/object-store.ts";
 import { Bucket } from "../../../src/server/tiering/bucket.ts";
 import type { SimBucket } from "../../../src/simulation/world/objects/sim-bucket.ts";
 import { crc32c } from "../../../src/simulation/world/sim-codecs.ts";
+import { objectsOf } from "../../support/backup-objects.ts";
 
 /** A view of the store that takes no virtual time and has no faults. */
 export function storeView({ objects, url }: SimBucket, clusterId: ClusterId = ""): Bucket {
@@ -29,7 +31,7 @@ export function storeView({ objects, url }: SimBucket, clusterId: ClusterId = ""
 /** Includes what the objects hold below the backup's start. */
 export async function batchesOf(bucket: Bucket, backup: PartitionBackup): Promise<Batch[]> {
   const batches: Batch[] = [];
-  for await (const object of bucket.objectsOf(backup)) {
+  for await (const object of objectsOf(bucket, backup)) {
     const { blocks } = await bucket.readFooter(backup, object);
     batches.push(...(await bucket.readBlocks(backup, object, blocks)));
   }

@@ -63,8 +63,8 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
   {
     name: "restore-gives-up-unlisted-objects",
     file: "src/server/backup/restore/layout.ts",
-    find: "byOrigin(name, manifest) <= 0",
-    replace: "byOrigin(name, manifest) === 0",
+    find: "compareOrigins(one, manifest) <= 0",
+    replace: "compareOrigins(one, manifest) === 0",
     scenario: "restore-lost-objects",
     seeds: "cluster",
   },

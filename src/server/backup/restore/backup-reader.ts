@@ -5,9 +5,9 @@ import type { TopicPartition } from "../../../core/model/ids.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
 import { inReads } from "../../../core/tier/log-object.ts";
 import type { Bucket } from "../../tiering/bucket.ts";
+import { SMALL_OBJECT_BYTES, StoredObject } from "../../tiering/stored-object.ts";
 import type { Chunk, Piece } from "./core/pieces.ts";
 import { type Read, readAhead } from "./read-ahead.ts";
-import { SMALL_OBJECT_BYTES, StoredObject } from "./stored-object.ts";
 
 /** Once for footers and small objects, and once for the blocks of large ones. */
 const AHEAD_BYTES = 8 * 1024 * 1024;

@@ -5,10 +5,10 @@ import type { Offset } from "../../../core/model/ids.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { isExpired } from "../../../core/tier/upload-rules.ts";
 import type { Bucket } from "../../tiering/bucket.ts";
+import { StoredObject } from "../../tiering/stored-object.ts";
 import { readPieces } from "./backup-reader.ts";
 import { type Gap, LogMender } from "./core/log-mender.ts";
 import type { Piece } from "./core/pieces.ts";
-import { StoredObject } from "./stored-object.ts";
 
 /** Downloads only the objects that the listing shows to be damaged. */
 export async function knownGaps(

@@ -21,12 +21,12 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
+import { type FolderObject, listPartition } from "../partition-folder.ts";
 import { keepObjects, keptFromOf, keptNotes, markFork } from "../sweep/kept.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
-import { type FolderObject, listPartition } from "./partition-folder.ts";
-import { findStoredLog, readListed, type Search, storedBatchAt } from "./stored-log.ts";
+import { findStoredLog, listedLog, type Search, storedBatchAt } from "./stored-log.ts";
 
 export interface RejoinContext {
   readonly ports: Ports;
@@ -62,7 +62,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const folder = await listPartition(bucket, at);
   const before = committedNow();
   const isRecovered = awaitsStore(watch.image(), at);
-  const hasManifest = (await readListed({ bucket, at }, before?.manifest)) !== undefined;
+  const hasManifest = (await listedLog({ bucket, at }, before?.manifest)) !== undefined;
   const isStale = isRecovered || (await isStoreNewer(context, folder, before, epoch));
   if (!isStale && (hasManifest || before?.tiered !== true)) return epoch;
 

@@ -4,7 +4,6 @@ import { NONE, type Offset, type TopicPartition } from "../../../core/model/ids.
 import { type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
 import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { compareOrigins, originOf } from "../../../core/tier/keys.ts";
-import type { ObjectEntry } from "../../../core/tier/manifest.ts";
 import {
   decidedCount,
   isSameBatch,
@@ -13,9 +12,10 @@ import {
   withEarlier,
 } from "../../../core/tier/rejoin-rules.ts";
 import type { Bucket } from "../bucket.ts";
+import { readListed } from "../manifest-reader.ts";
+import { type FolderObject, logsByPrecedence } from "../partition-folder.ts";
+import { StoredObject } from "../stored-object.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
-import type { FolderObject } from "./partition-folder.ts";
-import { readUnlistedObject, type UnlistedObject } from "./unlisted-object.ts";
 
 export interface Search {
   readonly bucket: Bucket;
@@ -34,7 +34,7 @@ export async function findStoredLog(search: Search): Promise<StoredLog | undefin
   const names = new Set(folder.map(({ name }) => name));
   for (const one of folder.filter(isManifest).toReversed()) {
     if (log === undefined || log.startOffset <= keptFrom) break;
-    const older = one.offset < log.startOffset ? undefined : await readListed(search, one.name);
+    const older = one.offset < log.startOffset ? undefined : await listedLog(search, one.name);
     if (older === undefined || older.startOffset >= log.startOffset) continue;
     if (!older.objects.every(({ name }) => names.has(name))) continue;
     // A copy for backups can give way, because the local log has its records.
@@ -44,25 +44,15 @@ export async function findStoredLog(search: Search): Promise<StoredLog | undefin
 }
 
 /** Undefined if the manifest or one of its pages is lost. */
-export function readListed(
+export async function listedLog(
   { bucket, at }: Pick<Search, "at" | "bucket">,
   name: string | null = null,
 ): Promise<StoredLog | undefined> {
-  const read = async (manifest: string): Promise<StoredLog> => {
-    const { pages, objects: last, epochs, markers } = await bucket.readManifest(at, manifest);
-    const objects: ObjectEntry[] = [];
-    for (const page of pages) objects.push(...(await bucket.readPage(at, page.name)).objects);
-    objects.push(...last);
-    const endOffset = Number.parseInt(manifest, 10);
-    return {
-      objects,
-      epochs,
-      markers,
-      startOffset: objects[0]?.baseOffset ?? endOffset,
-      endOffset,
-    };
-  };
-  return name === null ? Promise.resolve(undefined) : unlessDamaged(read(name));
+  const { lost, manifest, objects } = await readListed(bucket, at, name);
+  if (name === null || manifest === undefined || lost.length > 0) return undefined;
+  const { epochs, markers } = manifest;
+  const endOffset = Number.parseInt(name, 10);
+  return { objects, epochs, markers, startOffset: objects[0]?.baseOffset ?? endOffset, endOffset };
 }
 
 /** Undefined if the log lacks the offset, or its object is lost. */
@@ -86,17 +76,17 @@ async function newestLog(search: Search): Promise<StoredLog | undefined> {
   const { committed, folder, isRecovered, keptFrom } = search;
   const { manifest = null, revision = 0, startOffset = 0, endOffset = 0 } = committed ?? {};
   const origin = originOf(manifest ?? "");
-  const own = await readListed(search, manifest);
+  const own = await listedLog(search, manifest);
   // Otherwise the sweep may be deleting the orphans of used revisions.
   const isUnswept = keptFrom !== undefined || (manifest !== null && (isRecovered || !own));
   const usable = folder.filter(
     (one) => isUnswept || one.revision > revision || one.name === manifest,
   );
-  const logs = usable.filter(({ name }) => name.endsWith(".log"));
+  const logs = logsByPrecedence(usable);
   const names = new Set(folder.map(({ name }) => name));
   for (const one of usable.filter(isManifest).toReversed()) {
     if (origin !== undefined && compareOrigins(one, origin) < 0) break;
-    const listed = one.name === manifest ? own : await readListed(search, one.name);
+    const listed = one.name === manifest ? own : await listedLog(search, one.name);
     if (listed === undefined) continue;
     const isOrphan = listed !== own && one.revision <= revision;
     if (isOrphan && !listed.objects.every(({ name }) => names.has(name))) continue;
@@ -144,20 +134,20 @@ async function rebuild(
   return tiered ? emptyAt(startOffset) : undefined;
 }
 
-/** Of the objects that begin at one offset, the newest one wins. */
+/** A tiered log has only whole objects and no gaps, so it ends where no intact object begins. */
 async function extend(
   { bucket, at, committed }: Search,
   base: StoredLog,
   logs: readonly FolderObject[],
 ): Promise<StoredLog> {
-  const byOffset = new Map(logs.map((one) => [one.offset, one]));
-  const found: UnlistedObject[] = [];
+  const byOffset = new Map(logs.toReversed().map((one) => [one.offset, one]));
+  const found = [];
   let epoch = lastEpochOf(base);
   const before = originOf(base.objects.at(-1)?.name ?? "") ?? { leaderEpoch: NONE, revision: 0 };
   for (let next = byOffset.get(base.endOffset); next && compareOrigins(next, before) >= 0; ) {
-    const object = await unlessDamaged(readUnlistedObject(bucket, at, next, epoch));
+    const object = await readUnlisted({ bucket, at }, next, epoch);
     if (object === undefined || (object.epochs[0]?.epoch ?? epoch) < epoch) break;
-    found.push({ ...object, footer: { ...object.footer, blocks: [] } });
+    found.push(object);
     epoch = object.epochs.at(-1)?.epoch ?? epoch;
     next = byOffset.get(object.entry.endOffset);
   }
@@ -175,4 +165,24 @@ async function extend(
     startOffset: base.startOffset,
     endOffset: added.at(-1)?.entry.endOffset ?? base.endOffset,
   };
+}
+
+/** Undefined if the object is damaged. `epochs` is empty if all its batches have `epochBefore`. */
+async function readUnlisted(
+  { bucket, at }: Pick<Search, "at" | "bucket">,
+  { name, offset: baseOffset, sizeBytes, modifiedMs }: FolderObject,
+  epochBefore: number,
+) {
+  const object = new StoredObject(bucket, at, { name, baseOffset, sizeBytes });
+  const { entry, footer, lastEpoch } = await object.describe();
+  if (footer === undefined) return undefined;
+  const epochs = new LeaderEpochs();
+  for (const block of footer.blocks) {
+    if (lastEpoch === epochBefore || lastEpoch === epochs.latest) break;
+    const { batches, damage } = (await object.blocks([block]))[0]!;
+    if (damage !== undefined) return undefined;
+    for (const { header } of batches) epochs.assign(header.leaderEpoch, header.baseOffset);
+  }
+  const dated = entry.maxTimestamp < 0 ? { ...entry, uploadedMs: Math.floor(modifiedMs) } : entry;
+  return { entry: dated, footer: { ...footer, blocks: [] }, epochs: epochs.starts };
 }

@@ -8,6 +8,7 @@ import { EMPTY_MANIFEST, type ObjectEntry } from "../../../../src/core/tier/mani
 import { Bucket } from "../../../../src/server/tiering/bucket.ts";
 import { sweep } from "../../../../src/server/tiering/sweep/sweep.ts";
 import { ManifestDraft } from "../../../../src/server/tiering/upload/manifest-draft.ts";
+import { objectsOf } from "../../../../tools/support/backup-objects.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
 
 const AT = { topicId: "topic", partition: 0 };
@@ -62,7 +63,7 @@ test("old entries move into pages, and retention trims the first page", async ()
   expect(remote).toMatchObject({ startOffset: 1_200, sizeBytes: 8_010 });
   const listed: ObjectEntry[] = [];
   const backup = { ...AT, ...remote, startOffset: 0, tail: [] };
-  for await (const object of bucket.objectsOf(backup)) listed.push(object);
+  for await (const object of objectsOf(bucket, backup)) listed.push(object);
   expect(listed).toEqual(OBJECTS.slice(1_200));
 });
 

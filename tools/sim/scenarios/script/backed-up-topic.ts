@@ -1,4 +1,5 @@
 /** Another topic on a script's replicas, and what restore points hold of it. */
+
 import { Admin, Producer } from "../../../../src/client/index.ts";
 import { text } from "../../../../src/core/base/bytes.ts";
 import type { PointSummary } from "../../../../src/core/metadata/backups.ts";
@@ -10,6 +11,7 @@ import {
 } from "../../../../src/core/model/ids.ts";
 import { earlierBackup } from "../../../../src/core/tier/backup-cut.ts";
 import type { PartitionBackup } from "../../../../src/core/tier/restore-point.ts";
+import { objectsOf } from "../../../support/backup-objects.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
 import { recordsOfBatch } from "../../observers/logs/offsets-log.ts";
 import type { Script } from "./script.ts";
@@ -84,7 +86,7 @@ export class BackedUpTopic {
   async objectKeys(): Promise<string[]> {
     const bucket = storedIn(this.#script);
     const keys: string[] = [];
-    for await (const { name } of bucket.objectsOf(this.#copy))
+    for await (const { name } of objectsOf(bucket, this.#copy))
       keys.push(bucket.keyOf(this.#copy, name));
     return keys;
   }

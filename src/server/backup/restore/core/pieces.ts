@@ -1,12 +1,6 @@
 /** Which object supplies which offsets of a partition, and what is left of a damaged one. */
 import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
-import {
-  type Batch,
-  hasValidCrc,
-  lastOffset,
-  readBatchHeader,
-} from "../../../../core/record/batch.ts";
-import type { Checksum } from "../../../../core/tier/document.ts";
+import type { Batch } from "../../../../core/record/batch.ts";
 import type { Footer } from "../../../../core/tier/log-object.ts";
 import type { ObjectEntry } from "../../../../core/tier/manifest.ts";
 
@@ -61,28 +55,4 @@ export function cover(range: Range, objects: readonly ObjectEntry[], damage: str
   }
   const lost = open.map((rest) => ({ damage, ...rest }));
   return [...pieces, ...lost].sort((left, right) => left.from - right.from);
-}
-
-/**
- * The batches in damaged bytes that pass their own checksums. Those do not cover the offsets, so the
- * search ends at the first batch that does not continue the one before it.
- */
-export function intactBatches(bytes: Uint8Array, baseOffset: Offset, crc32c: Checksum): Batch[] {
-  const batches: Batch[] = [];
-  for (let at = 0, offset = baseOffset; ; ) {
-    const batch = batchAt(bytes, at);
-    if (batch?.header.baseOffset !== offset) return batches;
-    if (hasValidCrc(batch, crc32c)) batches.push(batch);
-    at += batch.bytes.length;
-    offset = lastOffset(batch.header) + 1;
-  }
-}
-
-function batchAt(bytes: Uint8Array, at: number): Batch | undefined {
-  try {
-    const header = readBatchHeader(bytes, at);
-    return { header, bytes: bytes.subarray(at, at + header.sizeBytes) };
-  } catch {
-    return undefined;
-  }
 }

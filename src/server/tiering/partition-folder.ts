@@ -1,9 +1,9 @@
 /** Lists a partition's folder, with what each name says. */
 
-import { compareText } from "../../../core/base/text.ts";
-import type { Offset, TopicPartition } from "../../../core/model/ids.ts";
-import { compareOrigins, type Origin, originOf } from "../../../core/tier/keys.ts";
-import type { Bucket } from "../bucket.ts";
+import { compareText } from "../../core/base/text.ts";
+import type { Offset, TopicPartition } from "../../core/model/ids.ts";
+import { compareOrigins, type Origin, originOf } from "../../core/tier/keys.ts";
+import type { Bucket } from "./bucket.ts";
 
 export interface FolderObject extends Origin {
   readonly name: string;
@@ -24,4 +24,12 @@ export async function listPartition(bucket: Bucket, at: TopicPartition): Promise
     objects.push({ ...origin, name, offset: Number.parseInt(name, 10), sizeBytes, modifiedMs });
   }
   return objects.sort((a, b) => compareOrigins(a, b) || compareText(a.name, b.name));
+}
+
+/**
+ * Where no manifest says which object has an offset, the first of these that has it wins: the newest.
+ * After compaction or an unclean election, older copies have other records at the same offsets.
+ */
+export function logsByPrecedence(folder: readonly FolderObject[]): FolderObject[] {
+  return folder.filter(({ name }) => name.endsWith(".log")).reverse();
 }

@@ -1,24 +1,25 @@
 /** Reads one log object. Damage is part of the result, together with the batches that it spared. */
-import { readInt32 } from "../../../core/base/bytes.ts";
-import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import type { Offset, TopicPartition } from "../../../core/model/ids.ts";
-import { lastOffset } from "../../../core/record/batch.ts";
-import { decodeDocument, missingObject } from "../../../core/tier/document.ts";
+import { readInt32 } from "../../core/base/bytes.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { Offset, TopicPartition } from "../../core/model/ids.ts";
+import { type Batch, hasValidCrc, lastOffset, readBatchHeader } from "../../core/record/batch.ts";
+import { type Checksum, decodeDocument, missingObject } from "../../core/tier/document.ts";
 import {
   type Block,
   batchesOfBlocks,
   FOOTER_LENGTH_BYTES,
   type Footer,
-} from "../../../core/tier/log-object.ts";
-import type { ObjectEntry } from "../../../core/tier/manifest.ts";
-import type { Bucket } from "../../tiering/bucket.ts";
-import { orDamage } from "../../tiering/unless-damaged.ts";
-import { type Chunk, intactBatches } from "./core/pieces.ts";
+} from "../../core/tier/log-object.ts";
+import type { ObjectEntry } from "../../core/tier/manifest.ts";
+import type { Bucket } from "./bucket.ts";
+import { orDamage } from "./unless-damaged.ts";
 
 /** An object up to this size is fetched whole, with one request. */
 export const SMALL_OBJECT_BYTES: number = 1024 * 1024;
 
 type Listed = Pick<ObjectEntry, "baseOffset" | "name" | "sizeBytes">;
+
+type Chunk = { readonly batches: readonly Batch[]; readonly damage?: string };
 
 export class StoredObject {
   readonly #bucket: Bucket;
@@ -65,8 +66,12 @@ export class StoredObject {
     return [{ batches: intactBatches(bytes, baseOffset, this.#bucket.crc32c), damage }];
   }
 
-  /** Derives the entry that a manifest had for the object. */
-  async describe(): Promise<ObjectEntry> {
+  /** Derives the entry that a manifest had for the object. The footer is set if its end is intact. */
+  async describe(): Promise<{
+    entry: ObjectEntry;
+    footer?: Footer;
+    lastEpoch?: number | undefined;
+  }> {
     const dataBytes = await this.#footerPosition();
     const footer = await this.footer(dataBytes);
     const block = footer instanceof OttlaError ? undefined : footer.blocks.at(-1);
@@ -77,7 +82,9 @@ export class StoredObject {
       endOffset = lastOffset(header) + 1;
       maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
     }
-    return { dataBytes, endOffset, maxTimestamp, ...this.#listed };
+    const entry = { dataBytes, endOffset, maxTimestamp, ...this.#listed };
+    if (footer instanceof OttlaError || chunk!.damage !== undefined) return { entry };
+    return { entry, footer, lastEpoch: chunk!.batches.at(-1)?.header.leaderEpoch };
   }
 
   /** If the footer's length is damaged, no footer is found at the result. */
@@ -98,5 +105,29 @@ export class StoredObject {
     const bytes = await (this.#whole ?? store.get(this.#key, { start, end }));
     if (bytes === undefined) throw missingObject(this.#key);
     return this.#whole === undefined ? bytes : bytes.subarray(start, end);
+  }
+}
+
+/**
+ * The batches in damaged bytes that pass their own checksums. Those do not cover the offsets, so the
+ * search ends at the first batch that does not continue the one before it.
+ */
+function intactBatches(bytes: Uint8Array, baseOffset: Offset, crc32c: Checksum): Batch[] {
+  const batches: Batch[] = [];
+  for (let at = 0, offset = baseOffset; ; ) {
+    const batch = batchAt(bytes, at);
+    if (batch?.header.baseOffset !== offset) return batches;
+    if (hasValidCrc(batch, crc32c)) batches.push(batch);
+    at += batch.bytes.length;
+    offset = lastOffset(batch.header) + 1;
+  }
+}
+
+function batchAt(bytes: Uint8Array, at: number): Batch | undefined {
+  try {
+    const header = readBatchHeader(bytes, at);
+    return { header, bytes: bytes.subarray(at, at + header.sizeBytes) };
+  } catch {
+    return undefined;
   }
 }

@@ -61,7 +61,7 @@ export function dayOf(wallMs: number): string {
   return new Date(wallMs).toISOString().slice(0, 10);
 }
 
-/** The time in a token tells a restarted cluster when it last ran. */
+/** The time is that of the token's catalog. */
 export function tokenName(createdMs: number, random: Uint8Array): string {
   return `${Math.floor(createdMs)}-${hex(random)}`;
 }

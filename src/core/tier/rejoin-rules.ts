@@ -5,6 +5,7 @@ import { NONE, type Offset } from "../model/ids.ts";
 import { type BatchHeader, isCompacted, lastOffset } from "../record/batch.ts";
 import type { Marker } from "../record/markers.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
+import type { CloneState } from "./clones.ts";
 import { continuesRemote, joinedEpochs, type LocalRange } from "./joining.ts";
 import type { Footer } from "./log-object.ts";
 import type { ObjectEntry } from "./manifest.ts";
@@ -33,8 +34,12 @@ export interface RejoinFacts {
    * differ only above the high watermark.
    */
   readonly overlap: "same" | "uncommitted" | "different" | undefined;
-  /** Since what the partition has taken no writes. */
-  readonly idleSince: "recovery" | "start" | undefined;
+  /** The partition has waited for the store since `ottla cluster recover`. */
+  readonly isRecovered: boolean;
+  /** The replica has neither followed a leader nor taken a write since the broker started. */
+  readonly isIdle: boolean;
+  readonly clone: CloneState;
+  readonly hasForeignToken: boolean;
 }
 
 /** Disks that were rolled back repeat their leader epochs. A batch that lost records has a new checksum. */
@@ -57,20 +62,58 @@ export function withEarlier(older: StoredLog, log: StoredLog): StoredLog | undef
   return { ...log, ...joined, startOffset: older.startOffset };
 }
 
-/**
- * The part of the stored log that becomes the tiered log. Undefined if the committed one stays.
- * Records that clients have written since the metadata went back win over those in the store.
- */
-export function planRejoin(facts: RejoinFacts): StoredLog | undefined {
-  const { committed, hasManifest, idleSince, local, stored } = facts;
+/** `needed`: only what fills a gap below the local log, or replaces a lost manifest. */
+type Take = "all" | "needed" | "nothing";
+
+/** The first case that applies decides how much of the stored log the leader takes. */
+const CASES: readonly (readonly [name: string, Take, applies: (it: RejoinFacts) => boolean])[] = [
+  ["store-lacks-records", "nothing", lacksRecords],
+  ["already-serving", "needed", (it) => !it.isRecovered && !it.isIdle],
+  ["written-by-clone", "needed", (it) => !it.isRecovered && isOfClone(it)],
+  ["same-records", "all", (it) => it.overlap === "same"],
+  ["other-records", "needed", (it) => it.overlap === "different"],
+  ["deposed-survivor", "all", (it) => it.overlap === "uncommitted" && isDeposed(it)],
+  ["other-tail", "needed", (it) => it.overlap === "uncommitted"],
+  ["epochs-agree", "all", epochsAgree],
+  ["later-local-epoch", "needed", () => true],
+];
+
+/** The leader uploads again what it still has. */
+function lacksRecords({ committed, local, stored }: RejoinFacts): boolean {
+  if (committed?.tiered !== true) return false;
+  return stored.endOffset < Math.min(committed.endOffset, local.logStartOffset);
+}
+
+/** A removed clone leaves objects, but no token. A later rollback leaves both. */
+function isOfClone({ clone, hasForeignToken }: RejoinFacts): boolean {
+  return clone === "present" || (clone === "removed" && !hasForeignToken);
+}
+
+/** A survivor that was cut off may end with records that were never committed. */
+function isDeposed({ isRecovered, local, stored }: RejoinFacts): boolean {
+  return isRecovered && local.epochs.latest < lastEpochOf(stored);
+}
+
+function epochsAgree({ local, stored }: RejoinFacts): boolean {
+  const lastEpoch = lastEpochOf(stored);
+  if (continuesRemote(local, { ...stored, lastEpoch })) return true;
+  const isEmpty = local.logStartOffset === local.logEndOffset;
+  return isEmpty || lastEpoch === NONE || local.epochs.latest <= lastEpoch;
+}
+
+/** `next` becomes the tiered log. It is undefined if the committed one stays. */
+export function planRejoin(facts: RejoinFacts): { reason: string; next: StoredLog | undefined } {
+  const [reason, take] = CASES.find(([, , applies]) => applies(facts))!;
+  return { reason, next: take === "nothing" ? undefined : partToTake(facts, take) };
+}
+
+function partToTake(facts: RejoinFacts, take: Take): StoredLog | undefined {
+  const { committed, hasManifest, isRecovered, local, stored } = facts;
   const isTiered = committed?.tiered === true;
-  // The leader uploads again what it still has.
-  if (isTiered && stored.endOffset < Math.min(committed.endOffset, local.logStartOffset))
-    return undefined;
   // Until the store is part of the log, records below the local start are deleted ones.
-  const deletedBelow = isTiered || idleSince === "recovery" ? 0 : local.logStartOffset;
+  const deletedBelow = isTiered || isRecovered ? 0 : local.logStartOffset;
   const startOffset = Math.max(stored.startOffset, committed?.startOffset ?? 0, deletedBelow);
-  if (storeWins(facts)) return { ...stored, startOffset };
+  if (take === "all") return { ...stored, startOffset };
   if (!isTiered || (hasManifest && local.logStartOffset <= committed.endOffset)) return undefined;
   const neededEnd = Math.max(committed.endOffset, local.logStartOffset);
   const objects = stored.objects.filter(({ baseOffset }) => baseOffset < neededEnd);
@@ -82,17 +125,6 @@ export function planRejoin(facts: RejoinFacts): StoredLog | undefined {
 
 export function lastEpochOf({ epochs }: StoredLog): number {
   return epochs.at(-1)?.epoch ?? NONE;
-}
-
-function storeWins({ idleSince, overlap, local, stored }: RejoinFacts): boolean {
-  if (idleSince === undefined) return false;
-  if (overlap === "same" || overlap === "different") return overlap === "same";
-  const lastEpoch = lastEpochOf(stored);
-  // A survivor that was cut off may end with records that were never committed.
-  if (overlap === "uncommitted") return idleSince === "recovery" && local.epochs.latest < lastEpoch;
-  if (continuesRemote(local, { ...stored, lastEpoch })) return true;
-  const isEmpty = local.logStartOffset === local.logEndOffset;
-  return isEmpty || lastEpoch === NONE || local.epochs.latest <= lastEpoch;
 }
 
 /**

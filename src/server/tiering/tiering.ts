@@ -60,7 +60,6 @@ export function startTiering(
   };
   const watch = new ImageWatch(ports.timers, () => loader.image, requestTimeoutMs);
   const rejoiner = new Rejoiner(ports, {
-    taskIntervalMs: remote.taskIntervalMs,
     bucket,
     watch,
     send: async (step) => {

@@ -21,8 +21,8 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "store-wins-over-new-writes",
     file: "src/core/tier/rejoin-rules.ts",
-    find: 'return overlap === "same";',
-    replace: "return true;",
+    find: '"other-records", "needed"',
+    replace: '"other-records", "all"',
     scenario: "writes-after-a-rollback",
     seeds: "cluster",
   },
@@ -44,10 +44,18 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "records-of-a-clone-are-served",
-    file: "src/server/tiering/rejoin/rejoin.ts",
-    find: " && !isOfClone(context, folder, stored)",
-    replace: "",
+    file: "src/core/tier/rejoin-rules.ts",
+    find: "isOfClone(it)",
+    replace: "false",
     scenario: "restart-beside-a-clone",
+    seeds: "cluster",
+  },
+  {
+    name: "removed-clone-is-forgotten",
+    file: "src/core/tier/rejoin-rules.ts",
+    find: 'clone === "removed" && !hasForeignToken',
+    replace: "false",
+    scenario: "rollback-after-a-clone",
     seeds: "cluster",
   },
   {

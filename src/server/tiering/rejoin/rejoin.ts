@@ -8,8 +8,9 @@ import {
 } from "../../../core/metadata/remote-logs.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
+import { cloneStateOf } from "../../../core/tier/clones.ts";
 import { lostMarkers, markersToCommit } from "../../../core/tier/joining.ts";
-import { type Origin, objectName, timeOfToken } from "../../../core/tier/keys.ts";
+import { type Origin, objectName } from "../../../core/tier/keys.ts";
 import {
   isSameBatch,
   lastEpochOf,
@@ -35,9 +36,6 @@ export interface RejoinContext {
   readonly name: ReplicaName;
   readonly log: PartitionLog;
   readonly highWatermark: Offset;
-  /** When this broker started. */
-  readonly startedMs: number;
-  readonly taskIntervalMs: number;
   /** Resolves with the leader epoch after the step. */
   readonly send: (step: RejoinStep) => Promise<LeaderEpoch>;
   /** Whether the replica has neither followed a leader nor taken a write since the broker started. */
@@ -48,10 +46,6 @@ export interface RejoinContext {
 
 /** Each epoch costs a metadata record. Only a recovery that this cluster lacks explains a longer way. */
 const EPOCHS_BEHIND_MAX = 50_000;
-/** How far the store's clock may be behind the controller's. */
-const CLOCK_MARGIN_MS = 5_000;
-/** A running cluster never leaves this many task intervals between two tokens. */
-const PAUSE_INTERVALS = 10;
 
 /** Resolves with the leader epoch in which the broker may upload. Rejects if it is not the leader. */
 export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promise<LeaderEpoch> {
@@ -74,17 +68,17 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   if (!isStale && (stored?.endOffset ?? -1) < Math.min(before?.endOffset ?? 0, log.logStartOffset))
     return epoch;
 
+  const clone = cloneStateOf(watch.image().remoteTokens);
+  const hasForeignToken = !(await isSoleOwner(bucket, watch.image));
   context.hold();
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
   const committed = committedNow();
-  const isRolledBack = context.isIdleSinceStart() && !isOfClone(context, folder, stored);
-  const sinceStart = isRolledBack ? "start" : undefined;
-  const idleSince = isRecovered ? "recovery" : sinceStart;
+  const history = { isRecovered, isIdle: context.isIdleSinceStart(), clone, hasForeignToken };
   const overlap = stored && (await overlapOf(context, stored));
   const known = committed && { ...committed, startOffset: keptFrom ?? committed.startOffset };
-  const facts = { committed: known, hasManifest, local: log, overlap, idleSince } as const;
-  const next = stored && planRejoin({ ...facts, stored });
+  const facts = { committed: known, hasManifest, local: log, overlap, ...history };
+  const { next, reason } = stored ? planRejoin({ ...facts, stored }) : {};
 
   await markFork(ports, bucket);
   await keepTheRest(context, { ...search, committed: known }, { next, hasManifest });
@@ -95,9 +89,10 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   await context.send({ ...at, leaderEpoch, nextEpoch: leaderEpoch, log: remote });
   await watch.until(() => (committedNow()?.revision ?? revision - 1) >= revision);
   const { startOffset, endOffset } = remote;
-  const fields = { topic: name.topic, partition: name.partition, startOffset, endOffset };
+  const fields = { topic: name.topic, partition: name.partition, startOffset, endOffset, reason };
   if (saved !== undefined)
     ports.logger.info("found the tiered records in the object store", fields);
+  else ports.logger.info("took no records from the object store", fields);
   return leaderEpoch;
 }
 
@@ -115,25 +110,6 @@ async function isStoreNewer(
   if (newer.some((one) => one.revision > revision + 1 || one.leaderEpoch >= leaderEpoch))
     return true;
   return !(await isSoleOwner(bucket, watch.image));
-}
-
-/** Records that reached the store while this cluster ran, and that it never had, are a clone's. */
-function isOfClone(
-  { log, startedMs, taskIntervalMs, watch }: RejoinContext,
-  folder: readonly FolderObject[],
-  stored: StoredLog | undefined,
-): boolean {
-  const first = stored?.objects.find(({ endOffset }) => endOffset > log.logEndOffset);
-  const storedMs = folder.find(({ name }) => name === first?.name)?.modifiedMs ?? startedMs;
-  const times = watch.image().remoteTokens.map(timeOfToken);
-  const [before, after] = [
-    times.findLast((ms) => ms <= storedMs),
-    times.find((ms) => ms > storedMs),
-  ];
-  // After a rollback, the other brokers may have run for a while before this one started.
-  if (before !== undefined && (after ?? 0) - before > PAUSE_INTERVALS * taskIntervalMs)
-    return false;
-  return times.some((ranMs) => storedMs + CLOCK_MARGIN_MS < ranMs && ranMs < startedMs);
 }
 
 async function raiseEpoch(

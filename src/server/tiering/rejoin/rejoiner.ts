@@ -18,7 +18,7 @@ import { assertLeads } from "../upload/partition-commits.ts";
 import { StoreTurns } from "../upload/store-turns.ts";
 import { type RejoinContext, rejoin } from "./rejoin.ts";
 
-export interface RejoinerOptions extends Pick<RejoinContext, "send" | "taskIntervalMs" | "watch"> {
+export interface RejoinerOptions extends Pick<RejoinContext, "send" | "watch"> {
   readonly bucket: () => Bucket;
 }
 
@@ -43,8 +43,6 @@ const WARN_EVERY_MS = 60_000;
 export class Rejoiner {
   readonly #ports: Ports;
   readonly #options: RejoinerOptions;
-  /** Monotonic, because the wall clock may be corrected after the start. */
-  readonly #startedMs: number;
   readonly #checks = new WeakMap<PartitionLog, Check>();
   readonly #turns = new StoreTurns();
   readonly #abort = new AbortController();
@@ -53,7 +51,6 @@ export class Rejoiner {
   constructor(ports: Ports, options: RejoinerOptions) {
     this.#ports = ports;
     this.#options = options;
-    this.#startedMs = ports.clock.monotonicMs();
   }
 
   /** If it returns false, it calls `replica.retry` later. */
@@ -124,12 +121,7 @@ export class Rejoiner {
       const hold = (): void => {
         check.isHeld = true;
       };
-      const shared = {
-        ...options,
-        ports: this.#ports,
-        bucket: bucket(),
-        startedMs: this.#ports.clock.wallMs() - (this.#ports.clock.monotonicMs() - this.#startedMs),
-      };
+      const shared = { ...options, ports: this.#ports, bucket: bucket() };
       check.checkedEpoch = await rejoin(
         { ...shared, highWatermark, log, name, isIdleSinceStart, hold },
         leaderEpoch,

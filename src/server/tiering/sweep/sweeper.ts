@@ -9,6 +9,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { catalogTopics } from "../../../core/tier/catalog.ts";
+import { cloneStateOf, markedToken } from "../../../core/tier/clones.ts";
 import { dataFolder, keptFolder, tokenName, tokensFolder } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
@@ -50,6 +51,9 @@ export class Sweeper {
   /** The latest image without a running backup. */
   #quietImage: MetadataImage | undefined;
   #hasTwin = false;
+  /** The tokens that the store had when this process first looked. */
+  #firstTokens: readonly string[] | undefined;
+  #seesClone = false;
   #keptCount = 0;
   /**
    * Added to the time between tokens and between sweeps. The metadata lists every token that a locked
@@ -170,6 +174,7 @@ export class Sweeper {
   #isTokenDue(): boolean {
     const { watch, properties } = this.#options;
     const image = watch.image();
+    if (this.#seesClone && cloneStateOf(image.remoteTokens) !== "present") return true;
     const dueIntervals = TOKEN_INTERVALS + this.#lockedIntervals;
     const isOld = ++this.#token.ageIntervals >= dueIntervals && image.remoteLogs.size > 0;
     return isOld || JSON.stringify(catalogTopics(image, properties)) !== this.#token.topics;
@@ -180,13 +185,20 @@ export class Sweeper {
     const { watch, addToken, properties } = this.#options;
     const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
     const stored = await storedTokens(bucket);
+    this.#firstTokens ??= stored;
     const { clock, random } = this.#ports;
     const storeMs = clock.isUnconfirmed ? await timeByStore(bucket, watch.image) : undefined;
-    const token = tokenName(storeMs ?? clock.wallMs(), random.bytes(8));
+    const { remoteTokens: own } = watch.image();
+    const clone = this.#seesClone ? "present" : cloneStateOf(own);
+    const hasForeign = stored.some((old) => !own.includes(old));
+    const name = tokenName(storeMs ?? clock.wallMs(), random.bytes(8));
+    const token = markedToken(name, clone, hasForeign);
     await addToken(token, stored);
     const image = await watch.until(({ remoteTokens }) => remoteTokens.includes(token));
     const folder = tokensFolder(bucket.clusterId);
-    const hasTwin = stored.some((old) => !image.remoteTokens.includes(old));
+    const foreign = stored.filter((old) => !image.remoteTokens.includes(old));
+    const hasTwin = foreign.length > 0;
+    this.#seesClone = foreign.some((old) => !this.#firstTokens?.includes(old));
     // The notes precede the alert, because the operator then deletes the tokens.
     if (hasTwin)
       await this.#noting.run(() => this.#keepUnaccounted(bucket, image, { stored, topicIds }));

@@ -33,7 +33,7 @@ export function storedTokens(bucket: Bucket): Promise<string[]> {
 
 /**
  * The time of a token from a broker whose clock may be ahead: when the store received the previous one.
- * The cluster ran at that time too, and the tokens stay in order.
+ * That keeps the catalogs in order.
  */
 export async function timeByStore(bucket: Bucket, image: () => MetadataImage): Promise<number> {
   const folder = tokensFolder(bucket.clusterId);

@@ -18,8 +18,13 @@ const FACTS = {
   },
   local: localLog(10, 15),
   overlap: "same",
-  idleSince: "recovery",
+  isRecovered: true,
+  isIdle: true,
+  clone: "none",
+  hasForeignToken: true,
 };
+const STARTED = { isRecovered: false };
+const SERVING = { isRecovered: false, isIdle: false };
 
 test.each([
   ["a survivor that is behind", {}, [0, 30]],
@@ -34,17 +39,23 @@ test.each([
     undefined,
   ],
   ["other committed records", { overlap: "different", local: localLog(10, 15, 1) }, undefined],
-  ["a leader that has taken writes", { idleSince: undefined }, undefined],
-  ["one whose manifest is gone", { idleSince: undefined, hasManifest: false }, [0, 10]],
-  ["one with a gap below its log", { idleSince: undefined, local: localLog(15, 40) }, [0, 20]],
-  ["a first upload after a deletion", { idleSince: "start", committed: undefined }, [10, 30]],
+  ["a leader that has taken writes", SERVING, undefined],
+  ["one whose manifest is gone", { ...SERVING, hasManifest: false }, [0, 10]],
+  ["one with a gap below its log", { ...SERVING, local: localLog(15, 40) }, [0, 20]],
+  ["old disks", STARTED, [0, 30]],
+  ["old disks that know the last token", { ...STARTED, hasForeignToken: false }, [0, 30]],
+  ["a start beside a clone", { ...STARTED, clone: "present" }, undefined],
+  ["a start after a clone", { ...STARTED, clone: "removed", hasForeignToken: false }, undefined],
+  ["old disks after a clone", { ...STARTED, clone: "removed" }, [0, 30]],
+  ["a recovery beside a clone", { clone: "present" }, [0, 30]],
+  ["a first upload after a deletion", { ...STARTED, committed: undefined }, [10, 30]],
   [
     "a store that lacks records",
     { committed: { tiered: true, startOffset: 0, endOffset: 40 }, local: localLog(40, 45) },
     undefined,
   ],
 ])("what is taken from the store: %s", (_, change, range) => {
-  const next = planRejoin({ ...FACTS, ...change });
+  const { next } = planRejoin({ ...FACTS, ...change });
   expect(next && [next.startOffset, next.endOffset]).toEqual(range);
 });
 

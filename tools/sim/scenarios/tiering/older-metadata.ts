@@ -49,7 +49,7 @@ function expectStored(it: Disaster, keys: readonly string[]): void {
   );
 }
 
-/** A clone's history is played first. Its objects reach the store after `meanwhile`, while the original runs. */
+/** A clone's history is played first. Its objects reach the store after `meanwhile`, while the original runs. The store dates them a day ahead. */
 async function besideClone(it: Disaster, meanwhile: () => Promise<void>): Promise<void> {
   await it.copyDisks();
   const before = new Map(it.bucket.objects);
@@ -65,7 +65,7 @@ async function besideClone(it: Disaster, meanwhile: () => Promise<void>): Promis
   await meanwhile();
   await it.world.runFor(1_000);
   for (const [key, { bytes }] of cloned) {
-    if (!before.has(key)) it.bucket.change(key, bytes, "clone", WALL_EPOCH_MS + it.world.nowMs);
+    if (!before.has(key)) it.bucket.change(key, bytes, "clone", WALL_EPOCH_MS + 86_400_000);
   }
   await it.sweep();
 }
@@ -193,6 +193,24 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
     async (it) => {
       await besideClone(it, () => it.expectLedger(TOPIC));
       it.kill(1);
+      await it.start(1);
+      await goesOn(it);
+    },
+  ),
+  disaster(
+    "rollback-after-a-clone",
+    "a clone's tokens were deleted: its records stay out after a restart, and those of a later rollback return",
+    1,
+    async (it) => {
+      await besideClone(it, () => it.expectLedger(TOPIC));
+      it.remove(it.keys("/tokens/"));
+      await it.sweep();
+      await it.copyDisks();
+      await it.tier(TOPIC);
+      await it.expectLedger(TOPIC);
+      await it.copyDisks();
+      await it.tier(TOPIC);
+      await it.rollBack(WHOLE_DISK);
       await it.start(1);
       await goesOn(it);
     },

@@ -22,6 +22,7 @@ import { Disconnect, type Handler, type Handlers, type ServerState } from "./han
 import { apiVersionsRefusal } from "./handlers/api-versions.ts";
 import { limitsOf, smallLimitsOf, weightOf } from "./request-limits.ts";
 import { ResponseEncoder } from "./response-encoder.ts";
+import { VersionWarnings } from "./version-warnings.ts";
 
 /** The broker times Produce itself, and the duration of a Fetch is mostly its wait for data. */
 const NOT_TIMED: ReadonlySet<ApiName> = new Set(["Produce", "Fetch", "ShareFetch"]);
@@ -65,6 +66,7 @@ export class KafkaRequests implements RequestServer {
   readonly #server: ServerState;
   readonly #handlers: Handlers;
   readonly #encoder: ResponseEncoder;
+  readonly #versionWarnings: VersionWarnings;
   /** For a connection with deferred requests: resolves when the last one has begun. */
   readonly #starting = new Map<Connection, Promise<void>>();
 
@@ -78,6 +80,7 @@ export class KafkaRequests implements RequestServer {
   ) {
     this.#ports = ports;
     this.#encoder = new ResponseEncoder(ports.turns);
+    this.#versionWarnings = new VersionWarnings(ports);
     this.#broker = options.broker;
     this.#server = options.server;
     this.#handlers = options.handlers;
@@ -106,6 +109,7 @@ export class KafkaRequests implements RequestServer {
         const body = apiVersionsRefusal();
         return { chunks: encodeResponse({ api, version: 0, correlationId, body }) };
       }
+      this.#versionWarnings.warn(api, header.value, connection);
       return { close: `version ${apiVersion} of ${api} is not supported` };
     }
     return this.#admit({

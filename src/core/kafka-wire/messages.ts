@@ -44,7 +44,7 @@ export interface RequestHeader {
   readonly api: ApiName | undefined;
   /** Whether its codec has the version. If not, the rest of the frame cannot be read. */
   readonly supported: boolean;
-  /** null where the client gave none, and where it is not `supported`. */
+  /** null where the client gave none, or an unsupported request has none that can be read. */
   readonly clientId: string | null;
   /** Where the body begins in the frame. */
   readonly bodyAt: number;
@@ -77,10 +77,15 @@ export function decodeRequestHeader(frame: Uint8Array): Decoded<RequestHeader> {
     const api = apiOfKey(apiKey);
     const supported = api !== undefined && hasVersion(api, apiVersion);
     // The client id keeps its old form in flexible headers, so that a broker can read it from any.
-    const clientId = supported ? reader.nullableString() : null;
+    const clientId = supported ? reader.nullableString() : readableString(reader);
     if (supported && isFlexible(api, apiVersion)) reader.skipTags();
     return { supported, clientId, bodyAt: reader.position, apiKey, apiVersion, correlationId, api };
   });
+}
+
+function readableString(reader: WireReader): string | null {
+  const read = attempt(() => reader.nullableString());
+  return read.ok ? read.value : null;
 }
 
 /** The body of a request whose header is `supported`. Byte fields are views of the frame. */

@@ -1,4 +1,5 @@
 /** Has the leaders upload every partition up to its end in the cut. */
+import { assert } from "../../core/base/assert.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../core/model/ids.ts";
@@ -86,6 +87,7 @@ export async function captureCut(
       await timers.sleep(RETRY_MS);
     }
   }
+  assert(captured.partitions.length === ends.length, "each partition of a cut is captured once");
   return captured;
 }
 

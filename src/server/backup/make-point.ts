@@ -1,4 +1,6 @@
 /** One backup: cuts until a cut is consistent, has it uploaded, and stores the restore point. */
+import { partitionKey } from "../../core/model/ids.ts";
+import { assert } from "../../core/base/assert.ts";
 import { backupRefusal, backupsOf, type PointSummary } from "../../core/metadata/backups.ts";
 import { imageToRecords } from "../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
@@ -121,6 +123,11 @@ async function storePoint(
     sizeBytes: partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     incomplete: problems.length === 0 ? null : describeProblems(problems),
   };
+  assert(previous === undefined || summary.id > previous, "the ids of restore points rise");
+  const keys = new Set(
+    partitions.map(({ partition, topicId }) => partitionKey(topicId, partition)),
+  );
+  assert(keys.size === partitions.length, "a restore point has no partition twice");
   await bucket.writeContents(summary.id, {
     metadata: await textOf(ports, snapshot),
     partitions,

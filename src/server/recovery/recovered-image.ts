@@ -2,6 +2,7 @@
  * Computes the metadata with which a survivor starts a quorum alone. The lost voters may have
  * committed entries that it never saw, so every counter jumps past what they can have handed out.
  */
+import { assert } from "../../core/base/assert.ts";
 import type { MetadataImage, TopicImage } from "../../core/metadata/image.ts";
 import { isActive } from "../../core/metadata/reassignment-job.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
@@ -65,6 +66,7 @@ export function recoverImage(
   options: RecoveryOptions,
 ): { readonly image: MetadataImage; readonly partitions: readonly RecoveredPartition[] } {
   const { lost, self, wallMs } = options;
+  assert(!lost.includes(self), "the survivor is not lost");
   const onDisk = new Map(
     options.stored.map((replica) => [partitionKey(replica.topicId, replica.partition), replica]),
   );
@@ -83,6 +85,17 @@ export function recoverImage(
         outcome === "offline"
           ? offline(state, self)
           : amongSurvivors(state, stored, { self, lost: givesWay ? [...lost, self] : lost });
+      const { elr } = members;
+      assert(
+        elr.every((id) => members.replicas.includes(id)),
+        "only replicas may be elected",
+      );
+      const leadsHere = outcome === "in-sync" || outcome === "behind";
+      assert(elr.includes(self) === leadsHere, "the survivor may lead only where the plan says so");
+      assert(
+        outcome === "offline" || !elr.some((id) => lost.includes(id)),
+        "only an offline partition waits for a lost broker",
+      );
       const { replicas } = state;
       partitions.push({ topic: topic.name, partition, outcome, replicas, inSync, stored, damage });
       return {

@@ -1,4 +1,5 @@
 /** The metadata log of a stopped node: reads all of it, and replaces it with one snapshot. */
+import { assert } from "../../core/base/assert.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { imageToRecords, MetadataDelta } from "../../core/metadata/delta.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../core/metadata/image.ts";
@@ -83,6 +84,11 @@ export async function replaceStoredMetadata(
   { directory, image: old, self }: StoredMetadata,
   image: MetadataImage,
 ): Promise<string> {
+  assert(image.index > old.index && image.term > old.term, "a recovery supersedes the old log");
+  assert(
+    [...old.topics.keys()].every((id) => image.topics.has(id)),
+    "a recovery drops no topic",
+  );
   const { files } = ports;
   const backup = `${directory}/raft-before-recovery-${old.index}`;
   await files.makeDirectory(`${backup}/snapshots`);

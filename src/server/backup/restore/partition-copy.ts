@@ -1,4 +1,5 @@
 /** Fills one partition of the target. The log's end is the only state, so a copy resumes anywhere. */
+import { assert } from "../../../core/base/assert.ts";
 import { concatBytes, EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
@@ -94,6 +95,10 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
     }
     if (log.isAppended) log = await send(log.endOffset, EMPTY_BYTES, true);
   } while (!log.isAppended);
+  assert(
+    context.allowsMissing || source.losses.gaps.length === 0,
+    "a restore has gaps only with --allow-missing",
+  );
   onProgress(1);
   return { gaps: source.losses.gaps, hidden: [...hidden, ...source.losses.hidden] };
 }

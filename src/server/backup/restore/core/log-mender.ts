@@ -2,6 +2,7 @@
  * Turns the chunks of a backup into a log without gaps. Lost offsets get empty batches, as after
  * compaction, so that every other record keeps its offset and the log keeps its end.
  */
+import { assert } from "../../../../core/base/assert.ts";
 import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset, placeBatch } from "../../../../core/record/batch.ts";
 import { buildMarker } from "../../../../core/record/markers.ts";
@@ -94,16 +95,19 @@ export class LogMender {
     const { crc32c } = this.#options;
     const from = this.#end ?? this.#options.from;
     if (from >= to) return [];
+    assert(from >= (this.gaps.at(-1)?.to ?? from), "no gap is filled twice");
     this.gaps.push({ from, to, reason: this.#damage ?? "no object holds them" });
     const markers = this.#transactions.markersFor({ from, to }, next);
     const added = [
       ...markers.map((marker) => buildMarker(marker, this.#timestamp, crc32c)),
       ...(this.#schemaIds?.skip(to - from, this.#timestamp, crc32c) ?? []),
     ].slice(0, to - from);
-    return [
+    const filled = [
       ...added.map((batch, index) => this.#place(batch, from + index)),
       ...emptyBatches(from + added.length, to, this.#epoch, crc32c),
     ];
+    assert(lastOffset(filled.at(-1)!.header) === to - 1, "a gap is filled to its end");
+    return filled;
   }
 
   #place(batch: Batch, baseOffset: Offset): Batch {

@@ -1,4 +1,5 @@
 /** Which object supplies which offsets of a partition, and what is left of a damaged one. */
+import { assert } from "../../../../core/base/assert.ts";
 import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
 import type { Batch } from "../../../../core/record/batch.ts";
 import type { Footer } from "../../../../core/tier/log-object.ts";
@@ -54,5 +55,8 @@ export function cover(range: Range, objects: readonly ObjectEntry[], damage: str
     });
   }
   const lost = open.map((rest) => ({ damage, ...rest }));
-  return [...pieces, ...lost].sort((left, right) => left.from - right.from);
+  const all = [...pieces, ...lost].sort((left, right) => left.from - right.from);
+  const isJoined = all.every(({ from }, at) => from === (all[at - 1]?.to ?? range.from));
+  assert(isJoined && (all.at(-1) ?? range).to === range.to, "pieces cover each offset once");
+  return all;
 }

@@ -138,10 +138,13 @@ function losses(report: Report, atRisk: readonly Partition[]): readonly string[]
   const restoredTopics = report.restoredTopics.filter((topic) => !tieredTopics.has(topic));
   const behind = atRisk.filter(({ outcome }) => outcome === "behind").length;
   const offline = atRisk.length - behind;
+  const inSync = report.partitions.length - atRisk.length;
   const butTiered = tieredTopics.size > 0 ? ", except what was tiered" : "";
   const unassignedNames = unassigned.map(({ topic, partition }) => `${topic}-${partition}`);
   return [
     `Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs${butTiered}.`,
+    inSync > 0 &&
+      `Records of ${count(inSync, "partition")} (InSync or Elsewhere), if this node was down or cut off before the others were lost. These states show only the last ISR that it heard of.`,
     metadata.missingCount > 0 &&
       `The metadata log is damaged: it ends at index ${metadata.lastIndex}, not at ${metadata.lastIndex + metadata.missingCount}.`,
     !report.verified && "The records in damaged logs, because the logs were not checked.",

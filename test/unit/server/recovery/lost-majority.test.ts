@@ -111,6 +111,12 @@ describe("a recovered survivor", () => {
     expect(await cluster.readable(1, "gone")).toBe(3);
   });
 
+  test("that was down is told that an InSync partition can lack records", async () => {
+    const plan = await (await withStaleSurvivor()).plan(1);
+    expect(plan.partitions).toMatchObject([{ outcome: "in-sync" }]);
+    expect(formatRecovery(recoveryReport({ plan }))).toContain("Records of 1 partition (InSync");
+  });
+
   test("that left the ISR in its shutdown is not said to lack records", async () => {
     const cluster = await LostMajority.withOrders();
     const id = cluster.broker(1).controllerId();

@@ -1,11 +1,12 @@
 /** One backup: cuts until a cut is consistent, has it uploaded, and stores the restore point. */
-import { partitionKey } from "../../core/model/ids.ts";
+
 import { assert } from "../../core/base/assert.ts";
 import { backupRefusal, backupsOf, type PointSummary } from "../../core/metadata/backups.ts";
 import { imageToRecords } from "../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { textOfRecords } from "../../core/metadata/record-codec.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { partitionKey } from "../../core/model/ids.ts";
 import {
   type CutProblem,
   deletedTopicProblems,

@@ -18,7 +18,7 @@ function listener() {
 it("names the client of a dropped version, if its id can be read", () => {
   const { send, warn } = listener();
   expect(send(1, 3, "Telegraf")).toEqual({ close: "version 3 of Fetch is not supported" });
-  send(0, 2, "cut short", 99);
+  void send(0, 2, "cut short", 99);
   const supportedVersions = expect.stringMatching(/^4 to \d+$/);
   expect(warn.mock.calls.map(([, fields]) => fields)).toMatchObject([
     { clientId: "Telegraf", remoteHost: "app", request: "Fetch", version: 3, supportedVersions },
@@ -34,11 +34,11 @@ it("does not warn of a client that negotiates its versions", () => {
 
 it("warns once a minute for each of at most 100 clients", () => {
   const { monotonicMs, send, warn } = listener();
-  for (let at = 0; at < 5; at++) send(1, 3, "same");
+  for (let at = 0; at < 5; at++) void send(1, 3, "same");
   expect(warn).toHaveBeenCalledTimes(1);
-  for (let at = 0; at < 500; at++) send(1, 3, `client-${at}`);
+  for (let at = 0; at < 500; at++) void send(1, 3, `client-${at}`);
   expect(warn).toHaveBeenCalledTimes(100);
   monotonicMs.mockReturnValue(60_000);
-  send(1, 3, "same");
+  void send(1, 3, "same");
   expect(warn).toHaveBeenCalledTimes(101);
 });

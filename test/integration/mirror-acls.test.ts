@@ -45,7 +45,7 @@ const copy = (from: Site, to: Site) =>
     return [...new Set(users)].sort().join();
   });
 
-test("a revocation reaches the standby, also after a switch", async () => {
+test("a revocation reaches the standby, also after a switch, unless the consumer has moved", async () => {
   const [a, b] = [await start("orders"), await start()];
   for (const user of ["ann", "bob", "cy"]) await grant(a, user);
   expect(await copy(a, b)).toBe("ann,bob,cy");
@@ -56,8 +56,11 @@ test("a revocation reaches the standby, also after a switch", async () => {
   await revoke(b, "bob");
   await grant(a, "own");
   expect(await copy(b, a)).toBe("cy,own");
-  await revoke(b, "cy");
-  expect(await copy(b, a)).toBe("own");
+  await grant(b, "moved");
+  await copy(b, a);
+  await a.admin.alterGroupOffsets("moved", [{ topic: "orders", partition: 0, offset: 0 }]);
+  for (const user of ["cy", "moved"]) await revoke(b, user);
+  expect(await copy(b, a)).toBe("moved,own");
 });
 
 test("verify fails for a stopped mirror, and names a topic without one", async () => {

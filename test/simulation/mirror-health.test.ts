@@ -49,7 +49,15 @@ test("what is not copied outlives its copier, and goes when it is fixed or left 
     expect((await mirror(a, b).failover()).uncopied).toMatchObject([{ name: "y3" }]);
   }));
 
-test.each([["the same defaults", {}, {}, {}]])(
+test.each([
+  ["the same defaults", {}, {}, {}],
+  [
+    "other defaults and a local setting",
+    { "log.retention.ms": "86400000" },
+    { "retention.bytes": "1000000000" },
+    { "retention.ms": "604800000" },
+  ],
+])(
   "a switch there and back with %s changes no setting and leaves the monitor alone",
   (_, defaults, local, kept) =>
     onTwoSites(async ({ a, b, sleep, until }) => {

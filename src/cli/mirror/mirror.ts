@@ -80,7 +80,8 @@ Example:
   const verify = command(
     "verify",
     "compare the mirrors' records with the source's",
-    `It reads both clusters in full, and exits with 5 if a topic differs or cannot be compared.
+    `It reads both clusters in full, and exits with 5 if a topic differs or cannot be compared, or if
+something is not being copied.
 
 Example:
   $ ottla mirror verify --source kafka:9092 --topics orders`,

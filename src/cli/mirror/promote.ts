@@ -10,7 +10,7 @@ import type { PromoteFlags } from "./conflicts.ts";
 import { promotionCompanionsOf, warn, withClusters } from "./connect.ts";
 import { copyOptionsOf } from "./options.ts";
 import { formatCounts } from "./run.ts";
-import { mirrorJson } from "./status.ts";
+import { keptDefaults, mirrorJson } from "./status.ts";
 import { stillReadOnly, summary, unrecorded } from "./switch.ts";
 
 function optionsOf(
@@ -60,7 +60,12 @@ export async function runPromote(flags: PromoteFlags): Promise<void> {
     flags,
     (context, cluster) => promote(context, optionsOf(context, cluster, flags)),
   );
-  warn([...warnings, ...unrecorded(mirrors), ...stillReadOnly(remaining)]);
+  warn([
+    ...warnings,
+    ...keptDefaults(mirrors),
+    ...unrecorded(mirrors),
+    ...stillReadOnly(remaining),
+  ]);
   if (output === "json") {
     await writeJson({
       topics: mirrors.map(mirrorJson),

@@ -204,6 +204,8 @@ export interface FetchedOffset extends PartitionResult, WideOffset {
   readonly commitTimestampMs: number;
   /** The id of the topic that the offset was committed for, if known. */
   readonly topicId?: TopicId | undefined;
+  /** Set if the offset was committed here while the topic was a mirror: its mark's `sinceMs`. */
+  readonly mirrorSinceMs?: number | undefined;
 }
 
 export interface OffsetFetchResult {

@@ -174,6 +174,7 @@ export function fetchMessage({
       ...(one.offset < 0 ? { offset: NONE, leaderEpoch: NONE, commitTimestampMs: NONE } : {}),
       error: errorMessage(one.error),
       topicId: one.topicId ?? "",
+      mirrorSinceMs: one.mirrorSinceMs ?? null,
     })),
   };
 }

@@ -24,8 +24,8 @@ export function fetchOffsets(
       const nothing = { offset: NONE, leaderEpoch: NONE, metadata: "", commitTimestampMs: NONE };
       return { topic, partition, error, ...nothing };
     }
-    const { offset, leaderEpoch, metadata, commitTimestampMs, topicId } = value;
-    const found = { offset, leaderEpoch, metadata, commitTimestampMs, topicId };
+    const { offset, leaderEpoch, metadata, commitTimestampMs, topicId, mirrorSinceMs } = value;
+    const found = { offset, leaderEpoch, metadata, commitTimestampMs, topicId, mirrorSinceMs };
     return withExact({ topic, partition, error: undefined, ...found }, value);
   };
   const partitions: FetchedOffset[] = [];

@@ -56,9 +56,11 @@ export async function describeConfigs(
           // The cluster-wide resource has only the dynamic defaults.
           (!allBrokers || source === "DYNAMIC_DEFAULT_BROKER_CONFIG"),
       );
-      const configs = entries.map((entry) =>
-        configOf(entry, includeSynonyms, includeDocumentation),
-      );
+      const configs = entries.map((entry) => {
+        const config = configOf(entry, includeSynonyms, includeDocumentation);
+        // Some clients fail on a tagged field that they do not know.
+        return broker.isMirror ? { origin: entry.origin, ...config } : config;
+      });
       return { ...identity, ...NO_ERROR, configs };
     } catch (thrown) {
       return { ...identity, ...errorFields(refusalOf(thrown)), configs: [] };

@@ -1,6 +1,6 @@
 /** The origins of ACLs, and `verify` without a copier. Each copy is made as by a new process. */
 import { expect, onTestFinished, test } from "vitest";
-import { aclCompanion } from "../../src/cli/mirror/acls.ts";
+import { aclCompanion, keepAclsOfGroups } from "../../src/cli/mirror/acls.ts";
 import { withClusters } from "../../src/cli/mirror/connect.ts";
 import type { MirrorOptions } from "../../src/cli/mirror/options.ts";
 import { Admin } from "../../src/client/index.ts";
@@ -51,6 +51,7 @@ test("a revocation reaches the standby, also after a switch, unless the consumer
   expect(await copy(a, b)).toBe("ann,bob,cy");
   await revoke(a, "ann");
   expect(await copy(a, b)).toBe("bob,cy");
+  await grant(b, "only-standby");
   await withClusters(between(b, a), (context) => demote(context, ALL));
   await withClusters(between(a, b), (context) => failover(context, ALL, 60_000));
   await revoke(b, "bob");
@@ -61,6 +62,32 @@ test("a revocation reaches the standby, also after a switch, unless the consumer
   await a.admin.alterGroupOffsets("moved", [{ topic: "orders", partition: 0, offset: 0 }]);
   for (const user of ["cy", "moved"]) await revoke(b, user);
   expect(await copy(b, a)).toBe("moved,own");
+});
+
+test("a group that moved by name keeps its ACLs, and a mirror a setting that was set again", async () => {
+  const [a, b] = [await start("orders"), await start()];
+  const retain = ({ admin }: Site, ms: string) =>
+    admin.alterConfigs([
+      {
+        type: "topic",
+        name: "orders",
+        changes: [{ key: "retention.ms", operation: "set", value: ms }],
+      },
+    ]);
+  for (const user of ["ann", "bob"]) await grant(a, user);
+  await retain(a, "9000000");
+  await copy(a, b);
+  await retain(b, "9000000");
+  await b.admin.alterGroupOffsets("ann", [{ topic: "orders", partition: 0, offset: 0 }]);
+  await withClusters(between(a, b), (_, cluster) => keepAclsOfGroups(cluster, () => true));
+  await b.admin.deleteGroups(["ann"]);
+  for (const user of ["ann", "bob"]) await revoke(a, user);
+  await retain(a, "1000000");
+  expect(await copy(a, b)).toBe("ann");
+  const { mirrors } = await withClusters(between(a, b), ({ target }) =>
+    target.ask("describe-mirrors", {}),
+  );
+  expect(mirrors).toMatchObject([{ overridden: ["retention.ms"] }]);
 });
 
 test("verify fails for a stopped mirror, and names a topic without one", async () => {

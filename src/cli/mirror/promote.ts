@@ -6,6 +6,7 @@ import type { MirrorContext } from "../../mirror/context.ts";
 import { type PromoteOptions, promote } from "../../mirror/promote.ts";
 import { rehearse } from "../../mirror/rehearsal.ts";
 import { count, formatTable, note, writeJson, writeLine } from "../output.ts";
+import { keepAclsOfGroups } from "./acls.ts";
 import type { PromoteFlags } from "./conflicts.ts";
 import { promotionCompanionsOf, warn, withClusters } from "./connect.ts";
 import { copyOptionsOf } from "./options.ts";
@@ -58,7 +59,16 @@ export async function runPromote(flags: PromoteFlags): Promise<void> {
   if (dryRun) return await runRehearsal(flags);
   const { counts, leftBehind, mirrors, remaining, switchedCount, warnings } = await withClusters(
     flags,
-    (context, cluster) => promote(context, optionsOf(context, cluster, flags)),
+    async (context, cluster) => {
+      const done = await promote(context, optionsOf(context, cluster, flags));
+      if (moveGroups !== undefined)
+        await keepAclsOfGroups(cluster, moveGroups.matches).catch(({ message }) =>
+          warn([
+            `the ACLs of the moved groups follow the source until they start here: ${message}`,
+          ]),
+        );
+      return done;
+    },
   );
   warn([
     ...warnings,

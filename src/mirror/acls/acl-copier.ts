@@ -37,8 +37,11 @@ const SYSTEM_TOPICS = new Set([
 
 export interface TargetAcls {
   list(): Promise<readonly StoredAcl[]>;
-  /** The groups that consume these mirrors on the target. */
-  consumers(mirrors: readonly DescribedMirror[]): Promise<Moved["groups"]>;
+  /** The groups that consume these mirrors or writable topics on the target. */
+  consumers(
+    mirrors: readonly DescribedMirror[],
+    writable: readonly string[],
+  ): Promise<Moved["groups"]>;
   users(): Promise<readonly string[]>;
   /** Keeps the order, and rejects if one ACL fails. So does `remove`. */
   create(acls: readonly AclBinding[], origin?: string): Promise<void>;
@@ -76,6 +79,7 @@ export function aclCopier(
     const writable = targetTopics
       .filter((name) => !SYSTEM_TOPICS.has(name))
       .filter((name) => (states.has(name) ? states.get(name) === "promoted" : isReversed));
+    const own = targetTopics.filter((name) => !SYSTEM_TOPICS.has(name) && !states.has(name));
     const state = {
       source: found.acls,
       sourceClusterId,
@@ -86,18 +90,21 @@ export function aclCopier(
       scope,
     };
     const planWith = (groups: Moved["groups"]): AclPlan =>
-      planAcls({ moved: { topics: writable, groups }, ...state });
+      planAcls({ moved: { topics: writable, own, groups }, ...state });
     let planned = planWith(new Map());
     // Reading every group is slow, and matters only if a right would be lost.
-    if (planned.remove.length > 0 || planned.create[0]?.permission === "deny")
-      planned = planWith(await acls.consumers(followed));
+    if (
+      planned.remove.length + planned.undecided.length > 0 ||
+      planned.create[0]?.permission === "deny"
+    )
+      planned = planWith(await acls.consumers(followed, [...writable, ...own]));
     const users = await missingUsers(source, new Set(await acls.users()));
     return {
       ...planned,
       acls,
       existing,
       sourceClusterId,
-      uncopied: found.uncopied,
+      uncopied: [...found.uncopied, ...planned.undecided],
       warnings: [...found.warnings, ...planned.warnings, ...users],
     };
   }
@@ -172,7 +179,7 @@ function lockedOut(): OttlaError {
 
 async function sourceAcls(
   source: MirrorSource,
-): Promise<{ acls: AclBinding[]; warnings: string[]; uncopied: string[] }> {
+): Promise<{ acls: StoredAcl[]; warnings: string[]; uncopied: string[] }> {
   const { errorCode, resources } = await source.ask("any", "DescribeAcls", () => ({
     resourceTypeFilter: ANY,
     resourceNameFilter: null,
@@ -187,7 +194,7 @@ async function sourceAcls(
     throw new OttlaError("SECURITY_DISABLED", "the source has no authorizer; leave out --acls");
   }
   throwIfFailed(errorCode, "list its ACLs", "Describe on the cluster");
-  const acls: AclBinding[] = [];
+  const acls: StoredAcl[] = [];
   const warnings = new Set<string>();
   const uncopied = new Set<string>();
   for (const { acls: entries, patternType, resourceName, resourceType } of resources) {
@@ -200,7 +207,7 @@ async function sourceAcls(
           resourcePatternType: patternType,
         });
         checkBinding(acl);
-        acls.push(acl);
+        acls.push(withOrigin(acl, entry.origin ?? undefined));
         if (!acl.principal.startsWith("User:")) {
           warnings.add(
             `the ACLs of ${acl.principal} have no effect on the target, where every principal is a User`,

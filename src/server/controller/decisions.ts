@@ -1,12 +1,12 @@
 /** Maps each request to the function that decides it. */
 
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
-import { decideAlterConfigs } from "../../core/metadata/decide/alter-configs.ts";
 import { decideFinishBackup, decideStartBackup } from "../../core/metadata/decide/backups.ts";
 import { decideReplicasFailed } from "../../core/metadata/decide/brokers/replica-reports.ts";
 import { decideUnregisterBroker } from "../../core/metadata/decide/brokers/unregister-broker.ts";
 import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
 import { decideChangeCuts } from "../../core/metadata/decide/mirror-cuts.ts";
+import { decideOperatorConfigs } from "../../core/metadata/decide/mirror-settings.ts";
 import {
   decideDescribeMirrors,
   decideFollowTopics,
@@ -69,7 +69,7 @@ export const DECISIONS: {
   "create-topics": decideCreateTopics,
   "delete-topics": decideDeleteTopics,
   "create-partitions": decideCreatePartitions,
-  "alter-configs": decideAlterConfigs,
+  "alter-configs": decideOperatorConfigs,
   "reassign-partitions": decideReassignPartitions,
   "start-reassignment": decideStartReassignment,
   "describe-reassignment": decideDescribeReassignment,

@@ -84,3 +84,21 @@ test("a demoted cluster follows its successor, but keeps its denies and administ
   });
   expect(plan(state)).toMatchObject({ adopt: [], remove: [] });
 });
+
+test("the ACLs of promoted topics and of the target's own topics stay", () => {
+  const kept = ["allow deploy alter-configs topic bill-out", "allow audit write topic new"].map(
+    acl,
+  );
+  expect(plan({ target: kept, moved: { ...MOVED, own: ["new"] } }).keep).toEqual(kept);
+});
+
+test("the operator decides about a user that only a wildcard shows as moved", () => {
+  const state = {
+    target: [acl("allow leaver read topic *")],
+    source: [acl("deny leaver read topic clicks")],
+  };
+  const { undecided, ...rest } = plan({ ...state, moved: MOVED });
+  expect(rest).toMatchObject({ keep: [], remove: [], create: [] });
+  expect(undecided).toHaveLength(2);
+  expect(plan({ ...state, moved: { ...NOTHING, own: ["new"] } }).remove).toEqual(state.target);
+});

@@ -6,9 +6,9 @@ import { resolveConfig } from "../../config/values.ts";
 import type { TopicId } from "../../model/ids.ts";
 import { STANDBY_METADATA_VERSION } from "../../model/metadata-version.ts";
 import type { ConfigOperation, ItemError } from "../commands.ts";
-import type { MetadataImage, TopicImage } from "../image.ts";
+import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import { configResource } from "../image-configs.ts";
-import { type FollowedTopic, overriddenKeys, type StoredMark } from "../mirrors.ts";
+import { type FollowedTopic, isMirror, overriddenKeys, type StoredMark } from "../mirrors.ts";
 import { pickSettings, type SettingOrigins, settingsFrom } from "../origins.ts";
 import type { MetadataRecord } from "../records.ts";
 import { decideAlterConfigs } from "./alter-configs.ts";
@@ -60,6 +60,33 @@ export function copySettings(
   const origins = error === null ? followedOrigins(image, topicId, wanted, local) : [];
   return { records: [...records, ...origins], reply: error };
 }
+
+/** An operator's request. Setting a mirror's key to the value that it has makes that value local. */
+export const decideOperatorConfigs: typeof decideAlterConfigs = (image, request, context) => {
+  const decision = decideAlterConfigs(image, request, context);
+  const origins = request.resources.flatMap(({ name, operations, replace, resource }, at) => {
+    const topic = resource === "topic" ? topicByName(image, name) : undefined;
+    if (
+      !topic ||
+      !isMirror(topic.mirror) ||
+      request.validateOnly ||
+      decision.reply.resources[at]?.error
+    )
+      return [];
+    // A tool that replaces all settings repeats those that it does not mean.
+    const kept = pickSettings(
+      ownSettings(image, name),
+      (key, value) =>
+        !replace &&
+        operations.some((one) => one.key === key && one.operation === "set" && one.value === value),
+    );
+    return originRecords(image, topic.id, {
+      inherited: pickSettings(topic.settingOrigins?.inherited ?? {}, (key) => !(key in kept)),
+      local: { ...settingsFrom(image, topic.id, "local"), ...kept },
+    });
+  });
+  return { ...decision, records: [...decision.records, ...origins] };
+};
 
 export function followedOrigins(
   image: MetadataImage,

@@ -10,7 +10,7 @@ import {
   STANDBY_METADATA_VERSION,
 } from "../../model/metadata-version.ts";
 import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
-import { DEMOTED_ORIGIN, withOrigin } from "../../security/acl/binding.ts";
+import { DEMOTED_ORIGIN, LOCAL_ORIGIN, withOrigin } from "../../security/acl/binding.ts";
 import type { ItemError, NewTopic } from "../commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import {
@@ -337,7 +337,7 @@ export function decideSwitchMirrors(
   // A repeated request finds the topics switched, so the ACLs come first.
   if (action === "demote") return { records: [...demotedAcls(image, topicIds), record], reply: {} };
   const settings = topicIds.flatMap((topicId) => inheritAgain(image, topicId, defaults));
-  return { records: [record, ...settings], reply: {} };
+  return { records: [record, ...settings, ...localAcls(image, topicIds)], reply: {} };
 }
 
 /** A copier demotes the empty schemas and schedules of a new standby, whose ACLs stay its own. */
@@ -345,8 +345,17 @@ function demotedAcls(image: MetadataImage, topicIds: readonly TopicId[]): Metada
   if (image.metadataVersion < STANDBY_METADATA_VERSION) return [];
   if (topicIds.every((topicId) => isShared(image.topics.get(topicId)!.name))) return [];
   return [...image.acls.values()]
-    .filter(({ origin }) => origin !== DEMOTED_ORIGIN)
+    .filter(({ origin }) => origin !== DEMOTED_ORIGIN && origin !== LOCAL_ORIGIN)
     .map((acl) => ({ type: "acl", ...withOrigin(acl, DEMOTED_ORIGIN) }));
+}
+
+function localAcls(image: MetadataImage, topicIds: readonly TopicId[]): MetadataRecord[] {
+  if (image.metadataVersion < STANDBY_METADATA_VERSION) return [];
+  if (topicIds.every((topicId) => image.topics.get(topicId)!.mirror?.state === "demoted"))
+    return [];
+  return [...image.acls.values()]
+    .filter(({ origin }) => origin === undefined)
+    .map((acl) => ({ type: "acl", ...withOrigin(acl, LOCAL_ORIGIN) }));
 }
 
 function isShared(name: string): boolean {

@@ -57,12 +57,14 @@ export interface AclBinding {
 }
 
 export interface StoredAcl extends AclBinding {
-  /** The id of the cluster from which a copier took it, or `DEMOTED_ORIGIN`. Absent for the cluster's own. */
+  /** The id of the cluster from which a copier took it, or one of the two below. Absent for the cluster's own. */
   readonly origin?: string | undefined;
 }
 
 /** The cluster had the ACL when it was demoted, so the ACL follows the cluster that took over. */
 export const DEMOTED_ORIGIN = "demoted";
+/** The ACL was the cluster's own while it was a standby, so it is not copied back to the old primary. */
+export const LOCAL_ORIGIN = "local";
 
 /** An absent field matches every value. A present field must be equal, even if it is a wildcard. */
 export interface AclFilter {

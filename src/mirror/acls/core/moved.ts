@@ -5,20 +5,30 @@
 import {
   type AclBinding,
   coversName,
+  WILDCARD,
   WILDCARD_PRINCIPAL,
 } from "../../../core/security/acl/binding.ts";
 
 export interface Moved {
   readonly topics: readonly string[];
-  /** With the mirrors that each reads. */
+  /** Topics that never were mirrors. A right on all topics says nothing about who uses them. */
+  readonly own?: readonly string[];
+  /** With the topics that each reads. */
   readonly groups: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Returns a test for whether an ACL affects a moved application. `target` has the target's ACLs. */
+/**
+ * Returns a test for whether an ACL affects a moved application. `target` has the target's ACLs. A right
+ * on all topics or all groups shows only that a principal has `maybe` moved.
+ */
 export function affectsMoved(
   target: readonly AclBinding[],
-  { groups, topics }: Moved,
+  { groups, own = [], topics: promoted }: Moved,
+  certainty: "surely" | "maybe",
 ): (acl: AclBinding) => boolean {
+  const topics = certainty === "surely" ? [...promoted, ...own] : promoted;
+  const shows = (acl: AclBinding): boolean =>
+    certainty === "maybe" || acl.resourceName !== WILDCARD;
   if (topics.length + groups.size === 0) return () => false;
   const covers = (
     acl: AclBinding,
@@ -27,11 +37,15 @@ export function affectsMoved(
   ): boolean => acl.resourceType === type && names.some((name) => coversName(acl, name));
   const allows = target.filter(({ permission }) => permission === "allow");
   const uses = allows.filter(({ operation }) => ["read", "write", "all"].includes(operation));
-  const usersOf = (type: AclBinding["resourceType"], names: readonly string[]): Set<string> =>
-    new Set(uses.filter((acl) => covers(acl, type, names)).map(({ principal }) => principal));
+  const usersOf = (
+    type: AclBinding["resourceType"],
+    names: readonly string[],
+    among = uses.filter(shows),
+  ): Set<string> =>
+    new Set(among.filter((acl) => covers(acl, type, names)).map(({ principal }) => principal));
   const principals = usersOf("topic", topics);
   for (const [groupId, inputs] of groups) {
-    const sides = [usersOf("group", [groupId]), usersOf("topic", inputs)];
+    const sides = [usersOf("group", [groupId]), usersOf("topic", inputs, uses)];
     for (const principal of sides.flatMap((side) => [...side]))
       if (sides.every((side) => side.has(principal) || side.has(WILDCARD_PRINCIPAL)))
         principals.add(principal);
@@ -42,7 +56,7 @@ export function affectsMoved(
   return (acl) =>
     principals.has(acl.principal) ||
     (acl.principal === WILDCARD_PRINCIPAL && rights.some((right) => overlap(acl, right))) ||
-    (acl.permission === "deny" && covers(acl, "topic", topics));
+    (shows(acl) && covers(acl, "topic", topics));
 }
 
 /** Whether some principal and some resource match both. */

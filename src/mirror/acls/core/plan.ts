@@ -12,6 +12,7 @@ import {
   coversName,
   DEMOTED_ORIGIN,
   formatAcl,
+  LOCAL_ORIGIN,
   type StoredAcl,
   WILDCARD,
 } from "../../../core/security/acl/binding.ts";
@@ -27,7 +28,7 @@ export interface AclScope {
 
 export interface AclState {
   readonly scope: AclScope;
-  readonly source: readonly AclBinding[];
+  readonly source: readonly StoredAcl[];
   readonly sourceClusterId: string;
   readonly target: readonly StoredAcl[];
   /** The target was demoted, and now mirrors the cluster that took over. */
@@ -47,6 +48,8 @@ export interface AclPlan {
   readonly adopt: readonly AclBinding[];
   /** The source has deleted these, and they become the target's own. */
   readonly keep: readonly AclBinding[];
+  /** Changes that are not copied, because only the operator knows whether their user has moved. */
+  readonly undecided: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -71,7 +74,13 @@ export function planAcls({
   };
   const wanted = source.filter(isInScope);
   const [sourceKeys, targetKeys] = [new Set(source.map(aclKey)), new Set(target.map(aclKey))];
-  const isMoved = affectsMoved(target, moved);
+  const [isSure, isLikely] = [
+    affectsMoved(target, moved, "surely"),
+    affectsMoved(target, moved, "maybe"),
+  ];
+  const isMoved = (acl: AclBinding): boolean => isSure(acl) || isLikely(acl);
+  const isLocal = (acl: StoredAcl): boolean =>
+    isReversed && acl.origin === LOCAL_ORIGIN && isInScope(acl);
   const wasDemoted = (acl: StoredAcl): boolean =>
     isReversed && acl.origin === DEMOTED_ORIGIN && isInScope(acl);
   const admins = new Set(target.filter(makesAdministrator).map(({ principal }) => principal));
@@ -81,9 +90,10 @@ export function planAcls({
     (wasDemoted(acl) && acl.permission === "allow" && !admins.has(acl.principal));
   const extra = target.filter((acl) => !sourceKeys.has(aclKey(acl)));
   const revoked = extra.filter(isFollowed);
-  const keep = revoked.filter(isMoved);
+  const keep = revoked.filter(isSure);
   const remove = deniesFirst(revoked.filter((acl) => !isMoved(acl))).reverse();
-  const missing = wanted.filter((acl) => !targetKeys.has(aclKey(acl)));
+  const absent = wanted.filter((acl) => !targetKeys.has(aclKey(acl)));
+  const missing = absent.filter((acl) => !isLocal(acl));
   const denies = missing.filter((acl) => acl.permission === "deny" && isMoved(acl));
   // Without its deny, a new allow would grant more than it does on the source.
   const withheld = new Set([
@@ -91,13 +101,30 @@ export function planAcls({
     ...missing.filter((acl) => denies.some((deny) => restricts(deny, acl))),
   ]);
   const ofTopics = wanted.filter((acl) => acl.resourceType === "topic" && !withheld.has(acl));
+  const isUnsure = (acl: AclBinding): boolean => isLikely(acl) && !isSure(acl);
+  const undecided = [
+    ...about(
+      revoked.filter(isUnsure),
+      "deleted on the source, but kept because the user may have moved. On the target, delete each, or add it again to keep it",
+    ),
+    ...about(
+      denies.filter(isUnsure),
+      "not copied, because the user may have moved. Add each on the target, or delete it on the source",
+    ),
+  ];
   return {
-    count: wanted.length - withheld.size,
+    undecided,
+    count: wanted.length - withheld.size - (absent.length - missing.length),
     create: deniesFirst(missing.filter((acl) => !withheld.has(acl))),
     remove,
     keep,
-    adopt: target.filter((acl) => wasDemoted(acl) && sourceKeys.has(aclKey(acl))),
+    adopt: target.filter((acl) => (wasDemoted(acl) || isLocal(acl)) && sourceKeys.has(aclKey(acl))),
     warnings: [
+      ...undecided,
+      ...about(
+        absent.filter(isLocal),
+        "not copied, because only the standby had that right before the switch. To copy one, add it again on the source",
+      ),
       ...about(
         source.filter((acl) => acl.resourceType === "subject" && !isInScope(acl)),
         "not copied without --schemas",

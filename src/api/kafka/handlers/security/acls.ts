@@ -35,14 +35,14 @@ export function describeAcls(
 ): ResponseInputs["DescribeAcls"] {
   type Fields = ReturnType<typeof fieldsOf>;
   try {
-    const resources = new Map<string, Fields & { acls: Fields[] }>();
+    const resources = new Map<string, Fields & { acls: (Fields & { origin: string | null })[] }>();
     const filter = { ...filterOf(request), excludeSubjects: !request.includeSubjects };
     for (const acl of broker.describeAcls(filter)) {
       const fields = fieldsOf(acl);
       const key = `${fields.resourceType} ${fields.patternType} ${fields.resourceName}`;
       const resource = resources.get(key) ?? { ...fields, acls: [] };
       resources.set(key, resource);
-      resource.acls.push(fields);
+      resource.acls.push({ origin: (request.includeSubjects && acl.origin) || null, ...fields });
     }
     return { ...errorFields(null), resources: [...resources.values()] };
   } catch (thrown) {

@@ -1,15 +1,14 @@
 /** `ottla mirror promote`: makes mirrors writable once they have everything that their source has. */
 import type { DescribedMirror, MirrorRequests } from "../core/metadata/mirrors.ts";
-import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import type { Offset } from "../core/model/ids.ts";
 import type { Companion, MirrorContext } from "./context.ts";
 import { Copier } from "./copier.ts";
 import { type CopyOptions, isSelected } from "./core/options.ts";
-import { explainStop, highestEpoch } from "./core/plan.ts";
+import { explainStop } from "./core/plan.ts";
 import { recordEnds, remainingAfter, type Switch, selectedMirrors } from "./failover.ts";
+import { describeGrowth, differences, type Ends, growth, writtenAfterSwitch } from "./growth.ts";
 import { sourceOffsets } from "./requests.ts";
-import { type SourceMarks, sourceMarks } from "./source/ottla-source.ts";
 import type { MirrorSource, SourceTopic } from "./source/source.ts";
 import { faultsOf, type PlannedTopic, type Survey, survey } from "./survey.ts";
 
@@ -44,8 +43,6 @@ export interface Promotion extends Switch {
   /** One sentence for each partition that has grown on the source since it was promoted. */
   readonly leftBehind: readonly string[];
 }
-
-export type Ends = ReadonlyMap<string, readonly Offset[]>;
 
 interface PromotionPlan extends Survey {
   readonly options: PromoteOptions;
@@ -112,14 +109,7 @@ export async function promote(context: MirrorContext, given: PromoteOptions): Pr
     mirrors.flatMap(({ endOffsets, name }) => (endOffsets ? [[name, endOffsets]] : [])),
   );
   for (const [name, drained] of result?.ends ?? []) if (!ends.has(name)) ends.set(name, drained);
-  const grown = sourceMarks(source).then((marks) => {
-    const originals = topics.filter((one) => ends.has(one.name) && isOldOriginal(one, marks));
-    return growth(
-      source,
-      originals.map((one) => one.source!),
-      ends,
-    );
-  });
+  const grown = writtenAfterSwitch(source, topics, ends).then((all) => all.map(describeGrowth));
   const leftBehind = await grown.catch((thrown) => {
     warnings.push(
       `the source was not checked again after the promotion: ${toOttlaError(thrown).message}`,
@@ -134,18 +124,6 @@ export async function promote(context: MirrorContext, given: PromoteOptions): Pr
     warnings,
     leftBehind,
   };
-}
-
-/** False once the source's topic mirrors this one. */
-function isOldOriginal({ mirror, source }: PlannedTopic, marks: SourceMarks): boolean {
-  if (source === undefined || mirror === undefined || source.topicId !== mirror.source?.topicId)
-    return false;
-  if (marks !== undefined) {
-    const mark = marks.get(source.topicId);
-    return mark?.origin !== mirror.topicId || mark.ownEpoch < mirror.leaderEpoch;
-  }
-  // Release 0.4.0 tells no marks. A mirror's epochs are one step above its source's.
-  return Math.round((highestEpoch(source) - mirror.leaderEpoch) / LEADER_EPOCH_STEP) !== 1;
 }
 
 function notMirrored({ name, step, mirror }: PlannedTopic): string[] {
@@ -170,7 +148,9 @@ export async function watchWriters(
         `topic ${name}: partition ${partition} has an open transaction at offset ${from} on the source; stop its producer, and wait until it ends`,
     ),
     stillGrowing: async (now = sources) =>
-      (await growth(source, now, ends)).map((text) => `${text}; stop its producers first`),
+      (await growth(source, now, ends)).map(
+        (one) => `${describeGrowth(one)}; stop its producers first`,
+      ),
   };
 }
 
@@ -289,25 +269,6 @@ async function drain(
       refuseFor(behind.map((topic) => `topic ${topic.name}: ${topic.problem(nowMs) ?? stalled}`));
     }
   }
-}
-
-async function growth(
-  source: MirrorSource,
-  topics: readonly SourceTopic[],
-  ends: Ends,
-): Promise<string[]> {
-  return differences(ends, await sourceOffsets(source, topics, "end")).map(
-    ({ from, name, partition, to }) =>
-      `topic ${name}: partition ${partition} grew from offset ${from} to ${to} on the source`,
-  );
-}
-
-function differences(lower: Ends, upper: Ends) {
-  return [...upper].flatMap(([name, offsets]) =>
-    offsets
-      .map((to, partition) => ({ name, partition, from: lower.get(name)?.[partition] ?? 0, to }))
-      .filter(({ from, to }) => to > from),
-  );
 }
 
 function refuseFor(reasons: readonly string[]): void {

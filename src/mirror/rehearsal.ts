@@ -9,7 +9,7 @@ import { remainingAfter } from "./failover.ts";
 import { type PromoteOptions, planPromotion, watchWriters } from "./promote.ts";
 import { mirrorLogs, partitionsOf, sourceOffsets } from "./requests.ts";
 import { nameOf } from "./source/core/responses.ts";
-import { follow, type PlannedTopic } from "./survey.ts";
+import { faultsOf, follow, type PlannedTopic, survey } from "./survey.ts";
 
 export interface Rehearsal {
   /** The topics that would be promoted, and the offsets that are left to copy. */
@@ -54,7 +54,17 @@ export async function rehearse(context: MirrorContext, given: PromoteOptions): P
       attempt(`${companion.noun}s`, async () => {
         // This keeps the counts in the companions' order.
         found.counts.set(companion.noun, 0);
-        await companion.begin?.(names);
+        const inputs = [...((await companion.begin?.(names))?.keys() ?? [])];
+        if (inputs.length > 0) {
+          const { topics } = await survey(
+            context,
+            { ...options, names: inputs, matches: (name) => inputs.includes(name) },
+            here,
+          );
+          faults.push(...faultsOf(topics));
+          const copied = topics.filter(({ step }) => step.action === "continue");
+          await checkRest(context, options, copied, here.nowMs, { ...found, topics: [] });
+        }
         await watch();
         const result = await companion.check(names);
         found.counts.set(companion.noun, result.count);

@@ -10,6 +10,7 @@ import { type CopyOptions, SHARED_TOPICS, staysLocal } from "./core/options.ts";
 import { settingsNotes } from "./core/settings.ts";
 import type { TopicCopy } from "./core/topic-copy.ts";
 import { CUT_NOUN, endCuts } from "./cuts/companions.ts";
+import { leftOnSource } from "./growth.ts";
 import { mirrorLogs } from "./requests.ts";
 import { checkTopics, faultsOf, type PlannedTopic, type Survey, survey } from "./survey.ts";
 
@@ -144,6 +145,7 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
     if (uncopied) await context.target.ask("report-mirrors", { reports: [], uncopied });
   };
   let earlierState = "";
+  let left: readonly { name: string; reason: string }[] = [];
   await Promise.all([
     repeat(
       "topics",
@@ -153,11 +155,18 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
         const refused = found.topics.flatMap(({ name, step }) =>
           step.action === "refused" ? { name, reason: step.reason } : [],
         );
-        rounds.onDone(refused, clock.monotonicMs());
+        // A promoted topic may be offline on a source that is being taken down.
+        left = await leftOnSource(context.source, found.topics).catch(() => left);
+        rounds.onDone([...refused, ...left], clock.monotonicMs());
         await report();
         const hasCuts = companions.some(({ noun }) => noun === CUT_NOUN);
         const ended = hasCuts ? [] : await endCuts(context, found);
-        return [...warningsOf(found, options), ...faultsOf(found.topics), ...ended];
+        return [
+          ...warningsOf(found, options),
+          ...faultsOf(found.topics),
+          ...left.map(({ name, reason }) => `topic ${name}: ${reason}`),
+          ...ended,
+        ];
       }),
     ),
     repeat("progress", COMPANION_MS, async () => {
@@ -219,7 +228,10 @@ function notesOf(
   { mirror, name, settings, step }: PlannedTopic,
   options: CopyOptions,
 ): readonly string[] {
-  if (step.action === "promoted") return ["promoted, so nothing more is copied"];
+  if (step.action === "promoted")
+    return [
+      "promoted, so nothing more is copied. If you delete it here, it is mirrored anew, unless you leave it out with --exclude",
+    ];
   if (SHARED_TOPICS.has(name))
     return step.action === "absent" ? [] : ignoredOptions(name, mirror, options);
   if (staysLocal(options, name))

@@ -112,4 +112,12 @@ test("verify fails for a stopped mirror, and names a topic without one", async (
   ]);
   expect(stdout).toMatch(/orders: not copied for .* stopped: too late\ntopic later: never copied/);
   expect(code).toBe(5);
+
+  await withClusters(between(a, b), (context) => failover(context, ALL, 60_000));
+  await a.admin.deleteTopics(["orders"]);
+  const tidied = await ottla(`mirror verify --source ${a.kafka} -b ${b.grpc}`.split(" "));
+  expect(tidied).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("promoted topics: orders"),
+  });
 });

@@ -111,3 +111,33 @@ test("a failover stores the positions that a group lacks in a topic that it read
     ]);
     expect(await b.admin.listGroupOffsets("g")).toMatchObject([{ offset: 1 }, { offset: 0 }]);
   }));
+
+test("a promoted topic that still grows on the source is not copied", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    await a.admin.createTopics(["moved", "stays"].map((name) => ({ name, partitions: 1 })));
+    mirror(a, b).run();
+    await until(async () => (await b.admin.describeMirrors()).length === 2);
+    await mirror(a, b, /^moved$/).promote();
+    await a.producer.send({ topic: "moved", value: "forgotten" });
+    const listed = async () => (await b.admin.describeUncopied()).map(({ name }) => name);
+    await until(async () => (await listed()).length > 0);
+    expect(await listed()).toEqual(["moved"]);
+    await a.admin.deleteTopics(["moved"]);
+    await until(async () => (await listed()).length === 0);
+  }));
+
+test("the dry run of a group's move checks the topics that it reads", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    await a.admin.createTopics([{ name: "x", partitions: 1 }]);
+    const { kill } = mirror(a, b).run();
+    await until(async () =>
+      (await b.admin.describeMirrors()).some((one) => one.caughtUpAgeMs !== null),
+    );
+    kill();
+    for (const value of "ab") await a.producer.send({ topic: "x", value });
+    await a.admin.alterGroupOffsets("g", [{ topic: "x", partition: 0, offset: 2 }]);
+    await a.admin.deleteRecords([{ topic: "x", partition: 0, beforeOffset: 1 }]);
+    const moving = { names: ["g"], matches: () => true };
+    const { faults } = await mirror(a, b, undefined, { moving }).rehearse({ isGroupsOnly: true });
+    expect(faults.join()).toContain("the source deleted offsets 0 to 0");
+  }));

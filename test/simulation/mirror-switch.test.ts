@@ -153,7 +153,9 @@ test("a copier does not repeat its plan's warnings after a promotion", () =>
     await until(() => warnings.length > 0);
     // Rounds without topics have no effect to wait for. This is virtual time for several of them.
     await sleep(10_000);
-    expect(warnings).toEqual(["topic x: promoted, so nothing more is copied"]);
+    expect(warnings).toEqual([
+      "topic x: promoted, so nothing more is copied. If you delete it here, it is mirrored anew, unless you leave it out with --exclude",
+    ]);
   }));
 
 test.each([0, 10])(

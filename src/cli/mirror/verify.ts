@@ -6,6 +6,7 @@ import { listUncopied, type Uncopied } from "../../core/model/uncopied.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import type { MirrorContext } from "../../mirror/context.ts";
 import { isSelected, needsMirror, requireNamed } from "../../mirror/core/options.ts";
+import { leftOnSource } from "../../mirror/growth.ts";
 import { type TopicVerdict, verifyTopic } from "../../mirror/verify/verify.ts";
 import {
   type Cell,
@@ -55,7 +56,30 @@ export async function runVerify(options: MirrorOptions): Promise<void> {
       [...selected, ...uncopied],
       "mirror",
     );
+    const sources = new Map(topics.map((one) => [one.topicId, one]));
+    const pairs = selected.map((mirror) => ({
+      mirror,
+      name: mirror.name,
+      source: sources.get(mirror.source!.topicId),
+    }));
+    // A topic that has moved may be gone from its source.
+    const gone = pairs
+      .filter(
+        ({ mirror, source }) =>
+          mirror.state === "promoted" && mirror.source?.clusterId === clusterId && !source,
+      )
+      .map(({ name }) => name);
+    if (gone.length > 0)
+      note(
+        `not compared, because the source no longer shows these promoted topics: ${gone.join(", ")}`,
+      );
+    const listed = new Set(uncopied.map(topicOf));
+    const left = await leftOnSource(
+      context.source,
+      pairs.filter(({ name }) => !listed.has(name)),
+    );
     const failures = [
+      ...left.map(({ name, reason }) => ({ topic: name, error: `topic ${name}: ${reason}` })),
       ...uncopied.map((one) => ({
         topic: topicOf(one) ?? "",
         error: formatUncopied(one),
@@ -66,7 +90,12 @@ export async function runVerify(options: MirrorOptions): Promise<void> {
         error: `topic ${name}: never copied: no copier reports on it; mirror it with \`ottla mirror run\`, or leave it out with --exclude`,
       })),
     ];
-    return await printVerification(context, cluster, selected, { ...options, failures });
+    return await printVerification(
+      context,
+      cluster,
+      selected.filter(({ name }) => !gone.includes(name)),
+      { ...options, failures },
+    );
   });
   if (!isEqual) process.exitCode = EXIT.RECORDS_FAILED;
 }

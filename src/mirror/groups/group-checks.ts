@@ -102,7 +102,7 @@ export class GroupChecks {
       }
       if (extra.length > 0)
         warnings.push(
-          `group ${id} continues from offsets of ${named(extra)} that the source does not have; if the source deleted them, delete them here too`,
+          `group ${id} continues from offsets of ${named(extra)} that the source does not have. Keep them if it has moved here; delete them only if it should start anew`,
         );
     };
     for (const some of slices(ids, READ_AT_ONCE_COUNT))

@@ -10,11 +10,11 @@ import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, TopicId } from "../../core/model/ids.ts";
 import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
 import {
-  type AclBinding,
   type AclFilter,
   type AclOperation,
   findAcls,
   type ResourceType,
+  type StoredAcl,
 } from "../../core/security/acl/binding.ts";
 import type { AclRequester } from "../../core/security/acl/decide.ts";
 import {
@@ -158,7 +158,7 @@ export class CallerApi implements Operations {
     return { ...decision, rule: ruleOf(decision) };
   }
 
-  describeAcls(filter: AclFilter): readonly AclBinding[] {
+  describeAcls(filter: AclFilter): readonly StoredAcl[] {
     this.require("DescribeAcls", "describe", "cluster");
     if (this.#guard?.authorizer === undefined) throw securityDisabled();
     return findAcls(this.image().acls, filter);

@@ -103,7 +103,7 @@ export async function writeMirrorFixture(build: Build, fixtures: FixtureSet): Pr
     );
     if (hasCuts(fixtures))
       await eventually("a cut is stored", async () =>
-        (await standby.admin.describeMirrors()).every(({ cutMs }) => cutMs),
+        (await standby.admin.describeMirrors()).every(({ cutAgeMs }) => cutAgeMs !== undefined),
       );
     await source.admin.deleteTopics(["stopped"]);
     await eventually("the mirror has stopped", async () =>

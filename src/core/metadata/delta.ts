@@ -14,7 +14,11 @@ import {
   type Term,
   type TopicId,
 } from "../model/ids.ts";
-import { HIGHEST_METADATA_VERSION, newerReleaseError } from "../model/metadata-version.ts";
+import {
+  HIGHEST_METADATA_VERSION,
+  newerReleaseError,
+  STANDBY_METADATA_VERSION,
+} from "../model/metadata-version.ts";
 import type { UncopiedEntry } from "../model/uncopied.ts";
 import type { Backups } from "./backups.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
@@ -43,6 +47,9 @@ import { storedValue } from "./secret-configs.ts";
 import { SecurityDelta, securityRecords } from "./security-delta.ts";
 import { changeUncopied } from "./uncopied.ts";
 
+/** A broker that misses more deletions keeps the logs of the earlier ones, and warns. */
+const DELETED_TOPICS_COUNT = 10_000;
+
 export class MetadataDelta {
   readonly base: MetadataImage;
   readonly #brokers: CopyOnWrite<BrokerId, BrokerRegistration>;
@@ -62,6 +69,8 @@ export class MetadataDelta {
   #lastBrokerEpoch: number;
   #nextProducerId: number;
   #uncleanElectionsCount: number;
+  /** Set once it differs from the base's. */
+  #deletedTopicIds: TopicId[] | undefined;
   #reassignmentJob: ReassignmentJob | undefined;
   #backups: Backups | undefined;
   #uncopied: readonly UncopiedEntry[];
@@ -225,6 +234,7 @@ export class MetadataDelta {
       case "counters":
         this.#lastBrokerEpoch = Math.max(this.#lastBrokerEpoch, record.lastBrokerEpoch);
         this.#uncleanElectionsCount = record.uncleanElectionsCount;
+        this.#deletedTopicIds = record.deletedTopicIds?.slice();
         return;
       case "reassignment-job": {
         const { type: _type, ...job } = record;
@@ -256,6 +266,8 @@ export class MetadataDelta {
 
   /** The image after the entry at `index`. The delta must not be changed any more. */
   apply(index: LogIndex, term: Term): MetadataImage {
+    const deletedTopicIds =
+      this.#deletedTopicIds?.slice(-DELETED_TOPICS_COUNT) ?? this.base.deletedTopicIds;
     return {
       index,
       term,
@@ -270,6 +282,7 @@ export class MetadataDelta {
       ...this.#remote.current,
       nextProducerId: this.#nextProducerId,
       uncleanElectionsCount: this.#uncleanElectionsCount,
+      ...(deletedTopicIds && { deletedTopicIds }),
       ...(this.#reassignmentJob === undefined ? {} : { reassignmentJob: this.#reassignmentJob }),
       ...(this.#backups === undefined ? {} : { backups: this.#backups }),
       ...(this.#uncopied.length === 0 ? {} : { uncopied: this.#uncopied }),
@@ -318,6 +331,10 @@ export class MetadataDelta {
     this.#topicIds.change().delete(topic.name);
     this.#changedPartitions.delete(topicId);
     this.#deletedTopics.add(topicId);
+    if (this.#metadataVersion >= STANDBY_METADATA_VERSION) {
+      this.#deletedTopicIds ??= [...(this.base.deletedTopicIds ?? [])];
+      this.#deletedTopicIds.push(topicId);
+    }
     this.#remote.removeTopic(topicId);
     const resource = configResource("topic", topic.name);
     if (this.#configs.current.has(resource)) {
@@ -519,7 +536,12 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
   yield* securityRecords(image);
   if (image.reassignmentJob !== undefined)
     yield { type: "reassignment-job", ...image.reassignmentJob };
-  const { nextProducerId, lastBrokerEpoch, uncleanElectionsCount } = image;
+  const { nextProducerId, lastBrokerEpoch, uncleanElectionsCount, deletedTopicIds } = image;
   yield { type: "producer-ids", brokerId: NONE, brokerEpoch: NONE, nextProducerId };
-  yield { type: "counters", lastBrokerEpoch, uncleanElectionsCount };
+  yield {
+    type: "counters",
+    lastBrokerEpoch,
+    uncleanElectionsCount,
+    ...(deletedTopicIds && { deletedTopicIds }),
+  };
 }

@@ -77,6 +77,8 @@ export interface MetadataImage {
   readonly nextProducerId: number;
   /** The number of unclean elections in the cluster's history, kept so that none goes unnoticed. */
   readonly uncleanElectionsCount: number;
+  /** The most recently deleted topics, oldest first. Absent until one is deleted at level 12. */
+  readonly deletedTopicIds?: readonly TopicId[];
   /** The current or last job. Absent if there has been none. */
   readonly reassignmentJob?: ReassignmentJob;
   /** Absent until the first backup starts. */

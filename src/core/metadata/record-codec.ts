@@ -117,7 +117,12 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
   },
   config: { version: 1, since: 1, required: ["resource", "name", "key", "value"] },
   "producer-ids": { version: 1, since: 1, required: ["brokerId", "brokerEpoch", "nextProducerId"] },
-  counters: { version: 1, since: 1, required: ["lastBrokerEpoch", "uncleanElectionsCount"] },
+  counters: {
+    version: 1,
+    since: 1,
+    required: ["lastBrokerEpoch", "uncleanElectionsCount"],
+    optional: ["deletedTopicIds"],
+  },
   "remote-log": {
     version: 1,
     since: REMOTE_STORAGE_METADATA_VERSION,

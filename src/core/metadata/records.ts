@@ -168,6 +168,8 @@ export interface CountersRecord {
   readonly type: "counters";
   readonly lastBrokerEpoch: BrokerEpoch;
   readonly uncleanElectionsCount: number;
+  /** From level 12. */
+  readonly deletedTopicIds?: readonly TopicId[];
 }
 
 export interface AclRecord extends StoredAcl {

@@ -85,6 +85,7 @@ export class MetadataLoader implements MetadataStateMachine {
       const image = recordsToImage(records, index, term);
       // The recovered metadata may never have known what the old metadata assigned.
       if (isRecoveryBetween(this.#image, image)) this.history?.reset();
+      else this.history?.onSnapshot(this.#image, image);
       this.history?.replay(records);
       this.#publish(MetadataDelta.between(this.#image, image), image);
     });

@@ -3,8 +3,10 @@
  * does not list a replica may have dropped it, or may be older than it: restored from a copy, or
  * recovered on a node that was behind. Only metadata that once assigned the replica has dropped it.
  */
+import type { MetadataImage } from "../../core/metadata/image.ts";
 import type { MetadataRecord } from "../../core/metadata/records.ts";
 import { type BrokerId, partitionKey, type TopicPartition } from "../../core/model/ids.ts";
+import { STANDBY_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 
 export class ReplicaHistory {
   readonly #self: BrokerId;
@@ -21,6 +23,20 @@ export class ReplicaHistory {
   reset(): void {
     const keys = this.#onDisk().map(({ topicId, partition }) => partitionKey(topicId, partition));
     this.#unknown = new Set(keys);
+  }
+
+  /**
+   * A snapshot from voters that were restored from old copies does not continue this node's metadata.
+   * So a partition that it lacks counts as dropped only if it lists the topic as deleted.
+   */
+  onSnapshot(before: MetadataImage, after: MetadataImage): void {
+    if (before.metadataVersion < STANDBY_METADATA_VERSION) return;
+    const deleted = new Set(after.deletedTopicIds);
+    for (const { topicId, partition } of this.#onDisk()) {
+      if (deleted.has(topicId) || !before.topics.has(topicId)) continue;
+      if (after.topics.get(topicId)?.partitions[partition] === undefined)
+        this.#unknown.add(partitionKey(topicId, partition));
+    }
   }
 
   replay(records: readonly MetadataRecord[]): void {

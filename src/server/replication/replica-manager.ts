@@ -456,7 +456,8 @@ export class ReplicaManager implements ReplicaOwner {
       if (topic?.partitions[partition]?.replicas.includes(this.self) === true) continue;
       partitions?.delete(partition);
       const error = topic === undefined ? "UNKNOWN_TOPIC_OR_PARTITION" : "NOT_LEADER_OR_FOLLOWER";
-      this.#remove(host.name, host.close({ remove: true, error }));
+      const remove = this.#options.wasAssigned?.(host.name) !== false;
+      this.#remove(host.name, host.close({ remove, error }));
     }
     if (partitions?.size === 0) this.#hosts.delete(topicId);
   }

@@ -2,6 +2,7 @@
  * Makes a partition's objects match its log again: it replaces those that are lost, and those that hold
  * deleted records. A replacement has a new name, so earlier points keep the objects that they name.
  */
+
 import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
@@ -14,8 +15,9 @@ import {
 } from "../../../core/tier/manifest.ts";
 import { holdsRecordsBelow } from "../../../core/tier/upload-rules.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import type { NamedRange } from "../manifest-reader.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
-import { type Inventory, type NamedRange, takeInventory } from "./copy-inventory.ts";
+import { type Inventory, takeInventory } from "./copy-inventory.ts";
 import { hasErasedRecords, trimObject } from "./erased-records.ts";
 import { type CopyResources, LogCopy } from "./log-copy.ts";
 import type { PinnedLog } from "./pinned-log.ts";

@@ -222,3 +222,39 @@ test.each([{}, EAGER])(
       );
     }, CLEANER),
 );
+
+test("positions past the removed records move back on both clusters", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "orders", "purged");
+    await send(a, "orders", "kept");
+    const copier = mirror(a, b, undefined, CUTS).run();
+    await until(() => cutOf(b, "orders") === 1);
+    copier.kill();
+    await send(a, "orders", "lost");
+    const place = { topic: "orders", partition: 0 };
+    await b.admin.alterGroupOffsets("on-b", [{ ...place, offset: 2 }]);
+    for (const id of ["late", "both"]) {
+      await a.admin.alterGroupOffsets(id, [{ ...place, offset: 2 }]);
+      await a.admin.alterShareGroupOffsets(`${id}-jobs`, [{ ...place, startOffset: 2 }]);
+    }
+    expect((await mirror(a, b).failover()).warnings.join()).toContain("on-b is not in the cut");
+    expect(await b.admin.listGroupOffsets("on-b")).toMatchObject([{ offset: 1 }]);
+    for (const topic of ["orders", "orders", "purged"]) await send(b, topic, "new");
+    await b.admin.deleteRecords([{ topic: "purged", partition: 0, beforeOffset: 1 }]);
+    await b.admin.alterGroupOffsets("both", [{ ...place, offset: 3 }]);
+    await b.admin.alterShareGroupOffsets("both-jobs", [{ ...place, startOffset: 3 }]);
+    const back = mirror(b, a);
+    await back.demote();
+    expect((await back.rewind()).map(({ result }) => result)).toEqual(["rewound", "needs-copy"]);
+    mirror(b, a, /^orders$/).run();
+    await sleep(12_000);
+    for (const [id, offset] of [
+      ["late", 1],
+      ["both", 3],
+    ]) {
+      expect(await a.admin.listGroupOffsets(id)).toMatchObject([{ offset }]);
+      expect(await a.admin.listShareGroupOffsets(`${id}-jobs`)).toMatchObject([
+        { startOffset: offset },
+      ]);
+    }
+  }));

@@ -1,13 +1,15 @@
 /** Connects the copier of groups to the target's gRPC API. */
 
-import { listGroupOffsets } from "../../client/admin/group-admin.ts";
+import { alterGroupOffsets, listGroupOffsets } from "../../client/admin/group-admin.ts";
 import { listGroups } from "../../client/admin/group-listing.ts";
-import { listShareGroupOffsets } from "../../client/admin/share-offsets.ts";
+import { alterShareGroupOffsets, listShareGroupOffsets } from "../../client/admin/share-offsets.ts";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
 import { errorFrom } from "../../client/errors.ts";
 import { encodeRanges } from "../../core/group/share/records.ts";
 import { NONE } from "../../core/model/ids.ts";
 import type { Companion, MirrorContext } from "../../mirror/context.ts";
+import type { OwnGroup } from "../../mirror/cuts/later-positions.ts";
+import type { GroupOffset } from "../../mirror/groups/core/positions.ts";
 import {
   GroupChecks,
   type GroupChoices,
@@ -42,11 +44,7 @@ export function groupMove(
     logs: targetLogs(cluster),
     types: async () =>
       new Map((await listGroups(cluster, [], CALL)).map(({ groupId, type }) => [groupId, type])),
-    queueStarts: async (groupId) =>
-      (await listShareGroupOffsets(cluster, groupId, CALL)).map((one) => ({
-        ...one,
-        offset: one.startOffset,
-      })),
+    queueStarts: (groupId) => queueStarts(cluster, groupId),
   };
   return new GroupMove(context, target, matches, choices);
 }
@@ -74,6 +72,34 @@ export function groupSender(cluster: ClusterClient): SendGroups {
       };
     });
   };
+}
+
+export async function ownGroups(cluster: ClusterClient): Promise<OwnGroup[]> {
+  return (await listGroups(cluster, [], CALL)).map(({ groupId, type }) => {
+    const isQueue = type === "share";
+    return {
+      groupId,
+      isQueue,
+      positions: () =>
+        isQueue ? queueStarts(cluster, groupId) : listGroupOffsets(cluster, groupId, [], CALL),
+      set: (positions) =>
+        isQueue
+          ? alterShareGroupOffsets(
+              cluster,
+              groupId,
+              positions.map(({ offset, ...place }) => ({ ...place, startOffset: offset })),
+              CALL,
+            )
+          : alterGroupOffsets(cluster, groupId, positions, CALL),
+    };
+  });
+}
+
+async function queueStarts(cluster: ClusterClient, groupId: string): Promise<GroupOffset[]> {
+  return (await listShareGroupOffsets(cluster, groupId, CALL)).map((one) => ({
+    ...one,
+    offset: one.startOffset,
+  }));
 }
 
 export function storedGroups(cluster: ClusterClient): StoredGroups {

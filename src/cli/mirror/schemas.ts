@@ -39,7 +39,11 @@ export function schemaCompanion(
     noun: "schema",
     async check() {
       const { failures, reporter } = collector();
-      return { count: await previewImport(source, target, reporter), warnings: failures };
+      return {
+        count: await previewImport(source, target, reporter),
+        warnings: failures,
+        obstacles: failures,
+      };
     },
     async follow() {
       const startedMs = clock.monotonicMs();

@@ -4,19 +4,26 @@ import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { demote, failover } from "../../mirror/failover.ts";
 import { missingPositions } from "../../mirror/groups/group-checks.ts";
+import { checkRetention } from "../../mirror/groups/retention-check.ts";
 import { count, formatTable, writeJson, writeLine } from "../output.ts";
 import { warn, withTarget } from "./connect.ts";
-import { groupSender, storedGroups } from "./groups.ts";
+import { groupSender, ownGroups, storedGroups } from "./groups.ts";
 import { type MirrorOptions, selectionOf } from "./options.ts";
 import { SavedRecords } from "./removed-records.ts";
 import { storeStartPositions } from "./start-positions.ts";
 import { keptDefaults, mirrorJson } from "./status.ts";
+import { targetLogs } from "./target-facts.ts";
 import { formatUncopied } from "./uncopied.ts";
 
 export async function runFailover(options: MirrorOptions): Promise<void> {
   const { mirrors, ...result } = await withTarget(options, async (context, cluster) => {
     const removed = new SavedRecords(cluster, options.saveTo);
-    const choice = { removed, to: options.to, sendGroups: groupSender(cluster) };
+    const choice = {
+      removed,
+      to: options.to,
+      sendGroups: groupSender(cluster),
+      ownGroups: () => ownGroups(cluster),
+    };
     const done = await failover(context, selectionOf(options), options.timeoutMs, choice).finally(
       () => removed.tell(),
     );
@@ -49,12 +56,27 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
     ...stillReadOnly(remaining),
   ]);
   // This comes last, so that a slow coordinator does not delay the result.
-  const switched = mirrors.filter(({ name }) => result.switched.includes(name));
-  warn(await withTarget(options, (_, cluster) => storeStartPositions(cluster, switched)));
-  if (mirrors.length > 0)
+  const inexact = mirrors.filter(({ cutMs }) => cutMs === undefined);
+  const switched = inexact.filter(({ name }) => result.switched.includes(name));
+  await withTarget(options, async (context, cluster) => {
+    warn(await storeStartPositions(cluster, switched));
+    if (inexact.length > 0) warn(await missingPositions(storedGroups(cluster), inexact));
+    if (switched.length === 0) return;
+    const readers = async () =>
+      await Promise.all(
+        (await ownGroups(cluster)).map(async ({ groupId, positions }) => ({
+          name: `group ${groupId}`,
+          positions: await positions(),
+          holdMs: 0,
+        })),
+      );
+    const names = new Set(switched.map(({ name }) => name));
     warn(
-      await withTarget(options, (_, cluster) => missingPositions(storedGroups(cluster), mirrors)),
+      await checkRetention(context, targetLogs(cluster), names, readers).catch(({ message }) => [
+        `the records that retention will delete were not checked: ${message}`,
+      ]),
     );
+  });
 }
 
 export async function runDemote(options: MirrorOptions): Promise<void> {

@@ -57,7 +57,7 @@ export function explainStop(stop: MirrorStop): string {
 export function stopAdvice({ cause }: MirrorStop): string {
   const skip =
     cause === "records-deleted"
-      ? " `ottla mirror run --skip-deleted` goes on from the source's start, and drops the older records."
+      ? " `ottla mirror run --skip-deleted` goes on from the source's start, and drops the older records unless the mirror has its own retention and is not compacted."
       : "";
   return `The mirror keeps its records. Delete it for a new copy, or make it writable with \`ottla mirror failover\`.${skip}`;
 }

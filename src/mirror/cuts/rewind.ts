@@ -3,15 +3,16 @@ import { groupBy } from "../../core/base/group-by.ts";
 import type { CutOffsets } from "../../core/metadata/mirror-cuts.ts";
 import type { DescribedMirror, SourceMark } from "../../core/metadata/mirrors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { NONE } from "../../core/model/ids.ts";
+import { NONE, type Offset } from "../../core/model/ids.ts";
 import { slices } from "../../server/backup/restore/core/plan.ts";
 import type { MirrorContext } from "../context.ts";
 import { type CopyOptions, selectedForSwitch } from "../core/options.ts";
 import { followRequest } from "../core/plan.ts";
-import { APPEND_PARTITIONS_COUNT, failAll, mirrorLogs } from "../requests.ts";
+import { APPEND_PARTITIONS_COUNT, failAll, mirrorLogs, partitionsOf } from "../requests.ts";
 import { needsOttla, sourceMarks } from "../source/ottla-source.ts";
 import { follow, type PlannedTopic, survey } from "../survey.ts";
 import type { MirrorLog } from "../target.ts";
+import { capPositions, type OwnGroup } from "./later-positions.ts";
 import { type RemovedRecords, saveRemoved } from "./removed-records.ts";
 
 export interface RewoundTopic {
@@ -29,6 +30,8 @@ export interface RewoundTopic {
 interface Rewinding extends MirrorContext {
   readonly options: CopyOptions;
   readonly removed: RemovedRecords;
+  readonly ownGroups: () => Promise<readonly OwnGroup[]>;
+  readonly warn: (warnings: readonly string[]) => void;
   readonly timeoutMs: number;
 }
 
@@ -58,6 +61,11 @@ export async function rewind(context: Rewinding): Promise<RewoundTopic[]> {
   const results: RewoundTopic[] = [];
   try {
     const logs = await mirrorLogs(context, demoted, context.timeoutMs);
+    const ends = topics.flatMap(({ mirror, name, source: successor }) => {
+      const mark = marks.get(successor?.topicId ?? "");
+      return tookOver(mark, mirror!) && mark.endOffsets ? [[name, mark.endOffsets] as const] : [];
+    });
+    context.warn(await capPositions(context.ownGroups, new Map(ends)));
     for (const topic of topics) {
       const mark = marks.get(topic.source?.topicId ?? "");
       results.push({
@@ -75,6 +83,13 @@ export async function rewind(context: Rewinding): Promise<RewoundTopic[]> {
   return results;
 }
 
+function tookOver(
+  mark: SourceMark | undefined,
+  { leaderEpoch, topicId }: DescribedMirror,
+): mark is SourceMark {
+  return mark?.state === "promoted" && mark.origin === topicId && mark.ownEpoch > leaderEpoch;
+}
+
 async function rewindTopic(
   context: Rewinding,
   topic: PlannedTopic,
@@ -84,13 +99,9 @@ async function rewindTopic(
   const refused = (reason: string) => ({ result: "refused", savedCount: 0, reason }) as const;
   const [mirror, { name, step }] = [topic.mirror!, topic];
   if ("reason" in step) return refused(step.reason);
-  if (
-    mark?.state !== "promoted" ||
-    mark.origin !== mirror.topicId ||
-    mark.ownEpoch <= mirror.leaderEpoch
-  )
+  if (!tookOver(mark, mirror))
     return refused(
-      "the source did not take it over from this cluster, so its records may exist only here; save them with `ottla consume`, and delete the topic",
+      "the source has deleted it, or did not take it over from this cluster, so its records may exist only here; save them with `ottla consume`, and delete the topic",
     );
   if (mark.endOffsets === null)
     return refused("the source's failover has not finished; repeat it there");
@@ -105,6 +116,7 @@ async function rewindTopic(
     rewind: { epoch: mark.ownEpoch, endOffsets },
   };
   const reason =
+    (await gapOnSource(context, topic, endOffsets)) ??
     (await obstacleOf(context, mirror, cut, logs)) ??
     (await follow(context, [request], { validateOnly: false })).get(name);
   if (reason !== undefined) return { result: "needs-copy", savedCount, reason };
@@ -112,6 +124,21 @@ async function rewindTopic(
   const progress = { caughtUpMs: mark.caughtUpMs, lag: 0, problem: null };
   await context.target.ask("report-mirrors", { reports: [{ topicId: mirror.topicId, progress }] });
   return { result: "rewound", savedCount, reason: null };
+}
+
+async function gapOnSource(
+  { options, source }: Rewinding,
+  topic: PlannedTopic,
+  ends: readonly Offset[],
+): Promise<string | undefined> {
+  if (options.skipsDeleted(topic.name)) return undefined;
+  const starts = await source.listOffsets(partitionsOf([topic.source!]), "start");
+  const partition = starts.findIndex(
+    (start, at) => "offset" in start && start.offset > (ends[at] ?? 0),
+  );
+  return partition < 0
+    ? undefined
+    : `the source has deleted the first records that it wrote to partition ${partition}`;
 }
 
 /** Why a truncation would not give the log that the source continues. Replicas are compacted separately. */

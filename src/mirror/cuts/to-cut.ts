@@ -8,6 +8,7 @@ import { named } from "../groups/core/positions.ts";
 import { isRetriable, type SendGroups, TargetGroups } from "../groups/target-groups.ts";
 import { mirrorLogs, type TargetContext } from "../requests.ts";
 import { decodePositions } from "./core/positions.ts";
+import { capPositions, type OwnGroup } from "./later-positions.ts";
 import { type RemovedRecords, saveRemoved } from "./removed-records.ts";
 
 const RETRY_MS = 250;
@@ -18,6 +19,7 @@ export interface CutChoice {
   readonly to?: "cut" | "latest" | undefined;
   readonly removed: RemovedRecords;
   readonly sendGroups: SendGroups;
+  readonly ownGroups: () => Promise<readonly OwnGroup[]>;
 }
 
 export function continuesFromCut(
@@ -44,7 +46,7 @@ export function continuesFromCut(
  */
 export async function failOverToCut(
   context: TargetContext,
-  { removed, sendGroups }: CutChoice,
+  { ownGroups, removed, sendGroups }: CutChoice,
   topicIds: readonly TopicId[],
   timeoutMs: number,
 ): Promise<string[]> {
@@ -78,6 +80,9 @@ export async function failOverToCut(
     }
     await removed.sync();
     warnings.push(...(await storePositions(context, sendGroups, frozen.cuts, timeoutMs)));
+    const ends = new Map(mirrors.map(({ name, topicId }) => [name, cuts.get(topicId)!.endOffsets]));
+    const stored = new Set(decodePositions(frozen.cuts, 0).map(({ groupId }) => groupId));
+    warnings.push(...(await capPositions(ownGroups, ends, stored)));
     const newestMs = inCuts.reduce((last, { cutMs = 0 }) => Math.max(last, cutMs), 0);
     const older = inCuts
       .filter(({ cutMs, stop }) => cutMs !== newestMs && stop?.cause !== "topic-deleted")

@@ -44,11 +44,14 @@ interface Log extends RetainedLog, SourcePartition {
   readonly expiredEnd: Offset;
 }
 
+/** A failover has no source. */
+type Context = Pick<MirrorContext, "target"> & Partial<MirrorContext>;
+
 const UNLIMITED: Retention = { ms: Infinity, bytes: Infinity };
 
 /** Returns warnings. It calls `readers` only if a topic has something to lose. */
 export async function checkRetention(
-  context: MirrorContext,
+  context: Context,
   target: TargetLogs,
   topics: ReadonlySet<string>,
   readers: () => Promise<readonly ReadingGroup[]>,
@@ -97,7 +100,7 @@ function isOverLimit({ expiredEnd, retention, sizeBytes, startOffset }: Log): bo
 }
 
 async function describeLogs(
-  { source }: MirrorContext,
+  { source }: Context,
   target: TargetLogs,
   partitions: readonly Pick<Log, "topic" | "partition" | "retention">[],
   nowMs: number,
@@ -105,11 +108,11 @@ async function describeLogs(
   const list = (offset: Lookup) => target.offsets(partitions.map((one) => ({ ...one, offset })));
   const [starts, ends] = await Promise.all([list("beginning"), list("end")]);
   // In the other order, a mirror that follows the source's start could seem to be ahead of it.
-  const sourceStarts = await source.listOffsets(partitions, "start");
+  const sourceStarts = await source?.listOffsets(partitions, "start");
   const hasSizeLimit = partitions.some(({ retention }) => retention.bytes < Infinity);
   const sizes = hasSizeLimit ? await target.sizes() : undefined;
   const logs = partitions.map((one, at) => {
-    const start = sourceStarts[at]!;
+    const start = sourceStarts?.[at] ?? { offset: starts[at]! };
     if ("error" in start) throw new OttlaError(start.error.code, start.error.message);
     const sizeBytes = sizes?.get(nameOf(one)) ?? 0;
     return {

@@ -1,6 +1,11 @@
 /** The `ottla mirror` commands, as one process runs them between two simulated clusters. */
 
-import { groupCompanion, groupMove, groupSender } from "../../../src/cli/mirror/groups.ts";
+import {
+  groupCompanion,
+  groupMove,
+  groupSender,
+  ownGroups,
+} from "../../../src/cli/mirror/groups.ts";
 import { readUncommitted } from "../../../src/cli/mirror/verify-target.ts";
 import { text } from "../../../src/core/base/bytes.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../../src/mirror/core/options.ts";
@@ -80,8 +85,21 @@ export function mirrorCommands(
     promote: (given: Partial<PromoteOptions> = {}) => promote(context, promotion(given)),
     rehearse: (given: Partial<PromoteOptions> = {}) => rehearse(context, promotion(given)),
     failover: (to?: CutChoice["to"]) =>
-      failover(context, options, TIMEOUT_MS, { to, removed, sendGroups: groupSender(client) }),
-    rewind: () => rewind({ ...context, options, removed, timeoutMs: TIMEOUT_MS }),
+      failover(context, options, TIMEOUT_MS, {
+        to,
+        removed,
+        sendGroups: groupSender(client),
+        ownGroups: () => ownGroups(client),
+      }),
+    rewind: () =>
+      rewind({
+        ...context,
+        ownGroups: () => ownGroups(client),
+        warn: (texts) => node.world.note(texts.join()),
+        options,
+        removed,
+        timeoutMs: TIMEOUT_MS,
+      }),
     demote: () => demote(context, options),
   };
 }

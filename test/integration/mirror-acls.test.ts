@@ -88,6 +88,13 @@ test("a group that moved by name keeps its ACLs, and a mirror a setting that was
     target.ask("describe-mirrors", {}),
   );
   expect(mirrors).toMatchObject([{ overridden: ["retention.ms"] }]);
+  await b.admin.alterConfigs([
+    { type: "topic", name: "orders", changes: [{ key: "retention.ms", operation: "delete" }] },
+  ]);
+  const later = await withClusters(between(a, b), ({ target }) =>
+    target.ask("describe-mirrors", {}),
+  );
+  expect(later.mirrors).toMatchObject([{ overridden: [] }]);
 });
 
 test("verify fails for a stopped mirror, and names a topic without one", async () => {

@@ -91,6 +91,11 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
     for (const topic of ["old", "stopped", "unread", "large"])
       expect(await offsetOf(b, topic, "beginning")).toBe(0);
 
+    const moving = { names: ["slow"], matches: (id: string) => id === "slow" };
+    await expect(
+      mirror(a, b, undefined, { moving }).promote({ isGroupsOnly: true }),
+    ).rejects.toThrow("offset 2 of own-0, whose mirror starts at 10");
+
     const link = withLimits(pair, limits, /^(old|own|unread|large)$/);
     const { warnings } = await link.rehearse();
     expect(warnings.toSorted()).toEqual(

@@ -13,6 +13,7 @@ import type { Selection } from "../core/options.ts";
 import type { Ends } from "../growth.ts";
 import type { PromotionCompanion } from "../promote.ts";
 import { mirrorLogs, sourceOffsets } from "../requests.ts";
+import { nameOf } from "../source/core/responses.ts";
 import type { SourceTopic } from "../source/source.ts";
 import { changedTopics, moveObstacles, topicsOf } from "./core/moves.ts";
 import { type GroupOffset, named, onMirror, stateTopicsOf } from "./core/positions.ts";
@@ -178,7 +179,11 @@ export class GroupMove implements PromotionCompanion {
   async #moveNamed(reading: Reading, step: Step): Promise<CompanionResult> {
     const moving = reading.groups.filter(({ groupId }) => this.#moves(groupId));
     const inputs = [...(await this.#inputsOf(moving, reading)).values()];
-    const found = [...inputs.flatMap(unanswered), ...(await this.#namedObstacles(moving, reading))];
+    const found = [
+      ...inputs.flatMap(unanswered),
+      ...(await this.#belowStarts(moving, inputs)),
+      ...(await this.#namedObstacles(moving, reading)),
+    ];
     // A refused move must not put a position ahead of the application's mirrored state.
     const isRefused = found.length > 0 && !this.#choices.force;
     const { obstacles = [], warnings } =
@@ -188,6 +193,38 @@ export class GroupMove implements PromotionCompanion {
       warnings,
       obstacles: [...found, ...obstacles],
     };
+  }
+
+  /** A mirror with its own retention, or one from `--start-at`, may lack records that the source has. */
+  async #belowStarts(
+    moving: readonly SourceGroup[],
+    inputs: readonly CopiedTopic[],
+  ): Promise<string[]> {
+    const counts = new Map(inputs.map(({ endOffsets, name }) => [name, endOffsets.length]));
+    const places = moving
+      .flatMap(({ groupId, positions }) => positions.map((one) => ({ groupId, ...one })))
+      .filter(({ partition, topic }) => partition < (counts.get(topic) ?? 0));
+    const asked = [
+      ...new Map(
+        places.map(({ partition, topic }) => [`${topic}-${partition}`, { topic, partition }]),
+      ).values(),
+    ];
+    if (asked.length === 0) return [];
+    const here = await this.#target.logs.offsets(
+      asked.map((one) => ({ ...one, offset: "beginning" })),
+    );
+    const there = await this.#context.source.listOffsets(asked, "start");
+    const starts = new Map(
+      there.flatMap((one, at) =>
+        "offset" in one && one.offset >= here[at]! ? [] : [[nameOf(asked[at]!), here[at]!]],
+      ),
+    );
+    return places
+      .filter((one) => one.offset < (starts.get(nameOf(one)) ?? -1))
+      .map(
+        (one) =>
+          `group ${one.groupId} is at offset ${one.offset} of ${nameOf(one)}, whose mirror starts at ${starts.get(nameOf(one))}; let it catch up on the source first`,
+      );
   }
 
   async #namedObstacles(moving: readonly SourceGroup[], reading: Reading): Promise<string[]> {

@@ -5,7 +5,7 @@
 import { resolveConfig } from "../../config/values.ts";
 import type { TopicId } from "../../model/ids.ts";
 import { STANDBY_METADATA_VERSION } from "../../model/metadata-version.ts";
-import type { ConfigOperation, ItemError } from "../commands.ts";
+import type { AlterConfigs, ConfigOperation, ItemError } from "../commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
 import { configResource } from "../image-configs.ts";
 import { type FollowedTopic, isMirror, overriddenKeys, type StoredMark } from "../mirrors.ts";
@@ -61,9 +61,37 @@ export function copySettings(
   return { records: [...records, ...origins], reply: error };
 }
 
-/** An operator's request. Setting a mirror's key to the value that it has makes that value local. */
+type Resource = AlterConfigs["resources"][number];
+
+/** The source's values of the keys that a request deletes from a mirror. */
+function followedAgain(
+  image: MetadataImage,
+  { name, operations, replace, resource }: Resource,
+): Settings {
+  const mark = resource === "topic" ? topicByName(image, name)?.mirror : undefined;
+  return pickSettings(isMirror(mark) ? mark!.settings : {}, (key) => {
+    const named = operations.find((one) => one.key === key);
+    return named === undefined ? replace === true : named.operation === "delete";
+  });
+}
+
+/** An operator's request. On a mirror, a key that is set to its value becomes local, and a deleted one follows the source. */
 export const decideOperatorConfigs: typeof decideAlterConfigs = (image, request, context) => {
-  const decision = decideAlterConfigs(image, request, context);
+  const followed = request.resources.map((one) => followedAgain(image, one));
+  const resources = request.resources.map((one, at) => ({
+    ...one,
+    operations: [
+      ...one.operations.filter(
+        ({ key, operation }) => operation !== "delete" || !Object.hasOwn(followed[at]!, key),
+      ),
+      ...Object.entries(followed[at]!).map(([key, value]) => ({
+        key,
+        operation: "set" as const,
+        value,
+      })),
+    ],
+  }));
+  const decision = decideAlterConfigs(image, { ...request, resources }, context);
   const origins = request.resources.flatMap(({ name, operations, replace, resource }, at) => {
     const topic = resource === "topic" ? topicByName(image, name) : undefined;
     if (
@@ -82,7 +110,10 @@ export const decideOperatorConfigs: typeof decideAlterConfigs = (image, request,
     );
     return originRecords(image, topic.id, {
       inherited: pickSettings(topic.settingOrigins?.inherited ?? {}, (key) => !(key in kept)),
-      local: { ...settingsFrom(image, topic.id, "local"), ...kept },
+      local: pickSettings(
+        { ...settingsFrom(image, topic.id, "local"), ...kept },
+        (key) => !(key in followed[at]!),
+      ),
     });
   });
   return { ...decision, records: [...decision.records, ...origins] };

@@ -82,6 +82,7 @@ test("a torn transaction is saved and removed, and the old primary continues fro
     await back.demote();
     expect((await back.rewind()).map(({ result }) => result)).toEqual(Array(3).fill("rewound"));
     expect(back.saved).toEqual(["credits-0 committed never copied", ...operator.saved]);
+    expect(markOf(a, "debits").caughtUpMs).toBe(markOf(b, "debits").caughtUpMs);
     expect(await back.rewind()).toEqual([]);
     back.run();
     await until(() => cutOf(a, "debits") === 4);
@@ -245,6 +246,12 @@ test("positions past the removed records move back on both clusters", () =>
     await b.admin.alterShareGroupOffsets("both-jobs", [{ ...place, startOffset: 3 }]);
     const back = mirror(b, a);
     await back.demote();
+    const member = new Consumer({ ...a.options, groupId: "late" });
+    await member.subscribe(["purged"]);
+    void member[Symbol.asyncIterator]().next();
+    await until(async () => (await a.admin.listGroups()).some((one) => one.membersCount > 0));
+    await expect(back.rewind()).rejects.toThrow(/no topic was rewound.*group late/s);
+    await member.close();
     expect((await back.rewind()).map(({ result }) => result)).toEqual(["rewound", "needs-copy"]);
     mirror(b, a, /^orders$/).run();
     await sleep(12_000);
@@ -252,7 +259,7 @@ test("positions past the removed records move back on both clusters", () =>
       ["late", 1],
       ["both", 3],
     ]) {
-      expect(await a.admin.listGroupOffsets(id)).toMatchObject([{ offset }]);
+      expect(await a.admin.listGroupOffsets(id, [place])).toMatchObject([{ offset }]);
       expect(await a.admin.listShareGroupOffsets(`${id}-jobs`)).toMatchObject([
         { startOffset: offset },
       ]);

@@ -40,7 +40,7 @@ export async function keepAclsOfGroups(
     if (error.code !== "SECURITY_DISABLED") throw error;
     return [];
   });
-  const copied = all.filter(({ origin = LOCAL_ORIGIN }) => origin !== LOCAL_ORIGIN);
+  const copied = all.filter(({ origin = LOCAL_ORIGIN }) => !origin.startsWith(LOCAL_ORIGIN));
   if (copied.length === 0) return;
   const stored = storedGroups(cluster);
   const groups = new Map<string, string[]>();

@@ -73,8 +73,11 @@ export class SavedRecords implements RemovedRecords {
   async #flush(): Promise<void> {
     for (const [file, lines] of this.#pending) {
       if (lines === "") continue;
-      await mkdir(this.#parent, { recursive: true });
-      this.directory ??= await mkdtemp(join(this.#parent, "ottla-removed-"));
+      if (this.directory === null) {
+        await mkdir(this.#parent, { recursive: true });
+        this.directory = await mkdtemp(join(this.#parent, "ottla-removed-"));
+        note(`saving records in ${this.directory}; keep it even if you must repeat the command`);
+      }
       const path = join(this.directory, file);
       await mkdir(dirname(path), { recursive: true });
       await appendFile(path, lines);

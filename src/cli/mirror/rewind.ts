@@ -2,7 +2,7 @@
 import { EXIT } from "../../main/exit-codes.ts";
 import { rewind } from "../../mirror/cuts/rewind.ts";
 import { count, formatTable, note, styledIf, writeJson, writeLine } from "../output.ts";
-import { warn, withClusters } from "./connect.ts";
+import { withClusters } from "./connect.ts";
 import { ownGroups } from "./groups.ts";
 import { copyOptionsOf, type MirrorOptions } from "./options.ts";
 import { SavedRecords } from "./removed-records.ts";
@@ -14,7 +14,6 @@ export async function runRewind(given: MirrorOptions): Promise<void> {
     try {
       const topics = await rewind({
         ...context,
-        warn,
         ownGroups: () => ownGroups(cluster),
         options: copyOptionsOf(given),
         removed,

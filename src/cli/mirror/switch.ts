@@ -56,12 +56,11 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
     ...stillReadOnly(remaining),
   ]);
   // This comes last, so that a slow coordinator does not delay the result.
-  const inexact = mirrors.filter(({ cutMs }) => cutMs === undefined);
-  const switched = inexact.filter(({ name }) => result.switched.includes(name));
+  if (mirrors.length === 0) return;
+  const switched = mirrors.filter(({ name }) => result.switched.includes(name));
   await withTarget(options, async (context, cluster) => {
     warn(await storeStartPositions(cluster, switched));
-    if (inexact.length > 0) warn(await missingPositions(storedGroups(cluster), inexact));
-    if (switched.length === 0) return;
+    warn(await missingPositions(storedGroups(cluster), mirrors));
     const readers = async () =>
       await Promise.all(
         (await ownGroups(cluster)).map(async ({ groupId, positions }) => ({
@@ -70,7 +69,7 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
           holdMs: 0,
         })),
       );
-    const names = new Set(switched.map(({ name }) => name));
+    const names = new Set(mirrors.map(({ name }) => name));
     warn(
       await checkRetention(context, targetLogs(cluster), names, readers).catch(({ message }) => [
         `the records that retention will delete were not checked: ${message}`,

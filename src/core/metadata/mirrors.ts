@@ -307,6 +307,8 @@ export interface FollowedTopic {
   readonly overrides: Readonly<Record<string, string>>;
   /** Only for a demoted topic: where the source took over, and in which epoch. Later records are removed. */
   readonly rewind?: Rewind | undefined;
+  /** With `rewind`: the source's own writes began later, so it has kept their tombstones since. */
+  readonly caughtUpMs?: number | undefined;
 }
 
 /** `progress` and `stop` count only while the topic is mirroring, and `endOffsets` once it is promoted. */

@@ -30,7 +30,7 @@ export async function capPositions(
     (who: string) =>
     (thrown: unknown): [] => {
       warnings.push(
-        `${who} may have positions past the removed records, and would skip new ones; stop the consumers and reset their offsets: ${toOttlaError(thrown).message}`,
+        `${who} may have positions that were not moved back, and would skip new records: ${toOttlaError(thrown).message}`,
       );
       return [];
     };

@@ -31,7 +31,6 @@ interface Rewinding extends MirrorContext {
   readonly options: CopyOptions;
   readonly removed: RemovedRecords;
   readonly ownGroups: () => Promise<readonly OwnGroup[]>;
-  readonly warn: (warnings: readonly string[]) => void;
   readonly timeoutMs: number;
 }
 
@@ -61,11 +60,17 @@ export async function rewind(context: Rewinding): Promise<RewoundTopic[]> {
   const results: RewoundTopic[] = [];
   try {
     const logs = await mirrorLogs(context, demoted, context.timeoutMs);
-    const ends = topics.flatMap(({ mirror, name, source: successor }) => {
+    const ends = topics.flatMap(({ mirror, name, source: successor, step }) => {
+      if ("reason" in step || !logs.has(name)) return [];
       const mark = marks.get(successor?.topicId ?? "");
       return tookOver(mark, mirror!) && mark.endOffsets ? [[name, mark.endOffsets] as const] : [];
     });
-    context.warn(await capPositions(context.ownGroups, new Map(ends)));
+    const unmoved = await capPositions(context.ownGroups, new Map(ends));
+    if (unmoved.length > 0) {
+      const advice =
+        "no topic was rewound. Repeat the command once these groups have no members, which can take a session timeout after the brokers' start:";
+      throw new OttlaError("MIRROR_REFUSED", [advice, ...unmoved].join("\n  "));
+    }
     for (const topic of topics) {
       const mark = marks.get(topic.source?.topicId ?? "");
       results.push({
@@ -114,15 +119,13 @@ async function rewindTopic(
   const request = {
     ...followRequest(topic, context.options, false)!,
     rewind: { epoch: mark.ownEpoch, endOffsets },
+    caughtUpMs: mark.caughtUpMs ?? undefined,
   };
   const reason =
     (await gapOnSource(context, topic, endOffsets)) ??
     (await obstacleOf(context, mirror, cut, logs)) ??
     (await follow(context, [request], { validateOnly: false })).get(name);
   if (reason !== undefined) return { result: "needs-copy", savedCount, reason };
-  // The source's own writes began after this time, so it has kept their tombstones since.
-  const progress = { caughtUpMs: mark.caughtUpMs, lag: 0, problem: null };
-  await context.target.ask("report-mirrors", { reports: [{ topicId: mirror.topicId, progress }] });
   return { result: "rewound", savedCount, reason: null };
 }
 

@@ -102,3 +102,16 @@ test("the operator decides about a user that only a wildcard shows as moved", ()
   expect(undecided).toHaveLength(2);
   expect(plan({ ...state, moved: { ...NOTHING, own: ["new"] } }).remove).toEqual(state.target);
 });
+
+test("the operator also decides about a prefix of the target's own topic", () => {
+  const state = {
+    target: [acl("allow team read topic team-")],
+    moved: { ...NOTHING, own: ["team-x"] },
+  };
+  expect(plan(state)).toMatchObject({ keep: [], remove: [], undecided: [expect.any(String)] });
+});
+
+test("an ACL is local only towards the cluster that was mirrored then", () => {
+  const target = ["old", "kafka"].map((id) => acl(`allow ${id} read topic clicks local:${id}`));
+  expect(plan({ target, isReversed: true }).remove).toEqual([target[1]]);
+});

@@ -95,7 +95,6 @@ export function mirrorCommands(
       rewind({
         ...context,
         ownGroups: () => ownGroups(client),
-        warn: (texts) => node.world.note(texts.join()),
         options,
         removed,
         timeoutMs: TIMEOUT_MS,

@@ -84,6 +84,7 @@ async function follow(
     origins: { ...topic.origins },
     replicationFactor: topic.replicationFactor ?? 0,
     overrides: { ...topic.overrides },
+    caughtUpMs: topic.caughtUpMs ?? undefined,
     rewind: topic.rewind
       ? { epoch: topic.rewind.epoch ?? 0, endOffsets: topic.rewind.endOffsets ?? [] }
       : undefined,

@@ -234,6 +234,7 @@ function attachedMark(
   return {
     ...newMark(wanted.source, confirmedWallMs(context), ownEpoch),
     ...rewindOfAttached(image, topic, wanted),
+    caughtUpMs: wanted.caughtUpMs ? Math.min(wanted.caughtUpMs, confirmedWallMs(context)) : null,
     wasDemoted: true,
     settings: attachedSettings(image, topic, wanted),
   };
@@ -345,17 +346,17 @@ function demotedAcls(image: MetadataImage, topicIds: readonly TopicId[]): Metada
   if (image.metadataVersion < STANDBY_METADATA_VERSION) return [];
   if (topicIds.every((topicId) => isShared(image.topics.get(topicId)!.name))) return [];
   return [...image.acls.values()]
-    .filter(({ origin }) => origin !== DEMOTED_ORIGIN && origin !== LOCAL_ORIGIN)
+    .filter(({ origin }) => origin !== DEMOTED_ORIGIN && !origin?.startsWith(LOCAL_ORIGIN))
     .map((acl) => ({ type: "acl", ...withOrigin(acl, DEMOTED_ORIGIN) }));
 }
 
 function localAcls(image: MetadataImage, topicIds: readonly TopicId[]): MetadataRecord[] {
   if (image.metadataVersion < STANDBY_METADATA_VERSION) return [];
-  if (topicIds.every((topicId) => image.topics.get(topicId)!.mirror?.state === "demoted"))
-    return [];
+  const [source] = topicIds.flatMap((topicId) => image.topics.get(topicId)!.mirror?.source ?? []);
+  if (source === undefined) return [];
   return [...image.acls.values()]
     .filter(({ origin }) => origin === undefined)
-    .map((acl) => ({ type: "acl", ...withOrigin(acl, LOCAL_ORIGIN) }));
+    .map((acl) => ({ type: "acl", ...withOrigin(acl, LOCAL_ORIGIN + source.clusterId) }));
 }
 
 function isShared(name: string): boolean {

@@ -63,8 +63,8 @@ export interface StoredAcl extends AclBinding {
 
 /** The cluster had the ACL when it was demoted, so the ACL follows the cluster that took over. */
 export const DEMOTED_ORIGIN = "demoted";
-/** The ACL was the cluster's own while it was a standby, so it is not copied back to the old primary. */
-export const LOCAL_ORIGIN = "local";
+/** With a cluster id after it: the ACL was this cluster's own while it mirrored that one, and is not copied back. */
+export const LOCAL_ORIGIN = "local:";
 
 /** An absent field matches every value. A present field must be equal, even if it is a wildcard. */
 export interface AclFilter {

@@ -11,7 +11,7 @@ import {
 
 export interface Moved {
   readonly topics: readonly string[];
-  /** Topics that never were mirrors. A right on all topics says nothing about who uses them. */
+  /** Topics that never were mirrors. A prefix shows only that a principal `maybe` uses them, and a wildcard nothing. */
   readonly own?: readonly string[];
   /** With the topics that each reads. */
   readonly groups: ReadonlyMap<string, readonly string[]>;
@@ -23,13 +23,14 @@ export interface Moved {
  */
 export function affectsMoved(
   target: readonly AclBinding[],
-  { groups, own = [], topics: promoted }: Moved,
+  { groups, own = [], topics }: Moved,
   certainty: "surely" | "maybe",
 ): (acl: AclBinding) => boolean {
-  const topics = certainty === "surely" ? [...promoted, ...own] : promoted;
   const shows = (acl: AclBinding): boolean =>
     certainty === "maybe" || acl.resourceName !== WILDCARD;
-  if (topics.length + groups.size === 0) return () => false;
+  const showsOwn = (acl: AclBinding): boolean =>
+    acl.resourceName !== WILDCARD && (certainty === "maybe" || acl.patternType === "literal");
+  if (topics.length + own.length + groups.size === 0) return () => false;
   const covers = (
     acl: AclBinding,
     type: AclBinding["resourceType"],
@@ -43,7 +44,10 @@ export function affectsMoved(
     among = uses.filter(shows),
   ): Set<string> =>
     new Set(among.filter((acl) => covers(acl, type, names)).map(({ principal }) => principal));
-  const principals = usersOf("topic", topics);
+  const principals = new Set([
+    ...usersOf("topic", topics),
+    ...usersOf("topic", own, uses.filter(showsOwn)),
+  ]);
   for (const [groupId, inputs] of groups) {
     const sides = [usersOf("group", [groupId]), usersOf("topic", inputs, uses)];
     for (const principal of sides.flatMap((side) => [...side]))
@@ -56,7 +60,8 @@ export function affectsMoved(
   return (acl) =>
     principals.has(acl.principal) ||
     (acl.principal === WILDCARD_PRINCIPAL && rights.some((right) => overlap(acl, right))) ||
-    (shows(acl) && covers(acl, "topic", topics));
+    (shows(acl) && covers(acl, "topic", topics)) ||
+    (showsOwn(acl) && covers(acl, "topic", own));
 }
 
 /** Whether some principal and some resource match both. */

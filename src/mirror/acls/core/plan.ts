@@ -80,9 +80,10 @@ export function planAcls({
   ];
   const isMoved = (acl: AclBinding): boolean => isSure(acl) || isLikely(acl);
   const isLocal = (acl: StoredAcl): boolean =>
-    isReversed && acl.origin === LOCAL_ORIGIN && isInScope(acl);
+    isReversed && acl.origin?.startsWith(LOCAL_ORIGIN) === true && isInScope(acl);
   const wasDemoted = (acl: StoredAcl): boolean =>
-    isReversed && acl.origin === DEMOTED_ORIGIN && isInScope(acl);
+    (isReversed && acl.origin === DEMOTED_ORIGIN && isInScope(acl)) ||
+    (isLocal(acl) && acl.origin !== LOCAL_ORIGIN + sourceClusterId);
   const admins = new Set(target.filter(makesAdministrator).map(({ principal }) => principal));
   // A deny may fence the old primary, and an administrator may be this copier.
   const isFollowed = (acl: StoredAcl): boolean =>

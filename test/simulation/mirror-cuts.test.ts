@@ -238,7 +238,9 @@ test("positions past the removed records move back on both clusters", () =>
       await a.admin.alterGroupOffsets(id, [{ ...place, offset: 2 }]);
       await a.admin.alterShareGroupOffsets(`${id}-jobs`, [{ ...place, startOffset: 2 }]);
     }
-    expect((await mirror(a, b).failover()).warnings.join()).toContain("on-b is not in the cut");
+    expect((await mirror(a, b).failover()).warnings.join()).toContain(
+      "orders-0 at 1 (the cut has none)",
+    );
     expect(await b.admin.listGroupOffsets("on-b")).toMatchObject([{ offset: 1 }]);
     for (const topic of ["orders", "orders", "purged"]) await send(b, topic, "new");
     await b.admin.deleteRecords([{ topic: "purged", partition: 0, beforeOffset: 1 }]);
@@ -247,7 +249,7 @@ test("positions past the removed records move back on both clusters", () =>
     const back = mirror(b, a);
     await back.demote();
     const member = new Consumer({ ...a.options, groupId: "late" });
-    await member.subscribe(["purged"]);
+    await member.subscribe({ topics: ["purged"] });
     void member[Symbol.asyncIterator]().next();
     await until(async () => (await a.admin.listGroups()).some((one) => one.membersCount > 0));
     await expect(back.rewind()).rejects.toThrow(/no topic was rewound.*group late/s);

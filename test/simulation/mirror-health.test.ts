@@ -141,3 +141,47 @@ test("the dry run of a group's move checks the topics that it reads", () =>
     const { faults } = await mirror(a, b, undefined, { moving }).rehearse({ isGroupsOnly: true });
     expect(faults.join()).toContain("the source deleted offsets 0 to 0");
   }));
+
+test("a group with a commit on the standby is not copied while it goes on at the source", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await create(a, "orders");
+    const place = { topic: "orders", partition: 0 };
+    for (const value of "abc") await a.producer.send({ ...place, value });
+    mirror(a, b).run();
+    await until(() => hasCaughtUp(b));
+    await b.admin.alterGroupOffsets("g", [{ ...place, offset: 3 }]);
+    await a.admin.alterGroupOffsets("g", [{ ...place, offset: 1 }]);
+    await sleep(20_000);
+    expect(await uncopied(b)).toBe("");
+    await a.admin.alterGroupOffsets("g", [{ ...place, offset: 2 }]);
+    await until(async () =>
+      (await b.admin.describeUncopied()).some(({ reason }) => reason.includes("group g has")),
+    );
+  }));
+
+test("a value that replaces the standby's local one after a switch reaches the old primary", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    const retain = ({ admin }: Site, value: string) =>
+      admin.alterConfigs([
+        {
+          type: "topic",
+          name: "orders",
+          changes: [{ key: "retention.ms", operation: "set", value }],
+        },
+      ]);
+    await create(a, "orders");
+    const copier = mirror(a, b).run();
+    await until(() => hasCaughtUp(b));
+    await retain(b, "2000000");
+    await mirror(b, a).demote();
+    await mirror(a, b).promote();
+    copier.kill();
+    mirror(b, a).run();
+    await until(() => hasCaughtUp(a));
+    await retain(b, "9000000");
+    await until(async () => (await settingsOf(a))["retention.ms"] === "9000000");
+    await retain(a, "5000000");
+    await retain(b, "8000000");
+    await sleep(12_000);
+    expect(await settingsOf(a)).toMatchObject({ "retention.ms": "5000000" });
+  }));

@@ -1,8 +1,9 @@
 /** Runs `ottla mirror failover` and `demote`. */
 
-import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
+import { setTimeout } from "node:timers/promises";
+import { type DescribedMirror, isMirror } from "../../core/metadata/mirrors.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
-import { demote, failover } from "../../mirror/failover.ts";
+import { demote, failover, selectedMirrors } from "../../mirror/failover.ts";
 import { missingPositions } from "../../mirror/groups/group-checks.ts";
 import { checkRetention } from "../../mirror/groups/retention-check.ts";
 import { count, formatTable, writeJson, writeLine } from "../output.ts";
@@ -15,7 +16,11 @@ import { keptDefaults, mirrorJson } from "./status.ts";
 import { targetLogs } from "./target-facts.ts";
 import { formatUncopied } from "./uncopied.ts";
 
+/** A partition without a leader must not delay the failover for long. */
+const RETENTION_CHECK_MS = 5_000;
+
 export async function runFailover(options: MirrorOptions): Promise<void> {
+  await warnOfRetention(options);
   const { mirrors, ...result } = await withTarget(options, async (context, cluster) => {
     const removed = new SavedRecords(cluster, options.saveTo);
     const choice = {
@@ -58,9 +63,19 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
   // This comes last, so that a slow coordinator does not delay the result.
   if (mirrors.length === 0) return;
   const switched = mirrors.filter(({ name }) => result.switched.includes(name));
-  await withTarget(options, async (context, cluster) => {
+  await withTarget(options, async (_, cluster) => {
     warn(await storeStartPositions(cluster, switched));
     warn(await missingPositions(storedGroups(cluster), mirrors));
+  });
+}
+
+/** Retention applies again from the switch, so this must come before it. */
+async function warnOfRetention(options: MirrorOptions): Promise<void> {
+  await withTarget(options, async (context, cluster) => {
+    const mirrors = await context.target
+      .ask("describe-mirrors", {})
+      .then((here) => selectedMirrors(selectionOf(options), here.mirrors).filter(isMirror));
+    if (mirrors.length === 0) return;
     const readers = async () =>
       await Promise.all(
         (await ownGroups(cluster)).map(async ({ groupId, positions }) => ({
@@ -70,9 +85,16 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
         })),
       );
     const names = new Set(mirrors.map(({ name }) => name));
+    const check = checkRetention(context, targetLogs(cluster), names, readers);
+    const unchecked = (why: string) => [
+      `the records that retention will delete were not checked: ${why}`,
+    ];
     warn(
-      await checkRetention(context, targetLogs(cluster), names, readers).catch(({ message }) => [
-        `the records that retention will delete were not checked: ${message}`,
+      await Promise.race([
+        check.catch(({ message }) => unchecked(message)),
+        setTimeout(RETENTION_CHECK_MS, unchecked("the cluster did not answer in time"), {
+          ref: false,
+        }),
       ]),
     );
   });

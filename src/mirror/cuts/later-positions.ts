@@ -2,8 +2,7 @@
 import { toOttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import { slices } from "../../server/backup/restore/core/plan.ts";
-import { topicsOf } from "../groups/core/moves.ts";
-import { type GroupOffset, named } from "../groups/core/positions.ts";
+import type { GroupOffset } from "../groups/core/positions.ts";
 import type { Ends } from "../growth.ts";
 
 const GROUPS_AT_ONCE_COUNT = 50;
@@ -17,13 +16,13 @@ export interface OwnGroup {
 }
 
 /**
- * Moves this cluster's positions back to `ends`, and returns warnings. `inCut` has the groups whose positions
- * a failover has stored. Without it, a queue may also have finished jobs past `ends`, so it is always reset.
+ * Moves this cluster's positions back to `ends`, and returns warnings. `inCut` gives the offsets of a
+ * failover's cut. Without it, a queue may also have finished jobs past `ends`, so it is always reset.
  */
 export async function capPositions(
   list: () => Promise<readonly OwnGroup[]>,
   ends: Ends,
-  inCut?: ReadonlySet<string>,
+  inCut?: (groupId: string, place: GroupOffset) => Offset | undefined,
 ): Promise<string[]> {
   const warnings: string[] = [];
   const unchecked =
@@ -48,9 +47,14 @@ export async function capPositions(
           offset: Math.min(one.offset, endOf(one)),
         })),
       );
-    if (own.length > 0 && inCut?.has(group.groupId) === false)
+    const others = (inCut ? own : []).flatMap((one) => {
+      const [offset, wanted] = [Math.min(one.offset, endOf(one)), inCut?.(group.groupId, one)];
+      if (wanted === offset || (group.isQueue && wanted !== undefined)) return [];
+      return `${one.topic}-${one.partition} at ${offset} (the cut has ${wanted ?? "none"})`;
+    });
+    if (others.length > 0)
       warnings.push(
-        `group ${group.groupId} is not in the cut, and continues from this cluster's offsets of ${named(topicsOf(own))}`,
+        `group ${group.groupId} continues from this cluster's offsets; reset them before it starts if they are wrong: ${others.join(", ")}`,
       );
   };
   const groups = ends.size === 0 ? [] : await list().catch(unchecked("groups"));

@@ -4,7 +4,7 @@ import type { TopicCut } from "../../core/metadata/mirror-cuts.ts";
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { TopicId } from "../../core/model/ids.ts";
-import { named } from "../groups/core/positions.ts";
+import { type GroupOffset, named } from "../groups/core/positions.ts";
 import { isRetriable, type SendGroups, TargetGroups } from "../groups/target-groups.ts";
 import { mirrorLogs, type TargetContext } from "../requests.ts";
 import { decodePositions } from "./core/positions.ts";
@@ -81,8 +81,15 @@ export async function failOverToCut(
     await removed.sync();
     warnings.push(...(await storePositions(context, sendGroups, frozen.cuts, timeoutMs)));
     const ends = new Map(mirrors.map(({ name, topicId }) => [name, cuts.get(topicId)!.endOffsets]));
-    const stored = new Set(decodePositions(frozen.cuts, 0).map(({ groupId }) => groupId));
-    warnings.push(...(await capPositions(ownGroups, ends, stored)));
+    const stored = new Map(
+      decodePositions(frozen.cuts, 0).flatMap(({ groupId, positions }) =>
+        positions.map((one) => [`${one.topicId} ${one.partition} ${groupId}`, one.offset] as const),
+      ),
+    );
+    const ids = new Map(mirrors.map(({ name, topicId }) => [name, topicId]));
+    const inCut = (groupId: string, { partition, topic }: GroupOffset) =>
+      stored.get(`${ids.get(topic)!} ${partition} ${groupId}`);
+    warnings.push(...(await capPositions(ownGroups, ends, inCut)));
     const newestMs = inCuts.reduce((last, { cutMs = 0 }) => Math.max(last, cutMs), 0);
     const older = inCuts
       .filter(({ cutMs, stop }) => cutMs !== newestMs && stop?.cause !== "topic-deleted")

@@ -9,6 +9,7 @@ import { NONE, type TopicId } from "../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import type { Companion, CompanionResult, CopiedTopic, MirrorContext } from "../context.ts";
 import type { SourceCluster } from "../source/source.ts";
+import { changedTopics } from "./core/moves.ts";
 import {
   type GroupOffset,
   holdsStateOf,
@@ -57,6 +58,8 @@ export class GroupCopier implements Companion {
   readonly #matches: (groupId: string) => boolean;
   readonly #target: TargetGroups;
   readonly #checks: GroupChecks;
+  /** The source's positions when the target first kept something of its own. */
+  #keptAt = new Map<string, SourceGroup["positions"]>();
   #gate = new TopicGate();
   /** These two only save requests, and are cleared at each refresh. */
   readonly #stored = new Map<string, { readonly content: string; readonly warnings: string[] }>();
@@ -348,8 +351,23 @@ export class GroupCopier implements Companion {
     if (stored.failure !== undefined && stored.failure !== OUTDATED) throw stored.failure;
     if (reading.isComplete && groups.length === reading.groups.length)
       this.copiedAtMs = reading.startMs;
-    const uncopied = [...new Set([...reading.uncopied, ...held, ...stored.losses])];
+    const uncopied = [
+      ...new Set([...reading.uncopied, ...held, ...stored.losses, ...this.#diverged(groups)]),
+    ];
     return { count: copiedCount, warnings: stored.warnings, uncopied };
+  }
+
+  /** A group that keeps its own offsets on the target has moved, unless it still runs on the source. */
+  #diverged(groups: readonly SourceGroup[]): string[] {
+    const earlier = this.#keptAt;
+    this.#keptAt = new Map();
+    return groups.flatMap(({ groupId, hasMembers, positions }) => {
+      const warnings = this.#stored.get(groupId)?.warnings ?? [];
+      if (warnings.length === 0) return [];
+      const first = earlier.get(groupId) ?? positions;
+      this.#keptAt.set(groupId, first);
+      return hasMembers || changedTopics(first, positions).length > 0 ? warnings : [];
+    });
   }
 
   /** With a `failure`, some groups need another attempt. */

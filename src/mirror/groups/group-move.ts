@@ -5,7 +5,7 @@
  */
 import { retentionHoldOf } from "../../core/config/group-config.ts";
 import type { MirroredGroup } from "../../core/group/mirrored.ts";
-import { type DescribedMirror, isMirror } from "../../core/metadata/mirrors.ts";
+import { type DescribedMirror, isMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import type { CompanionResult, CopiedTopic, MirrorContext } from "../context.ts";
@@ -158,11 +158,18 @@ export class GroupMove implements PromotionCompanion {
     const reading = await this.#read();
     if (this.#choices.moving) results.push(await this.#moveNamed(reading, step));
     const warnings = results.flatMap((result) => result.warnings);
-    if (topics.length > 0) {
+    if (topics.length > 0) warnings.push(...(await this.#moveOthers(reading, step)));
+    const inputs = topicsOf(
+      reading.groups.flatMap(({ groupId, positions }) => (this.#moves(groupId) ? positions : [])),
+    );
+    const retained = new Set([
+      ...this.#promoted,
+      ...inputs.filter((name) => reading.marks.get(name)?.overridden.some(isRetentionKey)),
+    ]);
+    if (retained.size > 0) {
       const readers = () => this.#readers(reading);
       warnings.push(
-        ...(await this.#moveOthers(reading, step)),
-        ...(await checkRetention(this.#context, this.#target.logs, this.#promoted, readers).catch(
+        ...(await checkRetention(this.#context, this.#target.logs, retained, readers).catch(
           (thrown) => [
             `the records that retention will delete were not checked: ${toOttlaError(thrown).message}`,
           ],
@@ -303,7 +310,9 @@ export class GroupMove implements PromotionCompanion {
   /** The source's groups, and those that read on this cluster. */
   async #readers({ groups }: Reading): Promise<ReadingGroup[]> {
     const copied = groups.filter(
-      (one) => this.#readsPromoted(one) && !this.#choices.hasMoved?.(one.groupId),
+      (one) =>
+        (this.#readsPromoted(one) || this.#moves(one.groupId)) &&
+        !this.#choices.hasMoved?.(one.groupId),
     );
     const queues = copied.filter(({ type }) => type === "share").map(({ groupId }) => groupId);
     const settings = await readSettings(this.#context.source, queues);

@@ -64,7 +64,7 @@ export const MIRROR_SHAPES: {
         origins: optional(configs),
         replicationFactor: integer(NONE),
         overrides: configs,
-        caughtUpMs: optional(integer(0, Number.MAX_SAFE_INTEGER)),
+        caughtUpMs: optional(integer(0)),
         rewind: optional(object({ epoch: leaderEpoch, endOffsets: offsets })),
       }),
       LIMITS.topicsPerRequestCount,

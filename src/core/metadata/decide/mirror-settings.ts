@@ -47,8 +47,16 @@ export function copySettings(
   const topicId = image.topicIds.get(name)!;
   const own = image.configs.get(configResource("topic", name));
   const local = settingsFrom(image, topicId, "local");
+  // An old primary also differs where its source had a local value, but only until that is replaced.
+  const isReversed =
+    image.metadataVersion >= STANDBY_METADATA_VERSION &&
+    image.topics.get(topicId)?.mirror?.wasDemoted;
   const operations = changedKeys(copied, settings)
-    .filter((key) => own?.get(key) === (Object.hasOwn(copied, key) ? copied[key] : undefined))
+    .filter(
+      (key) =>
+        (isReversed && wanted.origins?.[key] !== "local") ||
+        own?.get(key) === (Object.hasOwn(copied, key) ? copied[key] : undefined),
+    )
     .filter((key) => !Object.hasOwn(local, key))
     .map((key): ConfigOperation => {
       const value = settings[key] ?? null;
@@ -75,7 +83,7 @@ function followedAgain(
   });
 }
 
-/** An operator's request. On a mirror, a key that is set to its value becomes local, and a deleted one follows the source. */
+/** An operator's request. On a mirror, a key that is set becomes local, and a deleted one follows the source. */
 export const decideOperatorConfigs: typeof decideAlterConfigs = (image, request, context) => {
   const followed = request.resources.map((one) => followedAgain(image, one));
   const resources = request.resources.map((one, at) => ({
@@ -102,12 +110,24 @@ export const decideOperatorConfigs: typeof decideAlterConfigs = (image, request,
     )
       return [];
     // A tool that replaces all settings repeats those that it does not mean.
-    const kept = pickSettings(
+    const same = pickSettings(
       ownSettings(image, name),
       (key, value) =>
         !replace &&
         operations.some((one) => one.key === key && one.operation === "set" && one.value === value),
     );
+    const changed = decision.records.flatMap((one) =>
+      one.type === "config" && one.resource === "topic" && one.name === name && one.value !== null
+        ? [[one.key, one.value] as const]
+        : [],
+    );
+    const kept = {
+      ...same,
+      ...pickSettings(
+        Object.fromEntries(changed),
+        (key, value) => value !== topic.mirror?.settings[key],
+      ),
+    };
     return originRecords(image, topic.id, {
       inherited: pickSettings(topic.settingOrigins?.inherited ?? {}, (key) => !(key in kept)),
       local: pickSettings(

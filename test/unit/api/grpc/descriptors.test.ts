@@ -18,6 +18,13 @@ test("reflection describes the health service beside Ottla's", () => {
 test("map entries are named as protoc names them", () => {
   const nested = files.flatMap((file) => file.messageType).flatMap((type) => type.nestedType);
   expect(new Set(names(nested))).toEqual(
-    new Set(["ConfigsEntry", "OverridesEntry", "SettingsEntry", "StatusesEntry"]),
+    new Set([
+      "ConfigsEntry",
+      "OriginsEntry",
+      "OverridesEntry",
+      "OwnSettingsEntry",
+      "SettingsEntry",
+      "StatusesEntry",
+    ]),
   );
 });

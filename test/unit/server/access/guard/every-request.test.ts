@@ -112,6 +112,17 @@ test.each([
   );
 });
 
+test.each(["cluster-action", "alter"])("a cut, with %s", (operation) =>
+  check(`cut-${operation}`, [`${operation} cluster`], (user) =>
+    broker.settle(
+      broker
+        .as(user)
+        .takeCut({ attempt: 1, excluded: [] })
+        .catch(({ code }) => code),
+    ),
+  ),
+);
+
 test("the cases have passed through every rule", () => {
   const names = [...Object.keys(RULES), ...Object.keys(ADMIN_RULES)];
   expect(names.filter((name) => !reached.has(name)).sort((a, b) => a.localeCompare(b))).toEqual(

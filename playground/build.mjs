@@ -27,6 +27,16 @@ const DESCRIPTIONS = [
   [/core.model.errors\.ts$/, /(?<=(?:true|false),\s+"[A-Z_]+",\s+")[^"\\]+(?=")/g],
 ];
 
+/** The page has no second cluster and no object store. The functions that these files export throw. */
+const UNREACHABLE =
+  /(?:decide.(?:mirrors|mirror-cuts|restore)|admin.(?:mirror|restore)-batches|groups.mirror-group|backup.(?:verify|make-point|standby-cut))\.ts$/;
+
+function refusals(source) {
+  const names = source.match(/(?<=^export (?:async )?function )\w+/gm);
+  return `function refuse() { throw new Error("the playground has no mirrors or backups"); }
+    export { ${names.map((name) => `refuse as ${name}`)} };`;
+}
+
 const worker = await build({
   ...SHARED,
   entryPoints: ["playground/worker.ts"],
@@ -42,6 +52,13 @@ const worker = await build({
       name: "shims",
       setup: ({ onResolve }) =>
         onResolve({ filter: /\.ts$/ }, (each) => SHIMS.get(resolve(each.resolveDir, each.path))),
+    },
+    {
+      name: "without-mirrors-and-backups",
+      setup: ({ onLoad }) =>
+        onLoad({ filter: UNREACHABLE }, ({ path }) => ({
+          contents: refusals(readFileSync(path, "utf8")),
+        })),
     },
     {
       name: "without-descriptions",

@@ -79,7 +79,8 @@ export function aclCopier(
     const writable = targetTopics
       .filter((name) => !SYSTEM_TOPICS.has(name))
       .filter((name) => (states.has(name) ? states.get(name) === "promoted" : isReversed));
-    const own = targetTopics.filter((name) => !SYSTEM_TOPICS.has(name) && !states.has(name));
+    const others = new Set([...SYSTEM_TOPICS, ...states.keys(), ...topics]);
+    const own = targetTopics.filter((name) => !others.has(name));
     const state = {
       source: found.acls,
       sourceClusterId,

@@ -57,7 +57,7 @@ async function copyToCut(script: Script, source: Cluster, offset: number) {
 async function failOver(script: Script, source: Cluster): Promise<string[]> {
   await script.wait(1_000);
   const operator = commands(script, source, script.cluster);
-  await settle(script, "the failover ends", operator.failover());
+  await settle(script, "the failover ends", operator.failover("cut"));
   return operator.saved;
 }
 
@@ -104,6 +104,8 @@ const heldCompaction = scenario(
     await send(script, source, "key", "old");
     await copyToCut(script, source, 1);
     await overwrite(script, source);
+    // A new mirror holds all its records for two minutes.
+    await script.wait(140_000);
     await failOver(script, source);
     await expectRead(script, COPY, "0old");
     const back = commands(script, script.cluster, source);

@@ -55,6 +55,7 @@ test("schemas are imported up to the promotion, and verify reads the schedules",
   expect(await companion.check([])).toEqual({
     count: 2,
     warnings: ["string version 1 needs id 3, which float version 1 has in the target"],
+    obstacles: ["string version 1 needs id 3, which float version 1 has in the target"],
   });
   await expect(companion.finish([])).rejects.toThrow("string version 1 was not imported");
 }, 120_000);

@@ -261,7 +261,8 @@ test("positions past the removed records move back on both clusters", () =>
       ["late", 1],
       ["both", 3],
     ]) {
-      expect(await a.admin.listGroupOffsets(id, [place])).toMatchObject([{ offset }]);
+      const offsets = await a.admin.listGroupOffsets(id, { partitions: [place] });
+      expect(offsets).toMatchObject([{ offset }]);
       expect(await a.admin.listShareGroupOffsets(`${id}-jobs`)).toMatchObject([
         { startOffset: offset },
       ]);

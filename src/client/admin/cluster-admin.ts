@@ -12,6 +12,7 @@ export function describedCluster(
       id: broker.id,
       endpoints: broker.endpoints.map(({ host, name, port }) => ({ name, host, port })),
       rack: broker.rack,
+      ...(broker.machine ? { machine: broker.machine } : {}),
       fenced: broker.fenced,
       inControlledShutdown: broker.inControlledShutdown,
       brokerEpoch: broker.brokerEpoch,

@@ -121,6 +121,8 @@ export interface BrokerDescription {
   }[];
   /** Empty if the broker has no rack. */
   readonly rack: string;
+  /** `broker.machine`, or else the advertised host. Absent if a release up to 0.4.0 answered. */
+  readonly machine?: string;
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
   readonly brokerEpoch: number;

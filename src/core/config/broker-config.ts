@@ -32,6 +32,8 @@ export interface BrokerConfig {
   readonly nodeId: BrokerId;
   /** `broker.rack` */
   readonly rack: string | null;
+  /** `broker.machine`, if it is set. */
+  readonly machine?: string | undefined;
   /** `log.dirs`; one of them also holds the metadata log. */
   readonly logDirs: readonly string[];
   /** `listeners`: PLAINTEXT (Kafka clients), GRPC (clients), INTERNAL (brokers), HTTP (metrics, health, `http.apis`); names are free. */

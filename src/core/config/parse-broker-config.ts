@@ -3,6 +3,7 @@
  * value and the allowed values. Only keys from the table of definitions are read.
  */
 
+import { OttlaError } from "../model/errors.ts";
 import type { BrokerId, ClusterId } from "../model/ids.ts";
 import { HIGHEST_METADATA_VERSION } from "../model/metadata-version.ts";
 import type { BrokerConfig, Listener, VoterAddress } from "./broker-config.ts";
@@ -30,10 +31,12 @@ import { configBoolean, configNumber, resolveConfig } from "./values.ts";
 const DEFAULT_VOTER_PORT = 9392;
 const BROKER_ID_BOUND = 2 ** 31;
 const SOLE_NODE_ID = 1;
+const MACHINE_CHARACTERS = 255;
 
 /** An empty value of these keys means the same as no value. */
 const EMPTY_IS_UNSET: ReadonlySet<string> = new Set([
   "advertised.listeners",
+  "broker.machine",
   "controller.quorum.bootstrap.servers",
   "controller.quorum.voters",
   "remote.log.storage.url",
@@ -103,6 +106,7 @@ export function parseBrokerConfig(
     clusterId: parseClusterId(properties),
     nodeId,
     rack: properties.get("broker.rack") ?? null,
+    machine: parseMachine(properties),
     logDirs: parseLogDirs(properties),
     listeners,
     advertisedListeners:
@@ -139,6 +143,18 @@ export function parseBrokerConfig(
     remote: remoteConfig(properties),
     properties,
   };
+}
+
+/** Clients are told the machine, so a password that was joined to it is hidden. */
+function parseMachine(properties: ReadonlyMap<string, string>): string | undefined {
+  const key = "broker.machine";
+  const machine = properties.get(key);
+  if (machine === undefined) return undefined;
+  if (machine.length > MACHINE_CHARACTERS) {
+    const message = `${key} has ${machine.length} characters; use a name of at most ${MACHINE_CHARACTERS}`;
+    throw new OttlaError("INVALID_CONFIG", message, { field: key });
+  }
+  return hasJoinedSecret(key, machine) ? hideSecret(machine) : machine;
 }
 
 /** Kafka trims every value. */

@@ -35,6 +35,8 @@ export interface RegisterBroker {
   readonly clusterId: ClusterId | undefined;
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | null;
+  /** `broker.machine`, if it is set. */
+  readonly machine?: string | undefined;
   readonly directories: readonly DirectoryId[];
   readonly features: readonly [number, number];
   /**

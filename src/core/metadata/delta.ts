@@ -316,6 +316,7 @@ export class MetadataDelta {
       ...broker,
       fenced: record.fenced ?? broker.fenced,
       inControlledShutdown: record.inControlledShutdown ?? broker.inControlledShutdown,
+      ...(record.machine !== undefined && { machine: record.machine }),
     });
     this.#changedBrokers.add(broker.id);
   }

@@ -31,6 +31,8 @@ export interface BrokerRegistration {
   readonly incarnationId: IncarnationId;
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | null;
+  /** `broker.machine`, if it is set. `machineOf` applies the default. */
+  readonly machine?: string;
   readonly directories: readonly DirectoryId[];
   readonly features: readonly [number, number];
   /** A fenced broker leads nothing, is in no ISR and is not shown to clients. */

@@ -11,6 +11,7 @@ import {
   CONSUMER_GROUPS_METADATA_VERSION,
   MIRRORS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
+  PLACEMENT_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
   requireMetadataVersion,
   SECURITY_METADATA_VERSION,
@@ -68,12 +69,13 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
       "directories",
       "features",
     ],
+    optional: ["machine"],
   },
   "broker-change": {
     version: 1,
     since: 1,
     required: ["brokerId", "brokerEpoch"],
-    optional: ["fenced", "inControlledShutdown"],
+    optional: ["fenced", "inControlledShutdown", "machine"],
   },
   "unregister-broker": { version: 1, since: 1, required: ["brokerId"] },
   topic: { version: 1, since: 1, required: ["topicId", "name"], optional: ["origin"] },
@@ -209,6 +211,7 @@ export function checkRecordLevels(records: readonly MetadataRecord[], current: n
     const since = isGroups ? CONSUMER_GROUPS_METADATA_VERSION : LAYOUTS[record.type].since;
     if (level < since) requireMetadataVersion(level, since, `a ${record.type} record`);
     if ("toCut" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "a cut");
+    if ("machine" in record) requireMetadataVersion(level, PLACEMENT_METADATA_VERSION, "a machine");
     if ("origin" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "an origin");
   }
 }

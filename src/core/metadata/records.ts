@@ -52,6 +52,7 @@ export interface RegisterBrokerRecord {
   readonly incarnationId: IncarnationId;
   readonly endpoints: readonly Endpoint[];
   readonly rack: string | null;
+  readonly machine?: string;
   readonly directories: readonly DirectoryId[];
   /** Lowest and highest metadata.version that the broker's code understands. */
   readonly features: readonly [number, number];
@@ -63,6 +64,8 @@ export interface BrokerChangeRecord {
   readonly brokerEpoch: BrokerEpoch;
   readonly fenced?: boolean;
   readonly inControlledShutdown?: boolean;
+  /** For a broker that registered before the cluster's level could store its machine. */
+  readonly machine?: string;
 }
 
 export interface UnregisterBrokerRecord {

@@ -45,6 +45,8 @@ export interface Heartbeat extends ClockStamp {
   readonly logEnds?: readonly LogEnd[] | undefined;
   /** Absent from brokers of 0.4.0 and earlier, which are never set aside. */
   readonly peers?: PeerReport | undefined;
+  /** `broker.machine`, if it is set and the metadata lacks it. */
+  readonly machine?: string | undefined;
   /** The last list that an active controller sent, for its successor. */
   readonly setAside?: readonly SetAsideBroker[] | undefined;
 }

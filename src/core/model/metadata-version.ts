@@ -55,6 +55,9 @@ export const MIRRORS_METADATA_VERSION = 11;
 /** The origins of topics, settings and ACLs, and a standby's cuts, in the metadata log. */
 export const STANDBY_METADATA_VERSION = 12;
 
+/** The brokers' machines and automatic repairs in the metadata log. */
+export const PLACEMENT_METADATA_VERSION = 12;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

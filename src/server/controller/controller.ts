@@ -6,6 +6,7 @@
 
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { hasLeadersToMove } from "../../core/metadata/decide/brokers/controlled-shutdown.ts";
+import { decideMachine } from "../../core/metadata/decide/brokers/register-broker.ts";
 import { decideFoundCluster } from "../../core/metadata/decide/found-cluster.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import type {
@@ -283,6 +284,9 @@ export class Controller implements LeadershipListener {
     }
     if (!this.#sessions.has(session)) return;
     const active = this.#active;
+    if (active?.accepting === true) {
+      this.#changes.start(active, "store a machine", decideMachine(active.image, heartbeat));
+    }
     if (active?.accepting === true && this.#fencing?.onHeartbeat(heartbeat) === true) {
       this.#moves.shutDown(active, brokerId);
     }

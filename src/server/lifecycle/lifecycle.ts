@@ -153,6 +153,9 @@ export class Lifecycle {
       condition: () => ({
         peers: this.#peerWatch.report,
         setAside: this.#setAside,
+        ...(loader.image.brokers.get(config.nodeId)?.machine !== config.machine && {
+          machine: config.machine,
+        }),
         ...this.#condition(),
       }),
       onActiveStatus: ({ setAside = [] }) => {
@@ -467,6 +470,7 @@ export class Lifecycle {
       clusterId: this.#clusterId,
       endpoints: advertisedEndpoints(config, this.#discovery.ownVoter, this.internalAddress),
       rack: config.rack,
+      machine: config.machine,
       directories: hasOnlyRole(config.properties, "controller") ? [] : logs.directories,
       features: supportedLevelsOf(config),
       // The clean shutdown marker is valid only for this incarnation's first registration.

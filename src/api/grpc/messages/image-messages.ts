@@ -7,6 +7,7 @@ import type {
   TopicImage,
 } from "../../../core/metadata/image.ts";
 import { endpointOf } from "../../../core/metadata/image.ts";
+import { machineOf } from "../../../core/metadata/machines.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { ottla } from "../../../gen/ottla.js";
 import type { CallerApi } from "../../../server/access/caller-api.ts";
@@ -80,6 +81,7 @@ export function clusterBrokerMessage(
     id: broker.id,
     endpoints: broker.endpoints.map(({ name, host, port }) => ({ name, host, port })),
     rack: broker.rack ?? "",
+    machine: machineOf(broker),
     fenced: broker.fenced,
     inControlledShutdown: broker.inControlledShutdown,
     brokerEpoch: broker.epoch,

@@ -66,6 +66,7 @@ export type Traffic = z.infer<typeof Traffic>;
 export const Broker = z.object({
   id: int,
   rack: z.string(),
+  machine: z.string().describe("broker.machine, or else the advertised host"),
   state: z.enum(["alive", "shutting down", "fenced"]),
   brokerEpoch: int,
   endpoints: z.array(z.object({ name: z.string(), host: z.string(), port: int })),

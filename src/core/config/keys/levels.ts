@@ -2,7 +2,10 @@
  * The `metadata.version` from which a key may be stored. An older broker would not apply the key, and
  * would refuse it when it restores or recreates the topic.
  */
-import { KAFKA_4_4_METADATA_VERSION } from "../../model/metadata-version.ts";
+import {
+  KAFKA_4_4_METADATA_VERSION,
+  PLACEMENT_METADATA_VERSION,
+} from "../../model/metadata-version.ts";
 
 const KAFKA_4_4_KEYS: ReadonlySet<string> = new Set([
   "consumer.assignor.offload.enable",
@@ -27,5 +30,6 @@ const KAFKA_4_4_KEYS: ReadonlySet<string> = new Set([
 ]);
 
 export function levelOfKey(key: string): number {
+  if (key.startsWith("auto.repair.")) return PLACEMENT_METADATA_VERSION;
   return KAFKA_4_4_KEYS.has(key) ? KAFKA_4_4_METADATA_VERSION : 0;
 }

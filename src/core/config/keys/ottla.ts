@@ -1,8 +1,11 @@
 /** Broker keys of Ottla's own. Columns: see `definitions.ts`. */
 export const BROKER_CONFIGS_OTTLA = `
+auto.repair.after.ms | long | -1 | -1.. | cluster-wide | yes | After a broker has been down for this long, the controller copies its replicas to other brokers. It also repairs replicas that share a rack or a machine without need. -1 turns repairs off.
+auto.repair.throttle.bytes.per.second | long | 52428800 | 1.. | cluster-wide | yes | The most that each broker sends, and receives, for an automatic repair.
 backup.interval.ms | long | 0 | 0.. | cluster-wide | yes | Time between scheduled backups; 0 turns the schedule off. Needs remote.log.storage.url.
 backup.retention.ms | long | 604800000 | -1.. | cluster-wide | yes | How long a restore point is kept, and with it the deleted records and topics that it holds; -1 means unlimited.
 broker.clock.offset.max.ms | long | 300000 | 0.. | read-only | yes | A starting broker waits until another node's clock is this close to its own, and exits if most voters' clocks are not; 0 disables the check.
+broker.machine | string | ~ | * | read-only | yes | The machine that the broker runs on; defaults to the advertised host. A partition's replicas are spread over racks first, and then over machines.
 broker.session.reconnect.ms | int | 150 | 1.. | read-only | yes | A broker is fenced if its session stream breaks and does not reconnect within this time.
 broker.slow.threshold.ms | int | 50 | 0.. | read-only | yes | A broker is set aside if its peers keep waiting longer than this for it, and four times as long as for the others; 0 sets no slow broker aside. The active controller's value applies.
 cluster.id | string | ~ | non-empty | read-only | yes | The broker creates or joins only a cluster with this id. Random if not set.

@@ -4,6 +4,7 @@ import { formatAddress } from "../../../../core/base/text.ts";
 import type { ListenerProtocol } from "../../../../core/config/broker-config.ts";
 import { isLoopback } from "../../../../core/config/quorum-bootstrap.ts";
 import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
+import { machineOf } from "../../../../core/metadata/machines.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { TrafficTotals } from "../../../../ports/gateway-messages.ts";
 import {
@@ -109,6 +110,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
       return {
         id: each.id,
         rack: each.rack ?? "",
+        machine: machineOf(each),
         state: stateOf(each),
         brokerEpoch: each.epoch,
         endpoints: each.endpoints.map(({ host, name, port }) => ({ name, host, port })),

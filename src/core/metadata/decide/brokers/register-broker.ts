@@ -8,13 +8,14 @@
 import { OttlaError } from "../../../model/errors.ts";
 import type { BrokerEpoch, BrokerId, IncarnationId, TopicId } from "../../../model/ids.ts";
 import { partitionKey } from "../../../model/ids.ts";
-import { formatRange } from "../../../model/metadata-version.ts";
+import { formatRange, PLACEMENT_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import type { RegisterBroker } from "../../commands.ts";
 import type { BrokerRegistration, MetadataImage, TopicImage } from "../../image.ts";
 import { isStrict } from "../../image-configs.ts";
 import { isControllerOnly } from "../../node-roles.ts";
 import { changePartitions, electableIn, type PartitionGoal } from "../../partition-change.ts";
-import type { PartitionState } from "../../records.ts";
+import type { MetadataRecord, PartitionState } from "../../records.ts";
+import type { Heartbeat } from "../../session-messages.ts";
 import type { DecideContext, Decision } from "../decision.ts";
 
 export interface RegistrationContext extends Pick<DecideContext, "limit" | "properties"> {
@@ -27,7 +28,7 @@ export function decideRegisterBroker(
   request: RegisterBroker,
   context: RegistrationContext,
 ): Decision<{ readonly brokerEpoch: BrokerEpoch }> {
-  const { brokerId, incarnationId, endpoints, rack, directories, features } = request;
+  const { brokerId, incarnationId, endpoints, rack, machine, directories, features } = request;
   checkMembership(image, request);
   const old = image.brokers.get(brokerId);
   if (old?.incarnationId === incarnationId) {
@@ -56,12 +57,28 @@ export function decideRegisterBroker(
         incarnationId,
         endpoints,
         rack,
+        ...(machine !== undefined && storesMachines(image) && { machine }),
         directories,
         features,
       },
     ],
     reply: { brokerEpoch },
   };
+}
+
+/** Stores a running broker's machine after an upgrade, so that it need not restart again. */
+export function decideMachine(
+  image: MetadataImage,
+  { brokerId, brokerEpoch, machine }: Pick<Heartbeat, "brokerId" | "brokerEpoch" | "machine">,
+): readonly MetadataRecord[] {
+  const broker = image.brokers.get(brokerId);
+  if (machine === undefined || !storesMachines(image)) return [];
+  if (broker?.epoch !== brokerEpoch || broker.machine === machine) return [];
+  return [{ type: "broker-change", brokerId, brokerEpoch, machine }];
+}
+
+function storesMachines(image: MetadataImage): boolean {
+  return image.metadataVersion >= PLACEMENT_METADATA_VERSION;
 }
 
 function checkMembership(image: MetadataImage, request: RegisterBroker): void {

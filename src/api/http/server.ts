@@ -38,7 +38,17 @@ interface MetricsSource {
   scrape(): Promise<string>;
 }
 
+/** All brokers of `ottla broker --processes`. */
+export interface MachineReports {
+  health(): Promise<BrokerHealth>;
+  caughtUp(): Promise<BrokerHealth>;
+  /** Only the first broker has it, so that no series can be scraped from two targets. */
+  readonly scrape: (() => Promise<string>) | undefined;
+}
+
 export interface HttpServerOptions {
+  /** Undefined for a broker that runs alone, which then answers `?scope=machine` for itself. */
+  readonly machine?: MachineReports | undefined;
   /** The health probes need no caller. */
   readonly broker: { health(): BrokerHealth; caughtUp(): BrokerHealth };
   readonly ports: Ports & { readonly meter: MetricsSource };
@@ -59,14 +69,14 @@ export interface HttpServer {
 
 /** Rejects with PORT_IN_USE, or INVALID_CONFIG if the address is none of this machine's. */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
-  const { broker, listener, login, ports } = options;
+  const { listener, login, ports } = options;
   const context = options.apis && { ...options.apis, login };
   const scrapes = new UnreadScrapes((context?.limits ?? HTTP_LIMITS).responsesBytes);
   let apis: Promise<Apis> | undefined;
   const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     if (context === undefined || PROBE_PATH.test(request.url ?? "")) {
       cutOffWhenSlow(response, ports);
-      return await answer(request, response, { broker, login, ports }, scrapes);
+      return await answer(request, response, options, scrapes);
     }
     apis ??= import("./apis.ts").then((module) => new module.Apis(context));
     await (await apis).serve(request, response);
@@ -124,7 +134,7 @@ function cutOffWhenSlow(response: ServerResponse, { timers }: Pick<Ports, "timer
 async function answer(
   request: IncomingMessage,
   response: ServerResponse,
-  { broker, login, ports }: Pick<HttpServerOptions, "broker" | "login" | "ports">,
+  { broker, login, machine, ports }: HttpServerOptions,
   scrapes: UnreadScrapes,
 ): Promise<void> {
   // No probe takes a body, so it is discarded.
@@ -134,23 +144,33 @@ async function answer(
     send(response, 405, "GET or HEAD\n");
     return;
   }
-  const [path] = (request.url ?? "").split("?");
+  const [path, query] = (request.url ?? "").split("?");
+  const scope = new URLSearchParams(query).get("scope") ?? "broker";
+  if (scope !== "broker" && scope !== "machine") {
+    return send(response, 400, "scope must be broker or machine\n");
+  }
+  const all = scope === "machine" ? machine : undefined;
   switch (path) {
     case "/metrics": {
       const refusal = await login?.checkScrape(request, response);
       if (refusal !== undefined) return send(response, refusal.status, `${refusal.message}\n`);
       const { meter } = ports;
-      send(response, 200, await scrapes.bytesFor(response, meter.scrape()), meter.contentType);
+      const scraping = (all ?? meter).scrape?.();
+      if (scraping === undefined) {
+        return send(response, 400, "scrape only the machine's first broker with scope=machine\n");
+      }
+      send(response, 200, await scrapes.bytesFor(response, scraping), meter.contentType);
       return;
     }
     case "/health/live":
-      sendHealth(response, "live", broker.health());
+      sendHealth(response, "live", await (all ?? broker).health());
       return;
     case "/health/ready":
-      sendHealth(response, "ready", broker.health());
+      sendHealth(response, "ready", await (all ?? broker).health());
       return;
     case "/health/caught-up":
-      sendHealth(response, "ready", broker.caughtUp());
+      // A machine's brokers restart together, so a rolling restart must wait for all of them.
+      sendHealth(response, "ready", await (machine ?? broker).caughtUp());
       return;
     default:
       send(response, 404, `not found; the paths are ${PATHS}\n`);

@@ -74,6 +74,9 @@ test("one of three brokers serves again after a recovery, and the others rejoin"
   expect(plan.stdout).toContain("Lost nodes: 2, 3.");
   expect(plan.stdout).toContain("Nothing was changed");
   expect(plan.stdout).not.toContain("Damaged");
+  expect((await recover("--lost", "2,7", "--lost", "3", "--execute")).stderr).toContain(
+    "--lost names node 7; the other nodes are 2, 3",
+  );
   const foreign = await ottla(["cluster", "recover", "--config", file, "--execute"], {
     environment: { OTTLA_LOG_DIRS: cluster.logDirsOf(3).join() },
   });

@@ -103,7 +103,11 @@ export class LostMajority extends MemoryBrokers {
     for (const id of ids) this.machine(id).node.disk.wipe();
   }
 
-  plan(id: number, surviving: readonly number[] = []): Promise<RecoveryPlan> {
+  plan(
+    id: number,
+    surviving: readonly number[] = [],
+    lost: readonly number[] = [],
+  ): Promise<RecoveryPlan> {
     const own = {
       "node.id": `${id}`,
       "log.dirs": "/data",
@@ -111,12 +115,19 @@ export class LostMajority extends MemoryBrokers {
     };
     const config = parseBrokerConfig(new Map(Object.entries({ ...own, ...this.#settings })));
     return this.world.settle(
-      planRecovery(this.machine(id).ports, config, { survivingVoters: surviving }),
+      planRecovery(this.machine(id).ports, config, {
+        survivingVoters: surviving,
+        lostBrokers: lost,
+      }),
     );
   }
 
-  async recover(id: number, surviving: readonly number[] = []): Promise<RecoveryPlan> {
-    const plan = await this.plan(id, surviving);
+  async recover(
+    id: number,
+    surviving: readonly number[] = [],
+    lost: readonly number[] = [],
+  ): Promise<RecoveryPlan> {
+    const plan = await this.plan(id, surviving, lost);
     expect(plan.objection).toBeUndefined();
     await this.world.settle(replaceStoredMetadata(this.machine(id).ports, plan.before, plan.image));
     return plan;

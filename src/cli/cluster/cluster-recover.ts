@@ -11,9 +11,14 @@ interface Options extends BrokerOptions, OutputOptions {
   readonly execute: boolean;
   readonly verify: boolean;
   readonly surviving?: readonly number[];
+  readonly lost?: readonly number[];
 }
 
 const nodeId = integer(0, 2_147_483_647);
+
+function nodeIds(text: string, earlier: readonly number[] = []): readonly number[] {
+  return [...earlier, ...text.split(",").map((id) => nodeId(id.trim()))];
+}
 
 export function registerRecover(cluster: Command): void {
   const recover = cluster
@@ -23,10 +28,12 @@ export function registerRecover(cluster: Command): void {
     .option(
       "--surviving <id,...>",
       "other voters that still have their data; default: none",
-      (text: string, earlier: readonly number[] = []) => [
-        ...earlier,
-        ...text.split(",").map((id) => nodeId(id.trim())),
-      ],
+      nodeIds,
+    )
+    .option(
+      "--lost <id,...>",
+      "brokers that are not voters and are lost too; default: none",
+      nodeIds,
     )
     .option("--no-verify", "do not read the logs; a damaged log then counts as intact")
     .option("--execute", "carry out the recovery; without it, nothing is changed", false)
@@ -39,11 +46,14 @@ broker with the same settings: it forms a quorum alone. Then start the other bro
 their old data. Records that only the lost brokers had are lost. Tiered records are found again in the
 object store, which the command reads too.
 
+The other voters count as lost, and all other brokers as alive. Correct that with --surviving and --lost.
+
 The exit code is 3 if the broker is running, or if the cluster still has a majority.
 
 Examples:
   $ ottla cluster recover --config broker.properties
-  $ ottla cluster recover --config broker.properties --execute`,
+  $ ottla cluster recover --config broker.properties --execute
+  $ ottla cluster recover --config broker.properties --lost 1002,1003 --execute`,
     )
     .action(async (options: Options) => {
       const given = await brokerConfig(options);
@@ -51,10 +61,15 @@ Examples:
       const { withContainerHost } = await import("../../main/container-host.ts");
       const { recoverCluster } = await import("../../main/recover-cluster.ts");
       const { config } = await placeData(withContainerHost(given.config), given);
-      const { execute, surviving: survivingVoters = [], verify } = options;
+      const { execute, surviving: survivingVoters = [], lost: lostBrokers = [], verify } = options;
       if (verify && process.stderr.isTTY)
         note("Checking every log for damage; --no-verify skips this.");
-      const recovery = await recoverCluster(config, { execute, survivingVoters, verify });
+      const recovery = await recoverCluster(config, {
+        execute,
+        survivingVoters,
+        lostBrokers,
+        verify,
+      });
       const { objection } = recovery.plan;
       if (objection !== undefined && execute) {
         // The message has its own advice, and the general advice of its code would mislead.

@@ -35,6 +35,7 @@ export function recoveryReport({ plan, backup }: Recovery) {
     },
     lost: plan.lost,
     surviving: plan.surviving,
+    onLostMachines: plan.onLostMachines,
     partitions: plan.partitions
       .map(({ damage, stored, ...partition }) => ({
         ...partition,
@@ -64,6 +65,7 @@ export function formatRecovery(report: Report): string {
     `Node ${nodeId} of cluster ${report.clusterId}, with voters ${list(metadata.voters)}`,
     `Metadata log: term ${metadata.lastTerm}, index ${metadata.lastIndex}, in ${metadata.directory}`,
     `Lost nodes: ${list(report.lost)}. Other nodes, expected back with their data: ${list(report.surviving)}.`,
+    ...survivorLines(report),
     "",
     partitions.length === 0 ? "There are no topics." : topicsTable(partitions),
     ...(atRisk.length === 0 ? [] : ["", riskTable(atRisk)]),
@@ -77,6 +79,15 @@ export function formatRecovery(report: Report): string {
       ? `Node ${nodeId} is now the only voter. Its old metadata log is in ${report.backup}.\n${start}`
       : `Nothing was changed. Add --execute to make node ${nodeId} the only voter.`,
   ].join("\n");
+}
+
+function survivorLines({ surviving, onLostMachines }: Report): readonly string[] {
+  return [
+    surviving.length > 0 &&
+      `This plan assumes that these nodes are alive: ${surviving.join(", ")}. Their partitions may take no writes until they start. Name any that are gone with --lost.`,
+    onLostMachines.length > 0 &&
+      `Some of them shared a machine with a lost node. If those machines are gone, add --lost ${onLostMachines.join()}.`,
+  ].filter((line) => line !== false);
 }
 
 function topicsTable(partitions: readonly Partition[]): string {

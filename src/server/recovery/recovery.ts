@@ -2,9 +2,9 @@
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { isStrict } from "../../core/metadata/image-configs.ts";
-import { recoveriesOf } from "../../core/metadata/recoveries.ts";
+import { isLostBroker, recoveriesOf } from "../../core/metadata/recoveries.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { type BrokerId, partitionKey, uuidFrom } from "../../core/model/ids.ts";
+import { partitionKey, uuidFrom } from "../../core/model/ids.ts";
 import { majorityCount } from "../../core/raft/quorum.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { RaftHello } from "../quorum/cluster-formation.ts";
@@ -12,6 +12,7 @@ import { lineageOf } from "../quorum/lineage.ts";
 import { listStoredReplicas, type StoredReplica } from "../storage/directory/inventory.ts";
 import { directoryIdOf, readOrMakeMeta } from "../storage/directory/meta.ts";
 import { findDamage } from "../storage/verify/verify.ts";
+import { type LostNodes, lostNodes, type NamedNodes } from "./lost-nodes.ts";
 import { type RecoveredPartition, recoverImage } from "./recovered-image.ts";
 import { runningVoters } from "./running-voters.ts";
 import {
@@ -21,16 +22,13 @@ import {
 } from "./stored-metadata.ts";
 import { keepUnaccounted, type TieredData, withFoundTopics } from "./tiered-data.ts";
 
-export interface RecoveryPlan {
+export interface RecoveryPlan extends LostNodes {
   readonly before: StoredMetadata;
   readonly image: MetadataImage;
-  /** The node was recovered and has not run since, so there is nothing to do. */
+  /** The node was recovered and has not run since, and no further broker is lost. */
   readonly isDone: boolean;
   /** The logs were read, so `partitions` shows their damage. */
   readonly isVerified: boolean;
-  readonly lost: readonly BrokerId[];
-  /** The other nodes, which are expected back with their data. */
-  readonly surviving: readonly BrokerId[];
   readonly partitions: readonly RecoveredPartition[];
   /** Topics that only the disk or the store knew, or of which they had more partitions. */
   readonly restoredTopics: readonly string[];
@@ -41,9 +39,7 @@ export interface RecoveryPlan {
   readonly objection: OttlaError | undefined;
 }
 
-export interface PlanOptions {
-  /** Other voters that still have their data. */
-  readonly survivingVoters?: readonly BrokerId[];
+export interface PlanOptions extends NamedNodes {
   /** Whether to read every log and look for damage. Default true. */
   readonly verify?: boolean;
 }
@@ -52,27 +48,19 @@ export interface PlanOptions {
 export async function planRecovery(
   ports: Ports,
   config: BrokerConfig,
-  { survivingVoters = [], verify = true }: PlanOptions = {},
+  { verify = true, ...named }: PlanOptions = {},
 ): Promise<RecoveryPlan> {
   const { nodeId: self } = config;
   const stored = await storedReplicas(ports, config, verify);
   const before = await readStoredMetadata(ports, config);
   await checkCluster(ports, config, before);
-  const voters = new Set([...before.voters, ...config.voters].map(({ id }) => id));
-  const others = [...new Set([...voters, ...before.image.brokers.keys()])]
-    .filter((id) => id !== self)
-    .sort((left, right) => left - right);
-  const unknown = survivingVoters.find((id) => id !== self && !others.includes(id));
-  if (unknown !== undefined) {
-    const message = `--surviving names node ${unknown}; the other nodes are ${others.join(", ") || "none"}`;
-    throw new OttlaError("INVALID_ARGUMENT", message, { field: "--surviving" });
-  }
-  const lost = others.filter((id) => voters.has(id) && !survivingVoters.includes(id));
+  const voters = [...before.voters, ...config.voters].map(({ id }) => id);
+  const nodes = lostNodes(before.image, self, voters, named);
   const found = await withFoundTopics(ports, config, before.image, stored);
   const { image, partitions } = recoverImage(found.image, {
     id: uuidFrom(ports.random.bytes(16)),
     self,
-    lost,
+    lost: nodes.lost,
     term: before.term,
     stored,
     directories: (await dataDirectories(ports, config)).map(({ directoryId }) => directoryId),
@@ -85,13 +73,15 @@ export async function planRecovery(
     wallMs: Math.floor(ports.clock.wallMs()),
   });
   const isFresh = before.entriesCount === 0 && before.image.brokers.get(self)?.fenced !== false;
+  const losesMore = named.lostBrokers?.some(
+    (id) => before.image.brokers.has(id) && !isLostBroker(before.image, id),
+  );
   return {
     before,
     image,
-    isDone: isFresh && recoveriesOf(before.image).length > 0 && isOnlyVoter(before),
+    isDone: isFresh && !losesMore && recoveriesOf(before.image).length > 0 && isOnlyVoter(before),
     isVerified: verify,
-    lost,
-    surviving: others.filter((id) => !lost.includes(id)),
+    ...nodes,
     partitions,
     restoredTopics: [...image.topics.values()]
       .filter(

@@ -11,6 +11,7 @@ import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
 import { LINK_MUTANTS } from "./link-mutants.ts";
+import { MACHINE_MUTANTS } from "./machine-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
 import { MIRROR_COPIER_MUTANTS } from "./mirror-copier-mutants.ts";
 import { MIRROR_CUT_MUTANTS } from "./mirror-cut-mutants.ts";
@@ -39,6 +40,7 @@ import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...LINK_MUTANTS,
+  ...MACHINE_MUTANTS,
   ...REPLICA_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...FENCING_MUTANTS,

@@ -42,6 +42,7 @@ import { corruptedSnapshot } from "./quorum/corrupted-snapshot.ts";
 import { FAILED_LINKS } from "./quorum/failed-links.ts";
 import { GOLDEN } from "./quorum/golden.ts";
 import { hungController } from "./quorum/hung-controller.ts";
+import { lostMachines } from "./quorum/lost-machines.ts";
 import { lostMetadataTail } from "./quorum/lost-metadata-tail.ts";
 import { oneWayVoter } from "./quorum/one-way-voter.ts";
 import { partialPartition } from "./quorum/partial-partition.ts";
@@ -135,6 +136,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...FAILED_LINKS,
   voteAndPowerLoss,
   lostMetadataTail,
+  lostMachines,
   corruptedSnapshot,
   bitFlip,
   scrubbedDamage,

@@ -53,15 +53,15 @@ export class Disaster {
   #valuesCount = 0;
   #clientsCount = 0;
 
-  private constructor(seed: number, brokersCount: number) {
+  private constructor(seed: number, brokersCount: number, votersCount: number) {
     const properties = new Map(
       Object.entries({
         ...STORE_PROPERTIES,
         "transaction.state.log.num.partitions": "1",
-        "transaction.state.log.replication.factor": `${brokersCount}`,
+        "transaction.state.log.replication.factor": `${votersCount}`,
       }),
     );
-    const sizes = { brokersCount, votersCount: brokersCount, snapshotBytes: 20 * 1024 * 1024 };
+    const sizes = { brokersCount, votersCount, snapshotBytes: 20 * 1024 * 1024 };
     this.#shape = { ...sizes, properties, retentionCheckMs: 300 };
     this.world = new World(seed);
     this.#cluster = new SimCluster(this.world, (id) => brokerConfig(id, this.#shape));
@@ -73,10 +73,14 @@ export class Disaster {
   }
 
   static async play(
-    { seed = 1, brokers = 1 }: { readonly seed?: number; readonly brokers?: number },
+    {
+      seed = 1,
+      brokers = 1,
+      voters = brokers,
+    }: { readonly seed?: number; readonly brokers?: number; readonly voters?: number },
     story: (disaster: Disaster) => Promise<void>,
   ): Promise<SimulationResult> {
-    const disaster = new Disaster(seed, brokers);
+    const disaster = new Disaster(seed, brokers, voters);
     const { world } = disaster;
     try {
       await disaster.start(...disaster.ids);
@@ -128,11 +132,11 @@ export class Disaster {
   }
 
   /** On broker 1, which is then started. Its clock is off by `clockErrorMs` during the command. */
-  async recover(clockErrorMs = 0): Promise<RecoveryPlan> {
+  async recover(clockErrorMs = 0, lostBrokers: readonly number[] = []): Promise<RecoveryPlan> {
     const { node } = this.#cluster.broker(1);
     node.wallOffsetMs += clockErrorMs;
     const plan = await this.#onMachine(node, async (ports) => {
-      const planned = await planRecovery(ports, brokerConfig(1, this.#shape));
+      const planned = await planRecovery(ports, brokerConfig(1, this.#shape), { lostBrokers });
       await executeRecovery(ports, planned);
       return planned;
     });
@@ -145,8 +149,12 @@ export class Disaster {
     return this.#asClient((options) => work(new Admin(options)));
   }
 
-  async create(name: string, configs: Readonly<Record<string, string>> = TIERED): Promise<void> {
-    const assignment = [this.ids.toReversed()];
+  async create(
+    name: string,
+    configs: Readonly<Record<string, string>> = TIERED,
+    replicas: readonly number[] = this.ids.toReversed(),
+  ): Promise<void> {
+    const assignment = [replicas];
     await this.admin((admin) => admin.createTopics([{ name, assignment, configs }]));
     this.ledger.set(name, new Map());
   }

@@ -217,13 +217,22 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: { matchLabels: { app.kubernetes.io/name: ottla } }
+            # Where pods have to share a node or a zone, the voters avoid each other.
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: { matchExpressions: [{ key: statefulset.kubernetes.io/pod-name, operator: In, values: [ottla-0, ottla-1, ottla-2] }] }
+            - weight: 25
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector: { matchExpressions: [{ key: statefulset.kubernetes.io/pod-name, operator: In, values: [ottla-0, ottla-1, ottla-2] }] }
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: { matchLabels: { app.kubernetes.io/name: ottla } }
       initContainers:
-        # Writes node.id, broker.rack and advertised.listeners.
+        # Writes node.id, broker.rack, broker.machine and advertised.listeners.
         - name: configure
           image: ottla:latest
           imagePullPolicy: IfNotPresent

@@ -44,6 +44,8 @@ rack:
   spread: soft
 # soft prefers one broker per node, and hard requires it.
 antiAffinity: soft
+# soft prefers one voter per node, and hard requires it. Other brokers may still share a voter's node.
+voterSpread: soft
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

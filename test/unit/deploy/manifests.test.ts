@@ -158,6 +158,16 @@ describe("deploy/kubernetes", () => {
               podAntiAffinity: {
                 preferredDuringSchedulingIgnoredDuringExecution: [
                   { podAffinityTerm: { topologyKey: "kubernetes.io/hostname" } },
+                  ...["kubernetes.io/hostname", "topology.kubernetes.io/zone"].map(
+                    (topologyKey) => ({
+                      podAffinityTerm: {
+                        topologyKey,
+                        labelSelector: {
+                          matchExpressions: [{ values: ["ottla-0", "ottla-1", "ottla-2"] }],
+                        },
+                      },
+                    }),
+                  ),
                 ],
               },
             },
@@ -185,6 +195,9 @@ describe("deploy/kubernetes", () => {
         new Map([...properties, ...brokerEnvironment(environment).properties]),
       );
       expect([config.nodeId, config.rack]).toEqual([ordinal + 1, `zone-${ordinal}`]);
+      expect(config.machine).toBe(`node-${ordinal}`);
+      // An older image would refuse the variable.
+      expect(environment).not.toHaveProperty("OTTLA_BROKER_MACHINE");
       const hosts = config.advertisedListeners.map(({ host, name }) => `${name} ${host}`);
       expect(hosts).toContain(`GRPC ottla-${ordinal}.ottla-brokers.logs.svc`);
       expect(hosts).toContain(`HTTP ottla-${ordinal}.ottla-brokers.logs.svc`);

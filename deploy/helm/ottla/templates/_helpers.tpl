@@ -35,6 +35,17 @@ name label. Each kind of pod therefore has a name of its own. */}}
 {{- end }}
 {{- end }}
 
+{{/* Takes (list $ POOL). A selector of the pool's voters, or nothing if it has fewer than two. */}}
+{{- define "ottla.voterSelector" -}}
+{{- $ := first . }}{{ $pool := last . }}
+{{- $count := include "ottla.votersCount" $ | int }}
+{{- if and (gt $count 1) (eq $pool.name (include "ottla.pools" $ | fromJsonArray | last).name) }}
+{{- $pods := list }}
+{{- range until $count }}{{ $pods = append $pods (printf "%s-%d" $pool.name .) }}{{ end -}}
+{ matchExpressions: [{ key: statefulset.kubernetes.io/pod-name, operator: In, values: [{{ join ", " $pods }}] }] }
+{{- end }}
+{{- end }}
+
 {{/* Takes (list $ HOST NAMESPACE). The four forms of a name in the cluster's DNS, with commas. */}}
 {{- define "ottla.dnsNames" -}}
 {{- $host := index . 1 }}{{ $in := printf "%s.%s" $host (index . 2) }}

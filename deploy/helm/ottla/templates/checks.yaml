@@ -12,8 +12,11 @@
 {{- if gt (int $v.voters) (int $v.replicas) }}
 {{- fail (printf "voters is %v, but replicas is only %v" $v.voters $v.replicas) }}
 {{- end }}
-{{- range list "node.id" "broker.id" "broker.rack" "advertised.listeners" "listeners" "process.roles" }}
+{{- range list "node.id" "broker.id" "broker.rack" "broker.machine" "advertised.listeners" "listeners" "process.roles" }}
 {{- if hasKey $v.config . }}{{ fail (printf "config: the chart sets %s for each pod, so it cannot be given" .) }}{{ end }}
+{{- end }}
+{{- if and (eq (toString $v.voterSpread) "hard") (eq $v.rack.nodeLabel "kubernetes.io/hostname") }}
+{{- fail "voterSpread=hard and rack.nodeLabel=kubernetes.io/hostname would be two constraints on one label; an empty rack.nodeLabel also makes each node a rack" }}
 {{- end }}
 {{- if and $v.users (not $secure) }}{{ fail "users needs security.enabled=true" }}{{ end }}
 {{- with $v.mirror }}

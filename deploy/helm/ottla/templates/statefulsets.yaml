@@ -6,6 +6,8 @@
 {{- range $pool := include "ottla.pools" . | fromJsonArray }}
 {{- $isBroker := eq $pool.role "broker" }}
 {{- $selector := printf "{ matchLabels: { app.kubernetes.io/name: %s } }" $pool.name }}
+{{- $zone := $v.rack.nodeLabel | default "topology.kubernetes.io/zone" }}
+{{- $voters := include "ottla.voterSelector" (list $ $pool) }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -39,20 +41,39 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: {{ $selector }}
-          {{- else }}
+          {{- end }}
           preferredDuringSchedulingIgnoredDuringExecution:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: {{ $selector }}
-          {{- end }}
+            {{- with $voters }}
+            # Where pods have to share a node or a zone, the voters avoid each other.
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: {{ . }}
+            - weight: 25
+              podAffinityTerm:
+                topologyKey: {{ $zone }}
+                labelSelector: {{ . }}
+            {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
-          topologyKey: {{ $v.rack.nodeLabel | default "topology.kubernetes.io/zone" }}
+          topologyKey: {{ $zone }}
           whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" (eq $v.rack.spread "hard") }}
           labelSelector: {{ $selector }}
+        {{- if and $voters (eq (toString $v.voterSpread) "hard") }}
+        # A required anti-affinity would also keep the other brokers off the voters' nodes.
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          # With fewer nodes than this, a second voter still may not join the first.
+          minDomains: {{ include "ottla.votersCount" $ }}
+          labelSelector: {{ $voters }}
+        {{- end }}
       initContainers:
-        # Writes node.id, broker.rack and advertised.listeners.
+        # Writes node.id, broker.rack, broker.machine and advertised.listeners.
         - {{ include "ottla.task" (list $ "configure" (include "ottla.configureSpec" (list $ $pool) | fromJson)) | indent 10 | trim }}
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

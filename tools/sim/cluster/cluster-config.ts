@@ -17,6 +17,11 @@ export const SESSION_TIMEOUT_MS = 2_000;
 /** What a seed draws for `log.journal.max.bytes`. Small journals fill up and change files often. */
 export const JOURNAL_SIZES: readonly number[] = [0, 16_000, 200_000, 2 ** 26, 2 ** 26];
 
+export interface Location {
+  readonly rack: string | null;
+  readonly machine: string;
+}
+
 export interface ClusterShape {
   readonly brokersCount: number;
   readonly votersCount: number;
@@ -35,6 +40,8 @@ export interface ClusterShape {
   readonly producerIdExpirationMs?: number;
   /** Each broker is in a rack of its own, `brokerRack`. Default: in none. */
   readonly racks?: boolean;
+  /** By broker id, instead of `racks`. Default: each broker is on its own machine. */
+  readonly locations?: ReadonlyMap<number, Location>;
   /** Brokers also serve Kafka's protocol, at port `KAFKA_PORT`. Default false. */
   readonly kafkaListener?: boolean;
 }
@@ -131,6 +138,7 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
     clusterId: null,
     nodeId: id,
     rack: shape.racks === true ? brokerRack(id) : null,
+    ...shape.locations?.get(id),
     logDirs: [LOG_DIR],
     listeners,
     advertisedListeners: listeners,

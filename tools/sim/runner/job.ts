@@ -6,12 +6,13 @@ import { SCENARIOS } from "../scenarios/all.ts";
 import { runSimulation } from "../simulations/cluster-simulation.ts";
 import { runLastingSimulation } from "../simulations/lasting-simulation.ts";
 import { runLogSimulation } from "../simulations/log-simulation.ts";
+import { runMachinesSimulation } from "../simulations/machines-simulation.ts";
 import { runMirrorSimulation } from "../simulations/mirror-simulation.ts";
 import { runQuorumSimulation } from "../simulations/quorum-simulation.ts";
 import { runRaftSimulation } from "../simulations/raft-simulation.ts";
 import type { SimulationResult } from "../simulations/run-world.ts";
 
-export const KINDS = ["cluster", "quorum", "raft", "log", "mirror", "lasting"] as const;
+export const KINDS = ["cluster", "quorum", "raft", "log", "mirror", "lasting", "machines"] as const;
 export type Kind = (typeof KINDS)[number];
 
 export interface SeedJob {
@@ -55,6 +56,7 @@ export async function playJob(job: Job, options: PlayOptions): Promise<Simulatio
   if (kind === "quorum") return runQuorumSimulation(common);
   if (kind === "mirror") return runMirrorSimulation({ ...common, verbose });
   if (kind === "lasting") return runLastingSimulation({ ...common, verbose });
+  if (kind === "machines") return runMachinesSimulation({ ...common, verbose });
   if (kind === "raft") {
     return runRaftSimulation({
       seed,

@@ -17,7 +17,7 @@ import { Tally } from "./tally.ts";
 export const EXIT = { HELD: 0, FAILED: 1, USAGE: 2, UNKNOWN: 3 } as const;
 
 /** Each has an option of its name. Without one, a run simulates one cluster. */
-const OTHER_KINDS = ["quorum", "raft", "log", "mirror", "lasting"] as const;
+const OTHER_KINDS = ["quorum", "raft", "log", "mirror", "lasting", "machines"] as const;
 const SEED_MAX = 0xffff_ffff;
 const DURATION_MS = 30_000;
 const TWICE_EVERY = 100;
@@ -51,6 +51,7 @@ interface Options {
   readonly log?: boolean;
   readonly mirror?: boolean;
   readonly lasting?: boolean;
+  readonly machines?: boolean;
   readonly durationMs?: number;
   readonly workers: number;
   readonly verbose: boolean;
@@ -180,6 +181,12 @@ function makeProgram(): Command {
         "--lasting",
         "inject one partial fault that lasts, and check progress meanwhile",
       ).conflicts(["quorum", "raft", "log", "mirror", "faults"]),
+    )
+    .addOption(
+      new Option(
+        "--machines",
+        "fail whole machines and racks, and check the spread and the repair",
+      ).conflicts(["quorum", "raft", "log", "mirror", "lasting", "faults"]),
     )
     .option("--workers <n>", "number of worker processes", integer(1, 64), 1)
     .option("--verbose", "print every event and message", false)

@@ -11,6 +11,7 @@ import type { FaultKind } from "./faults/fault-kind.ts";
 import { HistoryFileSink } from "./history-file-sink.ts";
 import { type Judgement, judgeHistory } from "./judge.ts";
 import { Load } from "./load.ts";
+import { loseMachines, MACHINES_LAYOUT } from "./machine-loss.ts";
 import { type FaultResult, Nemesis, oneLine } from "./nemesis.ts";
 import { recover, unrecovered } from "./recovery.ts";
 import { scheduleOf } from "./schedule.ts";
@@ -24,6 +25,8 @@ export interface RunOptions {
   readonly minutes: number;
   /** At least so many faults, if the time allows; the schedule's first ones. */
   readonly kinds: readonly FaultKind[];
+  /** Runs `loseMachines` instead of the faults. */
+  readonly losesMachines?: boolean;
   readonly recordsPerSecond: number;
   readonly project: string;
   readonly image: string;
@@ -79,6 +82,7 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     small: prng.between(1, BROKERS),
     // A small journal reuses its files within seconds of a start, so that faults meet stale frames.
     properties: { ...TIERING_SETTINGS, "log.journal.max.bytes": String(2 * 1024 * 1024) },
+    ...(options.losesMachines && MACHINES_LAYOUT),
   });
   options.onCluster(cluster);
   mkdirSync(options.directory, { recursive: true });
@@ -87,7 +91,9 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
   try {
     await cluster.up();
     await untilReady(cluster);
-    say(`${BROKERS} brokers are ready; broker ${cluster.small} is the fragile one`);
+    const fragile =
+      cluster.small === undefined ? "" : `; broker ${cluster.small} is the fragile one`;
+    say(`${cluster.ids.length} brokers are ready${fragile}`);
     const history = new HistoryWriter({ nowMs: () => performance.now(), sink: sink.take });
     const played = await play({ ...options, cluster, history, prng, sink });
     const judgement = judgeHistory(path);
@@ -173,7 +179,11 @@ async function play(
   const faults: FaultResult[] = [];
   const violations: string[] = [];
   let isAbandoned = false;
-  {
+  if (on.losesMachines) {
+    const broken = await loseMachines({ cluster, loads: [load, tiered], topic: TOPIC, prng, say });
+    if (broken !== undefined) violations.push(broken);
+    isAbandoned = broken !== undefined;
+  } else {
     await using stage = new Stage({ cluster, load, topic: TOPIC, groupId: GROUP.groupId, say });
     const nemesis = new Nemesis({
       stage,
@@ -197,6 +207,8 @@ async function play(
     const lacking = isAbandoned ? undefined : (await recover(stage)).lacking;
     if (lacking !== undefined) violations.push(unrecovered(lacking));
     isAbandoned ||= lacking !== undefined;
+    // The load still runs, so that even a short run fills enough segments.
+    if (!isAbandoned) violations.push(...(await untilTiered(cluster)));
   }
   if (isAbandoned) {
     // The final reads would only run into their timeouts, while Docker rotates the logs away.
@@ -204,8 +216,6 @@ async function play(
     const { complaints, polled: reads } = crew;
     return { faults, load, reads, complaints, violations, isAbandoned };
   }
-  // The load still runs, so that even a short run fills enough segments.
-  violations.push(...(await untilTiered(cluster)));
   const complaints: string[] = [];
   let settled = false;
   const stopped = Promise.all([load.stop(), tiered.stop()]).then(() => {

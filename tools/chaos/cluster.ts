@@ -12,12 +12,13 @@ import {
   HTTP_PORT,
   KAFKA_PORT,
   NETWORK,
+  type OverlayOptions,
   serviceOf,
 } from "./compose-overlay.ts";
 import { ShimControl } from "./shim-control.ts";
 import { SHIM_FILE, type Site } from "./site.ts";
 
-export interface ClusterOptions {
+export interface ClusterOptions extends Pick<OverlayOptions, "propertiesOf" | "voters"> {
   /** Name of the compose project, and so of everything that is made and removed. */
   readonly project: string;
   readonly image: string;
@@ -288,7 +289,7 @@ export class ChaosCluster {
   }
 
   #writeOverlay(): void {
-    const { image, properties } = this.#options;
+    const { image, properties, propertiesOf, voters } = this.#options;
     const overlay = composeOverlay({
       image,
       brokers: this.ids,
@@ -296,6 +297,8 @@ export class ChaosCluster {
       directory: this.directory,
       shim: this.site.noShim === undefined,
       properties,
+      propertiesOf,
+      voters,
     });
     writeFileSync(this.#overlayFile, overlay);
   }

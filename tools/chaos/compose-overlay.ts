@@ -29,6 +29,10 @@ export interface OverlayOptions {
   readonly shim: boolean;
   /** Broker configuration by Kafka's names. */
   readonly properties: Readonly<Record<string, string>>;
+  /** What each broker has in addition. */
+  readonly propertiesOf?: ((id: number) => Readonly<Record<string, string>>) | undefined;
+  /** How many of the first brokers vote. Default: all. */
+  readonly voters?: number | undefined;
 }
 
 export function serviceOf(id: number): string {
@@ -49,12 +53,16 @@ export function brokerDirectory(directory: string, id: number): string {
 
 export function composeOverlay(options: OverlayOptions): string {
   const { brokers, directory, image, properties, shim, subnet } = options;
-  const voters = brokers.map((id) => `${id}@${addressOf(subnet, id)}:${INTERNAL_PORT}`).join(",");
+  const voters = brokers
+    .slice(0, options.voters)
+    .map((id) => `${id}@${addressOf(subnet, id)}:${INTERNAL_PORT}`)
+    .join(",");
   const services = brokers.map((id) => {
     const address = addressOf(subnet, id);
     const own = brokerDirectory(directory, id);
     const settings = {
       ...properties,
+      ...options.propertiesOf?.(id),
       "node.id": String(id),
       "log.dirs": DATA,
       "controller.quorum.voters": voters,

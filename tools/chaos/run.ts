@@ -7,7 +7,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { availableParallelism, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Command, CommanderError, InvalidArgumentError } from "commander";
+import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { type RunReport, runChaos } from "./chaos-run.ts";
 import type { ChaosCluster } from "./cluster.ts";
 import { DRILLS, drillNamed } from "./drills/catalogue.ts";
@@ -26,6 +26,7 @@ interface Options {
   readonly runs: number;
   readonly rate: number;
   readonly drill?: string;
+  readonly loseMachines?: boolean;
   readonly trials?: number;
   readonly report?: string;
   readonly image?: string;
@@ -63,6 +64,12 @@ function makeProgram(): Command {
     .option("--runs <n>", "number of runs, with consecutive seeds", number(1, 10_000), 1)
     .option("--rate <n>", "records produced per second", number(10, 100_000), 3_000)
     .option("--drill <name>", "run one measurement instead of random faults")
+    .addOption(
+      new Option(
+        "--lose-machines",
+        "lose two of five machines for good, with a repair in between",
+      ).conflicts(["faults", "minutes", "drill"]),
+    )
     .option("--trials <n>", "number of repetitions in a drill", number(1, 10_000))
     .option("--report <file>", "write the results to this file as JSON")
     .option("--image <name>", "use this image (default: build one from Dockerfile)")
@@ -185,16 +192,17 @@ async function main(): Promise<number> {
     return EXIT.VALID;
   }
   const { kinds } = options.faults === undefined ? { kinds: FAULTS } : faultsNamed(options.faults);
+  const losesMachines = options.loseMachines === true;
+  const mode = losesMachines ? "--lose-machines" : `--minutes ${options.minutes}`;
   const reports: RunReport[] = [];
   for (let index = 0; index < options.runs && !ending; index++) {
-    say(
-      `seed ${seed + index}: npm run chaos -- --seed ${seed + index} --minutes ${options.minutes}`,
-    );
+    say(`seed ${seed + index}: npm run chaos -- --seed ${seed + index} ${mode}`);
     const report = await runChaos({
       ...common,
       seed: seed + index,
       minutes: options.minutes,
       kinds,
+      losesMachines,
       recordsPerSecond: options.rate,
     });
     reports.push(report);

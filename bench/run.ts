@@ -15,6 +15,7 @@ import { cleaner, cleanerKeys } from "./workloads/cleaner.ts";
 import { clients } from "./workloads/clients.ts";
 import { commits } from "./workloads/commits.ts";
 import { coordinator } from "./workloads/coordinator.ts";
+import { cores, coresUnreplicated, idleCpu } from "./workloads/cores.ts";
 import { failover } from "./workloads/failover.ts";
 import { idleMemory, memorySlope, startup } from "./workloads/footprint.ts";
 import { groups } from "./workloads/groups.ts";
@@ -59,7 +60,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory failover slow-broker overload overload-mixed logins logins-node reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed logins logins-node reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -71,7 +72,7 @@ const program = new Command("bench")
   )
   .option(
     "--baseline <directory>",
-    "with rows, clients, bullmq or streams-rate: compare with this built copy of Ottla",
+    "with rows, clients, bullmq, idle-cpu or streams-rate: compare with this built copy of Ottla",
   )
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
@@ -89,13 +90,13 @@ const program = new Command("bench")
   .option("--set <key=value...>", "with rows: broker settings for this build")
   .option(
     "--node-options <text>",
-    "with rows: options for the node processes of this build's brokers",
+    "with rows, cores or idle-cpu: options for the node processes of this build's brokers",
   )
   .option("--kafka <host:port>", "with --peers: use a running Kafka cluster")
   .option("--ottla <host:port>", "with --peers: use a running Ottla cluster")
   .option(
     "--scale <share>",
-    "with rows, remote or large: fraction of the full load; below 1 is a trial run",
+    "with rows, cores, remote or large: fraction of the full load; below 1 is a trial run",
     "1",
   )
   .option("--svg <file>", "with --peers: also write a chart to this file")
@@ -109,6 +110,8 @@ const options = program.opts<Options>();
 if (isComparison(options)) process.exit(await runComparison(options));
 const runs = Number(options.runs);
 const kills = Number(options.kills);
+const nodeArguments = options.nodeOptions?.split(" ").filter((word) => word !== "");
+const sizing = { runs, scale: Number(options.scale), nodeArguments };
 
 const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   floor: () => levelDbFloor(runs),
@@ -121,6 +124,9 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   latency: () => latency(runs),
   startup: () => startup(Math.max(runs, 5)),
   memory: () => idleMemory(runs),
+  cores: () => cores(sizing),
+  "cores-unreplicated": () => coresUnreplicated(sizing),
+  "idle-cpu": () => idleCpu(sizing, options.baseline),
   failover: () => failover(kills),
   "slow-broker": slowBroker,
   overload: () => overload(Number(options.scale), options.against?.includes("kafka") === true),

@@ -27,13 +27,13 @@ const DESCRIPTIONS = [
   [/core.model.errors\.ts$/, /(?<=(?:true|false),\s+"[A-Z_]+",\s+")[^"\\]+(?=")/g],
 ];
 
-/** The page has no second cluster and no object store. The functions that these files export throw. */
+/** The page has no second cluster, object store or repair. The functions that these files export throw. */
 const UNREACHABLE =
-  /(?:decide.(?:mirrors|mirror-cuts|restore)|admin.(?:mirror|restore)-batches|groups.mirror-group|backup.(?:verify|make-point|standby-cut))\.ts$/;
+  /(?:decide.(?:mirrors|mirror-cuts|restore|repair.decide-repair)|admin.(?:mirror|restore)-batches|groups.mirror-group|backup.(?:verify|make-point|standby-cut))\.ts$/;
 
 function refusals(source) {
   const names = source.match(/(?<=^export (?:async )?function )\w+/gm);
-  return `function refuse() { throw new Error("the playground has no mirrors or backups"); }
+  return `function refuse() { throw new Error("the playground has no mirrors, backups or repairs"); }
     export { ${names.map((name) => `refuse as ${name}`)} };`;
 }
 

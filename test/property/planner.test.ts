@@ -4,9 +4,9 @@ import { describe, expect, it } from "vitest";
 import { checkPlan, nameOf } from "../../src/client/admin/core/check-plan.ts";
 import type { Layout } from "../../src/client/admin/core/layout.ts";
 import { planDecommission, planRebalance } from "../../src/client/admin/core/planner.ts";
-import { roomIn } from "../../src/client/admin/reassignment-admin.ts";
 import type { ReassignmentPlan } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/base/prng.ts";
+import { roomIn } from "../../src/core/placement/disk-room.ts";
 
 const MIB = 1024 * 1024;
 const RUNS = { seed: 31, numRuns: 300 };

@@ -32,6 +32,7 @@ export function JobCard(): VNode | null {
   const running = state === "running";
   const title = {
     rebalance: "Rebalance",
+    repair: "Automatic repair",
     reassign: "Reassignment",
     decommission: `Decommission of broker ${job.brokerId}`,
   }[job.kind];

@@ -208,6 +208,20 @@ export const CLUSTER_DASHBOARD: Dashboard = {
       ],
       { unit: "s" },
     ),
+    row("Placement and repair"),
+    lines(
+      "Badly spread",
+      [
+        { expr: `max(ottla_controller_badly_spread_partitions{${C}})`, legend: "partitions" },
+        { expr: `max(ottla_controller_badly_spread_voters{${C}})`, legend: "voters" },
+      ],
+      { description: "Replicas and voters that share a rack or a machine without need." },
+    ),
+    lines(
+      "Repair waiting",
+      [{ expr: `max by (reason) (ottla_controller_repair_waiting{${C}})`, legend: "{{reason}}" }],
+      { description: "1 while an automatic repair is needed and does not proceed." },
+    ),
     row("Overload and slow brokers"),
     lines(
       "Saturated brokers",

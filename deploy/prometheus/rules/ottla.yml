@@ -250,6 +250,33 @@ groups:
           summary: "{{ $labels.instance }} is saturated"
           description: It slows its clients down. Spread the leaders, add brokers, or set quotas.
           runbook: docs/runbook.md#ottlabrokersaturated
+      - alert: OttlaReplicasNotSpread
+        expr: max by (cluster) (ottla_controller_badly_spread_partitions) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions have replicas that share a rack or a machine"
+          description: One failure can stop their writes. ottla cluster describe names the topics, and ottla cluster rebalance spreads them.
+          runbook: docs/runbook.md#ottlareplicasnotspread
+      - alert: OttlaVotersNotSpread
+        expr: max by (cluster) (ottla_controller_badly_spread_voters) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} voters share a rack or a machine"
+          description: One failure can stop several voters. ottla cluster describe names them.
+          runbook: docs/runbook.md#ottlavotersnotspread
+      - alert: OttlaRepairWaiting
+        expr: max by (cluster) (ottla_controller_repair_waiting{reason!="delay"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An automatic repair cannot proceed"
+          description: Some partitions tolerate fewer failures meanwhile. ottla cluster describe gives the reason.
+          runbook: docs/runbook.md#ottlarepairwaiting
       - alert: OttlaClockWrong
         expr: max by (cluster, job, instance) (abs(ottla_clock_offset_seconds)) > 5
         for: 5m

@@ -567,6 +567,74 @@ tests:
       - eval_time: 4m
         alertname: OttlaBrokerSetAside
         exp_alerts: []
+  - name: "replicas share a machine until a rebalance"
+    interval: 1m
+    input_series:
+      - series: 'ottla_controller_badly_spread_partitions{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '11x20 0x5'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OttlaReplicasNotSpread
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: OttlaReplicasNotSpread
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "11 partitions have replicas that share a rack or a machine"
+              description: "One failure can stop their writes. ottla cluster describe names the topics, and ottla cluster rebalance spreads them."
+              runbook: "docs/runbook.md#ottlareplicasnotspread"
+      - eval_time: 23m
+        alertname: OttlaReplicasNotSpread
+        exp_alerts: []
+  - name: "two voters share a machine until one is replaced"
+    interval: 1m
+    input_series:
+      - series: 'ottla_controller_badly_spread_voters{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '2x20 0x5'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OttlaVotersNotSpread
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: OttlaVotersNotSpread
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "2 voters share a rack or a machine"
+              description: "One failure can stop several voters. ottla cluster describe names them."
+              runbook: "docs/runbook.md#ottlavotersnotspread"
+      - eval_time: 23m
+        alertname: OttlaVotersNotSpread
+        exp_alerts: []
+  - name: "a repair waits for disk space, and its ordinary delay raises no alert"
+    interval: 1m
+    input_series:
+      - series: 'ottla_controller_repair_waiting{instance="broker-1:9292",job="ottla",cluster="ottla",reason="disk-space"}'
+        values: '1x20 0x5'
+      - series: 'ottla_controller_repair_waiting{instance="broker-1:9292",job="ottla",cluster="ottla",reason="delay"}'
+        values: '_x21 1x5'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OttlaRepairWaiting
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: OttlaRepairWaiting
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "An automatic repair cannot proceed"
+              description: "Some partitions tolerate fewer failures meanwhile. ottla cluster describe gives the reason."
+              runbook: "docs/runbook.md#ottlarepairwaiting"
+      - eval_time: 23m
+        alertname: OttlaRepairWaiting
+        exp_alerts: []
   - name: "one broker stays saturated while the cause changes, and another has a short spike"
     interval: 15s
     input_series:

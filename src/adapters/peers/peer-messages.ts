@@ -188,6 +188,7 @@ function encodeControllerUp(message: ControllerUp): Buffer {
         : null,
       setAside: [...setAside],
       ...rest,
+      machine: message.machine ?? null,
       ...encodeClockStamp(message),
     };
     return encodeMessage(v1.ControllerUp, new v1.ControllerUp({ heartbeat }));
@@ -207,6 +208,7 @@ function decodeControllerUp(bytes: Buffer): ControllerUp {
       brokerEpoch: heartbeat.brokerEpoch ?? 0,
       appliedIndex: heartbeat.appliedIndex ?? 0,
       wantFence: heartbeat.wantFence ?? false,
+      ...(heartbeat.machine ? { machine: heartbeat.machine } : {}),
       wantShutdown: heartbeat.wantShutdown ?? false,
       ...(heartbeat.wallMs
         ? { wallMs: heartbeat.wallMs, sentMs: heartbeat.sentMs ?? 0, echoMs: heartbeat.echoMs ?? 0 }
@@ -317,6 +319,7 @@ function decodeControllerDown(bytes: Buffer): ControllerDown {
       mayShutDown: status.mayShutDown ?? false,
       wallMs: status.wallMs ?? 0,
       ...(status.sentMs ? { sentMs: status.sentMs, echoMs: status.echoMs ?? 0 } : {}),
+      ...(status.reportStorage ? { reportStorage: true } : {}),
       ...(status.probeDisk ? { probeDisk: true } : {}),
       ...(status.setAside?.length ? { setAside: status.setAside.map(decodeSetAside) } : {}),
     };

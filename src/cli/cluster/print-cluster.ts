@@ -57,6 +57,7 @@ export async function printCluster(
       `Partitions: ${partitionsCount}  UnderReplicated: ${underReplicatedCount}  Offline: ${offlineCount}`,
     );
   } else await printLevels(byId);
+  await printMachines(byId);
   const { quorum } = cluster;
   const dedicated = quorum?.voters.filter((voter) => !byId.some(({ id }) => id === voter.id)) ?? [];
   if (dedicated.length > 0) {
@@ -100,6 +101,16 @@ function stateCell(broker: BrokerDescription, cluster: ClusterDescription): Cell
   const text = shownState(broker, cluster);
   const running = text === "alive" ? "good" : "warning";
   return { text, style: broker.fenced ? "bad" : running };
+}
+
+/** Prints nothing for a cluster on one machine. */
+async function printMachines(brokers: ClusterDescription["brokers"]): Promise<void> {
+  const machines = [...new Set(brokers.flatMap(({ machine }) => machine ?? []))];
+  if (machines.length < 2) return;
+  const idsOn = (name: string) =>
+    brokers.filter(({ machine }) => machine === name).map(({ id }) => id);
+  const listed = machines.map((name) => `${printable(name)} (${idsOn(name).join(", ")})`);
+  await writeLine(`\nMachines: ${listed.join(", ")}`);
 }
 
 /** Brokers of release 0.1.0 do not report the ranges. */

@@ -31,8 +31,8 @@ export async function readLayout(admin: Admin, name: string): Promise<Layout> {
   return {
     brokers: cluster.brokers
       .filter((broker) => broker.id !== draining)
-      .map(({ id, rack, fenced, inControlledShutdown }) => {
-        return { id, rack, live: !fenced && !inControlledShutdown };
+      .map(({ id, rack, machine, fenced, inControlledShutdown }) => {
+        return { id, rack, machine, live: !fenced && !inControlledShutdown };
       })
       .sort((one, other) => one.id - other.id),
     topic: topics[0],

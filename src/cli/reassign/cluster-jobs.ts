@@ -28,8 +28,8 @@ export function registerClusterJobs(cluster: Command): void {
     "rebalance",
     "spread replicas and leaders evenly over the brokers",
     `
-Run it after adding a broker. It balances by count and size, keeps racks apart, and moves as little
-data as it can.
+Run it after adding a broker. It balances by count and size, spreads over racks and machines, and
+moves as little data as it can.
 
 ${ABOUT_JOBS}
 
@@ -82,7 +82,7 @@ function run(
         return await followOrLeave(admin, current, { output, wait: execute && options.wait });
       }
     }
-    if (job !== null && isMoving(job)) {
+    if (job !== null && job.kind !== "repair" && isMoving(job)) {
       note(HOW_TO_CONTINUE);
       throw new OttlaError("REASSIGNMENT_IN_PROGRESS", `a ${titleOf(job)} is ${job.state}`);
     }

@@ -2,6 +2,7 @@
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE, uuidFrom } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { withRoom } from "../../core/placement/disk-room.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { ReassignmentJobMessage, ReassignmentJobResponse } from "../cluster/messages.ts";
 import type { CallOptions } from "../cluster/transport.ts";
@@ -19,7 +20,6 @@ import type {
   ReassignmentState,
 } from "./reassignment-types.ts";
 
-const MIB = 1024 * 1024;
 /** A broker that does not answer in this time is left out of a job's progress. */
 const PROGRESS_WAIT_MS = 1_000;
 
@@ -32,20 +32,23 @@ export async function readLayout(cluster: ClusterClient, call: CallOptions): Pro
     cluster.find("ListPartitionReassignments", {}, read),
   ]);
   const sizes = new Map<string, number>();
+  const disks = new Map<BrokerId, readonly LogDirDescription[]>();
   const brokers = await Promise.all(
-    described.brokers.map(async ({ id, rack, fenced, inControlledShutdown }) => {
+    described.brokers.map(async ({ id, rack, machine, fenced, inControlledShutdown }) => {
       const live = !fenced && !inControlledShutdown;
       const directories = live ? await describeLogDirs(cluster, id, call) : [];
       for (const replica of directories.flatMap(({ replicas }) => replicas)) {
         const name = nameOf(replica);
         sizes.set(name, Math.max(sizes.get(name) ?? 0, replica.sizeBytes));
       }
-      return { id, rack: rack || null, live, roomBytes: roomIn(directories) };
+      disks.set(id, directories);
+      return { id, rack: rack || null, machine, live };
     }),
   );
   const moving = new Set(reassignments.partitions.map(nameOf));
+  const repairing = moving.size > 0 ? await replicasBeforeRepair(cluster, call) : undefined;
   return {
-    brokers,
+    brokers: withRoom(brokers, (id) => disks.get(id) ?? []),
     voters: described.quorum?.voters.map(({ id }) => id) ?? [],
     partitions: [...topics]
       .sort((left, right) => (left.name < right.name ? -1 : 1))
@@ -54,25 +57,27 @@ export async function readLayout(cluster: ClusterClient, call: CallOptions): Pro
           const name = nameOf({ topic, partition });
           const sizeBytes = sizes.get(name) ?? 0;
           const hasLeader = leader !== NONE;
-          return { topic, partition, replicas, sizeBytes, hasLeader, moving: moving.has(name) };
+          const before = moving.has(name) ? repairing?.get(name) : replicas;
+          return {
+            topic,
+            partition,
+            replicas: before ?? replicas,
+            sizeBytes,
+            hasLeader,
+            moving: before === undefined,
+          };
         }),
       ),
   };
 }
 
-/**
- * The free space beyond a reserve of 5 % of each disk, from 512 MiB to 10 GiB. Directories that
- * report the same figures are taken to share a disk.
- */
-export function roomIn(directories: readonly LogDirDescription[]): number {
-  const disks = new Map<string, number>();
-  for (const { totalBytes, usableBytes } of directories) {
-    if (usableBytes < 0) continue;
-    const reserve = Math.min(Math.max(totalBytes / 20, 512 * MIB), 10_240 * MIB);
-    disks.set(`${totalBytes}/${usableBytes}`, Math.max(0, usableBytes - reserve));
-  }
-  if (disks.size === 0) return Number.POSITIVE_INFINITY;
-  return [...disks.values()].reduce((sum, bytes) => sum + bytes, 0);
+/** An operator's job undoes a repair's moves in progress, so it is planned from their old replicas. */
+async function replicasBeforeRepair(
+  cluster: ClusterClient,
+  call: CallOptions,
+): Promise<ReadonlyMap<string, readonly BrokerId[]>> {
+  const { job } = await cluster.find("DescribeReassignment", {}, { ...call, hedge: true });
+  return new Map(job?.kind === "repair" ? job.moving.map((move) => [nameOf(move), move.from]) : []);
 }
 
 export async function checkAssignments(
@@ -118,7 +123,10 @@ export async function execute(
   const plan = await checkAssignments(cluster, asked, assignments, call);
   if (plan.refusals.length > 0) {
     // An active job is the likely cause of the refusals, and the more useful error.
-    if (current?.state === "running" || current?.state === "cancelling") {
+    if (
+      current?.kind !== "repair" &&
+      (current?.state === "running" || current?.state === "cancelling")
+    ) {
       const message = `a ${current.kind} job is ${current.state}; wait for it, or cancel the job`;
       throw new OttlaError("REASSIGNMENT_IN_PROGRESS", message);
     }

@@ -19,7 +19,8 @@ export interface PartitionReassignment extends PartitionAssignment {
   readonly removingReplicas: readonly BrokerId[];
 }
 
-export type ReassignmentKind = "reassign" | "rebalance" | "decommission";
+/** Only the controller starts a `repair`, and only if `auto.repair.after.ms` is set. */
+export type ReassignmentKind = "reassign" | "rebalance" | "decommission" | "repair";
 
 export interface PartitionMove extends TopicPartition {
   readonly from: readonly BrokerId[];

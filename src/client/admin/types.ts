@@ -159,6 +159,9 @@ export interface ClusterProblem {
     | "mirror-stopped"
     | "mirror-stale"
     | "mirror-incomplete"
+    | "replicas-not-spread"
+    | "voters-not-spread"
+    | "repair-waiting"
     | "under-replicated";
   readonly severity: "error" | "warning";
   /** What is wrong and what to do, for people. */

@@ -22,7 +22,7 @@ import type {
 } from "../model/ids.ts";
 import type { BackupRequests } from "./backups.ts";
 import type { MirrorRequests } from "./mirrors.ts";
-import type { ReassignmentRequests } from "./reassignment-commands.ts";
+import type { ReassignmentRequests, StorageReport } from "./reassignment-commands.ts";
 import type { ConfigResourceType, Endpoint } from "./records.ts";
 import type { RemoteLogRequests } from "./remote-logs.ts";
 import type { RestoreRequests } from "./restores.ts";
@@ -229,6 +229,8 @@ export interface QuorumDescription {
   readonly commitIndex: LogIndex;
   readonly voters: readonly QuorumMember[];
   readonly observers: readonly QuorumMember[];
+  /** Why the active controller does not proceed with an automatic repair that is needed. */
+  readonly repairWait?: string;
 }
 
 export interface QuorumMember {
@@ -299,6 +301,10 @@ export interface ControllerRequests
     readonly request: AssignDirectories;
     /** The metadata log index from which the controller knows of the report. */
     readonly reply: { readonly index: LogIndex };
+  };
+  readonly "report-storage": {
+    readonly request: StorageReport;
+    readonly reply: Record<string, never>;
   };
   readonly "describe-quorum": {
     readonly request: Record<string, never>;

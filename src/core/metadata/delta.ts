@@ -21,6 +21,7 @@ import {
 } from "../model/metadata-version.ts";
 import type { UncopiedEntry } from "../model/uncopied.ts";
 import type { Backups } from "./backups.ts";
+import { carryLoad } from "./cluster-load.ts";
 import { CopyOnWrite } from "./copy-on-write.ts";
 import {
   type BrokerRegistration,
@@ -266,6 +267,7 @@ export class MetadataDelta {
 
   /** The image after the entry at `index`. The delta must not be changed any more. */
   apply(index: LogIndex, term: Term): MetadataImage {
+    carryLoad(this.base.topics, this.#topics.current, this.#changedPartitions, this.#deletedTopics);
     const deletedTopicIds =
       this.#deletedTopicIds?.slice(-DELETED_TOPICS_COUNT) ?? this.base.deletedTopicIds;
     return {

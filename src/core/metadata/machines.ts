@@ -1,5 +1,6 @@
 /** The machine on which a broker runs. */
 import { isLoopback } from "../config/quorum-bootstrap.ts";
+import type { PlacedBroker } from "../placement/spread.ts";
 import type { BrokerRegistration } from "./image.ts";
 
 /**
@@ -14,4 +15,9 @@ export function machineOf(broker: Pick<BrokerRegistration, "endpoints" | "machin
     endpoints.find(({ host }) => !isLoopback(host)) ??
     endpoints[0];
   return endpoint?.host ?? "";
+}
+
+export function placeOf(broker: BrokerRegistration): PlacedBroker {
+  const { id, rack, fenced, inControlledShutdown } = broker;
+  return { id, rack, machine: machineOf(broker), live: !fenced && !inControlledShutdown };
 }

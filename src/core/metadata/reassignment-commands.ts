@@ -1,5 +1,6 @@
 /** The controller's requests for the reassignment job. */
 import type { BrokerId, PartitionIndex } from "../model/ids.ts";
+import type { DiskSpace } from "../placement/disk-room.ts";
 import type { JobKind, JobState } from "./reassignment-job.ts";
 
 export interface NamedMove {
@@ -40,6 +41,18 @@ export interface JobDescription extends Omit<StartReassignment, "allowFewerRacks
 export interface JobReply {
   /** Null if the cluster has never had a job. */
   readonly job: JobDescription | null;
+}
+
+/** A broker's disk space and replica sizes, which the controller needs to plan a repair. */
+export interface StorageReport {
+  readonly brokerId: BrokerId;
+  readonly directories: readonly (DiskSpace & {
+    readonly replicas: readonly {
+      readonly topic: string;
+      readonly partition: PartitionIndex;
+      readonly sizeBytes: number;
+    }[];
+  })[];
 }
 
 export interface ReassignmentRequests {

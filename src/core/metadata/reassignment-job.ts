@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.ts";
 import type { BrokerId, PartitionIndex, TopicId } from "../model/ids.ts";
 
-export type JobKind = "reassign" | "rebalance" | "decommission";
+export type JobKind = "reassign" | "rebalance" | "decommission" | "repair";
 export type JobState = "running" | "cancelling" | "drained" | "completed" | "cancelled" | "failed";
 
 export interface JobMove {

@@ -104,6 +104,8 @@ export type ControllerDown =
       readonly mayShutDown: boolean;
       /** Some broker's disk is slow, so each broker should time a test write for comparison. */
       readonly probeDisk?: boolean;
+      /** The controller plans or runs a repair, and needs a `report-storage` request. */
+      readonly reportStorage?: boolean;
       /** All brokers that are set aside. Only the active controller sends it. */
       readonly setAside?: readonly SetAsideBroker[];
     })

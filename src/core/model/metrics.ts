@@ -497,6 +497,18 @@ export const GAUGES = {
     help: "Last metadata index that this controller has applied.",
     labels: [],
   },
+  ottla_controller_badly_spread_partitions: {
+    help: "Partitions whose replicas share a rack or a machine although a live broker would spread them better.",
+    labels: [],
+  },
+  ottla_controller_badly_spread_voters: {
+    help: "Voters that share a rack or a machine although another live node would spread them better.",
+    labels: [],
+  },
+  ottla_controller_repair_waiting: {
+    help: "1 if an automatic repair is needed and does not proceed; otherwise 0, with the reason none.",
+    labels: ["reason"],
+  },
   ottla_controller_broker_set_aside: {
     help: "1 if a running broker is set aside as slow or unreachable; otherwise 0, with the cause none.",
     labels: ["broker", "cause"],

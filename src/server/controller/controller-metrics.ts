@@ -1,4 +1,8 @@
 /** Sets the cluster-wide gauges. Only the active controller reports them. */
+
+import { badlySpreadTopics, badlySpreadVoters } from "../../core/metadata/bad-spread.ts";
+import type { QuorumDescription } from "../../core/metadata/commands.ts";
+import type { RepairWait } from "../../core/metadata/decide/repair/facts.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { NONE } from "../../core/model/ids.ts";
 import type { SetAsideBroker } from "../../core/model/set-aside.ts";
@@ -39,4 +43,16 @@ export function showCluster(
   const bytes = moves.reduce((sum, move) => sum + move.bytes, 0);
   set("ottla_controller_reassignment_remaining_moves", {}, moves.length);
   set("ottla_controller_reassignment_remaining_bytes", {}, bytes);
+}
+
+export function showPlacement(
+  set: SetGauge,
+  image: MetadataImage,
+  { voters }: QuorumDescription,
+  wait: RepairWait | undefined,
+): void {
+  const partitionsCount = [...badlySpreadTopics(image).values()].reduce((sum, one) => sum + one, 0);
+  set("ottla_controller_badly_spread_partitions", {}, partitionsCount);
+  set("ottla_controller_badly_spread_voters", {}, badlySpreadVoters(image, voters).length);
+  set("ottla_controller_repair_waiting", { reason: wait?.reason ?? "none" }, wait ? 1 : 0);
 }

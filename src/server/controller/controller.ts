@@ -29,13 +29,15 @@ import type { ClockExchange, ClusterClock } from "../quorum/cluster-clock.ts";
 import type { LeadershipListener, MetadataLoader } from "../quorum/metadata-loader.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
 import { ActiveTerm } from "./active-term.ts";
+import { AutoRepair } from "./auto-repair.ts";
 import { BrokerFencing } from "./broker-fencing.ts";
 import { BrokerLiveness } from "./broker-liveness.ts";
 import { countNoElections } from "./committed-changes.ts";
-import { showCluster } from "./controller-metrics.ts";
+import { showCluster, showPlacement } from "./controller-metrics.ts";
 import { PROBE_FROM_MS } from "./disk-comparison.ts";
 import { MetadataChanges } from "./metadata-changes.ts";
 import { PartitionMoves } from "./partition-moves.ts";
+import { describeQuorum } from "./quorum.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { HEARTBEAT, REQUEST_ENVELOPE } from "./request-shapes.ts";
 import { SetAsideBrokers } from "./set-aside-brokers.ts";
@@ -75,6 +77,7 @@ export class Controller implements LeadershipListener {
   readonly #liveness: BrokerLiveness;
   readonly #changes: MetadataChanges;
   readonly #moves: PartitionMoves;
+  readonly #repair: AutoRepair;
   readonly #requests: RequestHandler;
   readonly #sessions = new Set<Session>();
   readonly #timers: readonly Timer[];
@@ -111,7 +114,9 @@ export class Controller implements LeadershipListener {
       forElections,
       onMoved: (brokerId) => this.#sendStatusTo(new Set([brokerId])),
     });
+    this.#repair = new AutoRepair(ports, { config, changes, loader });
     this.#requests = new RequestHandler(ports, {
+      repair: this.#repair,
       config,
       changes,
       committedImage,
@@ -143,6 +148,7 @@ export class Controller implements LeadershipListener {
       if (!active) return;
       set("ottla_controller_pending_requests", {}, this.#requests.pendingCount);
       showCluster(set, loader.image, this.#setAside?.all ?? []);
+      showPlacement(set, loader.image, describeQuorum(this.#log().status()), this.#repair.wait);
     });
   }
 
@@ -210,6 +216,7 @@ export class Controller implements LeadershipListener {
     this.#active = undefined;
     this.#fencing = undefined;
     this.#setAside = undefined;
+    this.#repair.reset();
     this.#ports.logger.info("this node is no longer the active controller", { term: this.#term });
     if (this.#closed) return;
     for (const session of this.#sessions) this.#sendStatus(session);
@@ -317,6 +324,7 @@ export class Controller implements LeadershipListener {
     if (this.#active?.accepting === true) this.#fencing?.settle();
     if (this.#active?.accepting === true) this.#moves.advanceJob(this.#active);
     if (this.#active?.accepting === true) this.#setAside?.tick();
+    if (this.#active?.accepting === true) this.#repair.tick(this.#active);
     if (this.#moves.isBalancing) this.#moves.balance(this.#active);
     const { brokers } = this.#loader.image;
     this.#liveness.forget(
@@ -372,6 +380,7 @@ export class Controller implements LeadershipListener {
       term: this.#term,
       ...clocks.stamp(),
       ...(clock.monotonicMs() < this.#probeUntilMs ? { probeDisk: true } : {}),
+      ...(this.#repair.needsReportFrom(heartbeat.brokerId) ? { reportStorage: true } : {}),
     } as const;
     if (active === undefined) {
       const nothing = { fenced: false, registered: false, mayShutDown: false };

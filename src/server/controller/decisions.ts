@@ -46,7 +46,7 @@ import type { MetadataImage } from "../../core/metadata/image.ts";
 /** Requests whose answer is a decision's reply and nothing else. */
 export type DecidedRequestName = Exclude<
   ControllerRequestName,
-  "register-broker" | "assign-directories" | "describe-quorum"
+  "register-broker" | "assign-directories" | "describe-quorum" | "report-storage"
 >;
 
 export const DECISIONS: {

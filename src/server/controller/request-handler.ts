@@ -19,6 +19,8 @@ import type { Ports } from "../../ports/ports.ts";
 import { isConfirmedSoon } from "../quorum/clock-confirmation.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
 import type { ActiveTerm } from "./active-term.ts";
+import type { AutoRepair } from "./auto-repair.ts";
+import { AWAIT_VOTERS_MS, awaitsVoter } from "./awaited-voters.ts";
 import { type BrokerFencing, PARTITIONS_PER_DECISION } from "./broker-fencing.ts";
 import type { BrokerLiveness } from "./broker-liveness.ts";
 import { DECISIONS, type DecidedRequestName } from "./decisions.ts";
@@ -31,6 +33,7 @@ export interface RequestHandlerOptions {
   readonly config: BrokerConfig;
   readonly changes: MetadataChanges;
   readonly liveness: BrokerLiveness;
+  readonly repair: AutoRepair;
   readonly log: () => MetadataLog;
   readonly committedImage: () => MetadataImage;
   /** Both are undefined unless this node is the active controller. */
@@ -106,9 +109,17 @@ export class RequestHandler {
       );
     }
     switch (name) {
-      case "describe-quorum":
+      case "describe-quorum": {
         REQUEST_SHAPES[name](body, "");
-        return describeQuorum(this.#options.log().status());
+        const { wait } = this.#options.repair;
+        return {
+          ...describeQuorum(this.#options.log().status()),
+          ...(wait && { repairWait: wait.message }),
+        };
+      }
+      case "report-storage":
+        this.#options.repair.onReport(REQUEST_SHAPES[name](body, ""));
+        return {};
       case "register-broker":
         return this.#register(active, REQUEST_SHAPES[name](body, ""));
       case "assign-directories": {
@@ -220,11 +231,19 @@ export class RequestHandler {
     }
   }
 
+  #awaitsVoter(): boolean {
+    const active = this.#options.active();
+    if (!active || this.#ports.clock.monotonicMs() - active.sinceMs > AWAIT_VOTERS_MS) return false;
+    const { voters } = describeQuorum(this.#options.log().status());
+    return awaitsVoter(active.image, this.#config, voters);
+  }
+
   #context(topicsCount: number): DecideContext {
     const { random } = this.#ports;
     return {
       properties: this.#config.properties,
       votersCount: this.#config.bootstrapServers?.length || this.#config.voters.length,
+      awaitsVoter: topicsCount > 0 && this.#awaitsVoter(),
       seed: random.below(2 ** 32),
       topicIds: Array.from({ length: topicsCount }, () => uuidFrom(random.bytes(16))),
       limit: PARTITIONS_PER_DECISION,

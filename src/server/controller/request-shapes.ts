@@ -29,6 +29,12 @@ const partition = integer(0, LIMITS.partitionsPerClusterCount);
 const identifier = string(64);
 /** Longer than a legal name, so that an overlong name gets the more specific error. */
 const name = string(1_000);
+/** Network file systems report exabytes, which are beyond the safe integers. */
+const diskBytes: Shape<number> = (value, field) =>
+  integer(Number.MIN_SAFE_INTEGER)(
+    typeof value === "number" ? Math.min(value, Number.MAX_SAFE_INTEGER) : value,
+    field,
+  );
 const brokerIds = list(brokerId, 1_000);
 const assignment = list(brokerIds, LIMITS.partitionsPerClusterCount);
 const topicPartition = object({ topicId: identifier, partition });
@@ -237,6 +243,17 @@ export const REQUEST_SHAPES: {
     brokerEpoch: epoch,
     partitions: partitions(
       object({ topicId: identifier, partition, directoryId: identifier, lost: boolean }),
+    ),
+  }),
+  "report-storage": object({
+    brokerId,
+    directories: list(
+      object({
+        totalBytes: diskBytes,
+        usableBytes: diskBytes,
+        replicas: partitions(object({ topic: name, partition, sizeBytes: integer(0) })),
+      }),
+      1_000,
     ),
   }),
   "describe-quorum": (value, field) => {

@@ -27,6 +27,7 @@ import { Controller } from "../controller/controller.ts";
 import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
 import { serveOffsets } from "../coordinator/groups/answer-offsets.ts";
 import { Configs } from "../operations/admin/configs.ts";
+import { describeLogDirectories } from "../operations/admin/descriptions.ts";
 import { ReplicaMoves } from "../operations/admin/replica-moves.ts";
 import { AgreedTimeFile } from "../quorum/agreed-time-file.ts";
 import type { ClusterClock } from "../quorum/cluster-clock.ts";
@@ -53,6 +54,7 @@ import {
 } from "./endpoints.ts";
 import { PeerWatch } from "./peer-watch.ts";
 import { LogScrubber } from "./scrub/log-scrubber.ts";
+import { storageReporter } from "./storage-reporter.ts";
 import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discovery.ts";
 
 /** How long a stopping Raft leader waits for a successor. */
@@ -139,6 +141,16 @@ export class Lifecycle {
     });
     ports.clock.isOnlyNode = () =>
       [...loader.image.brokers.keys()].every((id) => id === config.nodeId);
+    const sendStorageReport = storageReporter(
+      ports,
+      () => describeLogDirectories(logs, this.replicas),
+      (directories) =>
+        this.session.request(
+          "report-storage",
+          { brokerId: config.nodeId, directories },
+          config.requestTimeoutMs,
+        ),
+    );
     this.session = new ControllerSession(ports, {
       brokerId: config.nodeId,
       incarnationId,
@@ -158,7 +170,8 @@ export class Lifecycle {
         }),
         ...this.#condition(),
       }),
-      onActiveStatus: ({ setAside = [] }) => {
+      onActiveStatus: ({ reportStorage, setAside = [] }) => {
+        if (reportStorage && this.#replicasStarted) sendStorageReport();
         this.#setAside = setAside;
         this.replicas.onSetAside(setAside);
         if (setAside.some(({ cause }) => cause !== "unreachable")) this.#diskWatch.probe();

@@ -16,6 +16,7 @@ import { retryAfterTruncation } from "./clients/retry-after-truncation.ts";
 import { SCHEDULE_ROUTING_SCENARIOS } from "./clients/schedule-routing.ts";
 import { SCHEDULE_SCENARIOS } from "./clients/schedules.ts";
 import { sdkProducer } from "./clients/sdk-producer.ts";
+import { REPAIR_SCENARIOS } from "./controller/auto-repair.ts";
 import { crashLoop } from "./controller/crash-loop.ts";
 import { fastFailover } from "./controller/fast-failover.ts";
 import { impersonation } from "./controller/impersonation.ts";
@@ -201,6 +202,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...QUEUE_WORKER_SCENARIOS,
   ...ACL_SCENARIOS,
   ...JOB_SCENARIOS,
+  ...REPAIR_SCENARIOS,
   ...DEDUPLICATION_SCENARIOS,
   ...SCHEDULE_SCENARIOS,
   ...SCHEDULE_ROUTING_SCENARIOS,

@@ -134,7 +134,7 @@ async function describeCluster(
       .catch(() => undefined),
     includeProblems ? askBrokers() : undefined,
   ]);
-  const known = { hasQuorum: quorum !== undefined, nowMs: ports.clock.wallMs() };
+  const known = { quorum, nowMs: ports.clock.wallMs() };
   const problems = (reports && clusterProblems(clusterFacts(broker, { reports, ...known })))?.map(
     ({ brokerId = NONE, cause = "", topics, ...rest }) => ({
       brokerId,

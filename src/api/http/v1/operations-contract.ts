@@ -6,7 +6,7 @@ const int = z.int();
 const id = int.min(0).max(0x7fff_ffff);
 const rate = int.min(1);
 const execute = z.boolean().default(false).describe("Without it, nothing changes");
-const Kind = z.enum(["reassign", "rebalance", "decommission"]);
+const Kind = z.enum(["reassign", "rebalance", "decommission", "repair"]);
 
 export const RebalanceRequest = z.strictObject({
   execute,

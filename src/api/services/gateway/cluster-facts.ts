@@ -1,5 +1,7 @@
 /** Gathers what `clusterProblems` needs, as far as the caller may see it. */
 
+import { badlySpreadTopics, badlySpreadVoters } from "../../../core/metadata/bad-spread.ts";
+import type { QuorumDescription } from "../../../core/metadata/commands.ts";
 import { configuredMinIsr } from "../../../core/metadata/image-configs.ts";
 import { mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { mirrorsState } from "../../../core/metadata/uncopied.ts";
@@ -34,18 +36,27 @@ export async function brokerReports(
 
 export function clusterFacts(
   broker: CallerApi,
-  known: { readonly reports: Reports; readonly hasQuorum: boolean; readonly nowMs: number },
+  known: {
+    readonly reports: Reports;
+    readonly quorum: QuorumDescription | undefined;
+    readonly nowMs: number;
+  },
 ) {
-  const { hasQuorum, nowMs, reports } = known;
+  const { quorum, nowMs, reports } = known;
   const image = broker.image();
   const topics = [...image.topics.values()];
   return {
     // Only a caller that may describe the cluster can ask the quorum.
-    hasController: broker.allows("describe", "cluster") ? hasQuorum : broker.controllerId() >= 0,
+    hasController: broker.allows("describe", "cluster")
+      ? quorum !== undefined
+      : broker.controllerId() >= 0,
     brokers: [...image.brokers.values()].sort((left, right) => left.id - right.id),
     topics,
     minIsrOf: (topic: string) => configuredMinIsr(image, topic),
     reports,
+    badlySpreadTopics: badlySpreadTopics(image),
+    badlySpreadVoters: badlySpreadVoters(image, quorum?.voters ?? []),
+    repairWait: quorum?.repairWait,
     mirrors: mirrorsAmong(broker, topics, nowMs),
     uncopied: broker.allows("describe", "cluster") ? listUncopied(mirrorsState(image, nowMs)) : [],
   };

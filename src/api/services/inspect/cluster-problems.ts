@@ -19,6 +19,10 @@ export interface ClusterState {
   readonly reports?: ReadonlyMap<number, BrokerReport | undefined>;
   readonly mirrors?: readonly Pick<MirrorDescription, "topic" | "state" | "stale">[];
   readonly uncopied?: readonly Uncopied[];
+  /** The number of badly spread partitions, by topic. */
+  readonly badlySpreadTopics?: ReadonlyMap<string, number>;
+  readonly badlySpreadVoters?: readonly number[];
+  readonly repairWait?: string | undefined;
 }
 
 interface BrokerReport {
@@ -112,6 +116,27 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
     state.mirrors?.filter(({ stale }) => stale),
     "stale: the copier is down, cannot read the source, or is falling behind.",
   );
+  const {
+    badlySpreadTopics = new Map<string, number>(),
+    badlySpreadVoters = [],
+    repairWait,
+  } = state;
+  partitions(
+    { kind: "replicas-not-spread", severity: "warning" },
+    {
+      names: [...badlySpreadTopics.keys()].sort(applicationsFirst),
+      partitionsCount: [...badlySpreadTopics.values()].reduce((sum, one) => sum + one, 0),
+    },
+    'replicas that share a rack or a machine without need, so one failure can stop writes. Run "ottla cluster rebalance".',
+  );
+  if (badlySpreadVoters.length > 0) {
+    const sentence = `Voters ${badlySpreadVoters.join(", ")} share a rack or a machine without need, so one failure can stop several of them. See OttlaVotersNotSpread in the runbook.`;
+    problems.push({ kind: "voters-not-spread", severity: "warning", sentence, topics: [] });
+  }
+  if (repairWait !== undefined) {
+    const sentence = `Automatic repair is waiting: ${repairWait}`;
+    problems.push({ kind: "repair-waiting", severity: "warning", sentence, topics: [] });
+  }
   return [...problems, ...incompleteMirror(state)];
 }
 

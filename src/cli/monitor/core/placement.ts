@@ -2,10 +2,12 @@
  * Decides how to give every broker a probe partition to lead. The decision depends only on the
  * cluster's metadata, so several monitors ask for the same change.
  */
+import { least, Topology } from "../../../core/placement/spread.ts";
 
 export interface ProbedBroker {
   readonly id: number;
   readonly rack: string;
+  readonly machine?: string | undefined;
   readonly live: boolean;
 }
 
@@ -29,6 +31,7 @@ export function planChanges(
   partitions: readonly ProbePartition[],
 ): readonly TopicChange[] {
   const live = brokers.filter((broker) => broker.live).sort((one, other) => one.id - other.id);
+  const topology = new Topology(brokers);
   const isKnown = (id: number): boolean => brokers.some((broker) => broker.id === id);
   const own = (id: number) =>
     partitions.find(({ replicas, leader }) => replicas[0] === id && leader === id) ??
@@ -42,7 +45,7 @@ export function planChanges(
   for (const { id } of live.filter((broker) => own(broker.id) === undefined)) {
     const holding = spare.findIndex(({ replicas }) => replicas.includes(id));
     const [reused] = spare.splice(Math.max(holding, 0), 1);
-    if (reused === undefined) assignment.push(filled([id], brokers, live));
+    if (reused === undefined) assignment.push(filled([id], topology, live));
     else heirs.set(reused, id);
   }
   const changes: TopicChange[] = assignment.length > 0 ? [{ type: "add", assignment }] : [];
@@ -51,8 +54,8 @@ export function planChanges(
     const heir = heirs.get(state);
     const kept = state.replicas.filter((id) => isKnown(id) && id !== heir);
     const most = Math.max(REPLICATION_FACTOR, state.replicas.length);
-    const wanted = heir === undefined ? kept : [heir, ...kept].slice(0, most);
-    const replicas = filled(wanted, brokers, live);
+    const wanted = heir === undefined ? kept : trimmed([heir, ...kept], most, topology);
+    const replicas = filled(wanted, topology, live);
     const first = replicas[0];
     if (first === undefined) continue;
     if (replicas.join() !== state.replicas.join()) {
@@ -64,19 +67,25 @@ export function planChanges(
   return changes;
 }
 
-/** Adds the live brokers that follow the first replica by id, preferring racks not yet used. */
+/** If there is one replica too many, drops the last of the followers that are spread worst. */
+function trimmed(replicas: readonly number[], most: number, topology: Topology): readonly number[] {
+  if (replicas.length <= most) return replicas;
+  const dropped = least(replicas.slice(1).reverse(), (id) => -topology.overlap(id, replicas));
+  return replicas.filter((id) => id !== dropped);
+}
+
+/** Adds the live brokers that follow the first replica by id, as far as the spread rule allows. */
 function filled(
   start: readonly number[],
-  brokers: readonly ProbedBroker[],
+  topology: Topology,
   live: readonly ProbedBroker[],
 ): readonly number[] {
   const replicas = [...start];
   const first = start[0] ?? -1;
   const ring = [...live.filter(({ id }) => id > first), ...live.filter(({ id }) => id < first)];
   while (replicas.length < REPLICATION_FACTOR) {
-    const racks = brokers.filter(({ id }) => replicas.includes(id)).map(({ rack }) => rack);
     const free = ring.filter(({ id }) => !replicas.includes(id));
-    const next = free.find(({ rack }) => !racks.includes(rack)) ?? free[0];
+    const next = least(free, ({ id }) => topology.overlap(id, replicas));
     if (next === undefined) break;
     replicas.push(next.id);
   }

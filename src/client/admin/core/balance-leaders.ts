@@ -3,7 +3,7 @@
  * broker shares no partition with an idle one, leaderships shift along a chain of brokers.
  */
 import type { BrokerId } from "../../../core/model/ids.ts";
-import type { Draft, DraftPartition } from "./layout.ts";
+import type { Draft, DraftPartition } from "../../../core/placement/draft.ts";
 
 interface Leader {
   readonly id: BrokerId;

@@ -3,56 +3,13 @@
  * chosen by size to even out the bytes too. More data moves only for brokers whose bytes are still
  * far from the mean.
  */
-import type { BrokerId } from "../../../core/model/ids.ts";
-import type { Draft, DraftBroker, DraftPartition } from "./layout.ts";
+import type { Draft, DraftBroker, DraftPartition } from "../../../core/placement/draft.ts";
+import { largestFirst } from "../../../core/placement/move-replicas.ts";
 import { SizeIndex } from "./size-index.ts";
 
 /** A broker's bytes may differ from the mean by this share, or by `SLACK_BYTES` if that is more. */
 const TOLERANCE = 0.1;
 const SLACK_BYTES = 1024 * 1024;
-
-/** Moves every replica off the brokers that `leaves` selects, if another live broker can take it. */
-export function evacuate(draft: Draft, leaves: (id: BrokerId) => boolean): void {
-  const targets = draft.brokers.filter(({ id, live }) => live && !leaves(id));
-  const affected = draft.partitions.filter(({ replicas }) => replicas.some(leaves));
-  for (const partition of affected.sort(largestFirst)) {
-    for (const id of partition.replicas.filter(leaves)) {
-      // A target without room is still chosen, so that the plan's refusal can name its disk.
-      const to = least(
-        targets.filter((broker) => !partition.replicas.includes(broker.id)),
-        (broker) => [
-          Number(draft.hasRack(partition, broker.rack, id)),
-          Number(!draft.fits(partition, broker)),
-          broker.partitions.size,
-          broker.bytes,
-        ],
-      );
-      if (to !== undefined) draft.move(partition, id, to);
-    }
-  }
-}
-
-/** Moves replicas that share a rack to racks that the partition does not use. */
-export function spreadRacks(draft: Draft): void {
-  const racks = [...new Set(draft.brokers.map(({ rack }) => rack))];
-  if (racks.length < 2) return;
-  for (const partition of draft.partitions) {
-    for (;;) {
-      const crowded = partition.replicas
-        .flatMap((id) => draft.broker(id) ?? [])
-        .filter(({ id, rack }) => draft.hasRack(partition, rack, id));
-      const from = least(crowded, (broker) => [-broker.partitions.size, -broker.bytes]);
-      if (from === undefined) break;
-      const unused = racks.filter((rack) => !draft.hasRack(partition, rack, from.id));
-      const to = least(
-        draft.brokers.filter((each) => unused.includes(each.rack) && draft.fits(partition, each)),
-        (broker) => [broker.partitions.size, broker.bytes],
-      );
-      if (to === undefined) break;
-      draft.move(partition, from.id, to);
-    }
-  }
-}
 
 /** Ends because each step lowers the variance of the counts, or keeps it and lowers the bytes'. */
 export function balanceReplicas(draft: Draft): void {
@@ -164,27 +121,4 @@ function sourceOf(broker: DraftBroker): Source {
   const partitions = [...broker.partitions].sort(largestFirst);
   const sizes = new Float64Array(partitions.map(({ source }) => source.sizeBytes));
   return { partitions, sizes, indexes: new Map() };
-}
-
-/** Equal sizes are ordered by partition number, so that moves are spread over the topics. */
-function largestFirst({ source: left }: DraftPartition, { source: right }: DraftPartition): number {
-  return right.sizeBytes - left.sizeBytes || left.partition - right.partition;
-}
-
-/** The first broker with the lowest cost. Costs are compared element by element. */
-function least(
-  brokers: readonly DraftBroker[],
-  costOf: (broker: DraftBroker) => readonly number[],
-): DraftBroker | undefined {
-  let best: DraftBroker | undefined;
-  let bestCost: readonly number[] = [];
-  for (const broker of brokers) {
-    const cost = costOf(broker);
-    const index = cost.findIndex((value, place) => value !== bestCost[place]);
-    if (best === undefined || (cost[index] ?? 0) < (bestCost[index] ?? 0)) {
-      best = broker;
-      bestCost = cost;
-    }
-  }
-  return best;
 }

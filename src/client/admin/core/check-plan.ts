@@ -2,12 +2,14 @@
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
 import { redundancyRefusal } from "../../../core/model/replica-rules.ts";
+import { diskOf, type LayoutBroker, type LayoutPartition } from "../../../core/placement/draft.ts";
+import { Topology } from "../../../core/placement/spread.ts";
 import type {
   PartitionAssignment,
   PartitionMove,
   ReassignmentPlan,
 } from "../reassignment-types.ts";
-import type { Layout, LayoutBroker, LayoutPartition } from "./layout.ts";
+import type { Layout } from "./layout.ts";
 
 export interface PlanRequest
   extends Pick<ReassignmentPlan, "kind" | "brokerId" | "allowFewerRacks"> {
@@ -82,13 +84,35 @@ export function checkPlan(
       .map(({ id, rack }) => ({ id, rack, before: loadBefore(id), after: loadAfter(id) }))
       .sort((left, right) => left.id - right.id),
     refusals: [...general, ...refusals],
-    warnings:
-      brokerId !== null && layout.voters.includes(brokerId)
+    warnings: [
+      ...(brokerId !== null && layout.voters.includes(brokerId)
         ? [
             `Broker ${brokerId} is a voter. Remove it from controller.quorum.voters on all brokers and do a rolling restart, or the quorum tolerates one failure fewer once it stops. Do that first: a drained broker that restarts is an ordinary broker again.`,
           ]
-        : [],
+        : []),
+      ...spreadWarnings(layout, brokerId, moves),
+    ],
   };
+}
+
+function spreadWarnings(
+  layout: Layout,
+  leaving: BrokerId | null,
+  moves: readonly PartitionMove[],
+): readonly string[] {
+  const topology = new Topology(
+    layout.brokers.map((each) => ({ ...each, live: each.live && each.id !== leaving })),
+  );
+  const [first, ...others] = moves.filter(
+    ({ from, to }) =>
+      topology.isBadlySpread(to) ||
+      topology.machinesCountOf(to) < Math.min(topology.machinesCountOf(from), to.length),
+  );
+  if (first === undefined) return [];
+  const more = others.length > 0 ? ` (and ${others.length} more)` : "";
+  return [
+    `${nameOf(first)}${more} would have replicas that share a rack or a machine (brokers ${first.to}), so one failure can stop its writes.`,
+  ];
 }
 
 function refusalOf(
@@ -138,9 +162,15 @@ function drainRefusals(
 }
 
 function diskRefusals(layout: Layout, incoming: ReadonlyMap<BrokerId, number>): readonly string[] {
-  return layout.brokers.flatMap(({ id, roomBytes }) => {
-    const bytes = incoming.get(id) ?? 0;
-    if (bytes <= roomBytes) return [];
+  const receivers = layout.brokers.filter(({ id }) => incoming.has(id));
+  return receivers.flatMap((broker) => {
+    const { id, roomBytes } = broker;
+    const ids = receivers.filter((each) => diskOf(each) === diskOf(broker)).map((each) => each.id);
+    const bytes = ids.reduce((sum, each) => sum + (incoming.get(each) ?? 0), 0);
+    if (bytes <= roomBytes || id !== ids[0]) return [];
+    if (ids.length > 1) {
+      return `Brokers ${ids.join(", ")} would receive ${Math.ceil(bytes / MIB)} MiB, but the disk that they share has room for ${Math.floor(roomBytes / MIB)} MiB.`;
+    }
     return `Broker ${id} would receive ${Math.ceil(bytes / MIB)} MiB, but its disks have room for ${Math.floor(roomBytes / MIB)} MiB.`;
   });
 }

@@ -1,11 +1,13 @@
 /** Makes reassignment plans. Every plan, computed or hand-written, passes the same checks. */
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
+import { Draft, type DraftPartition } from "../../../core/placement/draft.ts";
+import { evacuate, spreadReplicas } from "../../../core/placement/move-replicas.ts";
 import type { PartitionAssignment, ReassignmentPlan } from "../reassignment-types.ts";
 import { balanceLeaders } from "./balance-leaders.ts";
-import { balanceReplicas, evacuate, spreadRacks } from "./balance-replicas.ts";
+import { balanceReplicas } from "./balance-replicas.ts";
 import { checkPlan, type PlanRequest } from "./check-plan.ts";
-import { Draft, type DraftPartition, type Layout } from "./layout.ts";
+import type { Layout } from "./layout.ts";
 
 export function planRebalance(layout: Layout): ReassignmentPlan {
   const request: PlanRequest = { kind: "rebalance", brokerId: null, allowFewerRacks: false };
@@ -19,7 +21,7 @@ export function planRebalance(layout: Layout): ReassignmentPlan {
   if (obstacles.length > 0) return { ...checkPlan(layout, request, []), refusals: obstacles };
   const draft = new Draft(layout);
   evacuate(draft, (id) => draft.broker(id) === undefined);
-  spreadRacks(draft);
+  spreadReplicas(draft);
   balanceReplicas(draft);
   balanceLeaders(draft, () => true);
   const all = assignmentsOf(draft);

@@ -14,6 +14,8 @@ export interface DecideContext {
   readonly properties: ReadonlyMap<string, string>;
   /** The size of `controller.quorum.voters`. A new cluster expects that many brokers. */
   readonly votersCount: number;
+  /** Whether a voter, and with it another machine, is expected to register soon. */
+  readonly awaitsVoter?: boolean;
   /** 32 random bits, for placement. */
   readonly seed: number;
   /** Unused topic ids, at least one for each topic in the request. */

@@ -6,6 +6,7 @@ import type { Prng } from "../../../../src/core/base/prng.ts";
 import type { ControllerRequests } from "../../../../src/core/metadata/commands.ts";
 import { isMoving } from "../../../../src/core/metadata/decide/partitions/reassignment-step.ts";
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
+import { placeOf } from "../../../../src/core/metadata/machines.ts";
 import { partitionHosts } from "../../../../src/core/metadata/node-roles.ts";
 import type { ReassignmentRequests } from "../../../../src/core/metadata/reassignment-commands.ts";
 import { isActive } from "../../../../src/core/metadata/reassignment-job.ts";
@@ -19,8 +20,8 @@ const TIMEOUT_MS = 5_000;
 /** The planner's input, with the same size for every partition. */
 export function layoutOf(image: MetadataImage): Layout {
   return {
-    brokers: partitionHosts(image).map(({ id, rack, fenced }) => {
-      return { id, rack, live: !fenced, roomBytes: Number.POSITIVE_INFINITY };
+    brokers: partitionHosts(image).map((broker) => {
+      return { ...placeOf(broker), live: !broker.fenced, roomBytes: Number.POSITIVE_INFINITY };
     }),
     voters: [],
     partitions: [...image.topics.values()].flatMap(({ name, partitions }) =>

@@ -42,6 +42,8 @@ export interface ScriptShape {
   readonly overrides?: Partial<BrokerConfig>;
   /** Broker properties by Kafka's keys, for what `overrides` has no field for. */
   readonly properties?: Readonly<Record<string, string>>;
+  /** Each broker's `broker.machine`. Default: a machine of its own. */
+  readonly machineOf?: (id: BrokerId) => string;
   readonly seed?: number;
   /** Brokers also serve Kafka's protocol, at port `KAFKA_PORT`. Default false. */
   readonly kafkaListener?: boolean;
@@ -96,6 +98,7 @@ export class Script {
         startProductionBroker(ports, {
           ...config,
           autoLeaderRebalanceEnable: false,
+          ...(shape.machineOf && { machine: shape.machineOf(config.nodeId) }),
           ...shape.overrides,
         }),
     });

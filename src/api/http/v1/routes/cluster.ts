@@ -3,6 +3,7 @@
 import { formatAddress } from "../../../../core/base/text.ts";
 import type { ListenerProtocol } from "../../../../core/config/broker-config.ts";
 import { isLoopback } from "../../../../core/config/quorum-bootstrap.ts";
+import type { QuorumDescription } from "../../../../core/metadata/commands.ts";
 import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
 import { machineOf } from "../../../../core/metadata/machines.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
@@ -96,7 +97,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
     throw new OttlaError("BROKER_NOT_AVAILABLE", message);
   }
   const nowMs = context.ports.clock.wallMs();
-  const state = clusterFacts(broker, { reports, hasQuorum: quorum !== null, nowMs });
+  const state = clusterFacts(broker, { reports, quorum: quorum ?? undefined, nowMs });
   const { brokers, topics } = state;
   const counted = tally(topics);
   return {
@@ -121,7 +122,7 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
         traffic: trafficIn(reports.get(each.id)),
       };
     }),
-    quorum,
+    quorum: quorum && shownQuorum(quorum),
     counts: {
       topics: topics.filter(({ name }) => !countsAsInternal(name, image.metadataVersion)).length,
       partitions: counted.partitionsCount,
@@ -144,15 +145,15 @@ function trafficIn(totals: TrafficTotals | undefined) {
 }
 
 /** Null if no controller answers in time. */
-async function quorumOf({ broker, context }: Exchange): Promise<Cluster["quorum"]> {
-  const quorum = await new Promise<Awaited<ReturnType<typeof broker.describeQuorum>> | null>(
-    (resolve) => {
-      const late = context.ports.timers.after(PATIENCE_MS, () => resolve(null));
-      const asked = broker.describeQuorum().finally(() => late.cancel());
-      asked.then(resolve, () => resolve(null));
-    },
-  );
-  if (quorum === null) return null;
+function quorumOf({ broker, context }: Exchange): Promise<QuorumDescription | null> {
+  return new Promise((resolve) => {
+    const late = context.ports.timers.after(PATIENCE_MS, () => resolve(null));
+    const asked = broker.describeQuorum().finally(() => late.cancel());
+    asked.then(resolve, () => resolve(null));
+  });
+}
+
+function shownQuorum(quorum: QuorumDescription): Cluster["quorum"] {
   const { commitIndex, leaderId, observers, term, voters } = quorum;
   const member = (each: (typeof voters)[number]) => ({
     id: each.id,

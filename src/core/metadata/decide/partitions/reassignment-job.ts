@@ -1,4 +1,4 @@
-/** Starts, describes, throttles and cancels the reassignment job. */
+/** Starts, describes, throttles and cancels the reassignment job. A new job replaces a repair. */
 import { OttlaError } from "../../../model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../model/ids.ts";
 import {
@@ -22,17 +22,22 @@ import {
   type ReassignmentJob,
   type ReassignmentJobChangeRecord,
 } from "../../reassignment-job.ts";
-import type { DecideContext, Decision } from "../decision.ts";
-import { isMoving, replicasCountOn, sameReplicas } from "./reassignment-step.ts";
+import { type DecideContext, type Decision, imageAfter } from "../decision.ts";
+import { endAtOnce, isMoving, replicasCountOn, sameReplicas } from "./reassignment-step.ts";
 
 export function decideStartReassignment(
   image: MetadataImage,
   { moves, ...request }: StartReassignment,
-  context: DecideContext,
+  context: Pick<DecideContext, "wallMs">,
 ): Decision<JobReply> {
   requireMetadataVersion(image.metadataVersion, OPERATIONS_METADATA_VERSION, "a reassignment job");
   const current = image.reassignmentJob;
   if (current?.id === request.id) return { records: [], reply: replyOf(image, current, context) };
+  if (current?.kind === "repair" && isActive(current)) {
+    const ended = endAtOnce(image, current);
+    const next = decideStartReassignment(imageAfter(image, ended), { moves, ...request }, context);
+    return { ...next, records: [...ended, ...next.records] };
+  }
   if (current !== undefined && isActive(current)) {
     const next = current.state === "drained" ? `stop broker ${current.brokerId}` : "wait for it";
     throw new OttlaError(
@@ -171,7 +176,11 @@ function bytesOf(moves: readonly JobMove[]): number {
   return moves.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-function replyOf(image: MetadataImage, job: ReassignmentJob, context: DecideContext): JobReply {
+function replyOf(
+  image: MetadataImage,
+  job: ReassignmentJob,
+  context: Pick<DecideContext, "wallMs">,
+): JobReply {
   const { waiting, moving, endedMs, ...shown } = job;
   return {
     job: {

@@ -15,6 +15,7 @@ import {
   type ReassignmentJob,
 } from "../../reassignment-job.ts";
 import type { MetadataRecord, PartitionState } from "../../records.ts";
+import { wideOutage } from "../repair/outage.ts";
 import { decideElectLeaders } from "./elect-leaders.ts";
 import { decideReassignPartitions } from "./reassign-partitions.ts";
 
@@ -29,7 +30,16 @@ export function decideReassignmentStep(
   if (job === undefined || !isActive(job)) return [];
   if (job.moving.length + job.waiting.length === 0) return endJob(image, job, wallMs);
   const ended = endMoves(image, job);
+  if (job.kind === "repair" && wideOutage(image).length > 0) return ended;
   return ended.length > 0 ? ended : startMoves(image, job);
+}
+
+/** Cancels a job that is being replaced. A move that cannot be undone safely goes on by itself. */
+export function endAtOnce(image: MetadataImage, job: ReassignmentJob): readonly MetadataRecord[] {
+  return [
+    ...endMoves(image, { ...job, state: "cancelling" }),
+    { type: CHANGE, state: "cancelled" },
+  ];
 }
 
 function endMoves(image: MetadataImage, job: ReassignmentJob): readonly MetadataRecord[] {
@@ -140,7 +150,7 @@ function find(
   return topic === undefined || state === undefined ? undefined : { topic: topic.name, state };
 }
 
-function isDown(image: MetadataImage, id: BrokerId): boolean {
+export function isDown(image: MetadataImage, id: BrokerId): boolean {
   return image.brokers.get(id)?.fenced !== false;
 }
 

@@ -1,10 +1,11 @@
 /** Assigns replicas to new partitions, from an explicit assignment or by automatic placement. */
 import { OttlaError } from "../../../model/errors.ts";
 import { type BrokerId, NONE, type PartitionIndex, type TopicId } from "../../../model/ids.ts";
+import { type PlacementRequest, placeReplicas } from "../../../placement/new-replicas.ts";
 import type { BrokerRegistration, MetadataImage } from "../../image.ts";
+import { placeOf } from "../../machines.ts";
 import { holdsPartitions, partitionHosts } from "../../node-roles.ts";
 import { electableIn } from "../../partition-change.ts";
-import { placeReplicas } from "../../placement.ts";
 import { drainingBroker } from "../../reassignment-job.ts";
 import type { PartitionRecord } from "../../records.ts";
 import { isLostBroker } from "../../recoveries.ts";
@@ -16,23 +17,15 @@ export function placeableBrokers(image: MetadataImage): readonly BrokerRegistrat
 }
 
 /**
- * Registered brokers that are down get replicas if the live ones are too few, as in Kafka. Throws
+ * Registered brokers that are down get replicas if the spread needs them, as in Kafka. Throws
  * INVALID_REPLICATION_FACTOR if too few brokers are registered, or if none is live.
  */
 export function placePartitions(
   image: MetadataImage,
-  options: {
-    readonly partitionsCount: number;
-    readonly replicationFactor: number;
-    readonly seed: number;
-  },
+  options: Omit<PlacementRequest, "brokers">,
 ): readonly (readonly BrokerId[])[] {
-  const { partitionsCount, replicationFactor, seed } = options;
-  const brokers = placeableBrokers(image).map(({ id, rack, fenced, inControlledShutdown }) => ({
-    id,
-    rack,
-    live: !fenced && !inControlledShutdown,
-  }));
+  const { replicationFactor } = options;
+  const brokers = placeableBrokers(image).map(placeOf);
   if (!brokers.some(({ live }) => live)) {
     throw new OttlaError(
       "INVALID_REPLICATION_FACTOR",
@@ -47,7 +40,7 @@ export function placePartitions(
       { field: "replicationFactor" },
     );
   }
-  return placeReplicas({ brokers, partitionsCount, replicationFactor, seed });
+  return placeReplicas({ ...options, brokers });
 }
 
 /** Throws INVALID_REPLICA_ASSIGNMENT. */

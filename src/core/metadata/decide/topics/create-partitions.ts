@@ -2,6 +2,7 @@
 
 import { OttlaError } from "../../../model/errors.ts";
 import { internalTopic } from "../../../model/internal-topics.ts";
+import { clusterLoadOf } from "../../cluster-load.ts";
 import type { CreatePartitions } from "../../commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../image.ts";
 import { configuredMinIsr } from "../../image-configs.ts";
@@ -67,15 +68,18 @@ export function addedPartitions(
     }
     checkAssignment(image, assignment, replicationFactor);
   }
+  const of = { topicId: topic.id, minIsr: configuredMinIsr(image, topic.name) };
   const replicas =
     assignment.length > 0
       ? assignment
       : placePartitions(image, {
           partitionsCount: newCount,
           replicationFactor,
+          minIsr: of.minIsr,
+          clusterLoad: clusterLoadOf(image),
+          existing: topic.partitions,
           seed: context.seed,
         });
-  const of = { topicId: topic.id, minIsr: configuredMinIsr(image, topic.name) };
   const leaderEpoch = topic.mirror?.ownEpoch ?? 0;
   return replicas.map((ids, index) => ({
     ...newPartition(image, of, now + index, ids),

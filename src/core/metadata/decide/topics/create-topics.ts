@@ -8,14 +8,20 @@ import { levelOfKey } from "../../../config/keys/levels.ts";
 import { configNumber, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { type LeaderEpoch, NONE, type TopicId } from "../../../model/ids.ts";
+import { isInternalTopic } from "../../../model/internal-topics.ts";
 import { LIMITS } from "../../../model/limits.ts";
 import {
   requireMetadataVersion,
   STANDBY_METADATA_VERSION,
 } from "../../../model/metadata-version.ts";
+import { SCHEMAS_TOPIC } from "../../../model/schemas-topic.ts";
+import type { Load } from "../../../placement/load.ts";
+import { Topology } from "../../../placement/spread.ts";
+import { clusterLoadOf } from "../../cluster-load.ts";
 import type { CreateTopicResult, CreateTopics, NewTopic } from "../../commands.ts";
 import type { MetadataImage } from "../../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
+import { placeOf } from "../../machines.ts";
 import { partitionHosts } from "../../node-roles.ts";
 import type { TopicOrigin } from "../../origins.ts";
 import type { ConfigRecord, MetadataRecord, TopicRecord } from "../../records.ts";
@@ -48,6 +54,7 @@ export function decideCreateTopics(
   for (const { name } of request.topics) names.set(name, (names.get(name) ?? 0) + 1);
   const collisions = new NameCollisions(image);
   let totalCount = partitionsCountIn(image);
+  const clusterLoad = clusterLoadOf(image);
   const create = (topic: NewTopic, index: number): CreateTopicResult => {
     const topicId = context.topicIds[index] as TopicId;
     let planned: Plan | undefined;
@@ -74,10 +81,11 @@ export function decideCreateTopics(
       const plan = planPartitions(
         image,
         topic,
-        { ...context, seed, totalCount },
+        { ...context, seed, totalCount, clusterLoad },
         request.validateOnly,
       );
       totalCount += plan.partitionsCount;
+      for (const replicas of plan.replicas) clusterLoad.count(replicas);
       collisions.add(topic.name);
       planned = plan;
     });
@@ -172,7 +180,7 @@ interface Plan {
 function planPartitions(
   image: MetadataImage,
   topic: NewTopic,
-  context: DecideContext & { readonly totalCount: number },
+  context: DecideContext & { readonly totalCount: number; readonly clusterLoad: Load },
   validateOnly: boolean,
 ): Plan {
   const { assignment } = topic;
@@ -207,9 +215,31 @@ function planPartitions(
     // Placing one partition checks as much as placing all.
     partitionsCount: validateOnly ? 1 : partitionsCount,
     replicationFactor,
+    minIsr: minIsrOf(image, topic),
+    clusterLoad: context.clusterLoad,
     seed: context.seed,
   });
+  if (context.awaitsVoter) checkMachines(image, topic.name, replicationFactor);
   return { partitionsCount, replicationFactor, replicas };
+}
+
+function minIsrOf(image: MetadataImage, { name, configs }: NewTopic): number {
+  return configNumber("topic", MIN_INSYNC_REPLICAS, {
+    ...topicSources(image, name, new Map()),
+    topic: new Map(Object.entries(configs)),
+  });
+}
+
+/** Any client can cause an internal topic, even while a new cluster's last machine is starting. */
+function checkMachines(image: MetadataImage, name: string, replicationFactor: number): void {
+  if (name !== SCHEMAS_TOPIC && !isInternalTopic(name, image.metadataVersion)) return;
+  const { length } = new Topology(placeableBrokers(image).map(placeOf)).machines;
+  if (length >= replicationFactor) return;
+  throw new OttlaError(
+    "BROKER_NOT_AVAILABLE",
+    `the replication factor of ${name} is ${replicationFactor}, but only ${length} machines have brokers, and a voter has yet to register; start it, or try again`,
+    { field: "replicationFactor" },
+  );
 }
 
 function checkAgrees(field: string, asked: number, assigned: number): void {
@@ -257,10 +287,7 @@ function topicRecords(
   plan: Plan & { readonly configs: readonly ConfigRecord[] },
 ): readonly MetadataRecord[] {
   const { name } = topic;
-  const minIsr = configNumber("topic", MIN_INSYNC_REPLICAS, {
-    ...topicSources(image, name, new Map()),
-    topic: new Map(Object.entries(topic.configs)),
-  });
+  const minIsr = minIsrOf(image, topic);
   const hasOrigin = image.metadataVersion >= STANDBY_METADATA_VERSION;
   return [
     { type: "topic", topicId, name, ...(hasOrigin && { origin: { kind: "created" } }) },

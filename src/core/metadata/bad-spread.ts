@@ -1,0 +1,34 @@
+/** Finds the replicas and voters that share a rack or a machine without need. */
+import type { BrokerId } from "../model/ids.ts";
+import { Topology } from "../placement/spread.ts";
+import type { MetadataImage } from "./image.ts";
+import { placeOf } from "./machines.ts";
+import { partitionHosts } from "./node-roles.ts";
+import { drainingBroker } from "./reassignment-job.ts";
+
+/** The number of badly spread partitions, for each topic that has some. Moving ones do not count. */
+export function badlySpreadTopics(image: MetadataImage): ReadonlyMap<string, number> {
+  const draining = drainingBroker(image.reassignmentJob);
+  const topology = new Topology(
+    partitionHosts(image)
+      .filter(({ id }) => id !== draining)
+      .map(placeOf),
+  );
+  const found = new Map<string, number>();
+  for (const { name, partitions } of image.topics.values()) {
+    for (const { adding, removing, replicas } of partitions) {
+      if (adding.length + removing.length > 0 || !topology.isBadlySpread(replicas)) continue;
+      found.set(name, (found.get(name) ?? 0) + 1);
+    }
+  }
+  return found;
+}
+
+export function badlySpreadVoters(
+  image: MetadataImage,
+  voters: readonly { readonly id: BrokerId }[],
+): readonly BrokerId[] {
+  const topology = new Topology([...image.brokers.values()].map(placeOf));
+  const ids = [...new Set(voters.map(({ id }) => id))];
+  return ids.filter((id) => topology.betterThan(id, ids).length > 0);
+}

@@ -105,7 +105,7 @@ function spreadWarnings(
   );
   const [first, ...others] = moves.filter(
     ({ from, to }) =>
-      topology.isBadlySpread(to) ||
+      (topology.isBadlySpread(to) && !topology.isBadlySpread(from)) ||
       topology.machinesCountOf(to) < Math.min(topology.machinesCountOf(from), to.length),
   );
   if (first === undefined) return [];

@@ -173,6 +173,36 @@ export function peerNetworkSuite(name: string, make: () => Promise<PeerNetworkSu
       await dispose();
     });
 
+    test("carries a broker's machine, and the controller's request for its disk space", async () => {
+      const { left, right, address, until, dispose } = await make();
+      const seen: unknown[] = [];
+      const state = { active: true, fenced: false, registered: true, mayShutDown: false };
+      const listener = await right.listen(address, {
+        ...REFUSE,
+        controller: (stream) => {
+          stream.onMessage = (message) => {
+            seen.push(message);
+            stream.send({ type: "status", leaderId: 1, term: 1, ...state, reportStorage: true });
+          };
+        },
+      });
+      const stream = left.open(listener.address, "controller");
+      stream.onMessage = (message) => seen.push(message);
+      const who = { brokerId: 1, incarnationId: "i", brokerEpoch: 1, machine: "m" };
+      stream.send({
+        type: "heartbeat",
+        ...who,
+        appliedIndex: 0,
+        wantFence: false,
+        wantShutdown: false,
+      });
+      await until(() => seen.length === 2);
+      expect(seen).toMatchObject([{ machine: "m" }, { reportStorage: true }]);
+      stream.close();
+      await listener.close();
+      await dispose();
+    });
+
     test("carries replication frames with their bytes", async () => {
       const { left, right, address, until, dispose } = await make();
       let acceptor: Incoming<"replication"> | undefined;

@@ -23,7 +23,7 @@ const SUBJECTS: Readonly<Record<string, RegExp>> = {
   "Backups and tiered storage": /^(?:backup|remote|log\.local|follower\.fetch\.last)\./,
   Compaction: /^log\.clean/,
   "Storage and retention": /^log\.|\.leveldb\.|\.log\.dirs\./,
-  Replication: /^(?:auto\.leader|follower|leader|min\.insync|replica|unclean)\./,
+  Replication: /^(?:auto\.(?:leader|repair)|follower|leader|min\.insync|replica|unclean)\./,
   "Groups and offsets": /^(?:errors|group|offsets?)\./,
   Transactions: /^(?:internal\.)?transaction/,
   TLS: /^(?:inter\.broker|security|ssl)\./,

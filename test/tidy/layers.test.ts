@@ -15,7 +15,7 @@ const within = (folder: string) => (names: string) => names.replace(/\S+/g, `${f
 const [core, server, services] = ["core", "server", "api/services"].map(within);
 
 const COMMON = core("base model config security");
-const PURE = `${COMMON} ${core("record raft metadata replica kafka-wire coordinator group transaction share-partition queue schedule tier")}`;
+const PURE = `${COMMON} ${core("record raft placement metadata replica kafka-wire coordinator group transaction share-partition queue schedule tier")}`;
 const DATA = `${PURE} ports ${server("concurrency storage")}`;
 /** What queues, schedules, backup and recovery build on. None of the four imports another. */
 const NODE = `${DATA} ${server("quorum replication coordinator tiering links operations lifecycle")}`;
@@ -35,7 +35,8 @@ const LAYERS = {
   "core/security": layer(core("base model")),
   "core/record": layer(COMMON),
   "core/raft": layer(COMMON),
-  "core/metadata": layer(COMMON),
+  "core/placement": layer(core("base model")),
+  "core/metadata": layer(`${COMMON} core/placement`),
   "core/replica": layer(`${COMMON} ${core("record metadata")}`),
   "core/kafka-wire": layer(`${COMMON} gen`),
   "core/coordinator": layer(`${COMMON} core/record`),
@@ -80,7 +81,7 @@ const LAYERS = {
     "node: avsc ajv ajv-formats protobufjs @bufbuild/protobuf lossless-json",
   ),
   client: layer(
-    `${COMMON} ${core("record kafka-wire group transaction share-partition")} ports ${CLIENT_ADAPTERS} gen`,
+    `${COMMON} ${core("record placement kafka-wire group transaction share-partition")} ports ${CLIENT_ADAPTERS} gen`,
     "@grpc/grpc-js",
   ),
   "client/schema": layer(`${COMMON} client schema`, "node:"),

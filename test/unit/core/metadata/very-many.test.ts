@@ -83,7 +83,7 @@ test("a topic that is deleted before the others have come stays deleted", () => 
 test("no partitions are placed that are more than a cluster may have", () => {
   const topics = new Map<string, TopicImage>();
   for (let count = 0; count < LIMITS.partitionsPerClusterCount; count += 10_000) {
-    const partitions = new Array<TopicImage["partitions"][number]>(10_000);
+    const partitions = new Array(10_000).fill({ replicas: [] });
     topics.set(`id-${count}`, { id: `id-${count}`, name: `topic-${count}`, partitions });
   }
   const { reply } = decideCreateTopics(

@@ -35,6 +35,8 @@ export interface MachinesOptions extends RunWorldOptions {
 const FEATURES: readonly Feature[] = ["groups", "kafka", "transactions", "compaction"];
 const REPAIR_AFTER_MS = 4_000;
 const WAIT_MS = 120_000;
+/** Until a requested topic, or the internal topic of a new client, exists. */
+const CREATED_MS = 2_000;
 const LOOK_MS = 50;
 const REQUEST_MS = 5_000;
 
@@ -118,6 +120,7 @@ class Run implements Play, Domains {
     workload.createTopics();
     await this.#until("the topics are created", () => workload.ready && cluster.atRest);
     workload.start();
+    await cluster.world.runFor(CREATED_MS);
     const endMs = cluster.world.nowMs + this.#options.faultsMs;
     while (cluster.world.nowMs < endMs) await this.#failAndReturn();
     await this.#untilWhole();
@@ -181,6 +184,7 @@ class Run implements Play, Domains {
     );
     await this.#cluster.world.runFor(this.#prng.between(0, 2 * REPAIR_AFTER_MS));
     this.#addPartitions();
+    await this.#cluster.world.runFor(CREATED_MS);
     if (this.#repairs)
       await this.#untilAll("F4 a lost machine is replaced", (state) => this.#isSound(state));
     const { acknowledgedCount } = this.#workload;
@@ -242,8 +246,10 @@ class Run implements Play, Domains {
       partitionsCount: prng.between(1, 3),
       replicationFactor: prng.pick([2, 3, 3, 4]),
     };
+    // A higher minimum can force a narrow spread, which only the repair widens again.
+    const configs = { "min.insync.replicas": this.#repairs ? "2" : "1" };
     const topics = [
-      { name: `meanwhile-${++this.#topicsCount}`, ...sizes, assignment: [], configs: {} },
+      { name: `meanwhile-${++this.#topicsCount}`, ...sizes, assignment: [], configs },
     ];
     api
       ?.controller("create-topics", { topics, validateOnly: false }, REQUEST_MS)

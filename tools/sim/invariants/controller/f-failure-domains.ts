@@ -3,8 +3,11 @@
  * placement, and does not read the racks and machines in the metadata.
  * - F1: a new partition is on as many racks, and as many machines, as it can be.
  * - F2: a completed move keeps the number of replicas, and lowers neither count.
- * A machine that the repair may have given up need not be used.
+ * A machine that the repair may have given up need not be used. While only one rack or machine runs,
+ * a new partition may stay within it, as far as it must to accept writes.
  */
+import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
+import { configuredMinIsr } from "../../../../src/core/metadata/image-configs.ts";
 import type { BrokerId } from "../../../../src/core/model/ids.ts";
 import type { Location } from "../../cluster/cluster-config.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
@@ -32,17 +35,37 @@ export function spreadProblem(
   return undefined;
 }
 
+/** The running brokers, if a full spread could leave too few running replicas for a write. */
+function confinedTo(
+  domains: Domains,
+  image: MetadataImage,
+  topicId: string,
+  replicas: readonly BrokerId[],
+): readonly BrokerId[] | undefined {
+  const minIsr = configuredMinIsr(image, image.topics.get(topicId)?.name ?? "");
+  const running = [...image.brokers.values()]
+    .filter(({ fenced, inControlledShutdown }) => !fenced && !inControlledShutdown)
+    .map(({ id }) => id);
+  const used = replicas.filter((id) => running.includes(id));
+  const isForced =
+    used.length <= minIsr &&
+    spreadProblem(domains, used, running) === undefined &&
+    spreadProblem(domains, used, domains.usable()) !== undefined;
+  return isForced ? running : undefined;
+}
+
 export function failureDomains(context: Pick<RunContext, "fail">, domains: Domains): Invariant {
   /** By partition: its replicas when it last had no move. */
   const settled = new Map<string, readonly BrokerId[]>();
   return {
     onMetadata(step) {
-      for (const { key, after } of partitionSteps(step)) {
+      for (const { key, after, record } of partitionSteps(step)) {
         const { adding, removing, replicas } = after;
         if (adding.length + removing.length > 0) continue;
         const old = settled.get(key);
         settled.set(key, replicas);
-        const choices = domains.usable().filter((id) => old?.includes(id) ?? true);
+        const allowed = old ?? confinedTo(domains, step.after, record.topicId, replicas);
+        const choices = domains.usable().filter((id) => allowed?.includes(id) ?? true);
         const problem =
           old === undefined || old.length === replicas.length
             ? spreadProblem(domains, replicas, choices)

@@ -32,9 +32,11 @@ export interface MachinesOptions extends RunWorldOptions {
   readonly verbose?: boolean;
 }
 
+/** Only long runs draw these, because checking them takes most of the time. */
 const FEATURES: readonly Feature[] = ["groups", "kafka", "transactions", "compaction"];
+const LONG_RUN_MS = 10_000;
 const REPAIR_AFTER_MS = 4_000;
-const WAIT_MS = 120_000;
+const WAIT_MS = 60_000;
 /** Until a requested topic, or the internal topic of a new client, exists. */
 const CREATED_MS = 2_000;
 const LOOK_MS = 50;
@@ -77,7 +79,9 @@ class Run implements Play, Domains {
     this.#prng = prng;
     this.#repairs = options.seed % 4 !== 0;
     this.locations = drawLocations(prng, machinesCount);
-    const features = FEATURES.filter((feature) => featuresOf(options.seed).has(feature));
+    const features = FEATURES.filter(
+      (feature) => options.faultsMs >= LONG_RUN_MS && featuresOf(options.seed).has(feature),
+    );
     const drawn = drawWorkload(prng.fork("plan"), new Set([...features, "light"]), 2);
     const plan = { ...drawn, relaxed: false };
     const repair = {

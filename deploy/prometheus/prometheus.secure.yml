@@ -9,6 +9,10 @@ rule_files:
 
 scrape_configs:
   - job_name: ottla
+    # With `ottla broker --processes`, list only each machine's first broker. It reports the others,
+    # with their own `instance` labels.
+    params: { scope: [machine] }
+    honor_labels: true
     scheme: https
     tls_config: { ca_file: /run/ottla/ca.crt }
     basic_auth: { username: prometheus, password_file: /run/ottla/password }

@@ -9,6 +9,10 @@ rule_files:
 
 scrape_configs:
   - job_name: ottla
+    # With `ottla broker --processes`, list only each machine's first broker. It reports the others,
+    # with their own `instance` labels.
+    params: { scope: [machine] }
+    honor_labels: true
     static_configs:
       - targets: ["broker-1:9292", "broker-2:9292", "broker-3:9292"]
         labels:

@@ -1,10 +1,10 @@
 /**
- * A broker in a child process, as used by `ottla dev` and `ottla/testing`. The child leads its own
- * process group, so that Ctrl-C reaches only the supervisor. It exits when the IPC channel closes, so
- * that it never outlives a killed parent.
+ * A broker in a child process, as used by `ottla dev`, `ottla broker --processes` and
+ * `ottla/testing`. The child leads its own process group, so that Ctrl-C reaches only the supervisor.
+ * It exits when the IPC channel closes, so that it never outlives a killed parent.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import {
   closeSync,
   existsSync,
@@ -31,6 +31,7 @@ let nodeFlags: readonly string[] | undefined;
 
 /** Brokers always run the built code: Node 20 cannot run the sources. */
 const COMMAND_FILE = join(PACKAGE_ROOT, "dist", "cli", "ottla.cjs");
+const LOG_NAME = "broker.log";
 const LOG_FILE_BYTES = 16 * 1024 * 1024;
 
 /** Messages from a broker to its parent process. */
@@ -60,23 +61,23 @@ export interface BrokerExit {
 export class BrokerProcess {
   readonly id: BrokerId;
   readonly pid: number;
-  /** The output of this broker, including earlier runs. */
-  readonly logFile: string;
+  /** The output of this broker, including earlier runs. Undefined if it shares the parent's output. */
+  readonly logFile: string | undefined;
   /** Settles when the broker is registered and unfenced. Rejects if it exits first. */
   readonly ready: Promise<void>;
   /** Never rejects. */
   readonly exited: Promise<BrokerExit>;
   readonly #child: ChildProcess;
-  readonly #frozenFile: string;
+  readonly #frozenFile: string | undefined;
   #exit: BrokerExit | undefined;
   #refusal: OttlaError | undefined;
 
-  private constructor(options: BrokerProcessOptions, child: ChildProcess, logFile: string) {
-    this.id = options.id;
+  private constructor(id: BrokerId, child: ChildProcess, directory?: string) {
+    this.id = id;
     this.#child = child;
-    this.#frozenFile = join(options.directory, "frozen");
+    this.#frozenFile = directory && join(directory, "frozen");
     this.pid = child.pid as number;
-    this.logFile = logFile;
+    this.logFile = directory && join(directory, LOG_NAME);
     this.exited = new Promise((resolve) => {
       child.once("exit", (code, signal) => {
         this.#exit = { code, signal };
@@ -86,7 +87,7 @@ export class BrokerProcess {
     this.ready = new Promise((resolve, reject) => {
       child.on("message", (message: BrokerMessage) => {
         if (message.type === "ready") resolve();
-        else this.#refusal = refusalOf(options.id, message);
+        else if (message.type === "failed") this.#refusal = refusalOf(id, message);
       });
       this.exited.then((exit) => reject(this.#refusal ?? this.#ended(exit)), reject);
     });
@@ -99,38 +100,34 @@ export class BrokerProcess {
     mkdirSync(options.directory, { recursive: true });
     const configFile = join(options.directory, "broker.properties");
     writeFileSync(configFile, formatProperties(options.properties));
-    const logFile = join(options.directory, "broker.log");
+    const logFile = join(options.directory, LOG_NAME);
     setLargeLogAside(logFile);
-    const execPath = nodeExecutable();
-    const { argv, argv0, env, execArgv, platform } = process;
-    nodeFlags ??= knownNodeFlags(NODE_FLAGS, { argv, argv0, env, execArgv, execPath, platform });
     const log = openSync(logFile, "a");
     try {
-      const child = spawn(
-        execPath,
-        [
-          ...nodeFlags,
-          ...(options.nodeArguments ?? []),
-          COMMAND_FILE,
-          "broker",
-          "--config",
-          configFile,
-          "--exit-with-parent",
-        ],
-        {
-          detached: true,
-          stdio: ["ignore", log, log, "ipc"],
-          env: childEnvironment(process.env),
-        },
-      );
-      child.on("error", () => undefined);
-      if (child.pid === undefined) {
-        throw new OttlaError("UNKNOWN_SERVER_ERROR", `broker ${options.id} could not be started`);
-      }
-      return new BrokerProcess(options, child, logFile);
+      // The file is the complete configuration, so the parent's broker settings must not apply.
+      const env = Object.entries(process.env).filter(([name]) => !isBrokerVariable(name));
+      const child = spawnBroker(options, ["--config", configFile, "--exit-with-parent"], {
+        stdio: ["ignore", log, log, "ipc"],
+        env: Object.fromEntries(env),
+      });
+      return new BrokerProcess(options.id, child, options.directory);
     } finally {
       closeSync(log);
     }
+  }
+
+  /** The broker asks for its configuration over `channel`, and writes to this process's output. */
+  static startSupervised(id: BrokerId, nodeArguments: readonly string[]): BrokerProcess {
+    const child = spawnBroker({ id, nodeArguments }, ["--supervised"], {
+      stdio: ["ignore", "inherit", "inherit", "ipc"],
+      serialization: "advanced",
+      env: { ...process.env, OTTLA_PROCESSES: undefined },
+    });
+    return new BrokerProcess(id, child);
+  }
+
+  get channel(): Pick<ChildProcess, "on" | "send"> {
+    return this.#child;
   }
 
   /** The startup error that the broker reported, if any. */
@@ -149,14 +146,15 @@ export class BrokerProcess {
 
   /** The broker keeps its connections open, but does not respond until `thaw`. */
   freeze(): void {
-    if (process.platform === "win32") {
+    if (process.platform === "win32" && this.#frozenFile !== undefined) {
       writeFileSync(this.#frozenFile, "");
       this.#tell({ type: "freeze", whileExists: this.#frozenFile });
     } else this.kill("SIGSTOP");
   }
 
   thaw(): void {
-    if (process.platform === "win32") rmSync(this.#frozenFile, { force: true });
+    if (process.platform === "win32" && this.#frozenFile !== undefined)
+      rmSync(this.#frozenFile, { force: true });
     else this.kill("SIGCONT");
   }
 
@@ -173,6 +171,7 @@ export class BrokerProcess {
 
   /** The last lines of the log file, for error messages. */
   logTail(linesCount: number): string {
+    if (this.logFile === undefined) return "";
     return readFileSync(this.logFile, "utf8").trimEnd().split("\n").slice(-linesCount).join("\n");
   }
 
@@ -183,9 +182,10 @@ export class BrokerProcess {
 
   #ended(exit: BrokerExit): OttlaError {
     const how = exit.signal === null ? `with exit code ${exit.code}` : `on ${exit.signal}`;
+    const tail = this.logFile ? `; the end of ${this.logFile}:\n${this.logTail(10)}` : "";
     return new OttlaError(
       "BROKER_NOT_AVAILABLE",
-      `broker ${this.id} exited ${how} before it was ready; the end of ${this.logFile}:\n${this.logTail(10)}`,
+      `broker ${this.id} exited ${how} before it was ready${tail}`,
     );
   }
 }
@@ -212,8 +212,24 @@ function setLargeLogAside(logFile: string): void {
  */
 const MALLOC_ARENA_MAX = "2";
 
-/** Children get a complete configuration, so they must not inherit the parent's broker settings. */
-function childEnvironment(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const own = Object.entries(environment).filter(([name]) => !isBrokerVariable(name));
-  return { UV_THREADPOOL_SIZE: THREAD_POOL_SIZE, MALLOC_ARENA_MAX, ...Object.fromEntries(own) };
+function spawnBroker(
+  { id, nodeArguments = [] }: Pick<BrokerProcessOptions, "id" | "nodeArguments">,
+  words: readonly string[],
+  options: SpawnOptions,
+): ChildProcess {
+  const execPath = nodeExecutable();
+  const { argv, argv0, env, execArgv, platform } = process;
+  nodeFlags ??= knownNodeFlags(NODE_FLAGS, { argv, argv0, env, execArgv, execPath, platform });
+  const child = spawn(
+    execPath,
+    [...nodeFlags, ...nodeArguments, COMMAND_FILE, "broker", ...words],
+    {
+      ...options,
+      detached: true,
+      env: { UV_THREADPOOL_SIZE: THREAD_POOL_SIZE, MALLOC_ARENA_MAX, ...options.env },
+    },
+  );
+  child.on("error", () => undefined);
+  if (child.pid !== undefined) return child;
+  throw new OttlaError("UNKNOWN_SERVER_ERROR", `broker ${id} could not be started`);
 }

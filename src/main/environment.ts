@@ -42,6 +42,7 @@ export const IN_IMAGE = "OTTLA_IN_IMAGE";
 /** Ottla's own variables that are not broker settings. */
 const OF_COMMANDS: ReadonlySet<string> = new Set([
   "OTTLA_BOOTSTRAP_SERVERS",
+  "OTTLA_PROCESSES",
   "OTTLA_PROFILE",
   "OTTLA_REGISTRY_URL",
   "OTTLA_TLS",

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { wouldSharePort } from "../adapters/network/shared-ports.ts";
 import { OttlaError } from "../core/model/errors.ts";
 import type { BrokerId } from "../core/model/ids.ts";
+import type { PeerAddress } from "../ports/peer-network.ts";
 import { formatLogDirs } from "./log-dirs.ts";
 
 export interface LocalBroker {
@@ -145,12 +146,18 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 }
 
 export async function isPortFree(port: number): Promise<boolean> {
-  if (await wouldSharePort({ host: LOOPBACK, port })) return false;
+  return (await bindError({ host: LOOPBACK, port })) === undefined;
+}
+
+/** The system's error code if the address cannot be bound now. An empty host is every interface. */
+export async function bindError({ host, port }: PeerAddress): Promise<string | undefined> {
+  if (await wouldSharePort({ host, port })) return "EADDRINUSE";
   return await new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", () => resolve(false));
-    server.listen({ port, host: LOOPBACK, exclusive: true }, () => {
-      server.close(() => resolve(true));
+    // A client that is reconnecting to this port would keep the server from closing.
+    const server = createServer((socket) => socket.destroy());
+    server.once("error", ({ code }: NodeJS.ErrnoException) => resolve(code ?? "UNKNOWN"));
+    server.listen({ port, ...(host !== "" && { host }), exclusive: true }, () => {
+      server.close(() => resolve(undefined));
     });
   });
 }

@@ -5,12 +5,20 @@ import type { ParentMessage } from "./broker-process.ts";
 
 const THAW_POLL_MS = 10;
 
-/** Node queues the messages that arrive before this call. */
-export function onParentRequests(onStop: () => void): void {
-  process.on("message", (message: ParentMessage) => {
-    if (message.type === "stop") onStop();
-    else if (message.type === "freeze") blockWhileExists(message.whileExists);
+let stopRequested: Promise<void> | undefined;
+
+/**
+ * Resolves when the parent asks the broker to stop. Node queues messages only until the first
+ * listener is added, so call this before adding another one.
+ */
+export function followParentRequests(): Promise<void> {
+  stopRequested ??= new Promise((resolve) => {
+    process.on("message", (message: ParentMessage) => {
+      if (message.type === "stop") resolve();
+      else if (message.type === "freeze") blockWhileExists(message.whileExists);
+    });
   });
+  return stopRequested;
 }
 
 /** A blocked event loop receives no message, so a file tells it when to continue. */

@@ -138,6 +138,6 @@ async function refusal(
   return new OttlaError(code, `log.dirs: ${message}`, { cause: thrown, field: "log.dirs" });
 }
 
-function mebibytes(bytes: number): string {
+export function mebibytes(bytes: number): string {
   return `${Math.floor(bytes / MIB)} MiB`;
 }

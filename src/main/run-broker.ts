@@ -17,7 +17,7 @@ import type { TlsAcceptor } from "../adapters/tls/acceptor.ts";
 import { startGrpcServer } from "../api/grpc/server.ts";
 import type { ApiContext } from "../api/http/exchange.ts";
 import { HTTP_LIMITS } from "../api/http/limits.ts";
-import { startHttpServer } from "../api/http/server.ts";
+import { type MachineReports, startHttpServer } from "../api/http/server.ts";
 import { KafkaServer } from "../api/kafka/server.ts";
 import type { BrokerConfig, Listener } from "../core/config/broker-config.ts";
 import { httpApisOf } from "../core/config/http-config.ts";
@@ -29,7 +29,7 @@ import {
 import { configBoolean, configNumber } from "../core/config/values.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
-import type { LogFields, Logger } from "../ports/logger.ts";
+import type { Logger } from "../ports/logger.ts";
 import { type Authenticator, loginOf } from "../server/access/login/authenticator.ts";
 import { Broker } from "../server/broker/broker.ts";
 import { withClusterClock } from "../server/quorum/cluster-clock.ts";
@@ -42,19 +42,15 @@ import { GatewayHost } from "./gateway-host.ts";
 import { JAVA_OPTIONS } from "./jaas-file.ts";
 import { loadTls } from "./listener-tls.ts";
 import { openAuthenticator } from "./logins.ts";
+import type { SupervisorLink } from "./machine/supervisor-link.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
-import { onParentRequests } from "./parent-requests.ts";
 import { checkMachine } from "./preflight.ts";
-import { onStopSignals } from "./stop-signals.ts";
+import { logConfigWarnings, type RunOptions, stopRequests } from "./run-options.ts";
 import { version } from "./version.ts";
 
-export interface RunBrokerOptions {
-  /** Stop when the parent process asks for it, or when the IPC channel to it breaks. */
-  readonly exitWithParent: boolean;
-  /** Settings that were given but have no effect, logged at startup. Default: none. */
-  readonly withoutEffect?: readonly string[];
-  /** Warnings about the configuration, logged at start. Default: none. */
-  readonly warnings?: readonly { readonly message: string; readonly fields: LogFields }[];
+export interface RunBrokerOptions extends RunOptions {
+  /** Set for a broker of `ottla broker --processes`. */
+  readonly supervisor?: SupervisorLink;
 }
 
 /** The broker logs a warning at startup if it can accept fewer connections than this. */
@@ -67,8 +63,6 @@ const STOP_SLACK_MS = 10_000;
 const ORPHAN_STOP_MS = 5_000;
 const ACL_BYPASS_WARNING_INTERVAL_MS = 600_000;
 const EXIT_DEFECT = 1;
-/** The exit status that a shell reports for a process killed by SIGTERM. */
-const EXIT_AT_ONCE = 143;
 
 /**
  * Runs until a stop signal and returns the exit code. If startup fails, it stops everything and rejects
@@ -88,9 +82,8 @@ export async function runBroker(config: BrokerConfig, options: RunBrokerOptions)
   }
   dieOfDefects(logger);
   const stop = stopRequests(logger, options);
-  const { withoutEffect = [] } = options;
-  if (withoutEffect.length > 0) logger.warn("settings without effect", { settings: withoutEffect });
-  for (const { message, fields } of options.warnings ?? []) logger.warn(message, fields);
+  if (options.exitWithParent) exitWhenOrphaned();
+  logConfigWarnings(logger, options);
   try {
     await checkMachine(config);
     // Before any directory is locked or opened, so that all of them stay untouched.
@@ -99,7 +92,11 @@ export async function runBroker(config: BrokerConfig, options: RunBrokerOptions)
     checkPeerAuthentication(config, level ?? HIGHEST_METADATA_VERSION);
     warnOfAclBypass(logger, config);
     await refuseSharedPorts(config.listeners);
-    const running = await RunningBroker.start(ports, await resolveOwnBootstrapServer(config));
+    const running = await RunningBroker.start(
+      ports,
+      await resolveOwnBootstrapServer(config),
+      options,
+    );
     const ready = running.announceReady();
     const reason = await stop.requested;
     logger.info("the broker is shutting down", { reason });
@@ -130,7 +127,11 @@ class RunningBroker {
     this.#listeners = opened;
   }
 
-  static async start(machine: NodePorts, config: BrokerConfig): Promise<RunningBroker> {
+  static async start(
+    machine: NodePorts,
+    config: BrokerConfig,
+    { supervisor }: RunBrokerOptions,
+  ): Promise<RunningBroker> {
     // The listeners need the cluster time too, because the gateway gives records their timestamps.
     const ports = withClusterClock(machine, config.nodeId);
     registerProcessMetrics(ports.meter, { version: version(), listeners: config.listeners });
@@ -160,9 +161,17 @@ class RunningBroker {
       opened.push({ close: async () => authenticator?.close() });
       const parts = { authenticator, broker, ports, config };
       const kafka = new KafkaServer({ ...parts, streams });
+      const reports = supervisor?.attach(broker, ports);
       for (const listener of config.listeners) {
         const tls = acceptors.get(listener.name);
-        const server = await openListener({ ...parts, tls, listener, kafka, gateway });
+        const server = await openListener({
+          ...parts,
+          tls,
+          listener,
+          kafka,
+          gateway,
+          machine: reports,
+        });
         if (server !== undefined) opened.push(server);
       }
       return new RunningBroker(broker, [...opened, gateway]);
@@ -251,6 +260,7 @@ interface ListenerParts {
   readonly authenticator: Authenticator | undefined;
   readonly kafka: KafkaServer;
   readonly gateway: GatewayHost;
+  readonly machine: MachineReports | undefined;
 }
 
 /** Returns undefined for the inter-broker listener, which the broker opens itself. */
@@ -291,26 +301,11 @@ function apiContextOf(parts: ListenerParts): ApiContext | undefined {
   };
 }
 
-type StopReason = NodeJS.Signals | "request" | "parent";
-
-function stopRequests(
-  logger: Logger,
-  options: RunBrokerOptions,
-): { readonly requested: Promise<StopReason> } {
-  const requested = new Promise<StopReason>((resolve) => {
-    const onAgain = (signal: NodeJS.Signals): void => {
-      logger.warn("second signal received; exiting immediately", { signal });
-      process.exit(EXIT_AT_ONCE);
-    };
-    onStopSignals({ onStop: resolve, onAgain });
-    if (options.exitWithParent) {
-      onParentRequests(() => resolve("request"));
-      process.once("disconnect", () => resolve("parent"));
-      // The parent may have exited before the handler was registered.
-      if (process.connected !== true) resolve("parent");
-    }
-  });
-  return { requested };
+/** Covers a parent that dies while the broker is still starting, or already in a long shutdown. */
+function exitWhenOrphaned(): void {
+  const exitLater = (): void => void setTimeout(() => process.exit(0), 2 * ORPHAN_STOP_MS).unref();
+  if (process.connected === true) process.once("disconnect", exitLater);
+  else exitLater();
 }
 
 /** An unexpected error ends the process, because its in-memory state can no longer be trusted. */

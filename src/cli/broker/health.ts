@@ -10,6 +10,7 @@ import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts"
 import { hasOnlyRole } from "../../core/config/roles.ts";
 import { tlsSettingsOf } from "../../core/config/security/tls-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { furtherBrokers } from "../../main/machine/core/layout.ts";
 import { version } from "../../main/version.ts";
 import { integer } from "../arguments.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
@@ -45,6 +46,8 @@ which responds once the broker has become ready. With TLS it does not verify the
 certificate, and presents that certificate if the listener demands one. A controller-only node with
 neither listener counts as ready once its controller listener accepts connections.
 
+If ottla broker runs several processes, all of them must pass.
+
 Examples:
   $ ottla health --config broker.properties
   $ ottla health --live`,
@@ -61,7 +64,11 @@ Examples:
         const url = `${http.tls ? "https" : "http"}://${addressOf(http)}${path}`;
         await print(await ask(url, await connectTo(config, http), options.timeoutMs));
       } else if (kafka !== undefined) {
-        await print(await askAsKafkaClient(kafka, await connectTo(config, kafka), options));
+        for (const { listeners } of await brokersOfMachine(config)) {
+          const own = listeners.find(({ name }) => name === kafka.name) as Listener;
+          await askAsKafkaClient(own, await connectTo(config, own), options);
+        }
+        await print("ok");
       } else if (internal !== undefined && hasOnlyRole(config.properties, "controller")) {
         const connect = await connectTo(config, internal);
         await print(await askAsKafkaClient(internal, connect, { ...options, live: true }));
@@ -70,6 +77,15 @@ Examples:
         throw new OttlaError("INVALID_CONFIG", message, { field: "listeners" });
       }
     });
+}
+
+async function brokersOfMachine(config: BrokerConfig): Promise<readonly BrokerConfig[]> {
+  const { placeData } = await import("../../main/data-location.ts");
+  const { readStoredBrokers } = await import("../../main/machine/stored-brokers.ts");
+  const placed = await placeData(config, { overridesLogDirs: false });
+  const { brokerIds, processes } = await readStoredBrokers(placed.config.logDirs);
+  const further = furtherBrokers(config, processes);
+  return [config, ...further.filter(({ nodeId }) => brokerIds.includes(nodeId))];
 }
 
 /** The check sends no secret, and a certificate seldom names the local address, so any is accepted. */
@@ -104,7 +120,7 @@ async function ask(
   let said: string;
   try {
     // `fetch` is not used because it refuses ports that browsers block, such as 6000 and 10080.
-    const request = get(url.replace(/^https/, "http"), {
+    const request = get(`${url.replace(/^https/, "http")}?scope=machine`, {
       createConnection,
       signal: AbortSignal.timeout(timeoutMs),
     });

@@ -1,7 +1,9 @@
 /** `ottla log ...`: offline checks of data directories. */
+import { existsSync } from "node:fs";
 import { resolve, sep } from "node:path";
 import type { Command } from "commander";
 import { EXIT } from "../../main/exit-codes.ts";
+import { PROCESSES_FOLDER } from "../../main/machine/core/layout.ts";
 import type {
   ReplicaComparison,
   ReplicaFindings,
@@ -49,6 +51,9 @@ Examples:
       options.compare === undefined
         ? await verify(ports, path, options)
         : await compare(ports, path, storagePath(options.compare), options);
+    if (existsSync(`${path}/${PROCESSES_FOLDER}`)) {
+      note(`This was the first broker. Verify each directory in ${path}/${PROCESSES_FOLDER} too.`);
+    }
     if (!sound) process.exitCode = EXIT.RECORDS_FAILED;
   });
 }

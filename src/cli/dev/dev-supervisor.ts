@@ -8,7 +8,7 @@ import { HTTP_APIS, httpAllowedHosts, httpApisOf } from "../../core/config/http-
 import { STORE_URL } from "../../core/config/remote/store-url.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
-import { type BrokerExit, BrokerProcess } from "../../main/broker-process.ts";
+import { BrokerProcess } from "../../main/broker-process.ts";
 import {
   isPortFree,
   LOOPBACK,
@@ -18,6 +18,7 @@ import {
   localStoreOf,
   votersCountOf,
 } from "../../main/local-cluster.ts";
+import { RestartingBroker } from "../../main/restarting-broker.ts";
 import {
   type ClusterSecurity,
   localSecuritySettings,
@@ -79,8 +80,6 @@ export type DevEvent =
 const CONSOLE_PORT = 9290;
 /** Long enough to watch the other brokers fail over. */
 const RESTART_MS = 3_000;
-/** Restarts back off exponentially for a broker that cannot start. */
-const RESTART_MAX_MS = 30_000;
 const READY_TIMEOUT_MS = 60_000;
 const LOG_TAIL_LINES = 10;
 const UPGRADE_TIMEOUT_MS = 5_000;
@@ -101,13 +100,7 @@ const MANAGED_KEYS: ReadonlySet<string> = new Set([
 
 interface Member {
   readonly broker: LocalBroker;
-  process: BrokerProcess | undefined;
-  /** Consecutive starts in which the broker did not become ready. */
-  failures: number;
-  restart: NodeJS.Timeout | undefined;
-  isReady: boolean;
-  /** The tour has killed the broker, and decides when it restarts. */
-  isHeld: boolean;
+  readonly child: RestartingBroker;
 }
 
 export class DevSupervisor {
@@ -126,11 +119,7 @@ export class DevSupervisor {
     this.#report = report;
     this.#members = localBrokers(options.brokersCount, options.portOffset).map((broker) => ({
       broker,
-      process: undefined,
-      failures: 0,
-      restart: undefined,
-      isReady: false,
-      isHeld: false,
+      child: this.#childOf(broker),
     }));
   }
 
@@ -150,31 +139,26 @@ export class DevSupervisor {
   }
 
   get brokers(): readonly SupervisedBroker[] {
-    return this.#members.map(({ broker: { httpPort, id }, isReady, process }) => {
+    return this.#members.map(({ broker: { httpPort, id }, child: { isReady, process } }) => {
       return { id, httpPort, isReady, pid: process?.running ? process.pid : null };
     });
   }
 
   /** Sends SIGKILL and returns the pid. The broker stays down until `startStopped`. */
   kill(id: BrokerId): number {
-    const member = this.#members.find(({ broker }) => broker.id === id);
-    if (member?.process?.running !== true) {
+    const child = this.#members.find(({ broker }) => broker.id === id)?.child;
+    if (child?.process?.running !== true) {
       throw new OttlaError("BROKER_NOT_AVAILABLE", `broker ${id} is not running`);
     }
-    member.isHeld = true;
-    member.isReady = false;
-    member.process.kill("SIGKILL");
-    return member.process.pid;
+    child.hold();
+    child.process.kill("SIGKILL");
+    return child.process.pid;
   }
 
   /** Starts each broker that is not running, without waiting for a pending restart. */
   startStopped(): void {
-    for (const member of this.#members) {
-      if (this.#stopping || member.process?.running) continue;
-      clearTimeout(member.restart);
-      member.isHeld = false;
-      this.#launchAgain(member);
-    }
+    if (this.#stopping) return;
+    for (const { child } of this.#members) child.resume();
   }
 
   /** Settles when every broker is ready; rejects, with all of them stopped, if one cannot start. */
@@ -188,7 +172,7 @@ export class DevSupervisor {
     if (this.#options.secure) await this.#prepareSecurity();
     if (this.#stopping) return;
     try {
-      const started = Promise.all(this.#members.map((member) => this.#launch(member).ready));
+      const started = Promise.all(this.#members.map(({ child }) => child.start().ready));
       await withDeadline(started, this.#members);
     } catch (thrown) {
       await this.stop();
@@ -212,18 +196,18 @@ export class DevSupervisor {
   /** Asks every broker to stop; called again, it kills them. */
   async stop(): Promise<void> {
     if (this.#stopping) {
-      for (const { process } of this.#members) process?.kill("SIGKILL");
+      for (const { child } of this.#members) child.process?.kill("SIGKILL");
     }
     this.#stopping = true;
-    for (const { restart } of this.#members) clearTimeout(restart);
+    for (const { child } of this.#members) child.hold();
     // The tour's consumers leave their group while its coordinator still runs.
     if (this.#console !== undefined) await this.#console.close();
-    await Promise.all(this.#members.map(({ process }) => process?.stop(STOP_TIMEOUT_MS)));
+    await Promise.all(this.#members.map(({ child }) => child.stop(STOP_TIMEOUT_MS)));
   }
 
   /** Settles when no broker is running or waiting to restart. */
   async stopped(): Promise<void> {
-    await Promise.all(this.#members.map(({ process }) => process?.exited));
+    await Promise.all(this.#members.map(({ child }) => child.process?.exited));
   }
 
   async #prepareSecurity(): Promise<void> {
@@ -303,7 +287,7 @@ export class DevSupervisor {
     }
   }
 
-  #propertiesOf(member: Member): Map<string, string> {
+  #propertiesOf(member: Pick<Member, "broker">): Map<string, string> {
     const properties = localBrokerProperties({
       broker: member.broker,
       brokers: this.#members.map(({ broker }) => broker),
@@ -317,62 +301,29 @@ export class DevSupervisor {
     return new Map([...properties, ...security, ...(this.#options.settings ?? [])]);
   }
 
-  #launch(member: Member): BrokerProcess {
-    const { id } = member.broker;
-    const directory = this.#directoryOf(id);
-    const properties = this.#propertiesOf(member);
-    const process = BrokerProcess.start({ id, directory, properties });
-    member.process = process;
-    this.#report({ event: "broker-started", broker: id, pid: process.pid });
-    process.ready.then(
-      () => {
-        member.failures = 0;
-        member.isReady = true;
-        this.#report({ event: "broker-ready", broker: id, pid: process.pid });
+  #childOf(broker: LocalBroker): RestartingBroker {
+    const { id } = broker;
+    return new RestartingBroker({
+      restartMs: RESTART_MS,
+      stableMs: 0,
+      spawn: () => {
+        const properties = this.#propertiesOf({ broker });
+        const process = BrokerProcess.start({ id, directory: this.#directoryOf(id), properties });
+        this.#report({ event: "broker-started", broker: id, pid: process.pid });
+        return process;
       },
-      () => {
-        member.failures++;
+      mayRestart: () => this.#started && this.#options.restart,
+      onReady: ({ pid }) => this.#report({ event: "broker-ready", broker: id, pid }),
+      onExit: ({ pid, refusal }, exit, restartInMs) => {
+        if (this.#stopping) return;
+        const reason = refusal?.message ?? null;
+        this.#report({ event: "broker-exited", broker: id, pid, ...exit, reason, restartInMs });
       },
-    );
-    process.exited.then(
-      (exit) => this.#exited(member, process, exit),
-      () => undefined,
-    );
-    return process;
-  }
-
-  #exited(member: Member, process: BrokerProcess, exit: BrokerExit): void {
-    member.isReady = false;
-    if (this.#stopping) return;
-    const restarts = this.#started && this.#options.restart && !member.isHeld;
-    const restartInMs = restarts ? delayMs(member) : null;
-    const { id } = member.broker;
-    this.#report({
-      event: "broker-exited",
-      broker: id,
-      pid: process.pid,
-      code: exit.code,
-      signal: exit.signal,
-      reason: process.refusal?.message ?? null,
-      restartInMs,
+      onSpawnFailure: (thrown, retryInMs) => {
+        const { message } = toOttlaError(thrown);
+        note(`broker ${id} cannot be started: ${message}; retrying in ${retryInMs / 1_000} s`);
+      },
     });
-    if (restartInMs !== null) {
-      member.restart = setTimeout(() => this.#launchAgain(member), restartInMs);
-    }
-  }
-
-  /** A restart can fail on a full disk or a busy machine. The other brokers keep running. */
-  #launchAgain(member: Member): void {
-    try {
-      this.#launch(member);
-    } catch (thrown) {
-      member.failures++;
-      const againInMs = delayMs(member);
-      member.restart = setTimeout(() => this.#launchAgain(member), againInMs);
-      const { message } = toOttlaError(thrown);
-      const { id } = member.broker;
-      note(`broker ${id} cannot be started: ${message}; retrying in ${againInMs / 1_000} s`);
-    }
   }
 
   #directoryOf(id: BrokerId): string {
@@ -427,16 +378,12 @@ async function prepareData({
   );
 }
 
-function delayMs({ failures }: Member): number {
-  return Math.min(RESTART_MS * 2 ** failures, RESTART_MAX_MS);
-}
-
 async function withDeadline(started: Promise<unknown>, members: readonly Member[]): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise((resolve) => {
     timer = setTimeout(resolve, READY_TIMEOUT_MS);
   }).then(() => {
-    const logs = members.flatMap(({ isReady, process }) =>
+    const logs = members.flatMap(({ child: { isReady, process } }) =>
       isReady || !process ? [] : `${process.logFile} ends:\n${process.logTail(LOG_TAIL_LINES)}`,
     );
     const message = `the brokers were not ready after ${READY_TIMEOUT_MS} ms; ${logs.join("\n")}`;

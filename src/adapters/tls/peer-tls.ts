@@ -48,7 +48,10 @@ export class PeerTls {
         this.#checkIsBroker(own, own);
         const ids = this.#idsOf(own, own);
         if (ids.length > 0 && !ids.includes(nodeId)) {
-          throw new Error(`it belongs to broker ${ids.join(", ")}, but node.id is ${nodeId}`);
+          const advice = 'for more processes, first run "ottla security renew --processes N"';
+          throw new Error(
+            `it belongs to broker ${ids.join(", ")}, but node.id is ${nodeId}; ${advice}`,
+          );
         }
       } catch (cause) {
         const field = settings.tls.keyStore.sources[0]?.key ?? "ssl.keystore.location";

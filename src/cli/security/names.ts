@@ -19,6 +19,15 @@ export function hosts(text: string): readonly string[] {
   return split(text).map(host);
 }
 
+export function rack(text: string): string {
+  if (text.trim() !== "") return text.trim();
+  throw new InvalidArgumentError("Expected the name of a rack, not an empty one.");
+}
+
+export function racks(text: string): readonly string[] {
+  return split(text).map(rack);
+}
+
 /** Also accepts a wildcard for the first label. */
 export function certificateNames(text: string): readonly string[] {
   return split(text).map((each) =>

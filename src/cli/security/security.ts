@@ -1,8 +1,9 @@
 /** `ottla security`: creates and maintains the certificates and settings of a secure cluster. */
 import { join, resolve } from "node:path";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { PORT_OFFSET_MAX, votersCountOf } from "../../main/local-cluster.ts";
 import { formatLogDirs } from "../../main/log-dirs.ts";
+import { brokerIdsOf, PROCESSES_MAX } from "../../main/machine/core/layout.ts";
 import type { Issued } from "../../main/security/directory.ts";
 import { readManifest } from "../../main/security/files.ts";
 import { CERTIFICATE_DAYS } from "../../main/security/issuer.ts";
@@ -12,13 +13,14 @@ import {
   resolveInstallDirectory,
   securityFiles,
 } from "../../main/security/layout.ts";
+import { chooseVoters } from "../../main/security/machines.ts";
 import { bootstrapOf, type Manifest, placeBrokers } from "../../main/security/settings.ts";
 import { integer } from "../arguments.ts";
 import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";
 import { adaptAdvice, ownCommand, shellWord } from "../suggestions.ts";
-import { certificateNames, clientName, clusterId, host, hosts } from "./names.ts";
+import { certificateNames, clientName, clusterId, host, hosts, rack, racks } from "./names.ts";
 
 interface Options extends OutputOptions {
   readonly directory: string;
@@ -27,6 +29,8 @@ interface Options extends OutputOptions {
 
 interface InitOptions extends Options {
   readonly hosts: readonly string[];
+  readonly racks?: readonly string[];
+  readonly processes: number;
   readonly extraHosts: readonly string[];
   readonly clusterId?: string;
   readonly installDirectory?: string;
@@ -52,13 +56,18 @@ export function registerSecurity(program: Command): void {
     "init",
     "write an authority, certificates, an administrator, and broker and client settings",
     `
-No file is overwritten. Brokers that share a host get consecutive ports.
+No file is overwritten. Brokers that share a host get consecutive ports. The voters are on different
+machines and racks where possible. With --processes, each host gets one directory and one certificate
+for all of its brokers.
 
 Examples:
   $ ottla security init --hosts a.example.com,b.example.com,c.example.com --install-directory /etc/ottla
+  $ ottla security init --hosts one,two,three --racks a,b,c --processes 4
   $ ottla security init --hosts localhost,localhost,localhost`,
   )
     .requiredOption("--hosts <host,...>", "the host of broker 1, 2 and so on", hosts)
+    .option("--racks <rack,...>", "the rack or zone of each host", racks)
+    .option("--processes <n>", "how many brokers each host runs", integer(1, PROCESSES_MAX), 1)
     .option(
       "--extra-hosts <host,...>",
       "more names for every broker's certificate, such as a load balancer's",
@@ -84,6 +93,11 @@ Examples:
   $ ottla security renew --client billing --days 90`,
   )
     .option("--client <name>", "renew this client's certificate instead", clientName)
+    .addOption(
+      new Option("--processes <n>", "allow this many brokers on each host from now on")
+        .argParser(integer(1, PROCESSES_MAX))
+        .conflicts("client"),
+    )
     .action(renew);
 
   subcommand(
@@ -104,17 +118,22 @@ Examples:
   $ ottla security add-broker d.example.com`,
   )
     .argument("<host>", "the new broker's host", host)
+    .option("--rack <rack>", "its rack, if the other brokers have racks", rack)
     .action(add);
 }
 
 async function init(options: InitOptions): Promise<void> {
   const { initSecurity, issuedAt, randomClusterId } = await load();
   const directory = resolve(options.directory);
+  const votersCount = votersCountOf(options.hosts.length);
   const manifest: Manifest = {
     clusterId: options.clusterId ?? randomClusterId(),
     hosts: options.hosts,
     extraHosts: options.extraHosts,
-    votersCount: votersCountOf(options.hosts.length),
+    racks: options.racks,
+    processes: options.processes,
+    votersCount,
+    voterIds: chooseVoters(options, votersCount),
     installDirectory: resolveInstallDirectory(options.installDirectory ?? directory),
     portOffset: options.portOffset,
   };
@@ -135,14 +154,18 @@ async function init(options: InitOptions): Promise<void> {
    Java clients and Kafka's tools take ${files.java}.
 3. Keep ${files.caKey} off the brokers: it can issue a certificate for any identity.
 4. ${adaptAdvice("Run ottla security renew")} before ${dayOf(issued[0] as Issued)}, when the certificates expire.`);
+  if (new Set(options.hosts).size >= votersCount) return;
+  await writeLine("\nThe voters share a machine. To survive the loss of one, use three machines.");
 }
 
-async function renew(options: Options & { readonly client?: string }): Promise<void> {
+async function renew(
+  options: Options & { readonly client?: string; readonly processes?: number },
+): Promise<void> {
   const { issueClient, renewBrokers } = await load();
   const { client, days, directory } = options;
   const renewed =
     client === undefined
-      ? await renewBrokers(directory, days)
+      ? await renewBrokers(directory, days, options.processes)
       : [await issueClient(directory, client, { days, isRenewal: true })];
   if (options.output === "json") return await writeJson({ renewed });
   for (const each of renewed) await writeLine(`Renewed ${each.directory} until ${dayOf(each)}.`);
@@ -160,9 +183,10 @@ async function issue(name: string, { days, directory, output }: Options): Promis
 The principal is ${principal}. Grant it rights with ottla acl.`);
 }
 
-async function add(host: string, { days, directory, output }: Options): Promise<void> {
+async function add(host: string, options: Options & { readonly rack?: string }): Promise<void> {
+  const { days, directory, output } = options;
   const { addBroker, issuedAt } = await load();
-  const id = await addBroker(directory, host, days);
+  const id = await addBroker(directory, host, days, options.rack);
   if (output === "json") return await writeJson({ id, ...issuedAt(brokerFiles(directory, id)) });
   await writeLine(startStep(directory, readManifest(directory), id));
 }
@@ -173,8 +197,10 @@ function startStep(directory: string, manifest: Manifest, id: number): string {
   const data = isHere ? resolve("data", `broker-${id}`) : "/var/lib/ottla";
   const start = `${isHere ? ownCommand() : "ottla"} broker --config ${shellWord(installed.properties)} --set ${shellWord(`log.dirs=${formatLogDirs([data])}`)}`;
   const copy = isHere ? "" : `, after copying ${own.directory} to ${installed.directory} there`;
-  return `Start broker ${id} on ${manifest.hosts[id - 1]}${copy}:
-     ${paint("command", start)}`;
+  const { processes = 1 } = manifest;
+  const who = `${processes > 1 ? "brokers" : "broker"} ${brokerIdsOf(id, processes).join(", ")}`;
+  return `Start ${who} on ${manifest.hosts[id - 1]}${copy}:
+     ${paint("command", processes > 1 ? `${start} --processes ${processes}` : start)}`;
 }
 
 /** `--profile` tells a path from a name by its separator. */

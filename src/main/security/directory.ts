@@ -20,6 +20,7 @@ import {
   issueCertificate,
 } from "./issuer.ts";
 import { brokerFiles, type CertificateFiles, clientFiles, securityFiles } from "./layout.ts";
+import { checkMachines, withHost, withProcesses } from "./machines.ts";
 import {
   bootstrapOf,
   brokerPropertiesText,
@@ -52,6 +53,7 @@ export async function initSecurity(
   manifest: Manifest,
   days: number,
 ): Promise<void> {
+  checkMachines(manifest);
   const files = securityFiles(directory);
   const authority = await newAuthority(manifest.clusterId);
   const password = randomPassword();
@@ -76,9 +78,13 @@ export async function initSecurity(
 }
 
 /** The new broker is not a voter. Returns its id. */
-export async function addBroker(directory: string, host: string, days: number): Promise<BrokerId> {
-  const before = readManifest(directory);
-  const manifest = { ...before, hosts: [...before.hosts, host] };
+export async function addBroker(
+  directory: string,
+  host: string,
+  days: number,
+  rack?: string,
+): Promise<BrokerId> {
+  const manifest = withHost(readManifest(directory), host, rack);
   const id = manifest.hosts.length;
   const own = brokerFiles(directory, id);
   const authority = readAuthority(directory);
@@ -93,9 +99,15 @@ export async function addBroker(directory: string, host: string, days: number): 
   return id;
 }
 
-export async function renewBrokers(directory: string, days: number): Promise<readonly Issued[]> {
-  const manifest = readManifest(directory);
+export async function renewBrokers(
+  directory: string,
+  days: number,
+  processes?: number,
+): Promise<readonly Issued[]> {
+  const before = readManifest(directory);
+  const manifest = processes === undefined ? before : withProcesses(before, processes);
   const authority = readAuthority(directory);
+  if (manifest !== before) replaceFiles(new Map([manifestText(directory, manifest)]));
   const issued: Issued[] = [];
   for (const { id } of placeBrokers(manifest)) {
     replaceFiles(await brokerCertificate({ directory, manifest, authority, days }, id));
@@ -143,6 +155,7 @@ export async function brokerCertificate(
   const credentials = await issueBrokerCertificate(authority, {
     clusterId: manifest.clusterId,
     brokerId,
+    processes: manifest.processes,
     hosts: [...new Set([manifest.hosts[brokerId - 1] as string, ...manifest.extraHosts])],
     notAfter: expiryOf(authority, days),
   });

@@ -41,7 +41,10 @@ export function readManifest(directory: string): Manifest {
     clusterId: isString,
     hosts: isStrings,
     extraHosts: isStrings,
+    racks: (value) => value === undefined || isStrings(value),
+    processes: (value) => value === undefined || Number.isInteger(value),
     votersCount: Number.isInteger,
+    voterIds: (value = []) => Array.isArray(value) && value.every(Number.isInteger),
     installDirectory: isString,
     portOffset: Number.isInteger,
   };

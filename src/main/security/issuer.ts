@@ -2,6 +2,7 @@
 import { createPrivateKey, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import type * as X509 from "@peculiar/x509";
+import { brokerIdsOf } from "../machine/core/layout.ts";
 
 /** A certificate and its PKCS#8 private key, in PEM. `node:tls` takes it as it is. */
 export interface Credentials {
@@ -27,6 +28,8 @@ export interface CertificateRequest extends Validity {
 export interface BrokerRequest extends Validity {
   readonly clusterId: string;
   readonly brokerId: number;
+  /** How many brokers of `ottla broker --processes` share the certificate. Default: 1. */
+  readonly processes?: number | undefined;
   readonly hosts: readonly string[];
 }
 
@@ -98,12 +101,12 @@ export async function issueCertificate(
 /** The URI in the certificate proves the broker's id to the other brokers. */
 export function issueBrokerCertificate(
   authority: Credentials,
-  { brokerId, clusterId, ...request }: BrokerRequest,
+  { brokerId, clusterId, processes = 1, ...request }: BrokerRequest,
 ): Promise<Credentials> {
   return issueCertificate(authority, {
     ...request,
     subject: `broker-${brokerId}`,
-    uris: [`urn:ottla:${clusterId}:broker:${brokerId}`],
+    uris: brokerIdsOf(brokerId, processes).map((id) => `urn:ottla:${clusterId}:broker:${id}`),
   });
 }
 

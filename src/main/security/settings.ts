@@ -18,7 +18,13 @@ export interface Manifest {
   readonly hosts: readonly string[];
   /** Further names in every broker's certificate. */
   readonly extraHosts: readonly string[];
+  /** The rack of each host. */
+  readonly racks?: readonly string[] | undefined;
+  /** The `--processes` that each certificate allows. Default: 1. */
+  readonly processes?: number;
   readonly votersCount: number;
+  /** Default: the first `votersCount` brokers. */
+  readonly voterIds?: readonly BrokerId[];
   /** Where the brokers' machines have the directory. */
   readonly installDirectory: string;
   readonly portOffset: number;
@@ -95,12 +101,15 @@ export function securitySettings(
 export function brokerPropertiesText(manifest: Manifest, id: BrokerId): string {
   const brokers = placeBrokers(manifest);
   const broker = brokers[id - 1] as PlacedBroker;
-  const voters = brokers.slice(0, manifest.votersCount);
+  const { racks, voterIds, votersCount } = manifest;
+  const voters = brokers.filter((each) => voterIds?.includes(each.id) ?? each.id <= votersCount);
+  const rack = racks?.[id - 1];
   const isLoopback = /^(?:localhost|127\.[\d.]+|::1)$/.test(broker.host);
   const boundHost = isLoopback ? broker.host.replace("localhost", "127.0.0.1") : "";
   return formatProperties(
     new Map([
       ["node.id", String(id)],
+      ...(rack === undefined ? [] : [["broker.rack", rack] as const]),
       ["listeners", secureListeners(broker, boundHost)],
       ["advertised.listeners", secureListeners(broker, broker.host)],
       ["inter.broker.listener.name", "INTERNAL"],

@@ -27,6 +27,7 @@ import {
   renewBrokers,
 } from "../../../src/main/security/directory.ts";
 import { createAuthority, issueCertificate } from "../../../src/main/security/issuer.ts";
+import { chooseVoters } from "../../../src/main/security/machines.ts";
 import { prepareLocalSecurity } from "../../../src/main/security/prepare-local.ts";
 import { EXPIRED } from "../../support/certificates.ts";
 import { type CommandResult, ottla } from "../../support/cli.ts";
@@ -162,6 +163,28 @@ describe("ottla security", () => {
     }
     expect(certificateNames("*.A.svc, ::1")).toEqual(["*.a.svc", "::1"]);
     for (const text of ["", "..", "a/b", "a,O=b"]) expect(() => clientName(text)).toThrow();
+  });
+});
+
+describe("the machines of a secure cluster", () => {
+  it("have voters apart from each other", () => {
+    expect(chooseVoters({ hosts: [..."aaabbbccc"] }, 3)).toEqual([1, 4, 7]);
+    expect(chooseVoters({ hosts: [..."abcdef"], racks: [..."xxyyzz"] }, 3)).toEqual([1, 3, 5]);
+  });
+
+  it("have a rack each, and one certificate for all processes", async () => {
+    const own = join(root, "machines");
+    const words = "security init --hosts a,b,c,d --racks x,x,y,z --processes 2 --directory";
+    expect((await ottla([...words.split(" "), own])).stdout).toContain(
+      "Start brokers 2, 1002 on b",
+    );
+    await expect(addBroker(own, "e", 1)).rejects.toThrow("--rack is missing");
+    await expect(addBroker(own, "a", 1, "x")).rejects.toThrow("a is listed twice");
+    await expect(renewBrokers(own, 1, 1)).rejects.toThrow("--processes is 1");
+    await renewBrokers(own, 1, 3);
+    await addBroker(own, "e", 1, "y");
+    expect(certificateAt("broker-5/tls.crt", own).subjectAltName).toMatch(/:5,.*:1005,.*:2005$/);
+    expect(read("broker-5/broker.properties", own)).toMatch(/rack=y.*1@a:9392,3@c:9392,4@d:9392/s);
   });
 });
 

@@ -16,6 +16,7 @@ import { Table } from "../../ui/table.tsx";
 import { SettingsList } from "../settings.tsx";
 import { BrokerBadge, BrokerTable } from "./broker-table.tsx";
 import { JobCard } from "./job.tsx";
+import { Machines } from "./machines.tsx";
 import { PlanDialog } from "./plan-dialog.tsx";
 import { MarkedIfStale } from "./stale.tsx";
 import { Upgrade } from "./upgrade.tsx";
@@ -56,6 +57,7 @@ export function BrokersSection(): VNode {
             <Card>
               <BrokerTable cluster={cluster} />
             </Card>
+            <Machines cluster={cluster} />
             <Quorum cluster={cluster} />
             <Command line={ottla("cluster describe")} />
           </MarkedIfStale>
@@ -163,6 +165,7 @@ function BrokerPage({ broker, controller }: { broker: BrokerState; controller: b
       }
       summary={[
         `Epoch ${broker.brokerEpoch}`,
+        `Machine ${broker.machine}`,
         broker.rack && `Rack ${broker.rack}`,
         versions && `Supports metadata.version ${versions.min} to ${versions.max}`,
       ]

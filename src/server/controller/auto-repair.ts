@@ -5,8 +5,14 @@
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { configNumber } from "../../core/config/values.ts";
 import { decideRepair } from "../../core/metadata/decide/repair/decide-repair.ts";
-import type { RepairDecision, RepairWait } from "../../core/metadata/decide/repair/facts.ts";
+import type {
+  RepairDecision,
+  RepairFacts,
+  RepairWait,
+} from "../../core/metadata/decide/repair/facts.ts";
+import { isGone } from "../../core/metadata/decide/repair/outage.ts";
 import { partitionsCountIn } from "../../core/metadata/decide/topics/assignment.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
 import { configResource } from "../../core/metadata/image-configs.ts";
 import type { StorageReport } from "../../core/metadata/reassignment-commands.ts";
 import { isActive } from "../../core/metadata/reassignment-job.ts";
@@ -53,6 +59,10 @@ export class AutoRepair {
     return this.#decision.wait;
   }
 
+  isGone(image: MetadataImage, id: BrokerId): boolean {
+    return isGone(image, id, this.#delays(image));
+  }
+
   needsReportFrom(id: BrokerId): boolean {
     if (this.#decision.needsStorage !== true) return false;
     const report = this.#reports.get(id);
@@ -70,7 +80,7 @@ export class AutoRepair {
 
   tick(active: ActiveTerm): void {
     const { clock, logger } = this.#ports;
-    const { changes, config, loader } = this.#options;
+    const { changes, config } = this.#options;
     const { image } = active;
     const nowMs = clock.monotonicMs();
     // A new controller has yet to fence the brokers that failed with the old one.
@@ -78,29 +88,17 @@ export class AutoRepair {
     this.#decideAtMs =
       nowMs + PAUSE_MS * Math.max(1, partitionsCountIn(image) / PARTITIONS_PER_PAUSE);
     this.#forgetReports(isActive(image.reassignmentJob), nowMs);
-    const sources = {
-      broker: image.configs.get(configResource("broker", String(config.nodeId))),
-      allBrokers: image.configs.get(configResource("broker", "")),
-      properties: config.properties,
-    };
-    const afterMs = configNumber("broker", "auto.repair.after.ms", sources);
+    const { afterMs, unchangedMs } = this.#delays(image);
     if (afterMs < 0 && image.reassignmentJob?.kind !== "repair") {
       this.reset();
       return;
     }
-    const isCommitted = (id: BrokerId): boolean =>
-      image.brokers.get(id)?.fenced === loader.image.brokers.get(id)?.fenced;
     const before = this.wait;
     this.#decision = decideRepair(image, {
       afterMs,
-      throttleBytesPerSecond: configNumber(
-        "broker",
-        "auto.repair.throttle.bytes.per.second",
-        sources,
-      ),
+      throttleBytesPerSecond: this.#setting(image, "auto.repair.throttle.bytes.per.second"),
       wallMs: Math.floor(clock.wallMs()),
-      unchangedMs: (id) =>
-        isCommitted(id) ? nowMs - (this.#changedMs.get(id) ?? this.#startedMs) : 0,
+      unchangedMs,
       storage: this.#reports,
     });
     const { change, wait } = this.#decision;
@@ -115,6 +113,26 @@ export class AutoRepair {
     logger.warn(message, { reason: change.why });
     this.#hadJob = true;
     changes.start(active, "repair replicas", change.records);
+  }
+
+  #delays(image: MetadataImage): Pick<RepairFacts, "afterMs" | "unchangedMs"> {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const isCommitted = (id: BrokerId): boolean =>
+      image.brokers.get(id)?.fenced === this.#options.loader.image.brokers.get(id)?.fenced;
+    return {
+      afterMs: this.#setting(image, "auto.repair.after.ms"),
+      unchangedMs: (id) =>
+        isCommitted(id) ? nowMs - (this.#changedMs.get(id) ?? this.#startedMs) : 0,
+    };
+  }
+
+  #setting({ configs }: MetadataImage, key: string): number {
+    const { nodeId, properties } = this.#options.config;
+    return configNumber("broker", key, {
+      broker: configs.get(configResource("broker", String(nodeId))),
+      allBrokers: configs.get(configResource("broker", "")),
+      properties,
+    });
   }
 
   /** The reports from before a job's end do not show all of its copies. */

@@ -244,6 +244,7 @@ export class RequestHandler {
       properties: this.#config.properties,
       votersCount: this.#config.bootstrapServers?.length || this.#config.voters.length,
       awaitsVoter: topicsCount > 0 && this.#awaitsVoter(),
+      isGone: (image, id) => this.#options.repair.isGone(image, id),
       seed: random.below(2 ** 32),
       topicIds: Array.from({ length: topicsCount }, () => uuidFrom(random.bytes(16))),
       limit: PARTITIONS_PER_DECISION,

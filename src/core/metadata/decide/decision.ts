@@ -16,6 +16,8 @@ export interface DecideContext {
   readonly votersCount: number;
   /** Whether a voter, and with it another machine, is expected to register soon. */
   readonly awaitsVoter?: boolean;
+  /** Whether automatic repair has given up waiting for the broker. Default: false. */
+  readonly isGone?: ((image: MetadataImage, id: BrokerId) => boolean) | undefined;
   /** 32 random bits, for placement. */
   readonly seed: number;
   /** Unused topic ids, at least one for each topic in the request. */

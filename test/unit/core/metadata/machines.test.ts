@@ -13,6 +13,7 @@ import {
 import { decideReassignmentStep } from "../../../../src/core/metadata/decide/partitions/reassignment-step.ts";
 import { decideRepair } from "../../../../src/core/metadata/decide/repair/decide-repair.ts";
 import type { RepairFacts } from "../../../../src/core/metadata/decide/repair/facts.ts";
+import { isGone } from "../../../../src/core/metadata/decide/repair/outage.ts";
 import { decideCreateTopics } from "../../../../src/core/metadata/decide/topics/create-topics.ts";
 import { machineOf } from "../../../../src/core/metadata/machines.ts";
 import { awaitsVoter } from "../../../../src/server/controller/awaited-voters.ts";
@@ -179,6 +180,35 @@ describe("a repair", () => {
     fence(...on(1));
     expect(repair()).toContain("did not return");
   });
+
+  it.each([
+    [60_000, 60_000, false, 3, 0],
+    [60_000, 0, true, 3, 0],
+    [60_000, 0, false, 3, 1],
+    [-1, 60_000, true, 3, 1],
+    [60_000, 60_000, true, 9, 1],
+  ])(
+    "keeps new partitions off a machine that is gone: after %i ms, down %i ms, repaired %s, factor %i",
+    (afterMs, downMs, isRepaired, replicationFactor, expected) => {
+      fence(...on(3));
+      if (isRepaired) {
+        repair();
+        finishJob();
+      }
+      const topics = [
+        { name: "u", partitionsCount: 1, replicationFactor, assignment: [], configs: {} },
+      ];
+      const facts = { afterMs, unchangedMs: () => downMs };
+      cluster.run((image, context) =>
+        decideCreateTopics(
+          image,
+          { topics, validateOnly: false },
+          { ...context, isGone: (now, id) => isGone(now, id, facts) },
+        ),
+      );
+      expect(cluster.partition("u", 0).replicas.filter((id) => id > 30)).toHaveLength(expected);
+    },
+  );
 
   it("waits while two machines miss brokers, unless one is unregistered", () => {
     fence(11, 21);

@@ -4,6 +4,7 @@ import { clusterLoadOf } from "../../cluster-load.ts";
 import type { MetadataImage } from "../../image.ts";
 import { placeOf } from "../../machines.ts";
 import { partitionHosts } from "../../node-roles.ts";
+import type { RepairFacts } from "./facts.ts";
 
 /**
  * The fenced brokers that hold replicas, if they are on more than one machine, and otherwise none.
@@ -19,4 +20,18 @@ export function wideOutage(image: MetadataImage): readonly BrokerId[] {
   const topology = new Topology(hosts.map(placeOf));
   const failuresCount = topology.machines.length > 1 ? topology.machinesCountOf(down) : down.length;
   return failuresCount > 1 ? down : [];
+}
+
+/**
+ * Whether repairs move replicas off this broker, so that it should get no new ones. A broker that a
+ * repair has emptied stays gone when a restarted controller begins its delay anew.
+ */
+export function isGone(
+  image: MetadataImage,
+  id: BrokerId,
+  { afterMs, unchangedMs }: Pick<RepairFacts, "afterMs" | "unchangedMs">,
+): boolean {
+  if (afterMs < 0 || image.brokers.get(id)?.fenced !== true) return false;
+  if (unchangedMs(id) >= afterMs) return true;
+  return image.reassignmentJob?.kind === "repair" && clusterLoadOf(image).replicasOn(id) === 0;
 }

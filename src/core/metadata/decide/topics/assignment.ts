@@ -9,6 +9,7 @@ import { electableIn } from "../../partition-change.ts";
 import { drainingBroker } from "../../reassignment-job.ts";
 import type { PartitionRecord } from "../../records.ts";
 import { isLostBroker } from "../../recoveries.ts";
+import type { DecideContext } from "../decision.ts";
 
 /** The brokers that may get new replicas. */
 export function placeableBrokers(image: MetadataImage): readonly BrokerRegistration[] {
@@ -22,7 +23,7 @@ export function placeableBrokers(image: MetadataImage): readonly BrokerRegistrat
  */
 export function placePartitions(
   image: MetadataImage,
-  options: Omit<PlacementRequest, "brokers">,
+  { isGone, ...options }: Omit<PlacementRequest, "brokers"> & Pick<DecideContext, "isGone">,
 ): readonly (readonly BrokerId[])[] {
   const { replicationFactor } = options;
   const brokers = placeableBrokers(image).map(placeOf);
@@ -40,7 +41,9 @@ export function placePartitions(
       { field: "replicationFactor" },
     );
   }
-  return placeReplicas({ ...options, brokers });
+  const gone = brokers.filter(({ id, live }) => !live && isGone?.(image, id));
+  const avoided = gone.slice(0, brokers.length - replicationFactor);
+  return placeReplicas({ ...options, brokers: brokers.filter((each) => !avoided.includes(each)) });
 }
 
 /** Throws INVALID_REPLICA_ASSIGNMENT. */

@@ -15,7 +15,7 @@ import { checkPartitionsCount, checkTotal } from "./create-topics.ts";
 export function decideCreatePartitions(
   image: MetadataImage,
   request: CreatePartitions,
-  context: Pick<DecideContext, "seed">,
+  context: Pick<DecideContext, "seed" | "isGone">,
 ): Decision<Record<string, never>> {
   const topic = topicByName(image, request.topic);
   if (topic === undefined) {
@@ -33,7 +33,7 @@ export function addedPartitions(
   image: MetadataImage,
   topic: TopicImage,
   { partitionsCount, assignment }: Pick<CreatePartitions, "partitionsCount" | "assignment">,
-  context: Pick<DecideContext, "seed">,
+  context: Pick<DecideContext, "seed" | "isGone">,
 ): PartitionRecord[] {
   const internal = internalTopic(topic.name, image.metadataVersion);
   if (internal !== undefined) {
@@ -79,6 +79,7 @@ export function addedPartitions(
           clusterLoad: clusterLoadOf(image),
           existing: topic.partitions,
           seed: context.seed,
+          isGone: context.isGone,
         });
   const leaderEpoch = topic.mirror?.ownEpoch ?? 0;
   return replicas.map((ids, index) => ({

@@ -218,6 +218,7 @@ function planPartitions(
     minIsr: minIsrOf(image, topic),
     clusterLoad: context.clusterLoad,
     seed: context.seed,
+    isGone: context.isGone,
   });
   if (context.awaitsVoter) checkMachines(image, topic.name, replicationFactor);
   return { partitionsCount, replicationFactor, replicas };

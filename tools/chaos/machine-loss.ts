@@ -43,7 +43,7 @@ export async function loseMachines(on: MachineLoss): Promise<string | undefined>
   const { cluster, loads, prng, say, topic } = on;
   await using admin = new Admin({
     bootstrapServers: cluster.bootstrapServers,
-    requestTimeoutMs: 5_000,
+    requestTimeoutMs: WRITES_MS / 2,
   });
   const lost: number[] = [];
   const expect = async (what: string, timeoutMs: number, check: Check) => {

@@ -52,3 +52,9 @@ function isSameDisk(left: DiskSpace, right: DiskSpace): boolean {
   const gapBytes = Math.abs(left.usableBytes - right.usableBytes);
   return left.totalBytes === right.totalBytes && gapBytes <= left.totalBytes / 100;
 }
+
+/** The online directory with the least room, if any. A broker may put any new replica there. */
+export function fullestOf(directories: readonly DiskSpace[] = []): readonly DiskSpace[] {
+  const online = directories.filter(({ totalBytes }) => totalBytes >= 0);
+  return online.sort((left, right) => roomIn([left]) - roomIn([right])).slice(0, 1);
+}

@@ -54,7 +54,11 @@ const step = () => cluster.apply(decideReassignmentStep(cluster.image, 0));
 /** Each partition has 1 GiB, and 5 GiB of a disk are its reserve. */
 function storage(freeGib: number): RepairFacts["storage"] {
   const sizes = replicas().map((_, partition) => ({ topic: "t", partition, sizeBytes: GIB }));
-  const directories = [{ totalBytes: 100 * GIB, usableBytes: freeGib * GIB, replicas: sizes }];
+  const directories = [
+    { totalBytes: 100 * GIB, usableBytes: freeGib * GIB, replicas: sizes },
+    // A repair must not count on a second, emptier disk.
+    { totalBytes: 900 * GIB, usableBytes: 800 * GIB, replicas: [] },
+  ];
   return new Map(
     [...cluster.image.brokers.keys()].map((brokerId) => [brokerId, { brokerId, directories }]),
   );

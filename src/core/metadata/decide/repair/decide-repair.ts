@@ -7,7 +7,7 @@ import { count } from "../../../base/text.ts";
 import type { BrokerId } from "../../../model/ids.ts";
 import { PLACEMENT_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
-import { roomIn } from "../../../placement/disk-room.ts";
+import { fullestOf, roomIn } from "../../../placement/disk-room.ts";
 import { Topology } from "../../../placement/spread.ts";
 import type { MetadataImage } from "../../image.ts";
 import { placeOf } from "../../machines.ts";
@@ -94,7 +94,7 @@ function reasonToCancel(
     const gone = to.filter((id) => isDown(image, id) && unchangedMs(id) >= afterMs);
     if (gone.length > 0) return `a move needs ${named(gone)}, which did not return`;
     const full = addedBy({ from, to }).filter(
-      (id) => roomIn(storage.get(id)?.directories ?? []) === 0,
+      (id) => roomIn(fullestOf(storage.get(id)?.directories)) === 0,
     );
     if (full.length > 0) return `the disk of ${named(full)} is nearly full`;
     const removed = from.filter((id) => !to.includes(id));

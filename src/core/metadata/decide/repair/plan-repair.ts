@@ -1,6 +1,6 @@
 /** Chooses the moves of one repair job. */
 import type { BrokerId } from "../../../model/ids.ts";
-import { withRoom } from "../../../placement/disk-room.ts";
+import { fullestOf, withRoom } from "../../../placement/disk-room.ts";
 import { Draft } from "../../../placement/draft.ts";
 import { evacuate, spreadReplicas } from "../../../placement/move-replicas.ts";
 import { clusterLoadOf } from "../../cluster-load.ts";
@@ -36,9 +36,8 @@ export function planRepair(
     const sizeBytes = sizes.get(`${each.topic}-${each.partition}`) || 1;
     return { ...each, sizeBytes, hasLeader: true, moving: false };
   });
-  const brokers = withRoom(
-    partitionHosts(image).map(placeOf),
-    (id) => storage.get(id)?.directories ?? [],
+  const brokers = withRoom(partitionHosts(image).map(placeOf), (id) =>
+    fullestOf(storage.get(id)?.directories),
   ).map((broker) => ({ ...broker, unlistedCount: unlisted.replicasOn(broker.id) }));
   const draft = new Draft({ brokers, partitions });
   const full = new Set<BrokerId>();

@@ -5,7 +5,6 @@ import { NONE, type Offset } from "../model/ids.ts";
 import { type BatchHeader, isCompacted, lastOffset } from "../record/batch.ts";
 import type { Marker } from "../record/markers.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
-import type { CloneState } from "./clones.ts";
 import { continuesRemote, joinedEpochs, type LocalRange } from "./joining.ts";
 import type { Footer } from "./log-object.ts";
 import type { ObjectEntry } from "./manifest.ts";
@@ -38,8 +37,7 @@ export interface RejoinFacts {
   readonly isRecovered: boolean;
   /** The replica has neither followed a leader nor taken a write since the broker started. */
   readonly isIdle: boolean;
-  readonly clone: CloneState;
-  readonly hasForeignToken: boolean;
+  readonly mayBeOfClone: boolean;
 }
 
 /** Disks that were rolled back repeat their leader epochs. A batch that lost records has a new checksum. */
@@ -69,7 +67,7 @@ type Take = "all" | "needed" | "nothing";
 const CASES: readonly (readonly [name: string, Take, applies: (it: RejoinFacts) => boolean])[] = [
   ["store-lacks-records", "nothing", lacksRecords],
   ["already-serving", "needed", (it) => !it.isRecovered && !it.isIdle],
-  ["written-by-clone", "needed", (it) => !it.isRecovered && isOfClone(it)],
+  ["written-by-clone", "needed", (it) => !it.isRecovered && it.mayBeOfClone],
   ["same-records", "all", (it) => it.overlap === "same"],
   ["other-records", "needed", (it) => it.overlap === "different"],
   ["deposed-survivor", "all", (it) => it.overlap === "uncommitted" && isDeposed(it)],
@@ -82,11 +80,6 @@ const CASES: readonly (readonly [name: string, Take, applies: (it: RejoinFacts) 
 function lacksRecords({ committed, local, stored }: RejoinFacts): boolean {
   if (committed?.tiered !== true) return false;
   return stored.endOffset < Math.min(committed.endOffset, local.logStartOffset);
-}
-
-/** A removed clone leaves objects, but no token. A later rollback leaves both. */
-function isOfClone({ clone, hasForeignToken }: RejoinFacts): boolean {
-  return clone === "present" || (clone === "removed" && !hasForeignToken);
 }
 
 /** A survivor that was cut off may end with records that were never committed. */

@@ -45,15 +45,15 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "records-of-a-clone-are-served",
     file: "src/core/tier/rejoin-rules.ts",
-    find: "isOfClone(it)",
+    find: "it.mayBeOfClone",
     replace: "false",
     scenario: "restart-beside-a-clone",
     seeds: "cluster",
   },
   {
     name: "removed-clone-is-forgotten",
-    file: "src/core/tier/rejoin-rules.ts",
-    find: 'clone === "removed" && !hasForeignToken',
+    file: "src/server/tiering/rejoin/rejoiner.ts",
+    find: "check.isBesideClone && !isBesideClone",
     replace: "false",
     scenario: "rollback-after-a-clone",
     seeds: "cluster",

@@ -8,7 +8,7 @@ import {
 } from "../../../core/metadata/remote-logs.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
-import { cloneStateOf } from "../../../core/tier/clones.ts";
+import { mayHaveCloneObjects } from "../../../core/tier/clones.ts";
 import { lostMarkers, markersToCommit } from "../../../core/tier/joining.ts";
 import { type Origin, objectName } from "../../../core/tier/keys.ts";
 import {
@@ -68,13 +68,12 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   if (!isStale && (stored?.endOffset ?? -1) < Math.min(before?.endOffset ?? 0, log.logStartOffset))
     return epoch;
 
-  const clone = cloneStateOf(watch.image().remoteTokens);
-  const hasForeignToken = !(await isSoleOwner(bucket, watch.image));
+  const mayBeOfClone = mayHaveCloneObjects(watch.image().remoteTokens);
   context.hold();
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
   const committed = committedNow();
-  const history = { isRecovered, isIdle: context.isIdleSinceStart(), clone, hasForeignToken };
+  const history = { isRecovered, isIdle: context.isIdleSinceStart(), mayBeOfClone };
   const overlap = stored && (await overlapOf(context, stored));
   const known = committed && { ...committed, startOffset: keptFrom ?? committed.startOffset };
   const facts = { committed: known, hasManifest, local: log, overlap, ...history };

@@ -8,6 +8,7 @@ import { type RemoteLog, remoteLogOf } from "../../../core/metadata/remote-logs.
 import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
+import { hasClone } from "../../../core/tier/clones.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { ElectedReplica } from "../../replication/remote-part.ts";
@@ -29,6 +30,8 @@ interface Check {
   checkedEpoch?: LeaderEpoch;
   /** The remote log in which an upload last met a damaged object. */
   damagedLog?: RemoteLog | undefined;
+  /** A clone may have written to the folder since the last comparison. */
+  isBesideClone?: boolean;
   running?: Promise<void> | undefined;
   isHeld: boolean;
   /** The wait for the store before the replica first leads. */
@@ -78,8 +81,13 @@ export class Rejoiner {
   /** Rejects as the store does, and if the comparison has ended the leader's epoch. */
   async beforeUpload(leader: LeaderReplica): Promise<void> {
     const check = this.#checks.get(leader.log);
-    if (!isTieredTopic(this.#options.watch.image(), leader.name.topic)) return;
-    while (check !== undefined && check.checkedEpoch !== leader.leaderEpoch) {
+    const image = this.#options.watch.image();
+    if (check === undefined || !isTieredTopic(image, leader.name.topic)) return;
+    const isBesideClone = hasClone(image.remoteTokens);
+    // This commits a revision above the clone's objects, so that no later start takes them.
+    if (check.isBesideClone && !isBesideClone) check.checkedEpoch = NONE;
+    check.isBesideClone = isBesideClone;
+    while (check.checkedEpoch !== leader.leaderEpoch) {
       assertLeads(leader);
       await this.#run(check);
     }

@@ -9,7 +9,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import { catalogTopics } from "../../../core/tier/catalog.ts";
-import { cloneStateOf, markedToken } from "../../../core/tier/clones.ts";
+import { hasClone, markedToken } from "../../../core/tier/clones.ts";
 import { dataFolder, keptFolder, tokenName, tokensFolder } from "../../../core/tier/keys.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
@@ -174,7 +174,7 @@ export class Sweeper {
   #isTokenDue(): boolean {
     const { watch, properties } = this.#options;
     const image = watch.image();
-    if (this.#seesClone && cloneStateOf(image.remoteTokens) !== "present") return true;
+    if (this.#seesClone && !hasClone(image.remoteTokens)) return true;
     const dueIntervals = TOKEN_INTERVALS + this.#lockedIntervals;
     const isOld = ++this.#token.ageIntervals >= dueIntervals && image.remoteLogs.size > 0;
     return isOld || JSON.stringify(catalogTopics(image, properties)) !== this.#token.topics;
@@ -189,10 +189,9 @@ export class Sweeper {
     const { clock, random } = this.#ports;
     const storeMs = clock.isUnconfirmed ? await timeByStore(bucket, watch.image) : undefined;
     const { remoteTokens: own } = watch.image();
-    const clone = this.#seesClone ? "present" : cloneStateOf(own);
-    const hasForeign = stored.some((old) => !own.includes(old));
+    const isMarked = this.#seesClone || (hasClone(own) && stored.some((old) => !own.includes(old)));
     const name = tokenName(storeMs ?? clock.wallMs(), random.bytes(8));
-    const token = markedToken(name, clone, hasForeign);
+    const token = isMarked ? markedToken(name) : name;
     await addToken(token, stored);
     const image = await watch.until(({ remoteTokens }) => remoteTokens.includes(token));
     const folder = tokensFolder(bucket.clusterId);

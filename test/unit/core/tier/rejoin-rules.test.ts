@@ -20,8 +20,7 @@ const FACTS = {
   overlap: "same",
   isRecovered: true,
   isIdle: true,
-  clone: "none",
-  hasForeignToken: true,
+  mayBeOfClone: false,
 };
 const STARTED = { isRecovered: false };
 const SERVING = { isRecovered: false, isIdle: false };
@@ -43,11 +42,8 @@ test.each([
   ["one whose manifest is gone", { ...SERVING, hasManifest: false }, [0, 10]],
   ["one with a gap below its log", { ...SERVING, local: localLog(15, 40) }, [0, 20]],
   ["old disks", STARTED, [0, 30]],
-  ["old disks that know the last token", { ...STARTED, hasForeignToken: false }, [0, 30]],
-  ["a start beside a clone", { ...STARTED, clone: "present" }, undefined],
-  ["a start after a clone", { ...STARTED, clone: "removed", hasForeignToken: false }, undefined],
-  ["old disks after a clone", { ...STARTED, clone: "removed" }, [0, 30]],
-  ["a recovery beside a clone", { clone: "present" }, [0, 30]],
+  ["a start beside a clone", { ...STARTED, mayBeOfClone: true }, undefined],
+  ["a recovery beside a clone", { mayBeOfClone: true }, [0, 30]],
   ["a first upload after a deletion", { ...STARTED, committed: undefined }, [10, 30]],
   [
     "a store that lacks records",

@@ -199,18 +199,22 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
   ),
   disaster(
     "rollback-after-a-clone",
-    "a clone's tokens were deleted: its records stay out after a restart, and those of a later rollback return",
+    "a clone's tokens were deleted: its records stay out after a restart or a rollback, and the cluster's own return",
     1,
     async (it) => {
       await besideClone(it, () => it.expectLedger(TOPIC));
       it.remove(it.keys("/tokens/"));
       await it.sweep();
       await it.copyDisks();
+      await it.sweep();
+      await it.rollBack(WHOLE_DISK);
+      await it.start(1);
       await it.tier(TOPIC);
       await it.expectLedger(TOPIC);
       await it.copyDisks();
       await it.tier(TOPIC);
       await it.rollBack(WHOLE_DISK);
+      it.remove(it.keys("/tokens/"));
       await it.start(1);
       await goesOn(it);
     },

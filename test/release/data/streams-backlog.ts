@@ -150,13 +150,26 @@ export async function finishBacklog(setup: Setup): Promise<void> {
   await send(setup, UPGRADE_MS, Number.POSITIVE_INFINITY);
   await using app = await application(setup);
   const running = app.run();
-  const isOver = async (): Promise<boolean> => {
-    const { records, state } = app.status();
-    return (
-      state === "stopped" || records.droppedLate > 0 || (await resultsOf(setup)).length >= count
-    );
+  // Reading all results for each check would starve the application, which shares this event loop.
+  await using reader = new setup.build.sdk.Consumer({
+    bootstrapServers: setup.cluster.bootstrapServers,
+    isolationLevel: "read_committed",
+  });
+  await reader.assign([{ topic: RESULTS_TOPIC, partition: 0, offset: "beginning" }]);
+  let readCount = 0;
+  const read = async (): Promise<void> => {
+    for await (const _ of reader) readCount++;
   };
-  await Promise.race([running, eventually(`there are ${count} results`, isOver)]);
+  const isOver = (): boolean => {
+    const { records, state } = app.status();
+    return state === "stopped" || records.droppedLate > 0 || readCount >= count;
+  };
+  try {
+    await Promise.race([running, read(), eventually(`there are ${count} results`, isOver)]);
+  } catch (cause) {
+    const difference = differenceOf(setup.given, expected, await resultsOf(setup));
+    throw new Error(`${difference}\nStatus: ${JSON.stringify(app.status())}`, { cause });
+  }
   assert.equal(app.status().records.droppedLate, 0, "records were dropped as late");
   await Promise.all([app.close(), running]);
   assert.equal(differenceOf(setup.given, expected, await resultsOf(setup)), undefined);

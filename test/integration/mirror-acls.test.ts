@@ -1,12 +1,13 @@
-/** The origins of ACLs, and `verify` without a copier. Each copy is made as by a new process. */
+/** The origins of ACLs, and `verify` and `failover` without a copier. Each copy is made as by a new process. */
 import { expect, onTestFinished, test } from "vitest";
 import { aclCompanion, keepAclsOfGroups } from "../../src/cli/mirror/acls.ts";
 import { withClusters } from "../../src/cli/mirror/connect.ts";
 import type { MirrorOptions } from "../../src/cli/mirror/options.ts";
-import { Admin } from "../../src/client/index.ts";
+import { Admin, Producer } from "../../src/client/index.ts";
 import { Copier } from "../../src/mirror/copier.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../src/mirror/core/options.ts";
 import { demote, failover } from "../../src/mirror/failover.ts";
+import { runMirror } from "../../src/mirror/run.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { ottla } from "../support/cli.ts";
 
@@ -127,4 +128,26 @@ test("verify fails for a stopped mirror, and names a topic without one", async (
     code: 0,
     stderr: expect.stringContaining("promoted topics: orders"),
   });
+});
+
+test("a failover names the group whose records retention will delete", async () => {
+  const [a, b] = [await start("orders"), await start()];
+  const place = { topic: "orders", partition: 0 };
+  await using producer = new Producer({ bootstrapServers: a.grpc });
+  for (const value of "abc") await producer.send({ ...place, value });
+  await withClusters(between(a, b), async (context) => {
+    const stop = new AbortController();
+    const silent = { onWarning() {}, onProgress() {} };
+    const running = runMirror(context, { ...ALL, ...silent, companions: [], signal: stop.signal });
+    await expect
+      .poll(() => b.admin.listOffsets([{ ...place, offset: "end" }]))
+      .toMatchObject([{ offset: 3 }]);
+    stop.abort();
+    await running;
+  });
+  await b.admin.alterGroupOffsets("slow", [{ ...place, offset: 1 }]);
+  const changes = [{ key: "retention.ms", operation: "set", value: 1 }];
+  await b.admin.alterConfigs([{ type: "topic", name: "orders", changes }]);
+  const { stderr } = await ottla(["mirror", "failover", "--topics", "orders", "-b", b.grpc.join()]);
+  expect(stderr).toMatch(/orders: .* 2 offsets that group slow/);
 });

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
 import { topicByName } from "../../src/core/metadata/image.ts";
 import { splitBatches } from "../../src/core/record/batch.ts";
-import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
+import { failFetches, mirror, onTwoSites, type Pair, type Site } from "../support/mirror-pair.ts";
 
 const CUTS = { isConsistent: true };
 const EAGER = {
@@ -21,12 +21,18 @@ const create = ({ admin }: Site, ...names: string[]) =>
 const send = ({ producer }: Site, topic: string, value: string, key = value) =>
   producer.send({ topic, key, value });
 
-async function read({ options }: Site, topic: string, sleep: (ms: number) => Promise<void>) {
-  const consumer = new Consumer({ ...options, isolationLevel: "read_committed" });
-  await consumer.assign([{ topic, partition: 0, offset: "beginning" }]);
-  void sleep(500).then(() => consumer.close());
+const endOf = async ({ admin }: Site, topic: string) =>
+  (await admin.listOffsets([{ topic, partition: 0, offset: "end" }]).catch(() => []))[0]?.offset;
+
+async function read(site: Site, topic: string, until: Pair["until"]) {
+  const consumer = new Consumer({ ...site.options, isolationLevel: "read_committed" });
+  const place = { topic, partition: 0 };
+  const end = await endOf(site, topic);
+  await consumer.assign(await consumer.beginningOffsets([place]));
+  const atEnd = until(() => consumer.position(place) >= end).finally(() => consumer.close());
   const values: string[] = [];
   for await (const { value } of consumer) values.push(Buffer.from(value).toString());
+  await atEnd;
   return values;
 }
 
@@ -41,8 +47,7 @@ test("a torn transaction is saved and removed, and the old primary continues fro
     await payer.transaction(async (transaction) => {
       await transaction.send({ topic: "debits", value: "open at the cut" });
       await until(() => cutOf(b, "debits") === 2);
-      failFetches(link, "credits");
-      await sleep(600);
+      await failFetches(link, "credits");
       await transaction.send({ topic: "credits", value: "never copied" });
     });
     await payer
@@ -73,9 +78,9 @@ test("a torn transaction is saved and removed, and the old primary continues fro
     ]);
     expect(await b.admin.listGroupOffsets("readers")).toMatchObject([{ offset: 1 }]);
     expect(await b.admin.listGroupOffsets("late")).toEqual([]);
-    expect(await read(b, "young", sleep)).toEqual([]);
+    expect(await read(b, "young", until)).toEqual([]);
     await send(b, "debits", "on b");
-    expect(await read(b, "debits", sleep)).toEqual(["before", "on b"]);
+    expect(await read(b, "debits", until)).toEqual(["before", "on b"]);
 
     const back = mirror(b, a, undefined, CUTS);
     await expect(back.rewind()).rejects.toThrow("run `ottla mirror demote` first");
@@ -86,8 +91,8 @@ test("a torn transaction is saved and removed, and the old primary continues fro
     expect(await back.rewind()).toEqual([]);
     back.run();
     await until(() => cutOf(a, "debits") === 4);
-    expect(await read(a, "debits", sleep)).toEqual(["before", "on b"]);
-    expect(await read(a, "credits", sleep)).toEqual([]);
+    expect(await read(a, "debits", until)).toEqual(["before", "on b"]);
+    expect(await read(a, "credits", until)).toEqual([]);
   }));
 
 test("the standby compacts nothing past its cut, and a primary that did needs a new copy", () =>
@@ -98,13 +103,14 @@ test("the standby compacts nothing past its cut, and a primary that did needs a 
     const link = mirror(a, b, undefined, CUTS);
     link.run();
     await until(() => cutOf(b, "table") === 1);
-    failFetches(link, "stuck");
-    await sleep(600);
+    // A new mirror holds its records for two minutes in any case.
+    await sleep(120_000);
+    await failFetches(link, "stuck");
     await send(a, "stuck", "1");
     for (const value of "xyz") await send(a, "table", value, "key").then(() => sleep(1_000));
-    expect(await read(a, "table", sleep)).not.toContain("old");
+    expect(await read(a, "table", until)).not.toContain("old");
     await mirror(a, b).failover();
-    expect(await read(b, "table", sleep)).toEqual(["old"]);
+    expect(await read(b, "table", until)).toEqual(["old"]);
     await mirror(b, a).demote();
     expect(await mirror(b, a).rewind()).toMatchObject([
       { name: "stuck", result: "rewound", savedCount: 1 },
@@ -137,8 +143,8 @@ test("scheduled records and jobs continue from the cut", () =>
     const { ask } = link.context.target;
     link.context.target.ask = (name, request) =>
       name === "change-cuts" ? new Promise(() => {}) : ask(name, request);
-    await until(async () => (await read(b, "due", sleep)).length === 1);
-    await sleep(2_000);
+    await until(async () => (await read(b, "due", until)).length === 1);
+    await until(async () => (await b.admin.describeMirrors()).every(({ lag }) => lag === 0));
     const operator = mirror(a, b);
     // Reading __scheduled takes the copier's client id, which simulated gRPC calls do not carry.
     const { source } = mirror(b, a).context;
@@ -158,8 +164,10 @@ test("scheduled records and jobs continue from the cut", () =>
     void (async () => {
       for await (const job of queueOn(b).messages()) offsets.push(job.offset);
     })();
+    await until(async () => offsets.length >= 2 && (await read(b, "due", until)).length > 0);
+    // A second delivery would come in this time.
     await sleep(8_000);
-    expect(await read(b, "due", sleep)).toEqual(["once"]);
+    expect(await read(b, "due", until)).toEqual(["once"]);
     expect(offsets).toEqual([0, 2]);
   }));
 
@@ -173,7 +181,7 @@ test("a failover that cannot save changes nothing, and one from an old cut must 
     link.context.target.ask = (name, request) =>
       name === "change-cuts" ? new Promise(() => {}) : ask(name, request);
     await send(a, "orders", "1");
-    await sleep(1_000);
+    await until(async () => (await endOf(b, "orders")) === 1);
     const operator = mirror(a, b);
     operator.removed.sync = () => Promise.reject(new Error("a full disk"));
     await expect(operator.failover()).rejects.toThrow(/no topic was made writable: .*a full disk/);
@@ -183,7 +191,7 @@ test("a failover that cannot save changes nothing, and one from an old cut must 
     expect((await operator.failover("latest")).warnings.join()).toContain(
       "orders did not continue from a cut",
     );
-    expect(await read(b, "orders", sleep)).toEqual(["1", "2"]);
+    expect(await read(b, "orders", until)).toEqual(["1", "2"]);
   }));
 
 test("cuts go on without a topic that cannot be mirrored, and end with a plain copier", () =>
@@ -210,7 +218,7 @@ test.each([{}, EAGER])(
       await payer.transaction(async (one) => {
         await one.send({ topic: "orders", key: "2", value: "reopened" });
         await until(() => markOf(b, "orders")?.caughtUpMs);
-        await sleep(1_000);
+        await until(async () => (await endOf(b, "orders")) === 3);
         copier.kill();
       });
       for (const value of "xy") await send(a, "orders", value).then(() => sleep(1_000));
@@ -225,7 +233,7 @@ test.each([{}, EAGER])(
 );
 
 test("positions past the removed records move back on both clusters", () =>
-  onTwoSites(async ({ a, b, sleep, until }) => {
+  onTwoSites(async ({ a, b, until }) => {
     await create(a, "orders", "purged");
     await send(a, "orders", "kept");
     const copier = mirror(a, b, undefined, CUTS).run();
@@ -256,7 +264,11 @@ test("positions past the removed records move back on both clusters", () =>
     await member.close();
     expect((await back.rewind()).map(({ result }) => result)).toEqual(["rewound", "needs-copy"]);
     mirror(b, a, /^orders$/).run();
-    await sleep(12_000);
+    await until(async () => {
+      const [group] = await a.admin.listGroupOffsets("both");
+      const [queue] = await a.admin.listShareGroupOffsets("both-jobs");
+      return group.offset > 1 && queue.startOffset > 1;
+    });
     for (const [id, offset] of [
       ["late", 1],
       ["both", 3],

@@ -60,7 +60,7 @@ test("positions wait for the results of the repartition records that were skippe
     await a.admin.alterGroupOffsets("app", [{ topic: "in", partition: 0, offset: 1 }]);
     const link = mirror(a, b);
     const { fetch } = link.context.source;
-    failFetches(link, topic);
+    void failFetches(link, topic);
     const rounds = vi.spyOn(link.groups, "follow").mock;
     const caughtUp = (name: string) =>
       rounds.lastCall?.[0]().find((one) => one.name === name)?.caughtUpAtMs;
@@ -73,14 +73,14 @@ test("positions wait for the results of the repartition records that were skippe
     };
     link.run();
     await passed("in", "out");
-    failFetches(link, "out");
+    void failFetches(link, "out");
     // A fetch that began earlier could still bring the result.
     const fetches = vi.spyOn(link.context.source, "fetch").mock;
     await until(() => fetches.calls.some(([, asked]) => asked.some((one) => one.topic === "out")));
     await a.producer.send({ topic: "out", value: "result" });
     await purge(a, 2);
     link.context.source.fetch = fetch;
-    failFetches(link, "out");
+    void failFetches(link, "out");
     await until(endsAt(b, 2));
     await passed("in", topic);
     expect(await b.admin.listGroupOffsets("app")).toEqual([]);

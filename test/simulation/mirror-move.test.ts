@@ -3,9 +3,7 @@ import { expect, test } from "vitest";
 import { targetBrokers } from "../../src/cli/mirror/target-facts.ts";
 import { Consumer, Producer } from "../../src/client/index.ts";
 import { brokerComparison } from "../../src/mirror/brokers/comparison.ts";
-import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
-
-type Pair = Parameters<Parameters<typeof onTwoSites>[0]>[0];
+import { mirror, onTwoSites, type Pair, type Site } from "../support/mirror-pair.ts";
 
 const DAY_MS = 86_400_000;
 const GROUPS_ONLY = { isGroupsOnly: true };
@@ -113,6 +111,22 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
     );
     for (const topic of ["unread", "large"]) await until(() => offsetOf(b, topic, "beginning"));
     expect(await offsetOf(b, "old", "beginning")).toBe(0);
+  }));
+
+test("a group that moves alone is warned of its input's own retention", () =>
+  onTwoSites(async (pair) => {
+    const { a, b } = pair;
+    for (const topic of ["own", "followed"]) {
+      await create(a, topic);
+      await write(a, topic);
+      await commit(a, "slow", topic, 2);
+    }
+    await copyOnce(pair, "slow");
+    await set(b, "own", "retention.ms", 1);
+    const { warnings } = await moving(pair, "slow").rehearse(GROUPS_ONLY);
+    expect(warnings.filter((text) => text.includes("retention"))).toEqual([
+      expect.stringMatching(/own: .* 8 offsets that group slow/),
+    ]);
   }));
 
 test("a first copy skips what the source deletes while no copier runs", () =>

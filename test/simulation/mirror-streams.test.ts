@@ -86,7 +86,7 @@ test.each(["app-sums-changelog", "app-ids-repartition", "app-streams.ledger"])(
       const link = mirror(a, b);
       const copier = link.run();
       for (let left = 8; left > 0; left--) await send(a, 0).then(() => sleep(1_000));
-      failFetches(link, torn);
+      void failFetches(link, torn);
       // Partition 1 has its first commit in this time, and the application purges its repartition topic.
       for (let left = 10; left > 0; left--) await send(a).then(() => sleep(4_000));
       copier.kill();
@@ -115,7 +115,7 @@ test.each(["failover", "promote"] as const)(
       const copier = link.run();
       await until(() => hasOffset(b, "in"));
       link.groups.follow = async () => ({ count: 0, warnings: [] });
-      failFetches(link, "app-ids-repartition");
+      void failFetches(link, "app-ids-repartition");
       await sleep(1_000);
       const rare = { topic: "rare", partition: 0 };
       await a.producer.send({ ...rare, key: "k", value: "1" });
@@ -162,7 +162,7 @@ test.each([false, true])(
       const link = mirror(a, b);
       if (!hasPositions) {
         link.groups.follow = async () => ({ count: 0, warnings: [] });
-        failFetches(link, "app-sums-changelog");
+        void failFetches(link, "app-sums-changelog");
       }
       const copier = link.run();
       await sleep(15_000);

@@ -60,7 +60,7 @@ test.each(["waits for minutes", "fails over the output first"])(
     onTwoSites(async ({ a, b, sleep, until }) => {
       for (const name of ["x", "out"]) await fill(a, name);
       const link = mirror(a, b);
-      failFetches(link, "out");
+      void failFetches(link, "out");
       await a.admin.alterGroupOffsets("g", [{ topic: "x", partition: 0, offset: 10 }]);
       link.run();
       await until(has(b, "x", 10));

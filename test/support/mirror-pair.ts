@@ -14,7 +14,7 @@ export interface Site {
   readonly producer: Producer;
 }
 
-interface Pair {
+export interface Pair {
   readonly a: Site;
   readonly b: Site;
   sleep(ms: number): Promise<void>;
@@ -71,12 +71,14 @@ export function mirror(
   );
 }
 
-/** From now on, the process gets no records of this topic. */
-export function failFetches({ context: { source } }: MirrorCommands, topic: string): void {
+/** The process gets no more records of this topic. Resolves when its first fetch fails. */
+export function failFetches({ context: { source } }: MirrorCommands, topic: string): Promise<void> {
   const { fetch } = source;
+  let onFailure: () => void;
   source.fetch = async (leader, positions, limits) => {
     const fetched = await fetch(leader, positions, limits);
     const error = { code: "KAFKA_STORAGE_ERROR", message: "a failed disk" } as const;
+    if (positions.some((one) => one.topic === topic)) onFailure();
     return {
       ...fetched,
       partitions: fetched.partitions.map((one, at) =>
@@ -84,4 +86,7 @@ export function failFetches({ context: { source } }: MirrorCommands, topic: stri
       ),
     };
   };
+  return new Promise((resolve) => {
+    onFailure = resolve;
+  });
 }

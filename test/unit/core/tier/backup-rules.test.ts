@@ -16,6 +16,7 @@ import {
   commitProblems,
   deletedTopicProblems,
   describeProblems,
+  electionProblems,
   exclusionProblems,
   incompleteTopics,
   snapshotToStore,
@@ -204,4 +205,15 @@ test("a point corrects the time of a first attempt whose clock was ahead", () =>
   const backups = { ...NO_BACKUPS, running: { id: "b", startedMs: 5 }, firstStartedMs: 9_000 };
   const request = { id: "b", term: EMPTY_IMAGE.term, error: null, point: pointAt(7) };
   expect(decideFinishBackup({ ...EMPTY_IMAGE, backups }, request, {}).reply.firstStartedMs).toBe(7);
+});
+
+test("a backup during which a mirror is rewound starts again", () => {
+  const rewoundIn = (epoch?: number) => {
+    const mirror = { rewind: epoch && { epoch, endOffsets: [0] } };
+    return { ...EMPTY_IMAGE, topics: new Map([["id", { id: "id", name: "orders", mirror }]]) };
+  };
+  const changed = [{ kind: "changed", text: "topic orders was rewound during the backup" }];
+  expect(electionProblems(rewoundIn(), rewoundIn(5))).toEqual(changed);
+  expect(electionProblems(rewoundIn(5), rewoundIn(6))).toEqual(changed);
+  expect(electionProblems(rewoundIn(5), rewoundIn(5))).toEqual([]);
 });

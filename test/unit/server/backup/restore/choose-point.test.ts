@@ -4,6 +4,7 @@ import {
   choosePoint,
   type PointChoice,
 } from "../../../../../src/server/backup/restore/choose-point.ts";
+import { lacksOf } from "../../../../../src/server/backup/restore/core/inventory.ts";
 import { memoryBucket } from "./memory-bucket.ts";
 import { contentsOf, type TopicInPoint } from "./points.ts";
 
@@ -55,6 +56,16 @@ test.each<[string, (index: number) => TopicInPoint[]]>([
   expect(lacks).toEqual([{ kind, name, point: idOf(411) }]);
   expect(notes).toEqual([expect.stringContaining(idOf(411))]);
   expect(reads.length).toBeLessThan(70);
+});
+
+test("a mirror that was rewound, and has grown past its old end, lacks the old records", () => {
+  const point = (end: number, rewind?: object) => {
+    const topic = { id: name, leaderEpoch: 0, rewind, logs: [{ start: 0, stableEnd: end, end }] };
+    return { id: `to ${end}`, topics: new Map([[name, topic]]), users: new Set(), acls: new Set() };
+  };
+  const rewind = { epoch: 1, endOffsets: [5] };
+  const points = [point(30, rewind), point(20, rewind), point(10)];
+  expect(lacksOf(points, false)).toEqual([{ kind: "truncated", name, point: "to 10" }]);
 });
 
 test("growth and retention cause no warning", async () => {

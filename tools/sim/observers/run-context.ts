@@ -358,14 +358,23 @@ export function isMirrored(
   return leaderEpoch < (topic?.mirror?.ownEpoch ?? 0);
 }
 
+/** An operator's last rewind of the partition. */
+export function rewindOf(
+  context: RunContext,
+  key: string,
+): { readonly epoch: number; readonly endOffset: Offset } | undefined {
+  const at = key.lastIndexOf("-");
+  const rewind = context.newestImage().topics.get(key.slice(0, at))?.mirror?.rewind;
+  const endOffset = rewind?.endOffsets[Number(key.slice(at + 1))];
+  return rewind && endOffset !== undefined ? { epoch: rewind.epoch, endOffset } : undefined;
+}
+
 /** Whether an operator's last rewind of the topic gives up this batch. */
 export function isRewound(
   context: RunContext,
   key: string,
   { baseOffset, leaderEpoch }: { readonly baseOffset: Offset; readonly leaderEpoch: number },
 ): boolean {
-  const at = key.lastIndexOf("-");
-  const rewind = context.newestImage().topics.get(key.slice(0, at))?.mirror?.rewind;
-  if (rewind === undefined || leaderEpoch >= rewind.epoch) return false;
-  return baseOffset >= (rewind.endOffsets[Number(key.slice(at + 1))] ?? Number.POSITIVE_INFINITY);
+  const rewind = rewindOf(context, key);
+  return rewind !== undefined && leaderEpoch < rewind.epoch && baseOffset >= rewind.endOffset;
 }

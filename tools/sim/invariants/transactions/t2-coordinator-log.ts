@@ -26,6 +26,7 @@ import {
   type Invariant,
   partitionByKey,
   type RunContext,
+  rewindOf,
   topicOfKey,
 } from "../../observers/run-context.ts";
 
@@ -139,11 +140,22 @@ export function coordinatorLog(context: RunContext): Invariant {
     );
   }
 
+  /** The cluster that took over decided this abort, for a transaction that is open at the cut. */
+  function abortsReopened({ batches, key }: ObservedLog, index: number): boolean {
+    const batch = batches[index]!;
+    if (markerOf(batch)?.committed !== false) return false;
+    const rewind = rewindOf(context, key);
+    if (rewind === undefined || batch.leaderEpoch < rewind.epoch) return false;
+    const last = batches.findLast((one, at) => at < index && one.producerId === batch.producerId);
+    return last !== undefined && markerOf(last) === undefined && last.baseOffset < rewind.endOffset;
+  }
+
   return {
     onWritten(log, batch, index, restored) {
       if (isTransactionalBatch(batch)) {
         // The transactions of a backup were logged by the cluster that made it.
-        if (!restored && batch.producerId < RETIRED_PRODUCER_IDS) checkPermitted(log, batch);
+        if (!restored && batch.producerId < RETIRED_PRODUCER_IDS && !abortsReopened(log, index))
+          checkPermitted(log, batch);
         return;
       }
       if (topicOfKey(context.newestImage(), log.key) !== TRANSACTION_STATE_TOPIC) return;

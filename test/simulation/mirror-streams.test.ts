@@ -16,7 +16,7 @@ async function application(a: Site, b: Site, ...others: string[]) {
   let app: Streams;
   let failure: unknown;
   return {
-    start({ cluster, options }: Site): Streams {
+    start({ cluster, options }: Site, stateDir = "/state"): Streams {
       if (node.incarnation) node.crash();
       failure = undefined;
       const topology = new Topology();
@@ -33,7 +33,7 @@ async function application(a: Site, b: Site, ...others: string[]) {
         ...options,
         environment,
         applicationId: "app",
-        stateDir: "/state",
+        stateDir,
       });
       app.run().catch((error) => {
         failure = error;
@@ -52,6 +52,33 @@ async function application(a: Site, b: Site, ...others: string[]) {
     },
   };
 }
+
+test("an instance that returns to a rewound primary does not trust its old state", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    const { counts, send, start } = await application(a, b);
+    const isCounted = (expected: string) => async () => (await counts()).join("") === expected;
+    const first = start(a);
+    await send(a);
+    await until(isCounted("1"));
+    const copier = mirror(a, b, undefined, { isConsistent: true }).run();
+    await until(() => [...b.cluster.newestImage().topics.values()][0]?.mirror?.cut?.atMs);
+    copier.kill();
+    await send(a);
+    await until(isCounted("11"));
+    await first.close();
+    await mirror(a, b).failover();
+
+    const second = start(b, "/other");
+    for (let left = 8; left > 0; left--) await send(b);
+    await until(isCounted("1011111111"));
+    await second.close();
+    await mirror(b, a).demote();
+    await mirror(b, a).rewind();
+    await mirror(a, b).demote();
+    await mirror(b, a).promote();
+    start(a);
+    expect((await counts()).join("")).toBe("1011111111");
+  }));
 
 test("results stay exact through a promotion and the way back", () =>
   onTwoSites(async ({ a, b, sleep, until }) => {

@@ -76,10 +76,16 @@ export function createdTopics({ topics }: UnaryCalls["CreateTopics"]["response"]
     }));
 }
 
-export function describedTopic({ id, name, partitions }: TopicMessage): TopicDescription {
+export function describedTopic({
+  id,
+  name,
+  partitions,
+  rewindEpoch,
+}: TopicMessage): TopicDescription {
   return {
     name,
     id,
+    ...(rewindEpoch > 0 && { rewindEpoch }),
     partitions: partitions
       .map((each) => ({
         partition: each.partition,

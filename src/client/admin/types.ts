@@ -108,6 +108,11 @@ export interface PartitionDescription {
 export interface TopicDescription {
   readonly name: string;
   readonly id: string;
+  /**
+   * Rises when a failover to a cut or `ottla mirror rewind` removes records, whose offsets are then
+   * used again. Absent if none has.
+   */
+  readonly rewindEpoch?: number;
   /** Ordered by partition number. */
   readonly partitions: readonly PartitionDescription[];
 }

@@ -134,13 +134,13 @@ export class Clients {
   }
 
   async settingsOf(
-    { id, name }: TopicDescription,
+    { id, name, rewindEpoch }: TopicDescription,
     signal: AbortSignal,
   ): Promise<CopiedTopic & { readonly cleanupPolicy: string | undefined }> {
     const [config] = await this.admin.describeConfigs([{ type: "topic", name }], { signal });
     const setting = (key: string) => config?.entries.find((entry) => entry.key === key)?.value;
     const deleteRetentionMs = Number(setting("delete.retention.ms"));
-    return { name, id, deleteRetentionMs, cleanupPolicy: setting("cleanup.policy") };
+    return { name, id, rewindEpoch, deleteRetentionMs, cleanupPolicy: setting("cleanup.policy") };
   }
 
   /** Committed records can lie beyond the last stable offset, after an open transaction (KAFKA-10167). */

@@ -7,7 +7,7 @@ import { NONE } from "../../core/model/ids.ts";
 import type { InputRecord, Plan, StoreOrigin, Subtopology } from "../plan.ts";
 import { countInstances, withFailovers } from "./admin/application.ts";
 import type { Clients } from "./clients.ts";
-import type { CopiedTopic } from "./core/checkpoint.ts";
+import { type CopiedTopic, wasRewound } from "./core/checkpoint.ts";
 import { hasNotes } from "./core/commit-notes.ts";
 import {
   type Committed,
@@ -248,7 +248,13 @@ export class Topics {
         const message = `cleanup.policy of ${name} is ${cleanupPolicy}; expected compact, because retention would delete state`;
         throw new OttlaError("INVALID_CONFIG", message, { field: "cleanup.policy" });
       }
-      this.#changelogs.set(name, topic);
+      const known = this.#changelogs.get(name) ?? topic;
+      if (wasRewound(known, topic)) {
+        const message = `${name} was rewound after a failover while the application ran; start the application again, which rebuilds its stores`;
+        throw new OttlaError("OFFSET_OUT_OF_RANGE", message);
+      }
+      // A broker with older metadata may have answered.
+      this.#changelogs.set(name, { ...topic, rewindEpoch: known.rewindEpoch });
     }
     await this.kept.report(signal);
   }

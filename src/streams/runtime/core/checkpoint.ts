@@ -9,12 +9,14 @@ export interface Position {
 
 export interface Checkpoint {
   readonly topicId: string;
+  readonly rewindEpoch?: number | undefined;
   readonly positions: Readonly<Record<number, Position>>;
 }
 
 export interface CopiedTopic {
   readonly name: string;
   readonly id: string;
+  readonly rewindEpoch?: number | undefined;
   /** The topic's `delete.retention.ms`. */
   readonly deleteRetentionMs: number;
 }
@@ -27,14 +29,23 @@ export interface LogEnd {
   readonly recordsEnd?: number | undefined;
 }
 
+/** Whether the topic may have other records than it had `before`, at the same offsets. */
+export function wasRewound(
+  before: Pick<CopiedTopic, "rewindEpoch">,
+  now: Pick<CopiedTopic, "rewindEpoch">,
+): boolean {
+  return (now.rewindEpoch ?? 0) > (before.rewindEpoch ?? 0);
+}
+
 /** Returns why the copy must be discarded, or undefined if reading on makes it right. */
 export function whyUnusable(
-  { positions, topicId }: Checkpoint,
+  { positions, rewindEpoch, topicId }: Checkpoint,
   topic: CopiedTopic,
   ends: readonly LogEnd[],
   wallMs: number,
 ): string | undefined {
   if (topicId !== topic.id) return "its topic was deleted and recreated";
+  if (wasRewound({ rewindEpoch }, topic)) return "its topic was rewound after a failover";
   for (const { offset, partition, recordsEnd = offset } of ends) {
     const position = positions[partition];
     if (position === undefined) continue;

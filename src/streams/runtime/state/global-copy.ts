@@ -1,8 +1,9 @@
 /** Keeps a copy of all partitions of a topic up to date. */
 import { ChangeSignal } from "../../../client/change-signal.ts";
 import { closedError } from "../../../client/errors.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import { CHECK_INTERVAL_MS, type Clients, RETRY_MS } from "../clients.ts";
-import type { CopiedTopic } from "../core/checkpoint.ts";
+import { type CopiedTopic, wasRewound } from "../core/checkpoint.ts";
 import { together } from "../signals.ts";
 import { LocalStore } from "./local-store.ts";
 import { Restorer } from "./restorer.ts";
@@ -115,6 +116,8 @@ export class GlobalCopy {
       // The fetches report a deleted topic, and an outage must not stop reads of the copy.
       const found = await this.#clients.find(this.#topic, signal).catch(() => undefined);
       if (found === undefined) continue;
+      if (wasRewound(topic, found))
+        throw new OttlaError("OFFSET_OUT_OF_RANGE", `${topic.name} was rewound`);
       this.restorer.noteContact(topic);
       if (found.partitions.length > count) return found.partitions.length;
     }

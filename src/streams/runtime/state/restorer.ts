@@ -113,7 +113,7 @@ export class Restorer {
   ): Promise<void> {
     const clients = this.#clients;
     const copy = this.#copy;
-    const { id: topicId, name } = topic;
+    const { id: topicId, name, rewindEpoch } = topic;
     const { partition } = state;
     let { offset, wallMs } = copy.checkpoint?.positions[partition] ?? {
       offset: 0,
@@ -140,7 +140,7 @@ export class Restorer {
       if (offset === end || !hasUntaken(state)) wallMs = clients.wallMs();
       const rows = records.filter((record) => record.offset < end);
       const positions = { ...copy.checkpoint?.positions, [partition]: { offset, wallMs } };
-      await copy.write(rows, { topicId, positions });
+      await copy.write(rows, { topicId, rewindEpoch, positions });
       if (Number.isFinite(end)) clients.restoredRecords += rows.length;
     }
   }

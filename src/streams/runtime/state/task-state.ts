@@ -139,9 +139,8 @@ export class TaskState implements StateReader {
       const { end: offset, local, sent } = store;
       store.sent = [];
       const positions = { [this.#partition]: { offset, wallMs } };
-      return sent.length === 0
-        ? undefined
-        : local.write(sent, { topicId: this.#idOf(store), positions });
+      const { id: topicId, rewindEpoch } = this.#parts.topics.changelog(store.changelogTopic);
+      return sent.length === 0 ? undefined : local.write(sent, { topicId, rewindEpoch, positions });
     });
     // `hasFailed` reports a failure.
     await Promise.allSettled(writes);

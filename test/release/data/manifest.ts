@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Admin, ConfigResource } from "../../../src/client/index.ts";
 import {
   JOBS_METADATA_VERSION,
+  PLACEMENT_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
@@ -55,6 +56,7 @@ export function clusterFor(formatVersion: number): Promise<MixedCluster> {
     ...BROKER_SETTINGS,
     ...(formatVersion >= SECURITY_METADATA_VERSION && SECURITY_SETTINGS),
     ...(formatVersion >= JOBS_METADATA_VERSION && JOBS_SETTINGS),
+    ...(formatVersion >= PLACEMENT_METADATA_VERSION && { "broker.machine": "server-1" }),
     ...(objectStore && STORE_SETTINGS),
   };
   return MixedCluster.create(1, settings, { objectStore });

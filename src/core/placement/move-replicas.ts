@@ -6,7 +6,7 @@ import { least } from "./spread.ts";
 /**
  * Moves every replica off the brokers that `leaves` selects, if another live broker can take it. A
  * target without room is still chosen, so that a plan's refusal can name its disk, unless `onFull` is
- * given. The replica then stays.
+ * given. Only targets with room count then, and without one the replica stays.
  */
 export function evacuate(
   draft: Draft,
@@ -19,10 +19,10 @@ export function evacuate(
     for (const id of partition.replicas.filter(leaves)) {
       const staying = partition.replicas.filter((other) => !leaves(other));
       const free = targets.filter((broker) => !staying.includes(broker.id));
-      const to = bestTarget(draft, partition, staying, free);
-      if (to === undefined) continue;
-      if (onFull !== undefined && !draft.fits(partition, to)) onFull(to.id);
-      else draft.move(partition, id, to);
+      const usable = free.filter((broker) => onFull === undefined || draft.fits(partition, broker));
+      const to = bestTarget(draft, partition, staying, usable);
+      if (to !== undefined) draft.move(partition, id, to);
+      else for (const broker of free) onFull?.(broker.id);
     }
   }
 }

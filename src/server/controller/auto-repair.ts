@@ -38,7 +38,7 @@ export class AutoRepair {
   readonly #ports: Ports;
   readonly #options: AutoRepairOptions;
   readonly #startedMs: number;
-  readonly #changedMs = new Map<BrokerId, number>();
+  readonly #changes = new Map<BrokerId, { readonly fenced: boolean; readonly atMs: number }>();
   readonly #reports = new Map<BrokerId, StorageReport & { readonly atMs: number }>();
   #decision: RepairDecision = {};
   #decideAtMs = 0;
@@ -50,7 +50,10 @@ export class AutoRepair {
     this.#startedMs = ports.clock.monotonicMs();
     options.loader.subscribe(({ changedBrokers }, image) => {
       for (const id of changedBrokers) {
-        if (image.brokers.has(id)) this.#changedMs.set(id, ports.clock.monotonicMs());
+        // A broker that registers and crashes again has not returned.
+        const fenced = image.brokers.get(id)?.fenced ?? true;
+        if (fenced !== this.#changes.get(id)?.fenced)
+          this.#changes.set(id, { fenced, atMs: ports.clock.monotonicMs() });
       }
     });
   }
@@ -122,7 +125,7 @@ export class AutoRepair {
     return {
       afterMs: this.#setting(image, "auto.repair.after.ms"),
       unchangedMs: (id) =>
-        isCommitted(id) ? nowMs - (this.#changedMs.get(id) ?? this.#startedMs) : 0,
+        isCommitted(id) ? nowMs - (this.#changes.get(id)?.atMs ?? this.#startedMs) : 0,
     };
   }
 

@@ -68,4 +68,12 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     scenario: "repair-broker-returns",
     seeds: "cluster",
   },
+  {
+    name: "registration-restarts-the-repair-delay",
+    file: "src/server/controller/auto-repair.ts",
+    find: "fenced !== this.#changes.get(id)?.fenced",
+    replace: "true",
+    scenario: "repair-crash-loop",
+    seeds: "cluster",
+  },
 ];

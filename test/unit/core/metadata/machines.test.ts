@@ -230,6 +230,22 @@ describe("a repair", () => {
     expect([repair(), decideReassignmentStep(cluster.image, 0)]).toEqual(["many-missing", []]);
   });
 
+  it("does not copy every partition to the only broker that has a rack", () => {
+    cluster.register(41, { machine: "m4", rack: "new" });
+    cluster.unfence(41);
+    expect(repair()).toBe("missing-racks");
+    fence(11);
+    expect(repair()).toContain("did not return");
+  });
+
+  it("takes a worse spread if the best machine is full", () => {
+    fence(11);
+    const full = [...storage(5)].filter(([id]) => tens(id) === 1);
+    expect(repair({ storage: new Map([...storage(90), ...full]) })).toContain("did not return");
+    finishJob();
+    expect(machineSets().sort()).toEqual(["1,2,3", "2,3"]);
+  });
+
   it("copies only as much as each machine's disk can take", () => {
     fence(...on(3));
     expect(repair({ storage: storage(5.5) })).toBe("disk-space");

@@ -87,4 +87,22 @@ const brokerReturns = scenario(
   },
 );
 
-export const REPAIR_SCENARIOS = [lostMachine, holdsOff, brokerReturns];
+const crashLoop = scenario(
+  "repair-crash-loop",
+  "a broker that crashes after each registration has its replicas replaced",
+  { brokers: 4, voters: 1, replicas: [3, 2, 1], properties },
+  async (script) => {
+    await script.produce("before");
+    const epochOf = () => script.image.brokers.get(3)?.epoch;
+    for (let left = 5; left > 0; left--) {
+      const epoch = epochOf();
+      script.kill(3);
+      await script.wait(AFTER_MS / 2);
+      script.start(3);
+      await script.until("it has registered", () => epochOf() !== epoch);
+    }
+    script.expectEqual("the replica has moved", script.partition.replicas, [4, 2, 1]);
+  },
+);
+
+export const REPAIR_SCENARIOS = [lostMachine, holdsOff, brokerReturns, crashLoop];

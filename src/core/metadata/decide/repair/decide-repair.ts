@@ -48,6 +48,11 @@ export function decideRepair(image: MetadataImage, facts: RepairFacts): RepairDe
   );
   const wanted = degraded.length === 0 && isSettled ? survey.badlySpread : degraded;
   if (wanted.length === 0) return { wait: unrepairable(survey) ?? delayWait(survey, facts) };
+  const rackless = brokers.filter(({ live, rack }) => live && !rack).map(({ id }) => id);
+  if (degraded.length === 0 && rackless.length > 0 && brokers.some(({ rack }) => rack)) {
+    const message = `broker.rack is set on some brokers, but not on ${named(rackless)}. Set it on all, or on none.`;
+    return { wait: { reason: "missing-racks", message } };
+  }
   const silent = brokers.filter(({ id, live }) => live && !facts.storage.has(id));
   if (silent.length > 0) {
     const message = `the controller has asked ${named(silent.map(({ id }) => id))} for the free disk space.`;

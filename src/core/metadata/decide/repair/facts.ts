@@ -22,6 +22,7 @@ export interface RepairWait {
     | "operator"
     | "cancelled"
     | "many-missing"
+    | "missing-racks"
     | "measuring"
     | "disk-space"
     | "too-few-brokers"

@@ -85,7 +85,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "lost-manifest-stays-lost",
     file: "src/server/tiering/rejoin/rejoiner.ts",
-    find: "check.checkedEpoch = NONE;",
+    find: "  check.checkedEpoch = NONE;",
     replace: "",
     scenario: "lost-manifest",
     seeds: "cluster",

@@ -171,8 +171,10 @@ interface Affected {
 export function underMinIsr(state: ClusterState): Affected {
   return affected(
     state,
-    ({ isr, leader, replicas }, topic) =>
-      leader >= 0 && isr.length < replicas.length && isr.length < state.minIsrOf(topic),
+    ({ adding = [], isr, leader, replicas }, topic) =>
+      leader >= 0 &&
+      isr.length < replicas.length - adding.length &&
+      isr.length < state.minIsrOf(topic),
   );
 }
 

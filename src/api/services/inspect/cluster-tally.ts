@@ -7,7 +7,9 @@ import type {
 } from "../../../client/index.ts";
 
 export type BrokerState = Pick<BrokerDescription, "fenced" | "id" | "inControlledShutdown">;
-export type PartitionState = Pick<PartitionDescription, "isr" | "leader" | "replicas">;
+export type PartitionState = Pick<PartitionDescription, "isr" | "leader" | "replicas"> & {
+  readonly adding?: readonly number[];
+};
 type Quorum = NonNullable<ClusterDescription["quorum"]>;
 
 /** Both the SDK's descriptions and a broker's metadata have this shape. */

@@ -13,6 +13,13 @@ test("a single replica is no problem, whatever min.insync.replicas says", () => 
   expect(clusterProblems({ ...state, minIsrOf: () => 2 })).toEqual([]);
 });
 
+test("a partition takes writes while its further replicas are being added", () => {
+  const partitions = [{ leader: 1, isr: [1], replicas: [1, 2, 3], adding: [2, 3] }];
+  const state = { hasController: true, brokers: [broker(1)], topics: [{ name: "t", partitions }] };
+  const problems = clusterProblems({ ...state, minIsrOf: () => 2 });
+  expect(problems.map(({ kind }) => kind)).toEqual(["under-replicated"]);
+});
+
 test("errors come before warnings, and many topics are counted instead of named", () => {
   const behind = [..."abcdef"].map((name) => topic(name, 1, [1, 2]));
   const problems = clusterProblems({

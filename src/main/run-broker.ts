@@ -42,6 +42,7 @@ import { GatewayHost } from "./gateway-host.ts";
 import { JAVA_OPTIONS } from "./jaas-file.ts";
 import { loadTls } from "./listener-tls.ts";
 import { openAuthenticator } from "./logins.ts";
+import { caughtUpWithMachine } from "./machine/core/membership.ts";
 import type { SupervisorLink } from "./machine/supervisor-link.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
 import { checkMachine } from "./preflight.ts";
@@ -274,7 +275,11 @@ async function openListener(options: ListenerParts): Promise<OpenListener | unde
       const login =
         loginOf(options.authenticator, options.listener) &&
         (await import("../api/http/login.ts")).httpLoginOf(options);
-      return startHttpServer({ ...options, apis: apiContextOf(options), login });
+      const broker = {
+        health: () => options.broker.health(),
+        caughtUp: () => caughtUpWithMachine(options.broker),
+      };
+      return startHttpServer({ ...options, broker, apis: apiContextOf(options), login });
     }
     case "INTERNAL":
       return undefined;

@@ -31,7 +31,7 @@ async function get(path: string, index = 0): Promise<string> {
   return await (await fetch(`http://127.0.0.1:${first.httpPort + index}${path}`)).text();
 }
 
-async function start(processes: string): Promise<void> {
+async function start(processes: string, health = /^ok\n$/): Promise<void> {
   log = "";
   supervisor = spawnCommand(["broker"], {
     environment: { ...environment, OTTLA_PROCESSES: processes },
@@ -40,7 +40,7 @@ async function start(processes: string): Promise<void> {
   supervisor.stdout?.on("data", (chunk: Buffer) => {
     log += chunk.toString();
   });
-  await expect.poll(() => get("/health/caught-up"), PATIENT).toBe("ok\n");
+  await expect.poll(() => get("/health/caught-up"), PATIENT).toMatch(health);
 }
 
 const stored = async () => (await readStoredBrokers([directory])).brokerIds;
@@ -98,10 +98,19 @@ describe("ottla broker --processes", () => {
 
   it("leaves no broker behind when it is killed, and refuses to start with fewer", async () => {
     await expect.poll(stored, PATIENT).toEqual([1, 1001]);
+    const topic = ["topic", "create", "orders", "--partitions", "2", "--replication-factor", "1"];
+    await ottla(topic, { environment });
     supervisor.kill("SIGKILL");
     await closed;
     const { code, stderr } = await ottla(["broker"], { environment });
     expect([code, stderr]).toEqual([2, expect.stringContaining("decommission --id 1001")]);
+  });
+
+  it("has not caught up without a broker that only the cluster remembers", async () => {
+    rmSync(join(directory, "processes/brokers.json"));
+    await start("1", /broker 1001 of this machine has replicas.*--processes 2/);
+    supervisor.kill("SIGKILL");
+    await closed;
   });
 
   it("stops a decommissioned broker, and then starts without it", async () => {

@@ -5,7 +5,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Broker } from "../../server/broker/broker.ts";
 import { followParentRequests } from "../parent-requests.ts";
-import type { ClusterView } from "./core/membership.ts";
+import { type ClusterView, caughtUpWithMachine } from "./core/membership.ts";
 import type { Health } from "./core/reports.ts";
 import { type Channel, Questions } from "./questions.ts";
 
@@ -42,7 +42,7 @@ export async function connectToSupervisor(): Promise<SupervisorLink> {
     attach(broker, { logger, meter }) {
       questions.answerers = {
         health: () => broker.health(),
-        caughtUp: () => broker.caughtUp(),
+        caughtUp: () => caughtUpWithMachine(broker),
         cluster: () => viewOf(broker),
         metrics: () =>
           meter.scrape().catch((error: unknown) => void logger.error("a scrape failed", { error })),

@@ -1,9 +1,13 @@
 /** Which of a machine's brokers the cluster depends on, and which ids the machine may use. */
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
+import { clusterLoadOf } from "../../../core/metadata/cluster-load.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { machineOf } from "../../../core/metadata/machines.ts";
 import type { Endpoint } from "../../../core/metadata/records.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { brokerIdsOf, PROCESSES_MAX } from "./layout.ts";
+import type { Health } from "./reports.ts";
 
 /** The cluster, as a ready broker sees it. */
 export interface ClusterView {
@@ -31,9 +35,31 @@ export function checkCount(nodeId: BrokerId, count: number, stored: readonly Bro
     .map((id) => `"ottla cluster decommission --id ${id} --execute"`);
   throw new OttlaError(
     "INVALID_ARGUMENT",
-    `--processes is ${count}${count === 1 ? " (the default)" : ""}, but this machine has brokers ${stored.join(", ")}, and the replicas on ${leftOut.join(", ")} would be offline. Start with --processes ${possible.indexOf(last) + 1}. To lower the number, then run ${steps.join(" and ")}, and restart with --processes ${count}`,
+    `--processes is ${count}${count === 1 ? " (the default)" : ""}, but this machine has brokers ${stored.join(", ")}, and the replicas on ${leftOut.join(", ")} would be offline. Start with --processes ${possible.indexOf(last) + 1}. To lower the number, then run ${steps.join(" and ")}, and restart with --processes ${count}. If they are decommissioned already, delete processes/brokers.json in each log directory`,
     { field: "--processes" },
   );
+}
+
+/** A machine with a new disk has no stored brokers, so only the cluster shows that one is left out. */
+export function caughtUpWithMachine(broker: {
+  readonly brokerId: BrokerId;
+  caughtUp(): Health;
+  image(): MetadataImage;
+}): Health {
+  const [health, image] = [broker.caughtUp(), broker.image()];
+  const [own, ...further] = brokerIdsOf(broker.brokerId, PROCESSES_MAX).map((id) =>
+    image.brokers.get(id),
+  );
+  if (!health.ready || own === undefined) return health;
+  const at = further.findLastIndex(
+    (one) =>
+      one?.fenced &&
+      machineOf(one) === machineOf(own) &&
+      clusterLoadOf(image).replicasOn(one.id) > 0,
+  );
+  if (at < 0) return health;
+  const reason = `broker ${further[at]?.id} of this machine has replicas, and is down; it needs --processes ${at + 2} or more`;
+  return { ...health, ready: false, reason };
 }
 
 /**

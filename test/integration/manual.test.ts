@@ -28,6 +28,7 @@ const TUTORIALS = ["README.md", "docs/getting-started.md", "docs/concepts.md"];
 const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
   "has its own test in this file": [
     "disks",
+    "machines",
     "security/tls",
     "simulation",
     "standby",
@@ -278,7 +279,7 @@ it("docs/standby.md: the failover prints what the page shows", async () => {
   standby.child.kill("SIGTERM");
 });
 
-it.each(["docs/disks.md", "docs/security/tls.md"])(
+it.each(["docs/disks.md", "docs/machines.md", "docs/security/tls.md"])(
   "%s: its own broker does what the page shows",
   async (page) => {
     const offset = await freeOffset();

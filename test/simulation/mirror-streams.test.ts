@@ -1,8 +1,10 @@
 /** A streams application that moves between two simulated clusters, with its state directory. */
 import { expect, test, vi } from "vitest";
+import { imageToRecords, recordsToImage } from "../../src/core/metadata/delta.ts";
+import { decodeRecords, encodeRecords } from "../../src/core/metadata/record-codec.ts";
 import { simEnvironment } from "../../src/simulation/transport/sim-environment.ts";
 import { createIncarnation } from "../../src/simulation/world/sim-ports.ts";
-import { codecs, recoverOffsets, Streams, Topology } from "../../src/streams/index.ts";
+import { codecs, globalTable, recoverOffsets, Streams, Topology } from "../../src/streams/index.ts";
 import { processOn } from "../../tools/sim/backups/restored-cluster.ts";
 import { numbers, SUM } from "../../tools/sim/scenarios/streams/stage.ts";
 import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
@@ -76,8 +78,45 @@ test("an instance that returns to a rewound primary does not trust its old state
     await mirror(b, a).rewind();
     await mirror(a, b).demote();
     await mirror(b, a).promote();
+    // A switch that is called off removes the topics' marks.
+    await mirror(b, a).demote();
+    await mirror(b, a).failover();
+    const image = a.cluster.newestImage();
+    expect(
+      recordsToImage(decodeRecords(encodeRecords([...imageToRecords(image)])), 0, 0).topics,
+    ).toEqual(image.topics);
     start(a);
     expect((await counts()).join("")).toBe("1011111111");
+  }));
+
+test("a rewind stops a running application, and a global table drops the removed rows", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    vi.spyOn(process, "emitWarning").mockReturnValue();
+    const { counts, hasFailed, send, start } = await application(a, b);
+    await a.admin.createTopics([{ name: "rows", configs: { "cleanup.policy": "compact" } }]);
+    const { ports } = processOn(a.cluster, "table");
+    const rows = globalTable(numbers("rows"), { ...a.options, environment: simEnvironment(ports) });
+    start(a);
+    await send(a);
+    await until(async () => (await counts())[0] === 1);
+    const copier = mirror(a, b, undefined, { isConsistent: true }).run();
+    await until(() => [...b.cluster.newestImage().topics.values()][0]?.mirror?.cut?.atMs);
+    copier.kill();
+    await a.producer.send({ topic: "rows", key: "removed", value: "1" });
+    await until(() => rows.get("removed"));
+    await mirror(a, b).failover();
+    await b.producer.send({ topic: "rows", key: "new", value: "2" });
+
+    const back = mirror(b, a);
+    await back.demote();
+    await back.rewind();
+    back.run();
+    await until(() => rows.get("new"));
+    expect(await rows.get("removed")).toBeUndefined();
+    await until(hasFailed);
+    await expect(counts()).rejects.toThrow(
+      "was rewound after a failover while the application ran",
+    );
   }));
 
 test("results stay exact through a promotion and the way back", () =>

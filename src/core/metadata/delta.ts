@@ -190,6 +190,7 @@ export class MetadataDelta {
         assert(!this.#topicIds.current.has(record.name), `topic ${record.name} is created twice`);
         this.#setTopic(record.topicId, record.name, []);
         if (record.origin) this.#changeTopic(record.topicId, { origin: record.origin });
+        if (record.rewind) this.#changeTopic(record.topicId, { rewind: record.rewind });
         this.#topicIds.change().set(record.name, record.topicId);
         this.#changedPartitions.set(record.topicId, new Set());
         return;
@@ -385,12 +386,15 @@ export class MetadataDelta {
     } else if (record.type === "mirrors-switched") {
       for (const topicId of record.topicIds) {
         const topic = this.#topic(topicId);
-        this.#setMark(topicId, switchedMark(topic.mirror, record, topic.partitions.length));
+        const { mark, rewind } = switchedMark(topic.mirror, record, topic.partitions.length);
+        this.#setMark(topicId, mark);
+        if (rewind) this.#changeTopic(topicId, { rewind });
         this.#bumpLeaderEpochs(topic);
       }
     } else {
-      const { mark, topicId } = record;
+      const { mark, rewind, topicId } = record;
       this.#setMark(topicId, mark);
+      if (rewind) this.#changeTopic(topicId, { rewind });
       for (const [partition, old] of this.#topic(topicId).partitions.entries()) {
         if (old.leaderEpoch >= mark.ownEpoch) continue;
         const epochs = { leaderEpoch: mark.ownEpoch, partitionEpoch: old.partitionEpoch + 1 };
@@ -516,6 +520,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
       topicId,
       name: topic.name,
       ...(topic.origin && { origin: topic.origin }),
+      ...(topic.rewind && { rewind: topic.rewind }),
     };
     if (topic.restoring) yield { type: "topic-restoring", topicId, source: topic.restoring };
     if (topic.mirror) yield { type: "topic-mirror", topicId, mark: topic.mirror };

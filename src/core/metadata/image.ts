@@ -18,6 +18,7 @@ import type { Acls } from "../security/acl/binding.ts";
 import type { ClientQuotas } from "../security/quota/entity.ts";
 import type { ScramCredentials } from "../security/scram-credential.ts";
 import type { Backups } from "./backups.ts";
+import type { Rewind } from "./mirror-cuts.ts";
 import type { StoredMark } from "./mirrors.ts";
 import type { SettingOrigins, TopicOrigin } from "./origins.ts";
 import type { ReassignmentJob } from "./reassignment-job.ts";
@@ -50,6 +51,8 @@ export interface TopicImage {
   /** Present until the restore that created the topic has finished. */
   readonly restoring?: RestoreSource;
   readonly mirror?: StoredMark;
+  /** The last one. It outlives the mark, for replicas and clients that were away. */
+  readonly rewind?: Rewind;
   /** Absent for a topic from before `metadata.version` 12, and one that a recovery found on a disk. */
   readonly origin?: TopicOrigin;
   readonly settingOrigins?: SettingOrigins;

@@ -50,7 +50,10 @@ export interface Rewind {
 export interface CutMark {
   /** A promoted topic has one only if it was rewound to it. */
   readonly cut?: StoredCut;
-  /** The last one. It stays for the replicas that were down. */
+}
+
+interface CutTopic {
+  readonly mirror?: CutMark & { readonly state: string };
   readonly rewind?: Rewind;
 }
 
@@ -100,26 +103,27 @@ interface LogEnd {
 
 /** Where a replica must truncate its log before it takes a role. Undefined once it has. */
 export function rewindDue(
-  mark: CutMark | undefined,
+  topic: CutTopic | undefined,
   partition: PartitionIndex,
   log: LogEnd,
 ): Offset | undefined {
-  const offset = mark?.rewind?.endOffsets[partition];
-  const isDue = offset !== undefined && offset < log.logEndOffset && predatesRewind(mark, log);
+  const offset = topic?.rewind?.endOffsets[partition];
+  const isDue = offset !== undefined && offset < log.logEndOffset && predatesRewind(topic, log);
   return isDue ? offset : undefined;
 }
 
-export function predatesRewind(mark: CutMark | undefined, { epochs }: LogEnd): boolean {
-  return epochs.latest !== NONE && epochs.latest < (mark?.rewind?.epoch ?? NONE);
+export function predatesRewind(topic: CutTopic | undefined, { epochs }: LogEnd): boolean {
+  return epochs.latest !== NONE && epochs.latest < (topic?.rewind?.epoch ?? NONE);
 }
 
 /** Compaction, retention and uploads cannot be undone, so they stay below this offset. */
 export function heldFrom(
-  mark: (CutMark & { readonly state: string }) | undefined,
+  topic: CutTopic | undefined,
   partition: PartitionIndex,
   log: LogEnd,
 ): Offset {
-  if (rewindDue(mark, partition, log) !== undefined) return 0;
+  if (rewindDue(topic, partition, log) !== undefined) return 0;
+  const mark = topic?.mirror;
   if (mark?.cut === undefined || mark.state === "promoted") return Number.POSITIVE_INFINITY;
   return mark.cut.stableOffsets[partition] ?? 0;
 }

@@ -80,6 +80,8 @@ export interface TopicMirrorRecord {
   readonly type: "topic-mirror";
   readonly topicId: TopicId;
   readonly mark: StoredMark;
+  /** Replaces the topic's. It needs level 12. */
+  readonly rewind?: Rewind;
 }
 
 /** Tuples, because every copier writes this record every few seconds. */
@@ -196,22 +198,16 @@ export function switchedMark(
   mark: StoredMark | undefined,
   { atMs, isFailover, isWritable, toCut }: MirrorsSwitchedRecord,
   partitionsCount: number,
-): StoredMark | undefined {
-  if (!isWritable)
-    return {
-      ...newMark(null, atMs, mark?.ownEpoch ?? 0),
-      ...(mark?.rewind && { rewind: mark.rewind }),
-    };
-  if (!mark?.source) return undefined;
+): { readonly mark?: StoredMark; readonly rewind?: Rewind } {
+  if (!isWritable) return { mark: newMark(null, atMs, mark?.ownEpoch ?? 0) };
+  if (!mark?.source) return {};
   const { cut, ...rest } = mark;
   const promoted = { ...rest, state: "promoted", ...(isFailover && { failoverMs: atMs }) } as const;
-  if (!toCut || cut === undefined || cut.atMs === null) return promoted;
+  if (!toCut || cut === undefined || cut.atMs === null) return { mark: promoted };
   assert(cut.isFrozen, "a mirror is frozen while the records past its cut are saved");
   const endOffsets = Array.from({ length: partitionsCount }, (_, at) => cut.endOffsets[at] ?? 0);
   return {
-    ...promoted,
-    caughtUpMs: cut.atMs,
-    cut: { ...cut, positions: "" },
+    mark: { ...promoted, caughtUpMs: cut.atMs, cut: { ...cut, positions: "" } },
     rewind: { epoch: mark.ownEpoch, endOffsets },
   };
 }

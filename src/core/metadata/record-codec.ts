@@ -78,7 +78,7 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     optional: ["fenced", "inControlledShutdown", "machine"],
   },
   "unregister-broker": { version: 1, since: 1, required: ["brokerId"] },
-  topic: { version: 1, since: 1, required: ["topicId", "name"], optional: ["origin"] },
+  topic: { version: 1, since: 1, required: ["topicId", "name"], optional: ["origin", "rewind"] },
   "setting-origins": {
     version: 1,
     since: STANDBY_METADATA_VERSION,
@@ -91,7 +91,12 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     required: ["topicId", "source"],
   },
   "restore-finished": { version: 1, since: REMOTE_STORAGE_METADATA_VERSION, required: ["topicId"] },
-  "topic-mirror": { version: 1, since: MIRRORS_METADATA_VERSION, required: ["topicId", "mark"] },
+  "topic-mirror": {
+    version: 1,
+    since: MIRRORS_METADATA_VERSION,
+    required: ["topicId", "mark"],
+    optional: ["rewind"],
+  },
   "mirror-progress": {
     version: 1,
     since: MIRRORS_METADATA_VERSION,
@@ -211,6 +216,7 @@ export function checkRecordLevels(records: readonly MetadataRecord[], current: n
     const since = isGroups ? CONSUMER_GROUPS_METADATA_VERSION : LAYOUTS[record.type].since;
     if (level < since) requireMetadataVersion(level, since, `a ${record.type} record`);
     if ("toCut" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "a cut");
+    if ("rewind" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "a rewind");
     if ("machine" in record) requireMetadataVersion(level, PLACEMENT_METADATA_VERSION, "a machine");
     if ("origin" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "an origin");
   }

@@ -19,6 +19,7 @@ import type { AclBinding, StoredAcl } from "../security/acl/binding.ts";
 import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
 import type { BackupsRecord } from "./backups.ts";
+import type { Rewind } from "./mirror-cuts.ts";
 import type { MirrorRecord } from "./mirrors.ts";
 import type { SettingOriginsRecord, TopicOrigin } from "./origins.ts";
 import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reassignment-job.ts";
@@ -78,6 +79,8 @@ export interface TopicRecord {
   readonly topicId: TopicId;
   readonly name: string;
   readonly origin?: TopicOrigin;
+  /** Only in a snapshot. */
+  readonly rewind?: Rewind;
 }
 
 export interface RemoveTopicRecord {

@@ -148,8 +148,8 @@ export function metadataProblems(
 
 /** After an unclean election or a rewind, a leader may have uploaded other records at the offsets of the cut. */
 export function electionProblems(snapshot: MetadataImage, after: MetadataImage): CutProblem[] {
-  for (const { id, mirror, name } of after.topics.values())
-    if (mirror?.rewind?.epoch !== snapshot.topics.get(id)?.mirror?.rewind?.epoch)
+  for (const { id, name, rewind } of after.topics.values())
+    if (rewind?.epoch !== snapshot.topics.get(id)?.rewind?.epoch)
       return [{ kind: "changed", text: `topic ${name} was rewound during the backup` }];
   if (after.uncleanElectionsCount === snapshot.uncleanElectionsCount) return [];
   return [{ kind: "changed", text: "there was an unclean leader election during the backup" }];

@@ -9,8 +9,9 @@
 
 import { assert } from "../../core/base/assert.ts";
 import type { TopicConfig } from "../../core/config/topic-config.ts";
+import type { TopicImage } from "../../core/metadata/image.ts";
 import { heldFrom, rewindDue } from "../../core/metadata/mirror-cuts.ts";
-import { isMirror, type StoredMark } from "../../core/metadata/mirrors.ts";
+import { isMirror } from "../../core/metadata/mirrors.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
@@ -45,7 +46,7 @@ export interface Assignment {
 /** The host's interface to the rest of the broker. The replica manager implements it. */
 export interface ReplicaOwner extends TierOwner {
   runningBackupOf(topic: string): string | undefined;
-  mirrorOf(name: ReplicaName): StoredMark | undefined;
+  topicOf(name: ReplicaName): TopicImage | undefined;
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
@@ -365,7 +366,7 @@ export class ReplicaHost {
     if (this.#closed) return;
     this.#log = log;
     log.compaction.heldFrom = () =>
-      heldFrom(this.#owner.mirrorOf(this.name), this.name.partition, log);
+      heldFrom(this.#owner.topicOf(this.name), this.name.partition, log);
     log.configure(this.#assignment.config);
     this.#highWatermark = Math.max(
       log.logStartOffset,
@@ -446,7 +447,7 @@ export class ReplicaHost {
       if (leaderId === state.leader && leaderEpoch === state.leaderEpoch) return;
       this.#dropRole("NOT_LEADER_OR_FOLLOWER");
     }
-    const rewindTo = rewindDue(this.#owner.mirrorOf(this.name), this.name.partition, log);
+    const rewindTo = rewindDue(this.#owner.topicOf(this.name), this.name.partition, log);
     if (rewindTo !== undefined) this.#rewind(log, rewindTo);
     else if (leads) this.#lead(log);
     else if (state.leader !== NONE) this.#followLeader(log);
@@ -511,7 +512,7 @@ export class ReplicaHost {
     });
     const leader = this.#leader;
     this.#owner.onLeaderStarted(leader);
-    const mark = this.#owner.mirrorOf(this.name);
+    const mark = this.#owner.topicOf(this.name)?.mirror;
     // A mirror gets its lost markers from the source again.
     if (isMirror(mark)) return;
     this.#writeLostMarkers(leader);
@@ -567,7 +568,7 @@ export class ReplicaHost {
       mayLoseCommitted: () => this.#owner.mayLoseCommitted(this),
       divergesAt: () => this.#tier.divergesAt(log),
       isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
-      wasMirrored: () => this.#owner.mirrorOf(this.name) !== undefined,
+      wasMirrored: () => this.#owner.topicOf(this.name)?.mirror !== undefined,
       deleteRetentionMs: () => this.#assignment.config.deleteRetentionMs,
       needsEveryTombstone: () => this.#assignment.config.keepsTombstonesForReplicas === true,
       onChangeNeeded: (change) => this.#changeLog(follower, change),

@@ -9,12 +9,7 @@ import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
 import { predatesRewind } from "../../core/metadata/mirror-cuts.ts";
-import {
-  hasOwnRetention,
-  isMirror,
-  mirrorOf,
-  type StoredMark,
-} from "../../core/metadata/mirrors.ts";
+import { hasOwnRetention, isMirror } from "../../core/metadata/mirrors.ts";
 import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -288,8 +283,8 @@ export class ReplicaManager implements ReplicaOwner {
     return this.#image && runningBackupOf(this.#image, topic);
   }
 
-  mirrorOf({ topicId }: TopicPartition): StoredMark | undefined {
-    return this.#image && mirrorOf(this.#image, topicId);
+  topicOf({ topicId }: TopicPartition): TopicImage | undefined {
+    return this.#image?.topics.get(topicId);
   }
 
   tieredLogOf({ topicId, partition }: TopicPartition): RemoteLog | undefined {
@@ -364,14 +359,14 @@ export class ReplicaManager implements ReplicaOwner {
     // A mirror's batches have the source's epochs, which may be far below its own.
     const epoch = Math.max(
       host.log?.epochs.latest ?? NONE,
-      this.mirrorOf(host.name)?.ownEpoch ?? NONE,
+      this.topicOf(host.name)?.mirror?.ownEpoch ?? NONE,
     );
     // A broker that returns after a recovery may hold the only copy of what the survivor lacked.
     if (isRecoveryBetweenEpochs(epoch, state.leaderEpoch)) {
       return config.uncleanLeaderElectionEnable;
     }
     // A replica that was down for two rewinds knows only the offset of the second.
-    if (host.log && predatesRewind(this.mirrorOf(host.name), host.log)) return true;
+    if (host.log && predatesRewind(this.topicOf(host.name), host.log)) return true;
     const unclean = (this.#image?.uncleanElectionsCount ?? 0) > 0;
     return unclean || config.uncleanLeaderElectionEnable || config.flushMessages !== 1;
   }
@@ -534,7 +529,7 @@ export class ReplicaManager implements ReplicaOwner {
     return {
       leader: host?.leader,
       leaderEpoch: state?.leaderEpoch ?? NONE,
-      ownEpoch: this.mirrorOf({ topicId, partition })?.ownEpoch,
+      ownEpoch: this.topicOf({ topicId, partition })?.mirror?.ownEpoch,
       isReplica: (id) => state?.replicas.includes(id) === true,
     };
   }

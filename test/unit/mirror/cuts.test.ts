@@ -44,10 +44,12 @@ test.each([
 
 test("a replica rewinds only a tail from before the rewind, and is held until then", () => {
   const cut = { ...NO_CUT_YET, stableOffsets: [4] };
-  const mark = { state: "promoted", cut, rewind: { epoch: 100, endOffsets: [5] } };
+  const topic = { mirror: { state: "promoted", cut }, rewind: { epoch: 100, endOffsets: [5] } };
   const log = (logEndOffset, latest) => ({ logEndOffset, epochs: { latest } });
   const logs = [log(9, 99), log(5, 99), log(9, 100), log(9, -1)];
-  expect(logs.map((one) => rewindDue(mark, 0, one))).toEqual([5, undefined, undefined, undefined]);
-  expect(logs.map((one) => heldFrom(mark, 0, one))).toEqual([0, Infinity, Infinity, Infinity]);
-  expect([0, 1].map((at) => heldFrom({ state: "mirroring", cut }, at, logs[0]))).toEqual([4, 0]);
+  expect(logs.map((one) => rewindDue(topic, 0, one))).toEqual([5, undefined, undefined, undefined]);
+  expect(logs.map((one) => heldFrom(topic, 0, one))).toEqual([0, Infinity, Infinity, Infinity]);
+  expect(
+    [0, 1].map((at) => heldFrom({ mirror: { state: "mirroring", cut } }, at, logs[0])),
+  ).toEqual([4, 0]);
 });

@@ -13,7 +13,7 @@ export const MIRROR_CUT_MUTANTS: readonly Mutant[] = [
   {
     name: "cut-rewinds-again",
     file: "src/core/metadata/mirror-cuts.ts",
-    find: " && predatesRewind(mark, log)",
+    find: " && predatesRewind(topic, log)",
     replace: "",
     scenario: "cut-absent-replica",
     seeds: "mirror",

@@ -364,7 +364,7 @@ export function rewindOf(
   key: string,
 ): { readonly epoch: number; readonly endOffset: Offset } | undefined {
   const at = key.lastIndexOf("-");
-  const rewind = context.newestImage().topics.get(key.slice(0, at))?.mirror?.rewind;
+  const rewind = context.newestImage().topics.get(key.slice(0, at))?.rewind;
   const endOffset = rewind?.endOffsets[Number(key.slice(at + 1))];
   return rewind && endOffset !== undefined ? { epoch: rewind.epoch, endOffset } : undefined;
 }

@@ -20,10 +20,10 @@ export function mirrorProbes(context: RunContext, hit: Hit): Invariant {
       crcs.set(key, leaderEpoch, baseOffset, crc);
     },
     onMetadata({ after, before }) {
-      for (const { id, mirror, partitions } of before.topics.values()) {
+      for (const { id, mirror, partitions, rewind } of before.topics.values()) {
         if (mirror === undefined) continue;
         const now = after.topics.get(id);
-        if ((now?.mirror?.rewind?.epoch ?? 0) > (mirror.rewind?.epoch ?? 0))
+        if ((now?.rewind?.epoch ?? 0) > (rewind?.epoch ?? 0))
           hit(mirror.state === "demoted" ? "primary-rewound" : "failover-to-cut");
         if (now === undefined) hit("mirror-deleted-for-new-copy");
         else if (mirror.state !== "mirroring") continue;

@@ -51,7 +51,7 @@ export function topicMessage(
   return {
     name: topic.name,
     id: topic.id,
-    ...(topic.mirror?.rewind && { rewindEpoch: topic.mirror.rewind.epoch }),
+    ...(topic.rewind && { rewindEpoch: topic.rewind.epoch }),
     partitions: topic.partitions.map((partition, index) =>
       partitionMessage(index, partition, live),
     ),

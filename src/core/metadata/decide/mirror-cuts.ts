@@ -82,11 +82,10 @@ export function cutOfNewMirror({ topics }: MetadataImage, source: ClusterId): Cu
 /** For a demoted topic that becomes a mirror. An earlier rewind's offsets mean nothing in the new source's log. */
 export function rewindOfAttached(
   { metadataVersion }: MetadataImage,
-  { mirror, name, partitions }: TopicImage,
+  { name, partitions, rewind: last }: TopicImage,
   { rewind, sourceEpoch }: FollowedTopic,
-): CutMark {
-  if (rewind === undefined)
-    return mirror?.rewind ? { rewind: { ...mirror.rewind, endOffsets: [] } } : {};
+): Pick<TopicImage, "rewind"> {
+  if (rewind === undefined) return last ? { rewind: { ...last, endOffsets: [] } } : {};
   requireMetadataVersion(metadataVersion, STANDBY_METADATA_VERSION, "a rewind");
   const { epoch } = rewind;
   if (epoch <= sourceEpoch && partitions.every(({ leaderEpoch }) => leaderEpoch < epoch))

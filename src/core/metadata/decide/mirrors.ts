@@ -82,7 +82,7 @@ export function describeMirrors(image: MetadataImage): DescribedMirror[] {
   const mirrors = [...image.topics.values()].flatMap(
     ({ id: topicId, mirror, name, partitions }) => {
       if (mirror === undefined) return [];
-      const { ownEpoch: leaderEpoch, failoverMs, cut, rewind: _rewind, ...mark } = mirror;
+      const { ownEpoch: leaderEpoch, failoverMs, cut, ...mark } = mirror;
       const overridden = overriddenKeys(image, topicId);
       const isOwn = (key: string): boolean => overridden.includes(key) || !(key in mark.settings);
       return [
@@ -201,6 +201,7 @@ function updateMirror(
 ): Decision<ItemError | null> {
   const { partitionsCount, sourceEpoch } = wanted;
   const found = followedMark(topic, wanted);
+  const rewound = found.source === null && rewindOfAttached(image, topic, wanted);
   const old = found.source === null ? attachedMark(image, topic, wanted, context) : found;
   const { records: configs, reply: error } = copySettings(image, wanted, old.settings, context);
   if (error !== null && found.state !== "mirroring") return { records: [], reply: error };
@@ -219,7 +220,9 @@ function updateMirror(
       : [];
   const isSame =
     found.state === "mirroring" && !isClose && changedKeys(old.settings, settings).length === 0;
-  const marks: MetadataRecord[] = isSame ? [] : [{ type: "topic-mirror", topicId: topic.id, mark }];
+  const marks: MetadataRecord[] = isSame
+    ? []
+    : [{ type: "topic-mirror", topicId: topic.id, mark, ...rewound }];
   return { records: [...marks, ...configs, ...added], reply: error };
 }
 
@@ -233,7 +236,6 @@ function attachedMark(
   const ownEpoch = Math.max(...topic.partitions.map(({ leaderEpoch }) => leaderEpoch)) + 1;
   return {
     ...newMark(wanted.source, confirmedWallMs(context), ownEpoch),
-    ...rewindOfAttached(image, topic, wanted),
     caughtUpMs: wanted.caughtUpMs ? Math.min(wanted.caughtUpMs, confirmedWallMs(context)) : null,
     wasDemoted: true,
     settings: attachedSettings(image, topic, wanted),

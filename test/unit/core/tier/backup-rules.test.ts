@@ -209,8 +209,8 @@ test("a point corrects the time of a first attempt whose clock was ahead", () =>
 
 test("a backup during which a mirror is rewound starts again", () => {
   const rewoundIn = (epoch?: number) => {
-    const mirror = { rewind: epoch && { epoch, endOffsets: [0] } };
-    return { ...EMPTY_IMAGE, topics: new Map([["id", { id: "id", name: "orders", mirror }]]) };
+    const rewind = epoch && { epoch, endOffsets: [0] };
+    return { ...EMPTY_IMAGE, topics: new Map([["id", { id: "id", name: "orders", rewind }]]) };
   };
   const changed = [{ kind: "changed", text: "topic orders was rewound during the backup" }];
   expect(electionProblems(rewoundIn(), rewoundIn(5))).toEqual(changed);

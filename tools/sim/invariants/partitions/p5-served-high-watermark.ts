@@ -27,9 +27,9 @@ export function servedHighWatermark(context: RunContext): Invariant {
   };
   return {
     onMetadata({ after, before }) {
-      for (const { id, mirror } of after.topics.values()) {
-        if (mirror?.rewind?.epoch === before.topics.get(id)?.mirror?.rewind?.epoch) continue;
-        for (const [partition, end] of mirror?.rewind?.endOffsets.entries() ?? []) {
+      for (const { id, rewind } of after.topics.values()) {
+        if (rewind?.epoch === before.topics.get(id)?.rewind?.epoch) continue;
+        for (const [partition, end] of rewind?.endOffsets.entries() ?? []) {
           const epochs = served.get(partitionKey(id, partition));
           for (const [epoch, offset] of epochs ?? []) epochs?.set(epoch, Math.min(offset, end));
         }

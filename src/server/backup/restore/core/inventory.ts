@@ -75,7 +75,7 @@ export function inventoryOf(
   const acls = only === undefined ? [...image.acls.values()].map(formatAcl) : [];
   const shape: unknown[] = [brokers.map(({ incarnationId }) => incarnationId), users, acls];
   const topics = new Map<string, HeldTopic>();
-  for (const { id: topicId, mirror, name, origin, partitions } of image.topics.values()) {
+  for (const { id: topicId, name, origin, partitions, rewind } of image.topics.values()) {
     if (only === undefined ? name === TRANSACTION_STATE_TOPIC : name !== only) continue;
     const own = backups.get(topicId);
     const logs =
@@ -91,7 +91,7 @@ export function inventoryOf(
       isInternal,
       leaderEpoch: epochs[0] ?? 0,
       origin,
-      rewind: mirror?.rewind,
+      rewind,
       logs,
     });
     shape.push(topicId, epochs, own === undefined);

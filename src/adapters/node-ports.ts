@@ -19,6 +19,7 @@ import { PrometheusMeter } from "./metrics/prometheus-meter.ts";
 import { re2Patterns } from "./patterns/re2-patterns.ts";
 import { GrpcPeerNetwork } from "./peers/grpc-peer-network.ts";
 import { openFilesBudget } from "./system/open-files.ts";
+import { withSharedTicks } from "./system/shared-ticks.ts";
 import { systemClock } from "./system/system-clock.ts";
 import { systemRandom } from "./system/system-random.ts";
 import { systemTimers } from "./system/system-timers.ts";
@@ -74,7 +75,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
   const open: typeof stores.open = (path, given) => stores.open(path, { rotationBytes, ...given });
   return {
     clock: systemClock,
-    timers: systemTimers,
+    timers: withSharedTicks(systemTimers, systemClock),
     turns: TURNS,
     random: systemRandom,
     stores: boundedStores({ ...stores, open }, openFilesBudget().storesCount),

@@ -33,7 +33,7 @@ export interface ConnectOptions<In> extends ReadOptions<In> {
   readonly socket?: Socket | undefined;
   readonly path: string;
   readonly windowBytes: number;
-  /** The server's `grpc.keepalive_time_ms`. */
+  /** The server sends data or a ping at least this often. */
   readonly pingPeriodMs: number;
   /** The call has ended or failed. May be called more than once, and never synchronously. */
   readonly onEnd: (reason: string) => void;

@@ -99,6 +99,10 @@ interface Below {
   readonly http2Servers: ReadonlyMap<Http2Server, { readonly sessions: Set<Http2Session> }>;
 }
 
+export function* sessionsOf(server: Server): Iterable<Http2Session> {
+  for (const { sessions } of (server as unknown as Below).http2Servers.values()) yield* sessions;
+}
+
 function trackSockets(server: Server): void {
   const sockets = new Set<Socket>();
   openSockets.set(server, sockets);

@@ -2,7 +2,7 @@
  * Streams between brokers over gRPC, with one bidirectional call for each stream. The calls to a peer
  * share an HTTP/2 connection, but replication has its own. The timeouts are chosen for fast failure
  * detection. A refused or broken connection ends its streams at once, and an unresponsive peer is
- * detected a second after the keepalive timeout.
+ * detected up to two seconds after the keepalive timeout.
  */
 import {
   type ChannelOptions,
@@ -30,8 +30,9 @@ import type {
 import { cutOff } from "../grpc/cut-off.ts";
 import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
-import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
+import { certificateOfCall, closeServer, listenOn, sessionsOf } from "../grpc/listener.ts";
 import type { PeerTls } from "../tls/peer-tls.ts";
+import { keepAlive, PING_PERIOD_MS } from "./keepalive.ts";
 import { PeerConnections } from "./peer-connections.ts";
 import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
@@ -44,19 +45,18 @@ const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 const CLOSE_GRACE_MS = 1_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 const MESSAGE_BYTES_MAX = LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES;
-const PING_PERIOD_MS = 1_000;
 const KEEPALIVE_TIMEOUT_MIN_MS = 2_000;
 
 const COMMON_OPTIONS = {
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
   "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
-  "grpc.keepalive_time_ms": PING_PERIOD_MS,
-  "grpc.keepalive_permit_without_calls": 1,
   "grpc-node.flow_control_window": WINDOW_BYTES,
 } as const satisfies ChannelOptions;
 
 const CLIENT_OPTIONS = {
   ...COMMON_OPTIONS,
+  "grpc.keepalive_time_ms": PING_PERIOD_MS,
+  "grpc.keepalive_permit_without_calls": 1,
   // gRPC's default backoff of one second is longer than a whole failover may take.
   "grpc.initial_reconnect_backoff_ms": 50,
   "grpc.min_reconnect_backoff_ms": 50,
@@ -84,7 +84,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #meter: Pick<Meter, "count">;
   readonly #connections = new PeerConnections((to, onConnected) => this.#connect(to, onConnected));
-  readonly #keepalive: ChannelOptions;
+  readonly #keepaliveTimeoutMs: number;
   readonly #replicationCalls = new Set<Call>();
   #closed = false;
   #tls: PeerTls | undefined;
@@ -94,8 +94,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
    * pause that `broker.session.timeout.ms` allows.
    */
   constructor(logger: Logger, meter: Pick<Meter, "count">, sessionTimeoutMs = 0) {
-    const timeoutMs = Math.max(KEEPALIVE_TIMEOUT_MIN_MS, sessionTimeoutMs);
-    this.#keepalive = { "grpc.keepalive_timeout_ms": timeoutMs };
+    this.#keepaliveTimeoutMs = Math.max(KEEPALIVE_TIMEOUT_MIN_MS, sessionTimeoutMs);
     this.#logger = logger;
     this.#meter = meter;
   }
@@ -120,7 +119,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   }
 
   async listen(address: PeerAddress, handlers: PeerHandlers): Promise<PeerListener> {
-    const server = new Server({ ...SERVER_OPTIONS, ...this.#keepalive });
+    const server = new Server(SERVER_OPTIONS);
     const streams = new Set<GrpcPeerStream<unknown>>();
     for (const channel of Object.keys(PEER_CODECS) as PeerChannel[]) {
       const { path, up, down } = this.#codecOf(channel);
@@ -156,10 +155,12 @@ export class GrpcPeerNetwork implements PeerNetwork {
       server.register(path, accept, serialize, up.decode, "bidi");
     }
     const port = await listenOn(server, address, this.#tls?.acceptor);
+    const stopPings = keepAlive(() => sessionsOf(server), this.#keepaliveTimeoutMs);
     this.#logger.debug("listening for peers", { host: address.host, port });
     return {
       address: { host: address.host, port },
       close: async () => {
+        stopPings();
         for (const stream of streams) stream.close();
         await closeServer(server);
       },
@@ -277,7 +278,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
     const security = this.#tls?.sends
       ? this.#tls.channelCredentials(to, onConnected)
       : credentials.createInsecure();
-    return new Client(formatAddress(to), security, { ...CLIENT_OPTIONS, ...this.#keepalive });
+    return new Client(formatAddress(to), security, { ...CLIENT_OPTIONS, "grpc.keepalive_timeout_ms": this.#keepaliveTimeoutMs });
   }
 }
 

@@ -78,11 +78,12 @@ function repair(facts: Partial<RepairFacts> = {}) {
   return change?.why ?? wait?.reason;
 }
 
+const member = (brokerId: number) => ({
+  brokerId,
+  brokerEpoch: cluster.image.brokers.get(brokerId)!.epoch,
+});
+
 function finishJob() {
-  const member = (brokerId: number) => ({
-    brokerId,
-    brokerEpoch: cluster.image.brokers.get(brokerId)!.epoch,
-  });
   for (let round = 0; round < 9; round++) {
     for (const { topicId, partition, to } of cluster.image.reassignmentJob!.moving) {
       const { isr, leader, leaderEpoch, partitionEpoch } = cluster.partition("t", partition);
@@ -265,6 +266,31 @@ describe("a repair", () => {
     expect(repair()).toBe(reason);
     fence(12);
     expect(repair()).toBe("many-missing");
+  });
+
+  it("goes on after a second loss, when a move can be neither finished nor undone", () => {
+    fence(11);
+    repair();
+    step();
+    const { from, partition, to, topicId } = cluster.image.reassignmentJob!.moving[0]!;
+    const second = to.find((id) => from.includes(id))!;
+    fence(second);
+    const { leader, leaderEpoch, partitionEpoch } = cluster.partition("t", partition);
+    const inSync = to.filter((id) => id !== second);
+    const newIsr = inSync.map(member);
+    const partitions = [{ topicId, partition, leaderEpoch, partitionEpoch, newIsr }];
+    cluster.run((image) => decideAlterPartition(image, { ...member(leader), partitions }));
+    expect(repair()).toContain("a move needs");
+    step();
+    step();
+    expect(cluster.image.reassignmentJob?.state).toBe("cancelled");
+    expect(cluster.partition("t", partition).isr.toSorted()).toEqual(inSync.toSorted());
+
+    unregister(11, second);
+    expect(repair({ wallMs: 60_000 })).toContain("did not return");
+    finishJob();
+    expect(replicas().filter((ids) => ids.includes(11) || ids.includes(second))).toEqual([]);
+    expect(replicas()[partition]).toHaveLength(3);
   });
 
   it.each([

@@ -6,7 +6,8 @@
  * - C6: each leader epoch has one leader in the whole run.
  * - C13: replicas are removed when all remaining ones are in sync. Only replicas that were being
  *   added may be removed earlier. If that ends the reassignment, `min.insync.replicas` of the others
- *   (or all, if there are fewer) are in the ISR or ELR.
+ *   (or all, if there are fewer) are in the ISR or ELR. A move may also end with its original
+ *   replication factor and its whole ISR and ELR, while one of its target's brokers is down.
  * - C9: a broker's epoch never falls, and rises with each registration.
  * Sources: KIP-966, KIP-841, KIP-631; Kafka's ReplicationControlManager.
  */
@@ -51,7 +52,14 @@ export function partitionMetadata(context: RunContext): Invariant {
       const isMoving = before.adding.length + before.removing.length > 0;
       const ends = isMoving && after.adding.length + after.removing.length === 0;
       const kept = replicas.filter((id) => [...before.isr, ...before.elr].includes(id)).length;
-      if (!moved && (!stay || (ends && kept < enough(image, key, before, after)))) {
+      const endsHalfway =
+        ends &&
+        replicas.length === originals.length &&
+        kept === before.isr.length + before.elr.length &&
+        before.replicas.some(
+          (id) => !before.removing.includes(id) && image.brokers.get(id)?.fenced !== false,
+        );
+      if (!moved && !endsHalfway && (!stay || (ends && kept < enough(image, key, before, after)))) {
         fail("C13", key, `replicas ${before.replicas.join(",")} became ${text}`);
       }
       if (after.partitionEpoch <= before.partitionEpoch) {

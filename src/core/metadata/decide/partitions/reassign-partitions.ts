@@ -4,7 +4,7 @@
  * never on fewer replicas than before or after the move.
  */
 import { OttlaError } from "../../../model/errors.ts";
-import { type BrokerId, type PartitionIndex, partitionKey } from "../../../model/ids.ts";
+import { type BrokerId, NONE, type PartitionIndex, partitionKey } from "../../../model/ids.ts";
 import { LIMITS } from "../../../model/limits.ts";
 import type {
   ReassignPartition,
@@ -55,9 +55,11 @@ export function decideReassignPartitions(
   return { records, reply: { partitions } };
 }
 
+type PartitionName = Pick<ReassignPartition, "topic" | "partition">;
+
 function find(
   image: MetadataImage,
-  { topic: name, partition }: ReassignPartition,
+  { topic: name, partition }: PartitionName,
 ): { readonly topic: TopicImage; readonly state: PartitionState } {
   const topic = topicByName(image, name);
   const state = topic?.partitions[partition];
@@ -138,6 +140,21 @@ function cancelled(image: MetadataImage, topic: TopicImage, state: PartitionStat
     );
   }
   return wanted;
+}
+
+/**
+ * Ends a move that can be neither finished nor undone. The replicas with all acknowledged records
+ * stay, and old ones fill up the original replication factor. Returns no records without a leader, or
+ * if too many would have to stay.
+ */
+export function endHalfway(image: MetadataImage, item: PartitionName): readonly MetadataRecord[] {
+  const { topic, state } = find(image, item);
+  const holders = [...state.isr, ...state.elr, ...(state.failed ?? [])];
+  const before = originals(state);
+  if (state.leader === NONE || holders.length > before.length) return [];
+  const running = before.filter((id) => image.brokers.get(id)?.fenced === false);
+  const replicas = [...new Set([...holders, ...running, ...before])].slice(0, before.length);
+  return recordsOf(image, topic, item.partition, state, { replicas, adding: [], removing: [] });
 }
 
 /** Returns no records if nothing changes. A move that needs no copying completes immediately. */

@@ -17,7 +17,7 @@ import {
 import type { MetadataRecord, PartitionState } from "../../records.ts";
 import { wideOutage } from "../repair/outage.ts";
 import { decideElectLeaders } from "./elect-leaders.ts";
-import { decideReassignPartitions } from "./reassign-partitions.ts";
+import { decideReassignPartitions, endHalfway } from "./reassign-partitions.ts";
 
 const CHANGE = "reassignment-job-change";
 
@@ -55,14 +55,24 @@ function endMoves(image: MetadataImage, job: ReassignmentJob): readonly Metadata
       const partitions = [{ topic: found.topic, partition: move.partition }];
       records.push(...decideElectLeaders(image, { type: "preferred", partitions }).records);
     } else if (job.state === "cancelling") {
-      // This is refused while acknowledged records depend on a new replica. A later step retries.
-      const undone = reassign(image, found.topic, move, null);
-      if (undone.length > 0) abandoned.push(position);
-      records.push(...undone.map((record) => inOrder(record, move.from)));
+      const ended = cancelMove(image, found.topic, move);
+      if (ended.length > 0) abandoned.push(position);
+      records.push(...ended);
     }
   }
   if (done.length + abandoned.length === 0) return [];
   return [...records, { type: CHANGE, done, abandoned }];
+}
+
+/**
+ * A move cannot be undone while acknowledged records depend on a new replica. It then goes on, unless
+ * it needs a broker that is down, which would block every later job.
+ */
+function cancelMove(image: MetadataImage, topic: string, move: JobMove): readonly MetadataRecord[] {
+  const undone = reassign(image, topic, move, null);
+  if (undone.length > 0) return undone.map((record) => inOrder(record, move.from));
+  const isStuck = move.to.some((id) => isDown(image, id));
+  return isStuck ? endHalfway(image, { topic, partition: move.partition }) : [];
 }
 
 /** Restores the preferred leader, because a reassignment puts the replicas in its target's order. */

@@ -48,6 +48,7 @@ Examples:
     `
 When the command reports that the broker is drained, stop the broker. The controller then
 unregisters it. A broker that is already down is unregistered as soon as its replicas are rebuilt.
+With --processes, the supervisor stops a drained broker, unless it is the machine's first.
 
 ${ABOUT_JOBS}
 

@@ -200,7 +200,7 @@ function replyOf(
 
 function messageOf(image: MetadataImage, job: ReassignmentJob): string {
   if (job.state === "drained") {
-    return `Broker ${job.brokerId} holds no replicas. Stop it, and the controller unregisters it.`;
+    return `Broker ${job.brokerId} holds no replicas. Stop it, unless its supervisor does, and the controller unregisters it.`;
   }
   if (job.state === "failed") {
     return `Broker ${job.brokerId} still held replicas after the last move, because some moves were skipped. Decommission it again.`;

@@ -104,6 +104,17 @@ const shared = { ...common, ...compiled, isolate: false };
 const standard = [
   // Only Vitest's own loader can mock a module.
   { ...common, name: "quick-mocked", include: ["test/**/*.mocked.test.ts"] },
+  // These use the simulator without `simulate`.
+  {
+    ...common,
+    ...compiled,
+    ...computing,
+    name: "slow-simulated",
+    include: [
+      "test/simulation/mirror-*.test.ts",
+      "test/simulation/streams-{deployments,faults,held,starts}.test.ts",
+    ],
+  },
   // `simulate` replaces globals, and tells Ottla's stack frames from the test's by their folder.
   {
     ...common,

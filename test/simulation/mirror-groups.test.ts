@@ -387,6 +387,22 @@ test("a failover names the copied records in which consumers have no position", 
     );
   }));
 
+test("a failover names the positions that the source has deleted, and not those that stand still", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await fill(a, "x");
+    for (const id of ["idle", "deleted"]) await commit(a, id, 8);
+    mirror(a, b).run();
+    await until(() => offsetOf(b, "deleted"));
+    await a.admin.deleteGroups(["deleted"]);
+    await sleep(165_000);
+    const { mirrors } = await mirror(a, b).failover();
+    const list = async () => ["idle", "deleted"];
+    const offsets = (id: string) => b.admin.listGroupOffsets(id);
+    expect(await missingPositions({ list, offsets }, mirrors)).toEqual([
+      expect.stringMatching(/group deleted continues .* x-0 at 8/),
+    ]);
+  }));
+
 test("a worker that starts just after a promotion is not told that its topic is mirrored", () =>
   onTwoSites(async ({ a, b, sleep }) => {
     await fill(a, "x");

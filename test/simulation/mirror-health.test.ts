@@ -1,6 +1,7 @@
 /** What a standby says about the things that it lacks, and what a switch does to settings. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { storeStartPositions } from "../../src/cli/mirror/start-positions.ts";
+import { warnOfOtherLimit } from "../../src/cli/topic/topic-mirror.ts";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
 import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
@@ -22,6 +23,21 @@ async function settingsOf({ admin }: Site): Promise<Record<string, string | null
   const own = entries.filter(({ source }) => source === "DYNAMIC_TOPIC_CONFIG");
   return Object.fromEntries(own.map(({ key, value }) => [key, value]));
 }
+
+test("the command and the copier warn that one lifted limit turns on the other", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+    await a.admin.createTopics([{ name: "orders", configs: { "retention.bytes": "5000" } }]);
+    mirror(a, b).run();
+    await until(() => hasCaughtUp(b));
+    const changes = [{ key: "retention.ms", operation: "set", value: "-1" }] as const;
+    await b.admin.alterConfigs([{ type: "topic", name: "orders", changes }]);
+    for (const { admin } of [a, b]) await warnOfOtherLimit(admin, "orders", changes);
+    const warning = "also applies retention.bytes=5000";
+    expect(write.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(warning)]);
+    expect(JSON.stringify(await mirror(a, b).plan())).toContain(warning);
+  }));
 
 test("what is not copied outlives its copier, and goes when it is fixed or left out", () =>
   onTwoSites(async ({ a, b, sleep, until }) => {

@@ -12,6 +12,7 @@ import {
   withOutput,
 } from "../common.ts";
 import { count, formatTable, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
+import { warnOfOtherLimit } from "../topic/topic-mirror.ts";
 
 type Resource = ConfigResource | { readonly type: "group"; readonly name: string };
 
@@ -143,6 +144,7 @@ async function apply(
 ): Promise<void> {
   if (resource.type !== "group") {
     await admin.alterConfigs([{ ...resource, changes }], { validateOnly });
+    if (resource.type === "topic") await warnOfOtherLimit(admin, resource.name, changes);
     return;
   }
   if (changes.some(({ operation }) => operation === "append" || operation === "subtract")) {

@@ -1,7 +1,8 @@
-/** What `ottla topic describe` says about a mirrored topic. */
+/** What the commands for topics say about a mirrored topic. */
 import { span } from "../../api/services/inspect/group-wording.ts";
-import type { Admin, MirrorDescription } from "../../client/index.ts";
-import { printable } from "../output.ts";
+import type { Admin, ConfigChange, MirrorDescription } from "../../client/index.ts";
+import { isRetentionKey, otherLimitWarnings } from "../../core/metadata/mirrors.ts";
+import { note, printable } from "../output.ts";
 
 /** Operators describe topics during an outage, so a missing controller may cost only this long. */
 const PATIENCE_MS = 1_500;
@@ -10,6 +11,21 @@ const PATIENCE_MS = 1_500;
 export async function fetchMirrors(admin: Admin): Promise<ReadonlyMap<string, MirrorDescription>> {
   const mirrors = await admin.describeMirrors({ timeoutMs: PATIENCE_MS }).catch(() => []);
   return new Map(mirrors.map((mirror) => [mirror.topic, mirror]));
+}
+
+/** Call it after the changes. Never rejects, because they are made. */
+export async function warnOfOtherLimit(
+  admin: Admin,
+  name: string,
+  changes: readonly ConfigChange[],
+): Promise<void> {
+  const keys = changes.flatMap(({ key, operation }) => (operation === "delete" ? [] : key));
+  if (!keys.some(isRetentionKey)) return;
+  const state = (await fetchMirrors(admin)).get(name)?.state;
+  if (state !== "mirroring" && state !== "stopped") return;
+  const [config] = await admin.describeConfigs([{ type: "topic", name }]).catch(() => []);
+  const settings = Object.fromEntries(config?.entries.map(({ key, value }) => [key, value]) ?? []);
+  for (const text of otherLimitWarnings(keys, settings)) note(`warning: ${text}`);
 }
 
 export function formatMirror(mirror: MirrorDescription): string {

@@ -25,7 +25,7 @@ import {
   writeJson,
   writeLine,
 } from "../output.ts";
-import { fetchMirrors, formatMirror } from "./topic-mirror.ts";
+import { fetchMirrors, formatMirror, warnOfOtherLimit } from "./topic-mirror.ts";
 import { formatSize } from "./topic-usage.ts";
 
 type Options = ClusterOptions & OutputOptions;
@@ -216,7 +216,10 @@ Examples:
       if (changes.length === 0) {
         throw new UsageError("there is nothing to change; give --config or --delete-config");
       }
-      await withAdmin(options, (admin) => admin.alterConfigs([{ type: "topic", name, changes }]));
+      await withAdmin(options, async (admin) => {
+        await admin.alterConfigs([{ type: "topic", name, changes }]);
+        await warnOfOtherLimit(admin, name, changes);
+      });
       if (options.output === "json") await writeJson({ name, altered: changes.length });
       else await writeLine(`topic ${name} altered`);
     });

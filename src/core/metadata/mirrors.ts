@@ -151,6 +151,21 @@ export function isRetentionKey(key: string): boolean {
   return key === "cleanup.policy" || key === "retention.bytes" || key === "retention.ms";
 }
 
+/** Warns of the copied limits that a mirror applies only because it has `ownKeys`. */
+export function otherLimitWarnings(
+  ownKeys: readonly string[],
+  settings: Readonly<Record<string, string | null>>,
+): string[] {
+  const own = ownKeys.find(isRetentionKey);
+  if (own === undefined || settings["cleanup.policy"] === "compact") return [];
+  return ["retention.bytes", "retention.ms"]
+    .filter((key) => !ownKeys.includes(key) && Number(settings[key] ?? -1) >= 0)
+    .map(
+      (key) =>
+        `with its own ${own}, the mirror also applies ${key}=${settings[key]}, which can delete records that the source still has; to keep them, set ${key}=-1 on it now`,
+    );
+}
+
 /** Whether the topic's next offsets belong to a source, so that not even a marker may be written. */
 export function isMirror(mark: MirrorMark | undefined): boolean {
   return mark?.state === "mirroring" || mark?.state === "stopped";

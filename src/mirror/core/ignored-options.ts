@@ -1,5 +1,9 @@
 /** Says where an option of `ottla mirror run` has no effect, or takes the effect of another. */
-import { type DescribedMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
+import {
+  type DescribedMirror,
+  isRetentionKey,
+  otherLimitWarnings,
+} from "../../core/metadata/mirrors.ts";
 import { type CopyOptions, REPARTITION_TOPICS, SHARED_TOPICS } from "./options.ts";
 
 /** `mirror` is undefined for a topic that the copier has yet to create. */
@@ -29,7 +33,9 @@ export function ignoredOptions(
     notes.push(
       `a repartition topic drops the records that the source deletes, despite its own ${retention}`,
     );
-  return notes;
+  if (mirror === undefined) return notes;
+  const { overridden, ownSettings, settings } = mirror;
+  return [...notes, ...otherLimitWarnings(overridden, { ...settings, ...ownSettings })];
 }
 
 /** An older target shows only the values that follow the source. */

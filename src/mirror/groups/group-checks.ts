@@ -10,11 +10,13 @@ import { compareOffsets, type GroupOffset, named, stateTopicsOf } from "./core/p
 import type { SourceGroup } from "./source-groups.ts";
 
 const READ_AT_ONCE_COUNT = 50;
+/** A copier stores each position again every minute, and may hold it back for another. */
+const ABANDONED_MS = 150_000;
 
 /** The target's groups. */
 export interface StoredGroups {
   list(): Promise<readonly string[]>;
-  offsets(groupId: string): Promise<readonly GroupOffset[]>;
+  offsets(groupId: string): Promise<readonly (GroupOffset & { commitTimestampMs?: number })[]>;
 }
 
 export interface GroupChoices {
@@ -130,6 +132,10 @@ export async function missingPositions(
     "a consumer that starts at the latest offset skips the copied records there, unless you first run `ottla group reset-offsets`";
   const ends = new Map(mirrors.map(({ endOffsets, name }) => [name, endOffsets ?? []]));
   const warnings: string[] = [];
+  // A failover to a cut has compared the positions with it.
+  const copiedUntil = new Map(
+    mirrors.map(({ caughtUpMs, cutMs, name }) => [name, cutMs === undefined ? caughtUpMs : null]),
+  );
   const read = new Set<string>();
   const check = async (id: string): Promise<void> => {
     const offsets = (await stored.offsets(id)).filter(({ offset }) => offset >= 0);
@@ -142,6 +148,16 @@ export async function missingPositions(
     }
     if (missing.length > 0)
       warnings.push(`group ${id} has no position in ${named(missing)}; ${advice}`);
+    const abandoned = offsets
+      .filter(
+        ({ commitTimestampMs = Infinity, topic }) =>
+          commitTimestampMs < (copiedUntil.get(topic) ?? -Infinity) - ABANDONED_MS,
+      )
+      .map(({ offset, partition, topic }) => `${topic}-${partition} at ${offset}`);
+    if (abandoned.length > 0)
+      warnings.push(
+        `group ${id} continues from offsets that were no longer copied, as when the source has deleted them; reset them before it starts if they are wrong: ${named(abandoned)}`,
+      );
   };
   try {
     for (const some of slices(await stored.list(), READ_AT_ONCE_COUNT))

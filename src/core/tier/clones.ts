@@ -1,6 +1,7 @@
 /**
  * A history that was rolled back writes no more, so a foreign token that appears while the controller
- * runs is a clone's. The controller then marks its own tokens, until the store has no foreign one.
+ * runs is a clone's. The controller then marks its own tokens, until the store has no foreign one
+ * and every leader has set the clone's objects aside.
  */
 
 /** It replaces the start of a token's random part, so that release 0.4.0 still reads the name. */
@@ -13,9 +14,4 @@ export function markedToken(token: string): string {
 
 export function hasClone(tokens: readonly string[]): boolean {
   return tokens.at(-1)?.includes(MARK) === true;
-}
-
-/** Once a clone is gone, the leaders have until the next token to set its objects aside. */
-export function mayHaveCloneObjects(tokens: readonly string[]): boolean {
-  return hasClone(tokens) || hasClone(tokens.slice(0, -1));
 }

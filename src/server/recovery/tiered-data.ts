@@ -19,8 +19,8 @@ import { findStoredLog } from "../tiering/rejoin/stored-log.ts";
 import {
   type KeptNote,
   keepObjects,
-  keptFromOf,
   keptNotes,
+  keptOf,
   markFork,
   unaccountedTopics,
 } from "../tiering/sweep/kept.ts";
@@ -129,8 +129,8 @@ async function readStore(
     const key = partitionKey(at.topicId, at.partition);
     const folder = await listPartition(bucket, at);
     storedEpochs.set(key, folder.at(-1)?.leaderEpoch ?? 0);
-    const keptFrom = keptFromOf(notes, at);
-    const search = { bucket, at, folder, committed, isRecovered: true, keptFrom };
+    const { isKept, keptFrom } = keptOf(notes, at);
+    const search = { bucket, at, folder, committed, isKept, keptFrom };
     const { objects = [], ...log } = (await findStoredLog(search)) ?? NO_LOG;
     const startOffset = Math.max(log.startOffset, keptFrom ?? committed?.startOffset ?? 0);
     const endOffset = Math.max(startOffset, log.endOffset);

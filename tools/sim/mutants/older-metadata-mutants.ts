@@ -53,9 +53,25 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "removed-clone-is-forgotten",
     file: "src/server/tiering/rejoin/rejoiner.ts",
-    find: "check.isBesideClone && !isBesideClone",
-    replace: "false",
+    find: "if (isCloneGone)",
+    replace: "if (false)",
     scenario: "rollback-after-a-clone",
+    seeds: "cluster",
+  },
+  {
+    name: "clone-mark-ends-early",
+    file: "src/server/tiering/sweep/clone-objects.ts",
+    find: "remoteRevisionOf(image, one) >= one.revision",
+    replace: "true",
+    scenario: "clone-removed-in-an-outage",
+    seeds: "cluster",
+  },
+  {
+    name: "recovery-takes-a-removed-clone",
+    file: "src/server/tiering/sweep/kept.ts",
+    find: " && !mayBeOfClone",
+    replace: "",
+    scenario: "clone-removed-in-an-outage",
     seeds: "cluster",
   },
   {

@@ -8,7 +8,7 @@ import {
 } from "../../../core/metadata/remote-logs.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
-import { mayHaveCloneObjects } from "../../../core/tier/clones.ts";
+import { hasClone } from "../../../core/tier/clones.ts";
 import { lostMarkers, markersToCommit } from "../../../core/tier/joining.ts";
 import { type Origin, objectName } from "../../../core/tier/keys.ts";
 import {
@@ -23,7 +23,7 @@ import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import { type FolderObject, listPartition } from "../partition-folder.ts";
-import { keepObjects, keptFromOf, keptNotes, markFork } from "../sweep/kept.ts";
+import { keepObjects, keptNotes, keptOf, markFork } from "../sweep/kept.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
@@ -62,13 +62,13 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
 
   const storedEpoch = folder.at(-1)?.leaderEpoch ?? epoch;
   const canPass = storedEpoch - epoch < EPOCHS_BEHIND_MAX;
-  const keptFrom = isRecovered ? keptFromOf(await keptNotes(bucket, at.topicId), at) : undefined;
-  const search = { bucket, at, folder, committed: before, isRecovered, keptFrom };
+  const { isKept, keptFrom } = keptOf(isRecovered ? await keptNotes(bucket, at.topicId) : [], at);
+  const search = { bucket, at, folder, committed: before, isKept, keptFrom };
   const stored = canPass ? await findStoredLog(search) : undefined;
   if (!isStale && (stored?.endOffset ?? -1) < Math.min(before?.endOffset ?? 0, log.logStartOffset))
     return epoch;
 
-  const mayBeOfClone = mayHaveCloneObjects(watch.image().remoteTokens);
+  const mayBeOfClone = hasClone(watch.image().remoteTokens);
   context.hold();
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
@@ -80,7 +80,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const { next, reason } = stored ? planRejoin({ ...facts, stored }) : {};
 
   await markFork(ports, bucket);
-  await keepTheRest(context, { ...search, committed: known }, { next, hasManifest });
+  await keepTheRest(context, { ...search, committed: known }, { next, hasManifest, ...history });
   const revision =
     1 + folder.reduce((max, one) => Math.max(max, one.revision), committed?.revision ?? 0);
   const saved = next && (await save(context, next, { leaderEpoch, revision }));
@@ -105,6 +105,7 @@ async function isStoreNewer(
   const { revision = 0, tiered = false, startOffset = 0, endOffset = 0 } = committed ?? {};
   const newer = folder.filter((one) => one.revision > revision);
   if (newer.length === 0) return false;
+  if (hasClone(watch.image().remoteTokens)) return true;
   if (tiered && log.logStartOffset > Math.max(startOffset, endOffset)) return true;
   if (newer.some((one) => one.revision > revision + 1 || one.leaderEpoch >= leaderEpoch))
     return true;
@@ -144,16 +145,15 @@ async function overlapOf(
   return (await isSameBelow(highWatermark)) === false ? "different" : "uncommitted";
 }
 
-interface Outcome {
+interface Outcome extends Pick<RejoinFacts, "hasManifest" | "isRecovered" | "mayBeOfClone"> {
   readonly next: StoredLog | undefined;
-  readonly hasManifest: boolean;
 }
 
 /** Keeps the objects whose records clients will not see, unless they are known to be deleted. */
 async function keepTheRest(
   { bucket, log, name, ports }: RejoinContext,
-  { folder, committed, isRecovered, keptFrom }: Search,
-  { next, hasManifest }: Outcome,
+  { folder, committed, keptFrom }: Search,
+  { next, hasManifest, isRecovered, mayBeOfClone }: Outcome,
 ): Promise<void> {
   const { revision = 0, tiered = false, startOffset = 0 } = committed ?? {};
   const range = next ?? (tiered ? committed : undefined);
@@ -179,6 +179,7 @@ async function keepTheRest(
     name: name.topic,
     partition: name.partition,
     objects: left.map((one) => one.name),
+    ...(mayBeOfClone && { mayBeOfClone }),
     reason: `objects from offset ${first} on do not join the log of partition ${name.partition}`,
   });
 }

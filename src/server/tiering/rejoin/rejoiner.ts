@@ -15,6 +15,7 @@ import type { ElectedReplica } from "../../replication/remote-part.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
 import type { Bucket } from "../bucket.ts";
+import { isSoleOwner } from "../sweep/tokens.ts";
 import { assertLeads } from "../upload/partition-commits.ts";
 import { StoreTurns } from "../upload/store-turns.ts";
 import { type RejoinContext, rejoin } from "./rejoin.ts";
@@ -30,8 +31,8 @@ interface Check {
   checkedEpoch?: LeaderEpoch;
   /** The remote log in which an upload last met a damaged object. */
   damagedLog?: RemoteLog | undefined;
-  /** A clone may have written to the folder since the last comparison. */
-  isBesideClone?: boolean;
+  /** The marked token at which the leader last looked whether the clone is gone. */
+  cloneToken?: string | undefined;
   running?: Promise<void> | undefined;
   isHeld: boolean;
   /** The wait for the store before the replica first leads. */
@@ -83,10 +84,14 @@ export class Rejoiner {
     const check = this.#checks.get(leader.log);
     const image = this.#options.watch.image();
     if (check === undefined || !isTieredTopic(image, leader.name.topic)) return;
-    const isBesideClone = hasClone(image.remoteTokens);
-    // This commits a revision above the clone's objects, so that no later start takes them.
-    if (check.isBesideClone && !isBesideClone) check.checkedEpoch = NONE;
-    check.isBesideClone = isBesideClone;
+    const token = image.remoteTokens.at(-1);
+    if (hasClone(image.remoteTokens) && token !== check.cloneToken) {
+      check.cloneToken = token;
+      const { bucket, watch } = this.#options;
+      const isCloneGone = await this.#turns.run(() => isSoleOwner(bucket(), watch.image));
+      // This commits a revision above the clone's objects, so that no later start takes them.
+      if (isCloneGone) check.checkedEpoch = NONE;
+    }
     while (check.checkedEpoch !== leader.leaderEpoch) {
       assertLeads(leader);
       await this.#run(check);

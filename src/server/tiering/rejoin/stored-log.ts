@@ -15,16 +15,14 @@ import type { Bucket } from "../bucket.ts";
 import { readListed } from "../manifest-reader.ts";
 import { type FolderObject, logsByPrecedence } from "../partition-folder.ts";
 import { StoredObject } from "../stored-object.ts";
+import type { Kept } from "../sweep/kept.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 
-export interface Search {
+export interface Search extends Kept {
   readonly bucket: Bucket;
   readonly at: TopicPartition;
   readonly folder: readonly FolderObject[];
   readonly committed: RemoteLog | undefined;
-  readonly isRecovered: boolean;
-  /** A note has kept the objects from this offset on, even those that the log has dropped since. */
-  readonly keptFrom: Offset | undefined;
 }
 
 /** Undefined if the folder holds no log. It writes nothing. */
@@ -73,12 +71,12 @@ function isManifest({ name }: FolderObject): boolean {
 }
 
 async function newestLog(search: Search): Promise<StoredLog | undefined> {
-  const { committed, folder, isRecovered, keptFrom } = search;
+  const { committed, folder, isKept, keptFrom } = search;
   const { manifest = null, revision = 0, startOffset = 0, endOffset = 0 } = committed ?? {};
   const origin = originOf(manifest ?? "");
   const own = await listedLog(search, manifest);
   // Otherwise the sweep may be deleting the orphans of used revisions.
-  const isUnswept = keptFrom !== undefined || (manifest !== null && (isRecovered || !own));
+  const isUnswept = keptFrom !== undefined || (manifest !== null && (isKept || !own));
   const usable = folder.filter(
     (one) => isUnswept || one.revision > revision || one.name === manifest,
   );

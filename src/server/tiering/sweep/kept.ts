@@ -28,6 +28,7 @@ export interface KeptNote {
   /** Without these two, the note keeps all objects of the topic. */
   readonly partition?: PartitionIndex;
   readonly objects?: readonly string[];
+  readonly mayBeOfClone?: boolean;
   /** With this, a later recovery can bring the topic back. */
   readonly topic?: CatalogTopic | undefined;
   /** The cluster's last recovery when the note was written. */
@@ -54,12 +55,21 @@ export async function keptNotes(bucket: Bucket, ofTopic: TopicId = ""): Promise<
   return notes;
 }
 
-/** The partition's log start in the history that a note of its whole topic describes. */
-export function keptFromOf(notes: readonly KeptNote[], at: TopicPartition): Offset | undefined {
-  const note = notes.find(
-    ({ topicId, objects }) => topicId === at.topicId && objects === undefined,
-  );
-  return note && (note.topic?.startOffsets[at.partition] ?? 0);
+/** What a recovery may take back from a partition's folder, although its revisions are used. */
+export interface Kept {
+  /** A note keeps objects that a leader has set aside, and that are no clone's. */
+  readonly isKept: boolean;
+  /** A note of the whole topic keeps the objects from this offset on, even those that the log has dropped since. */
+  readonly keptFrom: Offset | undefined;
+}
+
+export function keptOf(notes: readonly KeptNote[], at: TopicPartition): Kept {
+  const own = notes.filter(({ topicId }) => topicId === at.topicId);
+  const whole = own.find(({ objects }) => objects === undefined);
+  return {
+    isKept: own.some(({ mayBeOfClone, partition }) => partition === at.partition && !mayBeOfClone),
+    keptFrom: whole && (whole.topic?.startOffsets[at.partition] ?? 0),
+  };
 }
 
 /** Whether the topic's leaders have searched the store since the note. They wrote notes for what they left. */

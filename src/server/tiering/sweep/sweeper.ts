@@ -16,6 +16,7 @@ import { sleep } from "../../storage/cleaner/pace.ts";
 import { Serial } from "../../storage/serial.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
+import { hasReached, type StoredRevisions, storedRevisions } from "./clone-objects.ts";
 import { Deletions } from "./deletions.ts";
 import { keepObjects, keptNotes, markFork, unaccountedTopics } from "./kept.ts";
 import { sweep } from "./sweep.ts";
@@ -54,6 +55,8 @@ export class Sweeper {
   /** The tokens that the store had when this process first looked. */
   #firstTokens: readonly string[] | undefined;
   #seesClone = false;
+  /** Listed once, because a busy partition always has an upload that is not committed yet. */
+  #afterClone: StoredRevisions | undefined;
   #keptCount = 0;
   /**
    * Added to the time between tokens and between sweeps. The metadata lists every token that a locked
@@ -188,8 +191,7 @@ export class Sweeper {
     this.#firstTokens ??= stored;
     const { clock, random } = this.#ports;
     const storeMs = clock.isUnconfirmed ? await timeByStore(bucket, watch.image) : undefined;
-    const { remoteTokens: own } = watch.image();
-    const isMarked = this.#seesClone || (hasClone(own) && stored.some((old) => !own.includes(old)));
+    const isMarked = await this.#needsMark(bucket, stored);
     const name = tokenName(storeMs ?? clock.wallMs(), random.bytes(8));
     const token = isMarked ? markedToken(name) : name;
     await addToken(token, stored);
@@ -216,6 +218,17 @@ export class Sweeper {
     this.#lockedIntervals = TOKEN_INTERVALS * deletions.refusedCount;
     this.#report(deletions);
     return image;
+  }
+
+  async #needsMark(bucket: Bucket, stored: readonly string[]): Promise<boolean> {
+    const { image } = this.#options.watch;
+    const own = image().remoteTokens;
+    if (this.#seesClone || !hasClone(own) || stored.some((old) => !own.includes(old))) {
+      this.#afterClone = undefined;
+      return this.#seesClone || hasClone(own);
+    }
+    this.#afterClone ??= await storedRevisions(bucket, image());
+    return !hasReached(image(), this.#afterClone);
   }
 
   async #keepUnaccounted(

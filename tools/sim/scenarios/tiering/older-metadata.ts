@@ -53,14 +53,14 @@ function expectStored(it: Disaster, keys: readonly string[]): void {
 async function besideClone(it: Disaster, meanwhile: () => Promise<void>): Promise<void> {
   await it.copyDisks();
   const before = new Map(it.bucket.objects);
-  it.kill(1);
-  await it.start(1);
+  it.kill(...it.ids);
+  await it.start(...it.ids);
   for (let left = 3; left > 0; left--) await it.tier(TOPIC);
   await it.rollBack(WHOLE_DISK);
   const cloned = new Map(it.bucket.objects);
   it.bucket.objects.clear();
   for (const [key, object] of before) it.bucket.objects.set(key, object);
-  await it.start(1);
+  await it.start(...it.ids);
   it.forget(TOPIC, (offset) => offset >= 4);
   await meanwhile();
   await it.world.runFor(1_000);
@@ -219,6 +219,27 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await goesOn(it);
     },
   ),
+  {
+    name: "clone-removed-in-an-outage",
+    title:
+      "a clone's tokens were deleted while a leader was down: its records stay out, even after a recovery",
+    run: () =>
+      Disaster.play({ brokers: 2, voters: 1 }, async (it) => {
+        await it.create(TOPIC, TIERED, [2]);
+        await it.tier(TOPIC);
+        await besideClone(it, () => it.expectLedger(TOPIC));
+        it.kill(2);
+        it.remove(it.keys("/tokens/"));
+        await it.sweep();
+        await it.start(2);
+        await it.expectLedger(TOPIC);
+        await it.sweep();
+        it.kill(1, 2);
+        await it.recover();
+        await it.start(2);
+        await goesOn(it);
+      }),
+  },
   disaster(
     "recover-beside-a-clone",
     "a clone has tiered more records than the original, at the same offsets: a recovery keeps the original's",

@@ -155,9 +155,9 @@ async function mirrorPartition(
 }
 
 function append(
-  { ports, traffic }: MirrorBatchesContext,
+  { image, ports, traffic }: MirrorBatchesContext,
   leader: LeaderReplica,
-  { ownEpoch, rewind }: StoredMark,
+  { ownEpoch }: StoredMark,
   bytes: Uint8Array,
 ): void {
   requireMinIsr(leader);
@@ -177,6 +177,7 @@ function append(
   }
   checkCopiedBatches(ports, leader, batches);
   const { producers } = leader.log;
+  const rewind = image().topics.get(leader.name.topicId)?.rewind;
   if (rewind?.endOffsets[leader.name.partition] !== undefined)
     batches = continuingRewound(batches, rewind.epoch, producers, ports.codecs.crc32c);
   cleanedEnds.set(leader, cleanedEndsAfter(cleanedEndsOf(leader), batches, producers));

@@ -51,6 +51,17 @@ test("a throttled job shows its progress, and can be cancelled", async () => {
   await metadataApplied(cluster);
 });
 
+test("the progress counts what a moving partition has gained since the plan", async () => {
+  const plan = await admin.planReassignment([{ topic: "t", partition: 0, replicas: [1, 2] }]);
+  await admin.executeReassignment(plan, { throttleBytesPerSecond: 1_000 });
+  await using producer = new Producer({ bootstrapServers: cluster.bootstrapServers });
+  await producer.send({ topic: "t", partition: 0, value: "x".repeat(500_000) });
+  await until({ bytesTotal: expect.toSatisfy((bytes) => bytes > plan.bytes + 500_000) });
+  await admin.cancelReassignment();
+  await until({ state: "cancelled" });
+  await metadataApplied(cluster);
+});
+
 test("a refused plan or reassignment names the reason", async () => {
   const assignments = [{ topic: "t", partition: 0, replicas: [9] }];
   const plan = await admin.planReassignment(assignments);
@@ -69,5 +80,5 @@ test("a decommission drains the broker, and unregisters it after it is killed", 
     expect((await admin.describeCluster()).brokers.map(({ id }) => id)).toEqual([2, 3]);
   }, WAIT);
   const ends = [0, 1, 2].map((partition) => ({ topic: "t", partition, offset: "end" as const }));
-  expect((await admin.listOffsets(ends)).map(({ offset }) => offset)).toEqual([10, 10, 10]);
+  expect((await admin.listOffsets(ends)).map(({ offset }) => offset)).toEqual([11, 10, 10]);
 });

@@ -165,9 +165,9 @@ export async function withProgress(
   job: ReassignmentJobMessage,
   call: CallOptions,
 ): Promise<ReassignmentJob> {
-  const copied = await copiedBytes(cluster, job, call);
+  const { copied, grown } = await movingBytes(cluster, job, call);
   const bytesMoved = job.bytesDone + copied;
-  const bytesLeft = job.bytesLeft - copied;
+  const bytesLeft = job.bytesLeft + grown - copied;
   const movesLeft = job.movesTotal - job.movesDone - job.movesSkipped;
   const [done, left] = bytesLeft > 0 ? [bytesMoved, bytesLeft] : [job.movesDone, movesLeft];
   return {
@@ -186,39 +186,38 @@ export async function withProgress(
     moving: job.moving.map(({ topic, partition, from, to, bytes }) => {
       return { topic, partition, from, to, bytes };
     }),
-    bytesTotal: job.bytesTotal,
+    bytesTotal: job.bytesTotal + grown,
     bytesMoved,
     bytesLeft,
     timeLeftMs: left === 0 ? 0 : done === 0 ? null : Math.round((job.elapsedMs * left) / done),
   };
 }
 
-/** The bytes that the moves in progress have copied, according to the receiving brokers. */
-async function copiedBytes(
+/** What the moves in progress have copied, and how much their partitions have grown since the plan. */
+async function movingBytes(
   cluster: ClusterClient,
   { moving }: ReassignmentJobMessage,
   call: CallOptions,
-): Promise<number> {
-  const copies = new Map<BrokerId, Map<string, number>>();
-  for (const move of moving) {
-    const added = move.to.filter((id) => !move.from.includes(id));
-    for (const id of added) {
-      copies.set(id, (copies.get(id) ?? new Map()).set(nameOf(move), move.bytes / added.length));
-    }
-  }
+): Promise<{ readonly copied: number; readonly grown: number }> {
   const brief = { ...call, timeoutMs: Math.min(call.timeoutMs, PROGRESS_WAIT_MS) };
-  let bytes = 0;
+  const sizes = new Map<string, number>();
   await Promise.all(
-    [...copies].map(async ([id, expected]) => {
+    [...new Set(moving.flatMap(({ to }) => to))].map(async (id) => {
       const directories = await describeLogDirs(cluster, id, brief).catch((thrown: unknown) => {
         const { code } = toOttlaError(thrown);
         if (code === "ABORTED" || code === "CLOSED") throw thrown;
         return [];
       });
-      for (const replica of directories.flatMap(({ replicas }) => replicas)) {
-        bytes += Math.min(replica.sizeBytes, expected.get(nameOf(replica)) ?? 0);
-      }
+      for (const replica of directories.flatMap(({ replicas }) => replicas))
+        sizes.set(`${id} ${nameOf(replica)}`, replica.sizeBytes);
     }),
   );
-  return Math.floor(bytes);
+  let [copied, grown] = [0, 0];
+  for (const move of moving) {
+    const sizeOn = (id: BrokerId): number => sizes.get(`${id} ${nameOf(move)}`) ?? 0;
+    const added = move.to.filter((id) => !move.from.includes(id));
+    for (const id of added) copied += sizeOn(id);
+    grown += Math.max(0, added.length * Math.max(...move.to.map(sizeOn)) - move.bytes);
+  }
+  return { copied, grown };
 }

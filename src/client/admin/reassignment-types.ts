@@ -110,7 +110,7 @@ export interface ReassignmentJob {
   readonly movesSkipped: number;
   /** The moves in progress. */
   readonly moving: readonly PartitionMove[];
-  /** Byte counts use the partitions' sizes at the start of the job. */
+  /** Byte counts use the partitions' sizes at the start of the job, plus the growth of the moving ones. */
   readonly bytesTotal: number;
   readonly bytesMoved: number;
   readonly bytesLeft: number;

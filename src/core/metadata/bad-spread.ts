@@ -24,6 +24,19 @@ export function badlySpreadTopics(image: MetadataImage): ReadonlyMap<string, num
   return found;
 }
 
+/** Whether the last job is a repair, and a replica on this broker would spread some partition better. */
+export function awaitsSpread(image: MetadataImage, id: BrokerId): boolean {
+  if (image.reassignmentJob?.kind !== "repair") return false;
+  const topology = new Topology(
+    partitionHosts(image).map((broker) => ({ ...placeOf(broker), live: broker.id === id })),
+  );
+  return [...image.topics.values()].some(({ partitions }) =>
+    partitions.some(({ adding, replicas }) =>
+      topology.isBadlySpread(replicas.filter((one) => !adding.includes(one))),
+    ),
+  );
+}
+
 export function badlySpreadVoters(
   image: MetadataImage,
   voters: readonly { readonly id: BrokerId }[],

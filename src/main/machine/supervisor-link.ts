@@ -2,6 +2,7 @@
 import type { NodePorts } from "../../adapters/node-ports.ts";
 import type { MachineReports } from "../../api/http/server.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { awaitsSpread } from "../../core/metadata/bad-spread.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Broker } from "../../server/broker/broker.ts";
 import { followParentRequests } from "../parent-requests.ts";
@@ -42,7 +43,7 @@ export async function connectToSupervisor(): Promise<SupervisorLink> {
     attach(broker, { logger, meter }) {
       questions.answerers = {
         health: () => broker.health(),
-        caughtUp: () => caughtUpWithMachine(broker),
+        caughtUp: () => caughtUp(broker),
         cluster: () => viewOf(broker),
         metrics: () =>
           meter.scrape().catch((error: unknown) => void logger.error("a scrape failed", { error })),
@@ -54,6 +55,15 @@ export async function connectToSupervisor(): Promise<SupervisorLink> {
       };
     },
   };
+}
+
+/** A machine that a repair has emptied has nothing to copy, but the next machine must not stop yet. */
+function caughtUp(broker: Broker): Health {
+  const health = caughtUpWithMachine(broker);
+  if (!health.ready || !awaitsSpread(broker.image(), broker.brokerId)) return health;
+  const reason =
+    'replicas share another machine or rack until they move here; wait for the automatic repair, or run "ottla cluster rebalance --execute"';
+  return { ...health, ready: false, reason };
 }
 
 /** A broker that is not ready may still be replaying old metadata. */

@@ -1,7 +1,11 @@
 /** The controller's decisions in a cluster of three machines with four brokers each. */
 import { beforeEach, describe, expect, it } from "vitest";
 import { clusterProblems } from "../../../../src/api/services/inspect/cluster-problems.ts";
-import { badlySpreadTopics, badlySpreadVoters } from "../../../../src/core/metadata/bad-spread.ts";
+import {
+  awaitsSpread,
+  badlySpreadTopics,
+  badlySpreadVoters,
+} from "../../../../src/core/metadata/bad-spread.ts";
 import { clusterLoadOf } from "../../../../src/core/metadata/cluster-load.ts";
 import { decideFenceBrokers } from "../../../../src/core/metadata/decide/brokers/fence-brokers.ts";
 import { decideMachine } from "../../../../src/core/metadata/decide/brokers/register-broker.ts";
@@ -180,7 +184,11 @@ describe("a repair", () => {
     start(...on(4));
     expect(repair({ unchangedMs: (id) => (id === 44 ? 0 : 60_000) })).toBe("delay");
     expect([repair(), repair()]).toEqual(["replicas share a rack or a machine", undefined]);
+    const awaited = () => [11, 21, 41].filter((id) => awaitsSpread(cluster.image, id));
+    step();
+    expect(awaited()).toEqual([41]);
     finishJob();
+    expect(awaited()).toEqual([]);
     expect(machineSets()).toEqual(["1,2,4"]);
     fence(...on(1));
     expect(repair()).toContain("did not return");

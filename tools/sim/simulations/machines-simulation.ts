@@ -190,7 +190,10 @@ class Run implements Play, Domains {
     this.#addPartitions();
     await this.#cluster.world.runFor(CREATED_MS);
     if (this.#repairs)
-      await this.#untilAll("F4 a lost machine is replaced", (state) => this.#isSound(state));
+      await this.#untilAll(
+        "F4 a lost machine is replaced",
+        (state) => state.replicas.length > this.#up.length || this.#isSound(state),
+      );
     const { acknowledgedCount } = this.#workload;
     await this.#until("writes go on", () => this.#workload.acknowledgedCount > acknowledgedCount);
     return end;

@@ -22,16 +22,11 @@ export function wideOutage(image: MetadataImage): readonly BrokerId[] {
   return failuresCount > 1 ? down : [];
 }
 
-/**
- * Whether repairs move replicas off this broker, so that it should get no new ones. A broker that a
- * repair has emptied stays gone when a restarted controller begins its delay anew.
- */
+/** Whether repairs move replicas off this broker, so that it should get no new ones. */
 export function isGone(
   image: MetadataImage,
   id: BrokerId,
   { afterMs, unchangedMs }: Pick<RepairFacts, "afterMs" | "unchangedMs">,
 ): boolean {
-  if (afterMs < 0 || image.brokers.get(id)?.fenced !== true) return false;
-  if (unchangedMs(id) >= afterMs) return true;
-  return image.reassignmentJob?.kind === "repair" && clusterLoadOf(image).replicasOn(id) === 0;
+  return afterMs >= 0 && image.brokers.get(id)?.fenced === true && unchangedMs(id) >= afterMs;
 }

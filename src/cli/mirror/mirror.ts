@@ -134,6 +134,7 @@ Example:
       "continue from the cut, or keep all records (default: the cut, if there is one)",
     ).choices(["cut", "latest"]),
   );
+  failover.option("--dry-run", "show what retention will then delete, and change nothing", false);
   action(withSaving(failover), async () => (await import("./switch.ts")).runFailover);
 
   const demote = command(

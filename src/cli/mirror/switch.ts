@@ -20,7 +20,16 @@ import { formatUncopied } from "./uncopied.ts";
 const RETENTION_CHECK_MS = 5_000;
 
 export async function runFailover(options: MirrorOptions): Promise<void> {
-  await warnOfRetention(options);
+  const selected = await warnOfRetention(options);
+  if (options.dryRun) {
+    if (options.output === "json")
+      await writeJson({ topics: selected.map(mirrorJson), dryRun: true });
+    else
+      await writeLine(
+        `dry run: checked the retention of ${count(selected.length, "mirror")}, and nothing was changed`,
+      );
+    return;
+  }
   const { mirrors, ...result } = await withTarget(options, async (context, cluster) => {
     const removed = new SavedRecords(cluster, options.saveTo);
     const choice = {
@@ -69,13 +78,13 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
   });
 }
 
-/** Retention applies again from the switch, so this must come before it. */
-async function warnOfRetention(options: MirrorOptions): Promise<void> {
-  await withTarget(options, async (context, cluster) => {
+/** Retention applies again from the switch, so this must come before it. Returns the mirrors. */
+async function warnOfRetention(options: MirrorOptions): Promise<readonly DescribedMirror[]> {
+  return await withTarget(options, async (context, cluster) => {
     const mirrors = await context.target
       .ask("describe-mirrors", {})
       .then((here) => selectedMirrors(selectionOf(options), here.mirrors).filter(isMirror));
-    if (mirrors.length === 0) return;
+    if (mirrors.length === 0) return mirrors;
     const readers = async () =>
       await Promise.all(
         (await ownGroups(cluster)).map(async ({ groupId, positions }) => ({
@@ -97,6 +106,7 @@ async function warnOfRetention(options: MirrorOptions): Promise<void> {
         }),
       ]),
     );
+    return mirrors;
   });
 }
 

@@ -19,6 +19,8 @@ describe.each([...RELEASES, ...FORMATS].filter(hasMirrors))(
         promoted: "promoted",
         "failed-over": "promoted",
       });
+      const rehearsal = await standby.mirror("failover --topics mirroring --dry-run");
+      expect(rehearsal.stdout).toContain("checked the retention of 1 mirror");
       for (const topic of ["mirroring", "stopped"])
         await expect(producer.send({ topic, value: "d" })).rejects.toThrow(/mirror/);
       for (const topic of ["promoted", "failed-over"])

@@ -89,9 +89,14 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   await watch.until(() => (committedNow()?.revision ?? revision - 1) >= revision);
   const { startOffset, endOffset } = remote;
   const fields = { topic: name.topic, partition: name.partition, startOffset, endOffset, reason };
-  if (saved !== undefined)
-    ports.logger.info("found the tiered records in the object store", fields);
-  else ports.logger.info("took no records from the object store", fields);
+  const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
+  if (saved === undefined) ports.logger.info("took no records from the object store", fields);
+  else {
+    // Without a recovery, they may be those of a clone that ran while this cluster was down.
+    const level = isRecovered ? "info" : "warn";
+    const message = "found the tiered records in the object store";
+    ports.logger[level](message, { ...fields, knownStart, knownEnd });
+  }
   return leaderEpoch;
 }
 

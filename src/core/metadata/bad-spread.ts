@@ -4,7 +4,7 @@ import { Topology } from "../placement/spread.ts";
 import type { MetadataImage } from "./image.ts";
 import { placeOf } from "./machines.ts";
 import { partitionHosts } from "./node-roles.ts";
-import { drainingBroker } from "./reassignment-job.ts";
+import { drainingBroker, isActive } from "./reassignment-job.ts";
 
 /** The number of badly spread partitions, for each topic that has some. Moving ones do not count. */
 export function badlySpreadTopics(image: MetadataImage): ReadonlyMap<string, number> {
@@ -24,9 +24,10 @@ export function badlySpreadTopics(image: MetadataImage): ReadonlyMap<string, num
   return found;
 }
 
-/** Whether the last job is a repair, and a replica on this broker would spread some partition better. */
+/** During a job or after a repair: whether a replica on this broker would spread a partition better. */
 export function awaitsSpread(image: MetadataImage, id: BrokerId): boolean {
-  if (image.reassignmentJob?.kind !== "repair") return false;
+  const job = image.reassignmentJob;
+  if (job?.kind !== "repair" && !isActive(job)) return false;
   const topology = new Topology(
     partitionHosts(image).map((broker) => ({ ...placeOf(broker), live: broker.id === id })),
   );

@@ -187,6 +187,8 @@ describe("a repair", () => {
     const awaited = () => [11, 21, 41].filter((id) => awaitsSpread(cluster.image, id));
     step();
     expect(awaited()).toEqual([41]);
+    const reassignmentJob = { ...cluster.image.reassignmentJob!, kind: "rebalance" } as const;
+    expect(awaitsSpread({ ...cluster.image, reassignmentJob }, 41)).toBe(true);
     finishJob();
     expect(awaited()).toEqual([]);
     expect(machineSets()).toEqual(["1,2,4"]);

@@ -278,7 +278,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
     const security = this.#tls?.sends
       ? this.#tls.channelCredentials(to, onConnected)
       : credentials.createInsecure();
-    return new Client(formatAddress(to), security, { ...CLIENT_OPTIONS, "grpc.keepalive_timeout_ms": this.#keepaliveTimeoutMs });
+    return new Client(formatAddress(to), security, {
+      ...CLIENT_OPTIONS,
+      "grpc.keepalive_timeout_ms": this.#keepaliveTimeoutMs,
+    });
   }
 }
 

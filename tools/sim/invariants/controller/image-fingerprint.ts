@@ -14,7 +14,14 @@ function partFingerprint(part: unknown): string {
 }
 
 function sorted(_key: string, value: unknown): unknown {
-  return value instanceof Map
-    ? [...value].sort(([left], [right]) => (String(left) < String(right) ? -1 : 1))
-    : value;
+  if (!(value instanceof Map)) return value;
+  // A snapshot adds a topic's optional fields in another order than the log did.
+  return byKey([...value]).map(([key, item]) => [
+    key,
+    item?.constructor === Object ? Object.fromEntries(byKey(Object.entries(item))) : item,
+  ]);
+}
+
+function byKey(entries: [unknown, unknown][]): [unknown, unknown][] {
+  return entries.sort(([left], [right]) => (String(left) < String(right) ? -1 : 1));
 }

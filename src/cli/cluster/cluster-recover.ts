@@ -10,6 +10,7 @@ import { formatRecovery, recoveryReport } from "./print-recovery.ts";
 interface Options extends BrokerOptions, OutputOptions {
   readonly execute: boolean;
   readonly verify: boolean;
+  readonly despiteClone: boolean;
   readonly surviving?: readonly number[];
   readonly lost?: readonly number[];
 }
@@ -36,6 +37,7 @@ export function registerRecover(cluster: Command): void {
       nodeIds,
     )
     .option("--no-verify", "do not read the logs; a damaged log then counts as intact")
+    .option("--despite-clone", "accept what a clone has written to the object store", false)
     .option("--execute", "carry out the recovery; without it, nothing is changed", false)
     .addHelpText(
       "after",
@@ -69,6 +71,7 @@ Examples:
         survivingVoters,
         lostBrokers,
         verify,
+        despiteClone: options.despiteClone,
       });
       const { objection } = recovery.plan;
       if (objection !== undefined && execute) {

@@ -6,6 +6,7 @@ import { isLostBroker, recoveriesOf } from "../../core/metadata/recoveries.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { partitionKey, uuidFrom } from "../../core/model/ids.ts";
 import { majorityCount } from "../../core/raft/quorum.ts";
+import { hasClone } from "../../core/tier/clones.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { RaftHello } from "../quorum/cluster-formation.ts";
 import { lineageOf } from "../quorum/lineage.ts";
@@ -42,13 +43,15 @@ export interface RecoveryPlan extends LostNodes {
 export interface PlanOptions extends NamedNodes {
   /** Whether to read every log and look for damage. Default true. */
   readonly verify?: boolean;
+  /** Accepts what a known clone has written to the object store. */
+  readonly despiteClone?: boolean;
 }
 
 /** The caller holds the locks of the node's directories. */
 export async function planRecovery(
   ports: Ports,
   config: BrokerConfig,
-  { verify = true, ...named }: PlanOptions = {},
+  { despiteClone, verify = true, ...named }: PlanOptions = {},
 ): Promise<RecoveryPlan> {
   const { nodeId: self } = config;
   const stored = await storedReplicas(ports, config, verify);
@@ -94,7 +97,10 @@ export async function planRecovery(
         image.topics.get(topicId)?.partitions[partition]?.replicas.includes(self) !== true,
     ),
     tiered: found.tiered,
-    objection: notAVoter(config, before) ?? liveCluster(before, await runningVoters(ports, config)),
+    objection:
+      notAVoter(config, before) ??
+      liveCluster(before, await runningVoters(ports, config)) ??
+      (despiteClone ? undefined : knownClone(before)),
   };
 }
 
@@ -102,6 +108,13 @@ export async function planRecovery(
 export async function executeRecovery(ports: Ports, plan: RecoveryPlan): Promise<string> {
   await keepUnaccounted(ports, plan.image, plan.tiered);
   return await replaceStoredMetadata(ports, plan.before, plan.image);
+}
+
+function knownClone({ image }: StoredMetadata): OttlaError | undefined {
+  if (!hasClone(image.remoteTokens)) return undefined;
+  const message =
+    "a clone of this cluster has written to the object store, and a recovery would take its records, topics and deletions for those of the lost nodes. If the cluster can still start, first follow the runbook for OttlaStoreSharedWithClone. Otherwise restore a backup, or accept that with --despite-clone";
+  return new OttlaError("INVALID_ARGUMENT", message, { field: "--despite-clone" });
 }
 
 function isOnlyVoter({ self, voters }: StoredMetadata): boolean {

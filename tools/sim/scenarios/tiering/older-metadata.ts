@@ -235,7 +235,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
         await it.expectLedger(TOPIC);
         await it.sweep();
         it.kill(1, 2);
-        await it.recover();
+        it.expect("the objection", (await it.recover()).objection?.message, undefined);
         await it.start(2);
         await goesOn(it);
       }),
@@ -247,7 +247,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
     async (it) => {
       await besideClone(it, () => it.tier(TOPIC));
       it.kill(1);
-      await it.recover();
+      it.expect("the objection", (await it.recover()).objection?.field, "--despite-clone");
       await goesOn(it);
     },
   ),

@@ -58,7 +58,7 @@ export function caughtUpWithMachine(broker: {
       clusterLoadOf(image).replicasOn(one.id) > 0,
   );
   if (at < 0) return health;
-  const reason = `broker ${further[at]?.id} of this machine has replicas, and is down; if it was not started, raise --processes to ${at + 2} or more`;
+  const reason = `broker ${further[at]?.id} of this machine has replicas, and is down; if it was not started, use --processes ${at + 2} or more`;
   return { ...health, ready: false, reason };
 }
 

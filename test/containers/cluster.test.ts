@@ -154,6 +154,10 @@ describe("three brokers by compose", () => {
         const [topic] = await admin.describeTopics(["orders"]);
         return topic?.partitions.every(({ isr }) => isr.length === 3) ?? false;
       });
+    // Broker 1 is the only bootstrap server, so both clients must learn of the others before it stops.
+    await inSync();
+    await eventually("a record is acknowledged", () => sentCount > 0 || failed !== undefined);
+    const sentBefore = sentCount;
     const first = await container(1);
     await docker("stop", "-t", "60", first);
     expect(await docker("inspect", "-f", "{{.State.ExitCode}}", first)).toBe("0");
@@ -167,7 +171,7 @@ describe("three brokers by compose", () => {
     sending = false;
     await feed;
     expect(failed).toBeUndefined();
-    expect(sentCount).toBeGreaterThan(0);
+    expect(sentCount).toBeGreaterThan(sentBefore);
   });
 
   it("refuse a broker with the volume of another cluster", async () => {

@@ -24,7 +24,7 @@ async function settingsOf({ admin }: Site): Promise<Record<string, string | null
   return Object.fromEntries(own.map(({ key, value }) => [key, value]));
 }
 
-test("the command and the copier warn that one lifted limit turns on the other", () =>
+test("the command and the copier warn of a copied limit that no longer bounds the mirror", () =>
   onTwoSites(async ({ a, b, until }) => {
     const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
     onTestFinished(() => write.mockRestore());
@@ -34,7 +34,7 @@ test("the command and the copier warn that one lifted limit turns on the other",
     const changes = [{ key: "retention.ms", operation: "set", value: "-1" }] as const;
     await b.admin.alterConfigs([{ type: "topic", name: "orders", changes }]);
     for (const { admin } of [a, b]) await warnOfOtherLimit(admin, "orders", changes);
-    const warning = "also applies retention.bytes=5000";
+    const warning = "a copied retention.bytes=5000 applies only after";
     expect(write.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(warning)]);
     expect(JSON.stringify(await mirror(a, b).plan())).toContain(warning);
   }));

@@ -64,11 +64,13 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
     const limits = {
       old: short,
       own: short,
+      pinned: short,
+      capped: short,
       stopped: short,
       unread: short,
       large: { "retention.bytes": 1_200_000 },
     };
-    await fill(a, "old", "own", "stopped", "unread");
+    await fill(a, "old", "own", "pinned", "capped", "stopped", "unread");
     await new Producer({ ...a.options, transactionalId: "t" }).transaction((tx) =>
       tx.send({ topic: "old", value: "v" }),
     );
@@ -83,10 +85,15 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
     await until(() => positionOf(b, "slow"));
     await a.admin.deleteTopics(["stopped"]);
     await set(b, "own", "retention.ms", 2_000);
+    await set(b, "pinned", "retention.ms", 1_000);
+    // One limit does not turn on the other.
+    await set(b, "capped", "retention.bytes", 1e11);
+    await set(b, "large", "retention.ms", -1);
     // A new mirror holds its records for two minutes in any case.
     await sleep(120_000);
-    await until(async () => (await offsetOf(b, "own", "beginning")) === 10);
-    for (const topic of ["old", "stopped", "unread", "large"])
+    for (const topic of ["own", "pinned"])
+      await until(async () => (await offsetOf(b, topic, "beginning")) === 10);
+    for (const topic of ["old", "capped", "stopped", "unread", "large"])
       expect(await offsetOf(b, topic, "beginning")).toBe(0);
 
     const moving = { names: ["slow"], matches: (id: string) => id === "slow" };

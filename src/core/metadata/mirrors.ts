@@ -143,27 +143,30 @@ export function overriddenKeys(image: ConfiguredImage, topicId: TopicId): string
   return keys.filter((key) => own?.get(key) !== settings[key] || key in local);
 }
 
-export function hasOwnRetention(image: ConfiguredImage, topicId: TopicId): boolean {
-  return overriddenKeys(image, topicId).some(isRetentionKey);
+const LIMIT_KEYS: readonly string[] = ["retention.bytes", "retention.ms"];
+
+/** A mirror applies only the limits that were set on it. A copied one could delete what the source still has. */
+export function suspendedLimits(image: ConfiguredImage, topicId: TopicId): string[] {
+  if (!isMirror(mirrorOf(image, topicId))) return [];
+  const own = overriddenKeys(image, topicId);
+  return LIMIT_KEYS.filter((key) => !own.includes(key));
 }
 
 export function isRetentionKey(key: string): boolean {
-  return key === "cleanup.policy" || key === "retention.bytes" || key === "retention.ms";
+  return key === "cleanup.policy" || LIMIT_KEYS.includes(key);
 }
 
-/** Warns of the copied limits that a mirror applies only because it has `ownKeys`. */
+/** Warns of the copied limits that stop bounding a mirror, because with `ownKeys` it ignores the source's deletions. */
 export function otherLimitWarnings(
   ownKeys: readonly string[],
   settings: Readonly<Record<string, string | null>>,
 ): string[] {
   const own = ownKeys.find(isRetentionKey);
   if (own === undefined || settings["cleanup.policy"] === "compact") return [];
-  return ["retention.bytes", "retention.ms"]
-    .filter((key) => !ownKeys.includes(key) && Number(settings[key] ?? -1) >= 0)
-    .map(
-      (key) =>
-        `with its own ${own}, the mirror also applies ${key}=${settings[key]}, which can delete records that the source still has; to keep them, set ${key}=-1 on it now`,
-    );
+  return LIMIT_KEYS.filter((key) => !ownKeys.includes(key) && Number(settings[key] ?? -1) >= 0).map(
+    (key) =>
+      `with its own ${own}, the mirror keeps the records that the source deletes, and a copied ${key}=${settings[key]} applies only after a promotion or failover; set ${key} on the mirror too`,
+  );
 }
 
 /** Whether the topic's next offsets belong to a source, so that not even a marker may be written. */

@@ -9,7 +9,7 @@ import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
 import { predatesRewind } from "../../core/metadata/mirror-cuts.ts";
-import { hasOwnRetention, isMirror } from "../../core/metadata/mirrors.ts";
+import { suspendedLimits } from "../../core/metadata/mirrors.ts";
 import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -78,16 +78,19 @@ const LAG_WARNING_MS = 15_000;
 const FULL_DISK_CHECK_MS = 5_000;
 const LOCAL_RETENTIONS_AT_ONCE_COUNT = 4;
 
-/** Such a mirror keeps what its source keeps, because only the copier raises its log start. */
-function followsSource(image: MetadataImage, { id, mirror }: TopicImage): boolean {
-  return isMirror(mirror) && !hasOwnRetention(image, id);
-}
-
-/** A restore suspends retention and compaction, and a mirror retention. Tiering goes on. */
+/** A restore suspends retention and compaction, and a mirror its copied limits. Tiering goes on. */
 function appliedConfig(image: MetadataImage, topic: TopicImage, config: TopicConfig): TopicConfig {
-  if (!topic.restoring && !followsSource(image, topic)) return config;
-  const minCompactionLagMs = topic.restoring ? Number.MAX_SAFE_INTEGER : config.minCompactionLagMs;
-  return { ...config, retentionMs: -1, retentionBytes: -1, minCompactionLagMs };
+  if (topic.restoring) {
+    const minCompactionLagMs = Number.MAX_SAFE_INTEGER;
+    return { ...config, retentionMs: -1, retentionBytes: -1, minCompactionLagMs };
+  }
+  const suspended = suspendedLimits(image, topic.id);
+  if (suspended.length === 0) return config;
+  return {
+    ...config,
+    ...(suspended.includes("retention.ms") && { retentionMs: -1 }),
+    ...(suspended.includes("retention.bytes") && { retentionBytes: -1 }),
+  };
 }
 
 export class ReplicaManager implements ReplicaOwner {
@@ -246,7 +249,8 @@ export class ReplicaManager implements ReplicaOwner {
         if (
           all ||
           old?.partitions !== topic.partitions ||
-          (old !== topic && followsSource(before, old) !== followsSource(image, topic))
+          (old !== topic &&
+            suspendedLimits(before, topic.id).join() !== suspendedLimits(image, topic.id).join())
         )
           this.#sync(topic, NONE);
       }

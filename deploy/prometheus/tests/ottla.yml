@@ -710,6 +710,27 @@ tests:
       - eval_time: 15m
         alertname: OttlaStoreSharedWithClone
         exp_alerts: []
+  - name: "tiered partitions wait for an operator"
+    interval: 1m
+    input_series:
+      - series: 'ottla_remote_undecided_partitions{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '0 0 2x5 0x5'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: OttlaTieredPartitionsUndecided
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: broker-1:9292
+              job: ottla
+              cluster: ottla
+            exp_annotations:
+              summary: "2 tiered partitions on broker-1:9292 serve no clients"
+              description: "The object store has changes that the cluster does not know. Say whether they are its own or a clone's."
+              runbook: "docs/runbook.md#ottlatieredpartitionsundecided"
+      - eval_time: 10m
+        alertname: OttlaTieredPartitionsUndecided
+        exp_alerts: []
   - name: "the store has objects that the metadata does not account for"
     interval: 1m
     input_series:

@@ -54,6 +54,14 @@ export function remoteSettingsOf(image: MetadataImage, node: AskingNode): Remote
   };
 }
 
+export type UnknownChanges = "wait" | "accept" | "ignore";
+
+export function unknownChangesOf(image: MetadataImage, node: AskingNode): UnknownChanges {
+  const sources = brokerSources(image, node);
+  const value = resolveConfig("broker", "remote.log.unknown.changes", sources).value?.trim();
+  return value === "accept" || value === "ignore" ? value : "wait";
+}
+
 /** `backup.enable` */
 export function isBackedUp(image: MetadataImage, topic: string): boolean {
   return configBoolean("topic", "backup.enable", topicSources(image, topic, new Map()));

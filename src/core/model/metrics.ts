@@ -303,6 +303,10 @@ export const GAUGES = {
     help: "1 on the active controller while another cluster with the same id uses the object store.",
     labels: [],
   },
+  ottla_remote_undecided_partitions: {
+    help: "Tiered partitions that serve no clients, because the object store has changes that they do not know.",
+    labels: [],
+  },
   ottla_remote_kept_notes: {
     help: "On the active controller: notes in the object store that keep objects which the metadata does not account for.",
     labels: [],

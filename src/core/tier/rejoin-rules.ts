@@ -100,6 +100,20 @@ export function planRejoin(facts: RejoinFacts): { reason: string; next: StoredLo
   return { reason, next: take === "nothing" ? undefined : partToTake(facts, take) };
 }
 
+/**
+ * A clone that ran while this cluster was down leaves the same objects as a history that was rolled back.
+ * Only the operator knows which it was, and must say so if clients would see a difference.
+ */
+export function needsChoice(facts: RejoinFacts): boolean {
+  const { committed, local } = facts;
+  const own = committed?.tiered ? committed : { startOffset: local.logStartOffset, endOffset: 0 };
+  const served = (assumed: RejoinFacts): string => {
+    const { startOffset, endOffset } = planRejoin(assumed).next ?? own;
+    return `${startOffset} to ${Math.max(endOffset, local.logEndOffset)}`;
+  };
+  return served(facts) !== served({ ...facts, mayBeOfClone: true });
+}
+
 function partToTake(facts: RejoinFacts, take: Take): StoredLog | undefined {
   const { committed, hasManifest, isRecovered, local, stored } = facts;
   const isTiered = committed?.tiered === true;

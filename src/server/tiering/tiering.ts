@@ -4,6 +4,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { ControllerRequestName, ControllerRequests } from "../../core/metadata/commands.ts";
 import type { MetadataDelta } from "../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import { unknownChangesOf } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch } from "../../core/model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -62,6 +63,7 @@ export function startTiering(
   const rejoiner = new Rejoiner(ports, {
     bucket,
     watch,
+    choice: () => unknownChangesOf(loader.image, config),
     send: async (step) => {
       const request = { ...step, brokerId, brokerEpoch: session.brokerEpoch };
       return (await session.request("rejoin-remote-log", request, requestTimeoutMs)).leaderEpoch;

@@ -179,6 +179,22 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "unseen-clone-passes-for-a-rollback",
+    file: "src/core/tier/rejoin-rules.ts",
+    find: "{ ...facts, mayBeOfClone: true }",
+    replace: "facts",
+    scenario: "clone-ran-in-an-outage",
+    seeds: "cluster",
+  },
+  {
+    name: "undecided-partition-serves",
+    file: "src/server/tiering/rejoin/rejoiner.ts",
+    find: "check.hasAsked = true;",
+    replace: "",
+    scenario: "recover-while-undecided",
+    seeds: "cluster",
+  },
+  {
     name: "tiering-hides-a-diverged-replica",
     file: "src/server/replication/follower-replica.ts",
     find: "Math.min(offset, divergesAt)",

@@ -298,6 +298,15 @@ groups:
           summary: "An upload of {{ $labels.instance }} has been due for {{ $value | humanizeDuration }}"
           description: Tiered topics grow on the local disks until their records reach the object store.
           runbook: docs/runbook.md#ottlauploadslate
+      - alert: OttlaTieredPartitionsUndecided
+        expr: ottla_remote_undecided_partitions > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} tiered partitions on {{ $labels.instance }} serve no clients"
+          description: The object store has changes that the cluster does not know. Say whether they are its own or a clone's.
+          runbook: docs/runbook.md#ottlatieredpartitionsundecided
       - alert: OttlaStoreSharedWithClone
         expr: ottla_remote_deletion_stopped == 1
         for: 5m

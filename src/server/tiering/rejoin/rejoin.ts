@@ -6,6 +6,8 @@ import {
   type RejoinStep,
   type RemoteLog,
 } from "../../../core/metadata/remote-logs.ts";
+import type { UnknownChanges } from "../../../core/metadata/remote-settings.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
 import { hasClone } from "../../../core/tier/clones.ts";
@@ -14,6 +16,7 @@ import { type Origin, objectName } from "../../../core/tier/keys.ts";
 import {
   isSameBatch,
   lastEpochOf,
+  needsChoice,
   planRejoin,
   type RejoinFacts,
   type StoredLog,
@@ -42,6 +45,18 @@ export interface RejoinContext {
   readonly isIdleSinceStart: () => boolean;
   /** Keeps the replica from leading in a later epoch until `rejoin` has settled. */
   readonly hold: () => void;
+  readonly choice: UnknownChanges;
+  /** An earlier comparison ended with `ChoiceNeeded`. */
+  readonly hasAsked: boolean;
+}
+
+export class ChoiceNeeded extends OttlaError {
+  constructor(stored: StoredLog, startOffset: Offset, endOffset: Offset) {
+    super(
+      "LEADER_NOT_AVAILABLE",
+      `the log in the object store starts at ${stored.startOffset} and ends at ${stored.endOffset}, but this cluster's starts at ${startOffset} and ends at ${endOffset}. If the disks were rolled back, stop the cluster and run \`ottla cluster recover\`. If a clone has used the store, stop it and run \`ottla config alter --cluster --set remote.log.unknown.changes=ignore\``,
+    );
+  }
 }
 
 /** Each epoch costs a metadata record. Only a recovery that this cluster lacks explains a longer way. */
@@ -49,7 +64,7 @@ const EPOCHS_BEHIND_MAX = 50_000;
 
 /** Resolves with the leader epoch in which the broker may upload. Rejects if it is not the leader. */
 export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promise<LeaderEpoch> {
-  const { bucket, log, name, ports, watch } = context;
+  const { bucket, choice, hasAsked, log, name, ports, watch } = context;
   const at = { topicId: name.topicId, partition: name.partition };
   const committedNow = (): RemoteLog | undefined =>
     watch.image().remoteLogs.get(at.topicId)?.get(at.partition);
@@ -57,7 +72,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const before = committedNow();
   const isRecovered = awaitsStore(watch.image(), at);
   const hasManifest = (await listedLog({ bucket, at }, before?.manifest)) !== undefined;
-  const isStale = isRecovered || (await isStoreNewer(context, folder, before, epoch));
+  const isStale = isRecovered || hasAsked || (await isStoreNewer(context, folder, before, epoch));
   if (!isStale && (hasManifest || before?.tiered !== true)) return epoch;
 
   const storedEpoch = folder.at(-1)?.leaderEpoch ?? epoch;
@@ -68,7 +83,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   if (!isStale && (stored?.endOffset ?? -1) < Math.min(before?.endOffset ?? 0, log.logStartOffset))
     return epoch;
 
-  const mayBeOfClone = hasClone(watch.image().remoteTokens);
+  const mayBeOfClone = choice === "ignore" || hasClone(watch.image().remoteTokens);
   context.hold();
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
@@ -77,6 +92,9 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const overlap = stored && (await overlapOf(context, stored));
   const known = committed && { ...committed, startOffset: keptFrom ?? committed.startOffset };
   const facts = { committed: known, hasManifest, local: log, overlap, ...history };
+  const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
+  if (choice === "wait" && stored && needsChoice({ ...facts, stored }))
+    throw new ChoiceNeeded(stored, knownStart, Math.max(knownEnd, log.logEndOffset));
   const { next, reason } = stored ? planRejoin({ ...facts, stored }) : {};
 
   await markFork(ports, bucket);
@@ -89,10 +107,8 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   await watch.until(() => (committedNow()?.revision ?? revision - 1) >= revision);
   const { startOffset, endOffset } = remote;
   const fields = { topic: name.topic, partition: name.partition, startOffset, endOffset, reason };
-  const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
   if (saved === undefined) ports.logger.info("took no records from the object store", fields);
   else {
-    // Without a recovery, they may be those of a clone that ran while this cluster was down.
     const level = isRecovered ? "info" : "warn";
     const message = "found the tiered records in the object store";
     ports.logger[level](message, { ...fields, knownStart, knownEnd });

@@ -5,7 +5,7 @@
 
 import { awaitsStore } from "../../../core/metadata/recoveries.ts";
 import { type RemoteLog, remoteLogOf } from "../../../core/metadata/remote-logs.ts";
-import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
+import { isTieredTopic, type UnknownChanges } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
 import { hasClone } from "../../../core/tier/clones.ts";
@@ -18,10 +18,11 @@ import type { Bucket } from "../bucket.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
 import { assertLeads } from "../upload/partition-commits.ts";
 import { StoreTurns } from "../upload/store-turns.ts";
-import { type RejoinContext, rejoin } from "./rejoin.ts";
+import { ChoiceNeeded, type RejoinContext, rejoin } from "./rejoin.ts";
 
 export interface RejoinerOptions extends Pick<RejoinContext, "send" | "watch"> {
   readonly bucket: () => Bucket;
+  readonly choice: () => UnknownChanges;
 }
 
 interface Check {
@@ -35,6 +36,8 @@ interface Check {
   cloneToken?: string | undefined;
   running?: Promise<void> | undefined;
   isHeld: boolean;
+  /** The replica does not lead until a comparison has used the operator's choice. */
+  hasAsked?: boolean;
   /** The wait for the store before the replica first leads. */
   wait: "due" | "begun" | "over";
 }
@@ -51,10 +54,14 @@ export class Rejoiner {
   readonly #turns = new StoreTurns();
   readonly #abort = new AbortController();
   #warnedMs = Number.NEGATIVE_INFINITY;
+  #undecidedCount = 0;
 
   constructor(ports: Ports, options: RejoinerOptions) {
     this.#ports = ports;
     this.#options = options;
+    ports.meter.onCollect((set) =>
+      set("ottla_remote_undecided_partitions", {}, this.#undecidedCount),
+    );
   }
 
   /** If it returns false, it calls `replica.retry` later. */
@@ -70,9 +77,10 @@ export class Rejoiner {
     if (leaderEpoch === 0 || !isTieredTopic(image, name.topic)) check.checkedEpoch = leaderEpoch;
     if (check.checkedEpoch === leaderEpoch) return true;
     const isRecovered = awaitsStore(image, name);
-    if (!isRecovered && (!isCold(check) || check.wait === "over")) return true;
+    const mustWait = isRecovered || check.hasAsked === true;
+    if (!mustWait && (!isCold(check) || check.wait === "over")) return true;
     if (check.wait !== "begun") {
-      this.#wait(check, isRecovered).catch((error: unknown) =>
+      this.#wait(check, mustWait).catch((error: unknown) =>
         this.#ports.fatal("a tiered partition could not be compared with the store", error),
       );
     }
@@ -111,34 +119,48 @@ export class Rejoiner {
     this.#abort.abort();
   }
 
-  async #wait(check: Check, isRecovered: boolean): Promise<void> {
+  async #wait(check: Check, mustWait: boolean): Promise<void> {
     const { timers } = this.#ports;
     const { signal } = this.#abort;
     check.wait = "begun";
-    const attempt = this.#run(check).catch(async (error: unknown) => {
-      if (!(error instanceof OttlaError)) throw error;
-      if (!isRecovered) return;
-      this.#warn(check, error);
-      await sleep(timers, RETRY_MS, signal);
-    });
-    await (isRecovered ? attempt : Promise.race([attempt, sleep(timers, START_WAIT_MS, signal)]));
+    const isUndecided = check.hasAsked === true && this.#options.choice() === "wait";
+    const attempt = (isUndecided ? this.#awaitChoice() : this.#run(check)).catch(
+      async (error: unknown) => {
+        if (!(error instanceof OttlaError)) throw error;
+        if (!mustWait) return;
+        this.#warn(check, error);
+        await sleep(timers, RETRY_MS, signal);
+      },
+    );
+    await (mustWait ? attempt : Promise.race([attempt, sleep(timers, START_WAIT_MS, signal)]));
     check.wait = "over";
     if (!signal.aborted) check.replica.retry();
   }
 
+  async #awaitChoice(): Promise<void> {
+    this.#undecidedCount++;
+    await sleep(this.#ports.timers, RETRY_MS, this.#abort.signal);
+    this.#undecidedCount--;
+  }
+
   #run(check: Check): Promise<void> {
     const compare = async (): Promise<void> => {
-      const { bucket, ...options } = this.#options;
+      const { bucket, choice, ...options } = this.#options;
       const { log, name, leaderEpoch, highWatermark } = check.replica;
       const isIdleSinceStart = (): boolean => isCold(check) && log.logEndOffset === check.firstEnd;
       const hold = (): void => {
         check.isHeld = true;
       };
-      const shared = { ...options, ports: this.#ports, bucket: bucket() };
+      const shared = { ...options, ports: this.#ports, bucket: bucket(), choice: choice() };
+      const hasAsked = check.hasAsked === true;
       check.checkedEpoch = await rejoin(
-        { ...shared, highWatermark, log, name, isIdleSinceStart, hold },
+        { ...shared, highWatermark, log, name, isIdleSinceStart, hold, hasAsked },
         leaderEpoch,
-      );
+      ).catch((error: unknown) => {
+        if (error instanceof ChoiceNeeded) this.#ask(check, error);
+        throw error;
+      });
+      check.hasAsked = false;
     };
     check.running ??= this.#turns.run(compare).finally(() => {
       check.running = undefined;
@@ -147,6 +169,16 @@ export class Rejoiner {
       if (!this.#abort.signal.aborted) check.replica.retry();
     });
     return check.running;
+  }
+
+  #ask(check: Check, question: ChoiceNeeded): void {
+    const { topic, partition } = check.replica.name;
+    const fields = { topic, partition, reason: question.message };
+    this.#ports.logger.error(
+      "a tiered partition serves no clients until an operator decides",
+      fields,
+    );
+    check.hasAsked = true;
   }
 
   #warn({ replica: { name } }: Check, { code, message }: OttlaError): void {

@@ -168,6 +168,21 @@ export class Disaster {
     await this.admin((admin) => admin.alterConfigs([{ type: "topic", name, changes }]));
   }
 
+  async choose(value: "accept" | "ignore" | "wait"): Promise<void> {
+    const changes = [{ key: "remote.log.unknown.changes", operation: "set", value }] as const;
+    await this.admin((admin) => admin.alterConfigs([{ type: "broker", name: "", changes }]));
+  }
+
+  async expectUnavailable(topic: string): Promise<void> {
+    const isServed = await this.admin((admin) =>
+      admin.listOffsets([{ topic, partition: 0, offset: "end" }], { timeoutMs: 5_000 }).then(
+        () => true,
+        () => false,
+      ),
+    );
+    this.expect(`${topic} is served`, isServed, false);
+  }
+
   async write(topic: string, count: number, transaction?: "commit" | "abort"): Promise<void> {
     const sendAll = async (sender: Pick<Producer, "send">): Promise<void> => {
       for (let left = count; left > 0; left--) {

@@ -141,7 +141,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
   ),
   disaster(
     "disks-rolled-back",
-    "old disks start without a recovery: known topics go on, and a later recovery finds the other one",
+    "old disks start without a recovery: known topics go on once their changes are accepted, and a later recovery finds the other one",
     1,
     async (it) => {
       await it.copyDisks();
@@ -153,6 +153,8 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.rollBack(WHOLE_DISK);
       it.bucket.faults = { delayMs: 100 };
       await it.start(1);
+      await it.expectUnavailable(TOPIC);
+      await it.choose("accept");
       for (let left = 2; left > 0; left--) await it.write(TOPIC, 1);
       it.bucket.heal();
       await goesOn(it);
@@ -216,6 +218,55 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.rollBack(WHOLE_DISK);
       it.remove(it.keys("/tokens/"));
       await it.start(1);
+      await it.choose("accept");
+      await goesOn(it);
+    },
+  ),
+  disaster(
+    "clone-ran-in-an-outage",
+    "a clone wrote and deleted while the original was down: no leader serves until told to ignore that",
+    3,
+    async (it) => {
+      await it.copyDisks();
+      const before = new Map(it.bucket.objects);
+      await it.tier(TOPIC);
+      await it.admin((admin) =>
+        admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: 6 }]),
+      );
+      await it.tier(TOPIC);
+      await it.rollBack(WHOLE_DISK);
+      // The clone has not swept yet.
+      for (const [key, object] of before) it.bucket.objects.set(key, object);
+      it.forget(TOPIC, (offset) => offset >= 4);
+      await it.start(...it.ids);
+      for (const id of it.ids) {
+        it.kill(id);
+        await it.expectUnavailable(TOPIC);
+        await it.start(id);
+      }
+      await it.choose("ignore");
+      await it.expectLedger(TOPIC);
+      await it.choose("wait");
+      it.kill(...it.ids);
+      await it.start(...it.ids);
+      await goesOn(it);
+    },
+  ),
+  disaster(
+    "recover-while-undecided",
+    "old disks start without a recovery and wait: a sweep takes nothing, and the recovery finds every record",
+    1,
+    async (it) => {
+      await it.copyDisks();
+      for (let left = 2; left > 0; left--) await it.tier(TOPIC);
+      await it.rollBack(WHOLE_DISK);
+      await it.start(1);
+      await it.expectUnavailable(TOPIC);
+      it.remove(it.keys("/tokens/"));
+      await it.sweep();
+      await it.expectUnavailable(TOPIC);
+      it.kill(1);
+      await it.recover();
       await goesOn(it);
     },
   ),
@@ -263,6 +314,7 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.tier(TOPIC);
       await it.rollBack(WHOLE_DISK);
       await it.start(1);
+      await it.choose("accept");
       await it.tier(TOPIC);
       it.remove(it.keys("/tokens/"));
       it.kill(1);
@@ -459,8 +511,11 @@ export function randomDisaster(seed: number): Promise<SimulationResult> {
     await it.world.runFor(prng.between(0, 200));
     const tieredEnd = it.tieredEnd(TOPIC);
     if (kind !== "survivor") await it.rollBack(kind === "metadata" ? METADATA : WHOLE_DISK);
-    if (kind === "rollback") await it.start(...it.ids);
-    else {
+    if (kind === "rollback") {
+      await it.start(...it.ids);
+      await it.world.runFor(prng.between(0, 5_000));
+      await it.choose("accept");
+    } else {
       it.lose(...others);
       it.bucket.faults = { failPercent: prng.pick([0, 0, 100]) };
       await it.recover();

@@ -107,7 +107,7 @@ export interface QuotaFilter extends QuotaEntity {
 }
 
 /** Refuses unknown keys, because ignoring a misspelled one would widen an ACL or a deletion. */
-function exactObject<Value>(fields: Fields<Value>): Shape<Value> {
+export function exactObject<Value>(fields: Fields<Value>): Shape<Value> {
   const parse = object(fields);
   return (value, field) => {
     const parsed = parse(value, field);

@@ -259,6 +259,7 @@ export class MetadataDelta {
       case "remove-acl":
       case "scram-credential":
       case "client-quota":
+      case "topic-limit":
         this.#security.replay(record);
         return;
       default:

@@ -13,6 +13,7 @@ import type {
   Term,
   TopicId,
 } from "../model/ids.ts";
+import type { TopicLimit } from "../model/topic-limits.ts";
 import type { UncopiedEntry } from "../model/uncopied.ts";
 import type { Acls } from "../security/acl/binding.ts";
 import type { ClientQuotas } from "../security/quota/entity.ts";
@@ -76,6 +77,8 @@ export interface MetadataImage {
   readonly acls: Acls;
   readonly scramCredentials: ScramCredentials;
   readonly clientQuotas: ClientQuotas;
+  /** By prefix. */
+  readonly topicLimits: ReadonlyMap<string, TopicLimit>;
   readonly remoteLogs: RemoteLogs;
   /** The tokens that this cluster may have put into the object store, oldest first. */
   readonly remoteTokens: readonly string[];
@@ -105,6 +108,7 @@ export const EMPTY_IMAGE: MetadataImage = {
   acls: new Map(),
   scramCredentials: new Map(),
   clientQuotas: new Map(),
+  topicLimits: new Map(),
   remoteLogs: new Map(),
   remoteTokens: [],
   nextProducerId: 0,

@@ -16,7 +16,9 @@ import {
   requireMetadataVersion,
   SECURITY_METADATA_VERSION,
   STANDBY_METADATA_VERSION,
+  TOPIC_LIMITS_METADATA_VERSION,
 } from "../model/metadata-version.ts";
+import { TOPIC_LIMIT_RULES } from "../model/topic-limits.ts";
 import type { MetadataRecord } from "./records.ts";
 
 type RecordType = MetadataRecord["type"];
@@ -163,6 +165,12 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
     version: 1,
     since: SECURITY_METADATA_VERSION,
     required: ["entity", "key", "value"],
+  },
+  "topic-limit": {
+    version: 1,
+    since: TOPIC_LIMITS_METADATA_VERSION,
+    required: ["prefix"],
+    optional: TOPIC_LIMIT_RULES,
   },
   "reassignment-job": {
     version: 1,

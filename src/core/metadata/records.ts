@@ -15,6 +15,7 @@ import type {
   PartitionIndex,
   TopicId,
 } from "../model/ids.ts";
+import type { TopicLimit } from "../model/topic-limits.ts";
 import type { AclBinding, StoredAcl } from "../security/acl/binding.ts";
 import type { QuotaEntity, QuotaKey } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
@@ -202,11 +203,17 @@ export interface ClientQuotaRecord {
   readonly value: number | null;
 }
 
+/** Replaces the limit of its prefix. A record without rules removes it. */
+export interface TopicLimitRecord extends TopicLimit {
+  readonly type: "topic-limit";
+}
+
 export type SecurityRecord =
   | AclRecord
   | RemoveAclRecord
   | ScramCredentialRecord
-  | ClientQuotaRecord;
+  | ClientQuotaRecord
+  | TopicLimitRecord;
 
 export type MetadataRecord =
   | FeatureLevelRecord

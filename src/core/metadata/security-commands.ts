@@ -1,5 +1,6 @@
-/** The controller requests that change ACLs, SCRAM credentials and client quotas. */
+/** The controller requests for ACLs, SCRAM credentials, client quotas and topic limits. */
 import type { ErrorCode } from "../model/errors.ts";
+import type { TopicLimitAlteration, TopicLimitDescription } from "../model/topic-limits.ts";
 import type { AclBinding, AclFilter } from "../security/acl/binding.ts";
 import type { QuotaEntity } from "../security/quota/entity.ts";
 import type { ScramCredential, ScramMechanism } from "../security/scram-credential.ts";
@@ -56,7 +57,12 @@ export interface AlterClientQuotas {
   readonly validateOnly: boolean;
 }
 
-/** Every reply has one result for each item of its request, in the same order. */
+export interface AlterTopicLimits {
+  readonly limits: readonly TopicLimitAlteration[];
+  readonly validateOnly: boolean;
+}
+
+/** The reply to a change has one result for each item of its request, in the same order. */
 export interface SecurityRequests {
   readonly "create-acls": {
     readonly request: CreateAcls;
@@ -69,6 +75,14 @@ export interface SecurityRequests {
   readonly "alter-user-scram-credentials": {
     readonly request: AlterUserScramCredentials;
     readonly reply: { readonly errors: readonly ItemOutcome[] };
+  };
+  readonly "alter-topic-limits": {
+    readonly request: AlterTopicLimits;
+    readonly reply: { readonly errors: readonly ItemOutcome[] };
+  };
+  readonly "describe-topic-limits": {
+    readonly request: Record<string, never>;
+    readonly reply: { readonly limits: readonly TopicLimitDescription[] };
   };
   readonly "alter-client-quotas": {
     readonly request: AlterClientQuotas;

@@ -58,6 +58,9 @@ export const STANDBY_METADATA_VERSION = 12;
 /** The brokers' machines and automatic repairs in the metadata log. */
 export const PLACEMENT_METADATA_VERSION = 12;
 
+/** Topic limits in the metadata log. */
+export const TOPIC_LIMITS_METADATA_VERSION = 12;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

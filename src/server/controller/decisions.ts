@@ -37,6 +37,10 @@ import {
 import { decideCreateAcls, decideDeleteAcls } from "../../core/metadata/decide/security/acls.ts";
 import { decideAlterClientQuotas } from "../../core/metadata/decide/security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "../../core/metadata/decide/security/scram-credentials.ts";
+import {
+  decideAlterTopicLimits,
+  decideDescribeTopicLimits,
+} from "../../core/metadata/decide/security/topic-limits.ts";
 import { decideCreatePartitions } from "../../core/metadata/decide/topics/create-partitions.ts";
 import { decideCreateTopics } from "../../core/metadata/decide/topics/create-topics.ts";
 import { decideDeleteTopics } from "../../core/metadata/decide/topics/delete-topics.ts";
@@ -91,4 +95,6 @@ export const DECISIONS: {
   "delete-acls": decideDeleteAcls,
   "alter-user-scram-credentials": decideAlterUserScramCredentials,
   "alter-client-quotas": decideAlterClientQuotas,
+  "alter-topic-limits": decideAlterTopicLimits,
+  "describe-topic-limits": decideDescribeTopicLimits,
 };

@@ -1,4 +1,4 @@
-/** Validators for the requests that change ACLs, SCRAM credentials and client quotas. */
+/** Validators for the requests about ACLs, SCRAM credentials, client quotas and topic limits. */
 import type { SecurityRequests } from "../../core/metadata/security-commands.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
@@ -91,6 +91,19 @@ export const SECURITY_SHAPES: {
       }),
     ),
   }),
+  "alter-topic-limits": object({
+    limits: items(
+      object({
+        prefix: name,
+        maxPartitions: optional(nullable(finite)),
+        minReplicationFactor: optional(nullable(finite)),
+        maxRetentionMs: optional(nullable(finite)),
+        deletionProtection: optional(nullable(boolean)),
+      }),
+    ),
+    validateOnly: boolean,
+  }),
+  "describe-topic-limits": object({}),
   "alter-client-quotas": object({
     entries: items(
       object({

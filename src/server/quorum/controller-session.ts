@@ -71,6 +71,7 @@ const REPEATABLE: ReadonlySet<ControllerRequestName> = new Set<ControllerRequest
   "assign-directories",
   "describe-quorum",
   "describe-reassignment",
+  "describe-topic-limits",
   "start-backup",
   "finish-backup",
 ]);

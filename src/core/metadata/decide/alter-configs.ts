@@ -27,6 +27,7 @@ import { REMOTE_STORAGE_ENABLE } from "../remote-settings.ts";
 import { withoutSecrets } from "../secret-configs.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
 import { checkGroupChanges, checkGroupResource } from "./group-settings.ts";
+import { LimitCheck } from "./topics/limit-check.ts";
 import { checkTiering } from "./topics/tiering-checks.ts";
 
 type Resource = AlterConfigs["resources"][number];
@@ -48,6 +49,7 @@ export function decideAlterConfigs(
   const changes: ConfigRecord[] = [];
   const asked: ChangedKey[] = [];
   const seen = new Set<string>();
+  const limits = new LimitCheck(image);
   const resources = request.resources.map((resource) => {
     const error = itemErrorOf(() => {
       const id = configResource(resource.resource, resource.name);
@@ -55,7 +57,9 @@ export function decideAlterConfigs(
         throw new OttlaError("DUPLICATE_RESOURCE", `${id} is listed more than once`);
       seen.add(id);
       checkResource(image, resource);
-      changes.push(...changesOf(image, resource, context));
+      const own = changesOf(image, resource, context);
+      limits.configure(own, context.properties);
+      changes.push(...own);
       const { name, operations } = resource;
       asked.push(...operations.map(({ key }) => ({ resource: resource.resource, name, key })));
     });

@@ -18,6 +18,11 @@ export interface DecideContext {
   readonly awaitsVoter?: boolean;
   /** Whether automatic repair has given up waiting for the broker. Default: false. */
   readonly isGone?: ((image: MetadataImage, id: BrokerId) => boolean) | undefined;
+  /**
+   * Counts created or deleted partitions against the client's `controller_mutation_rate`. It may throw
+   * THROTTLING_QUOTA_EXCEEDED, and is called after an item's other checks.
+   */
+  readonly charge?: ((partitionsCount: number) => void) | undefined;
   /** 32 random bits, for placement. */
   readonly seed: number;
   /** Unused topic ids, at least one for each topic in the request. */

@@ -46,6 +46,7 @@ import {
 import { partitionsCountIn } from "./topics/assignment.ts";
 import { addedPartitions } from "./topics/create-partitions.ts";
 import { checkTotal, decideCreateTopics, withMarks } from "./topics/create-topics.ts";
+import { LimitCheck } from "./topics/limit-check.ts";
 
 type Asked<Name extends keyof MirrorRequests> = MirrorRequests[Name]["request"];
 type Decided<Name extends keyof MirrorRequests> = Decision<MirrorRequests[Name]["reply"]>;
@@ -119,6 +120,7 @@ export function decideFollowTopics(
   const missing = new Map<string, FollowedTopic>();
   const errors = new Map<string, ItemError | null>();
   let totalCount = partitionsCountIn(image);
+  const limits = new LimitCheck(image);
   const follow = (wanted: FollowedTopic): void => {
     const { name, source, topicId } = wanted;
     checkMirrorable(image, name);
@@ -135,7 +137,7 @@ export function decideFollowTopics(
     }
     const addedCount = Math.max(0, wanted.partitionsCount - topic.partitions.length);
     checkTotal(totalCount + addedCount);
-    const update = updateMirror(image, topic, wanted, context);
+    const update = updateMirror(image, topic, wanted, context, limits);
     totalCount += addedCount;
     records.push(...update.records);
     errors.set(name, update.reply);
@@ -198,6 +200,7 @@ function updateMirror(
   topic: TopicImage,
   wanted: FollowedTopic,
   context: DecideContext,
+  limits: LimitCheck,
 ): Decision<ItemError | null> {
   const { partitionsCount, sourceEpoch } = wanted;
   const found = followedMark(topic, wanted);
@@ -216,6 +219,7 @@ function updateMirror(
           { ...topic, mirror: mark },
           { partitionsCount, assignment: [] },
           context,
+          limits,
         )
       : [];
   const isSame =

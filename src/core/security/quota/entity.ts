@@ -21,6 +21,25 @@ export const CLIENT_QUOTA_KEYS = [
 export const IP_QUOTA_KEYS = ["connection_creation_rate"] as const;
 export type QuotaKey = (typeof CLIENT_QUOTA_KEYS)[number] | (typeof IP_QUOTA_KEYS)[number];
 
+/** The quotas that are only stored, so that Kafka's tools keep working, and what to use instead. */
+const UNENFORCED: Readonly<Partial<Record<QuotaKey, string>>> = {
+  request_percentage: "producer_byte_rate and consumer_byte_rate",
+  connection_creation_rate: "the broker setting max.connections.per.ip",
+};
+
+export function isEnforced(key: string): boolean {
+  return !Object.hasOwn(UNENFORCED, key);
+}
+
+/** One sentence for each quota in `values` that is set but has no effect. */
+export function quotaWarnings(values: {
+  readonly [key: string]: number | null | undefined;
+}): string[] {
+  return Object.entries(UNENFORCED)
+    .filter(([key]) => typeof values[key] === "number")
+    .map(([key, other]) => `${key} is stored but not enforced; use ${other} instead`);
+}
+
 export interface ClientQuota {
   readonly entity: QuotaEntity;
   readonly values: Readonly<Partial<Record<QuotaKey, number>>>;

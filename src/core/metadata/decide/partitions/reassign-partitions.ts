@@ -18,6 +18,7 @@ import { changePartition, electableIn, withEnd } from "../../partition-change.ts
 import { drainingBroker } from "../../reassignment-job.ts";
 import type { MetadataRecord, PartitionChangeRecord, PartitionState } from "../../records.ts";
 import { type Decision, itemErrorOf } from "../decision.ts";
+import { LimitCheck } from "../topics/limit-check.ts";
 
 export function decideReassignPartitions(
   image: MetadataImage,
@@ -31,6 +32,7 @@ export function decideReassignPartitions(
     );
   }
   const records: MetadataRecord[] = [];
+  const limits = new LimitCheck(image);
   const seen = new Set<string>();
   const partitions = request.partitions.map((item): ReassignPartitionResult => {
     const { partition } = item;
@@ -48,6 +50,7 @@ export function decideReassignPartitions(
         item.replicas === null
           ? cancelled(image, topic, state)
           : begun(image, state, item.replicas, request.allowReplicationFactorChange);
+      if (item.replicas !== null) limits.reassign(topic.name, state, item.replicas.length);
       records.push(...recordsOf(image, topic, partition, state, wanted));
     });
     return { topic: item.topic, partition, error };

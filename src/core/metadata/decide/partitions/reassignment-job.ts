@@ -23,6 +23,7 @@ import {
   type ReassignmentJobChangeRecord,
 } from "../../reassignment-job.ts";
 import { type DecideContext, type Decision, imageAfter } from "../decision.ts";
+import { LimitCheck } from "../topics/limit-check.ts";
 import { endAtOnce, isMoving, replicasCountOn, sameReplicas } from "./reassignment-step.ts";
 
 export function decideStartReassignment(
@@ -134,6 +135,7 @@ function checkedMove(image: MetadataImage, move: NamedMove, seen: Set<string>): 
   }
   const unknown = to.find((id) => !holdsPartitions(image, id));
   if (unknown !== undefined) refuse(`${name} cannot move to broker ${unknown}: not registered`);
+  new LimitCheck(image).reassign(topic.name, state, to.length);
   return { topicId: topic.id, partition, from, to, bytes };
 }
 

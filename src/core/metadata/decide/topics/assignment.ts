@@ -17,15 +17,11 @@ export function placeableBrokers(image: MetadataImage): readonly BrokerRegistrat
   return partitionHosts(image).filter(({ id }) => id !== draining);
 }
 
-/**
- * Registered brokers that are down get replicas if the spread needs them, as in Kafka. Throws
- * INVALID_REPLICATION_FACTOR if too few brokers are registered, or if none is live.
- */
-export function placePartitions(
+/** Throws INVALID_REPLICATION_FACTOR if too few brokers are registered, or if none is live. */
+export function checkPlaceable(
   image: MetadataImage,
-  { isGone, ...options }: Omit<PlacementRequest, "brokers"> & Pick<DecideContext, "isGone">,
-): readonly (readonly BrokerId[])[] {
-  const { replicationFactor } = options;
+  replicationFactor: number,
+): PlacementRequest["brokers"] {
   const brokers = placeableBrokers(image).map(placeOf);
   if (!brokers.some(({ live }) => live)) {
     throw new OttlaError(
@@ -41,6 +37,16 @@ export function placePartitions(
       { field: "replicationFactor" },
     );
   }
+  return brokers;
+}
+
+/** Registered brokers that are down get replicas if the spread needs them, as in Kafka. */
+export function placePartitions(
+  image: MetadataImage,
+  { isGone, ...options }: Omit<PlacementRequest, "brokers"> & Pick<DecideContext, "isGone">,
+): readonly (readonly BrokerId[])[] {
+  const { replicationFactor } = options;
+  const brokers = checkPlaceable(image, replicationFactor);
   const gone = brokers.filter(({ id, live }) => !live && isGone?.(image, id));
   const avoided = gone.slice(0, brokers.length - replicationFactor);
   return placeReplicas({ ...options, brokers: brokers.filter((each) => !avoided.includes(each)) });

@@ -9,13 +9,20 @@ import { configuredMinIsr } from "../../image-configs.ts";
 import { readOnlyError } from "../../mirrors.ts";
 import type { PartitionRecord } from "../../records.ts";
 import type { DecideContext, Decision } from "../decision.ts";
-import { checkAssignment, newPartition, partitionsCountIn, placePartitions } from "./assignment.ts";
+import {
+  checkAssignment,
+  checkPlaceable,
+  newPartition,
+  partitionsCountIn,
+  placePartitions,
+} from "./assignment.ts";
 import { checkPartitionsCount, checkTotal } from "./create-topics.ts";
+import { LimitCheck } from "./limit-check.ts";
 
 export function decideCreatePartitions(
   image: MetadataImage,
   request: CreatePartitions,
-  context: Pick<DecideContext, "seed" | "isGone">,
+  context: Pick<DecideContext, "seed" | "isGone" | "charge">,
 ): Decision<Record<string, never>> {
   const topic = topicByName(image, request.topic);
   if (topic === undefined) {
@@ -25,7 +32,14 @@ export function decideCreatePartitions(
   }
   const readOnly = readOnlyError(image, topic.id);
   if (readOnly !== undefined) throw readOnly;
-  const records = addedPartitions(image, topic, request, context);
+  const charge = request.validateOnly ? undefined : context.charge;
+  const records = addedPartitions(
+    image,
+    topic,
+    request,
+    { ...context, charge },
+    new LimitCheck(image),
+  );
   return { records: request.validateOnly ? [] : records, reply: {} };
 }
 
@@ -33,7 +47,8 @@ export function addedPartitions(
   image: MetadataImage,
   topic: TopicImage,
   { partitionsCount, assignment }: Pick<CreatePartitions, "partitionsCount" | "assignment">,
-  context: Pick<DecideContext, "seed" | "isGone">,
+  context: Pick<DecideContext, "seed" | "isGone" | "charge">,
+  limits: LimitCheck,
 ): PartitionRecord[] {
   const internal = internalTopic(topic.name, image.metadataVersion);
   if (internal !== undefined) {
@@ -67,7 +82,9 @@ export function addedPartitions(
       );
     }
     checkAssignment(image, assignment, replicationFactor);
-  }
+  } else checkPlaceable(image, replicationFactor);
+  limits.addPartitions(topic.name, newCount);
+  context.charge?.(newCount);
   const of = { topicId: topic.id, minIsr: configuredMinIsr(image, topic.name) };
   const replicas =
     assignment.length > 0

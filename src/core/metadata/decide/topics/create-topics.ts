@@ -8,19 +8,18 @@ import { levelOfKey } from "../../../config/keys/levels.ts";
 import { configNumber, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { type LeaderEpoch, NONE, type TopicId } from "../../../model/ids.ts";
-import { isInternalTopic } from "../../../model/internal-topics.ts";
 import { LIMITS } from "../../../model/limits.ts";
 import {
   requireMetadataVersion,
   STANDBY_METADATA_VERSION,
 } from "../../../model/metadata-version.ts";
-import { SCHEMAS_TOPIC } from "../../../model/schemas-topic.ts";
 import type { Load } from "../../../placement/load.ts";
 import { Topology } from "../../../placement/spread.ts";
 import { clusterLoadOf } from "../../cluster-load.ts";
 import type { CreateTopicResult, CreateTopics, NewTopic } from "../../commands.ts";
 import type { MetadataImage } from "../../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
+import { isBrokersTopic } from "../../limit-usage.ts";
 import { placeOf } from "../../machines.ts";
 import { partitionHosts } from "../../node-roles.ts";
 import type { TopicOrigin } from "../../origins.ts";
@@ -28,11 +27,13 @@ import type { ConfigRecord, MetadataRecord, TopicRecord } from "../../records.ts
 import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
 import {
   checkAssignment,
+  checkPlaceable,
   newPartition,
   partitionsCountIn,
   placeableBrokers,
   placePartitions,
 } from "./assignment.ts";
+import { LimitCheck } from "./limit-check.ts";
 import { checkTiering } from "./tiering-checks.ts";
 import { checkTopicName, NameCollisions } from "./topic-names.ts";
 
@@ -55,6 +56,7 @@ export function decideCreateTopics(
   const collisions = new NameCollisions(image);
   let totalCount = partitionsCountIn(image);
   const clusterLoad = clusterLoadOf(image);
+  const limits = new LimitCheck(image);
   const create = (topic: NewTopic, index: number): CreateTopicResult => {
     const topicId = context.topicIds[index] as TopicId;
     let planned: Plan | undefined;
@@ -78,10 +80,15 @@ export function decideCreateTopics(
       }
       configs = configRecords(image, topic, context);
       const seed = (context.seed + index) >>> 0;
+      const admit = (size: Size): void => {
+        limits.create(topic.name, size, configs, context.properties);
+        if (!request.validateOnly && !isBrokersTopic(image, topic.name))
+          context.charge?.(size.partitionsCount);
+      };
       const plan = planPartitions(
         image,
         topic,
-        { ...context, seed, totalCount, clusterLoad },
+        { ...context, seed, totalCount, clusterLoad, admit },
         request.validateOnly,
       );
       totalCount += plan.partitionsCount;
@@ -170,9 +177,12 @@ function checkConfiguredFactor(
   );
 }
 
-interface Plan {
+interface Size {
   readonly partitionsCount: number;
   readonly replicationFactor: number;
+}
+
+interface Plan extends Size {
   readonly replicas: readonly (readonly number[])[];
 }
 
@@ -180,7 +190,12 @@ interface Plan {
 function planPartitions(
   image: MetadataImage,
   topic: NewTopic,
-  context: DecideContext & { readonly totalCount: number; readonly clusterLoad: Load },
+  context: DecideContext & {
+    readonly totalCount: number;
+    readonly clusterLoad: Load;
+    /** The last check. It precedes placement, so that a refusal costs little. */
+    readonly admit: (size: Size) => void;
+  },
   validateOnly: boolean,
 ): Plan {
   const { assignment } = topic;
@@ -191,6 +206,7 @@ function planPartitions(
     checkPartitionsCount(assignment.length);
     checkTotal(context.totalCount + assignment.length);
     checkAssignment(image, assignment, replicationFactor);
+    context.admit({ partitionsCount: assignment.length, replicationFactor });
     return { partitionsCount: assignment.length, replicationFactor, replicas: assignment };
   }
   const sources = { allBrokers: image.configs.get("broker:"), properties: context.properties };
@@ -211,6 +227,8 @@ function planPartitions(
     : topic.clampReplicationFactor === true;
   if (byDefault && !clamps) checkConfiguredFactor(image, wanted, context);
   const replicationFactor = clamps ? clampedReplicationFactor(image, wanted, context) : wanted;
+  checkPlaceable(image, replicationFactor);
+  context.admit({ partitionsCount, replicationFactor });
   const replicas = placePartitions(image, {
     // Placing one partition checks as much as placing all.
     partitionsCount: validateOnly ? 1 : partitionsCount,
@@ -233,7 +251,7 @@ function minIsrOf(image: MetadataImage, { name, configs }: NewTopic): number {
 
 /** Any client can cause an internal topic, even while a new cluster's last machine is starting. */
 function checkMachines(image: MetadataImage, name: string, replicationFactor: number): void {
-  if (name !== SCHEMAS_TOPIC && !isInternalTopic(name, image.metadataVersion)) return;
+  if (!isBrokersTopic(image, name)) return;
   const { length } = new Topology(placeableBrokers(image).map(placeOf)).machines;
   if (length >= replicationFactor) return;
   throw new OttlaError(

@@ -6,11 +6,12 @@ import type { DeleteTopicResult, DeleteTopics } from "../../commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../image.ts";
 import type { MetadataRecord } from "../../records.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
+import { LimitCheck } from "./limit-check.ts";
 
 export function decideDeleteTopics(
   image: MetadataImage,
   request: DeleteTopics,
-  context: Pick<DecideContext, "properties">,
+  context: Pick<DecideContext, "properties" | "charge">,
 ): Decision<{ readonly topics: readonly DeleteTopicResult[] }> {
   if (!configBoolean("broker", "delete.topic.enable", { properties: context.properties })) {
     throw new OttlaError("TOPIC_DELETION_DISABLED", "delete.topic.enable is false");
@@ -23,6 +24,7 @@ export function decideDeleteTopics(
     );
   }
   const records: MetadataRecord[] = [];
+  const limits = new LimitCheck(image);
   const gone = new Set<TopicId>();
   const topics = request.topics.map((wanted): DeleteTopicResult => {
     let topic: TopicImage | undefined;
@@ -31,6 +33,8 @@ export function decideDeleteTopics(
       if (gone.has(topic.id)) {
         throw new OttlaError("DUPLICATE_RESOURCE", `topic ${topic.name} is listed more than once`);
       }
+      limits.delete(topic.name);
+      context.charge?.(topic.partitions.length);
       gone.add(topic.id);
       records.push({ type: "remove-topic", topicId: topic.id });
     });

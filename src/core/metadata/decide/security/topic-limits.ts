@@ -1,0 +1,64 @@
+/** Sets, removes and describes topic limits. Topics that already break a new limit stay as they are. */
+import { OttlaError } from "../../../model/errors.ts";
+import {
+  requireMetadataVersion,
+  TOPIC_LIMITS_METADATA_VERSION,
+} from "../../../model/metadata-version.ts";
+import {
+  checkTopicLimit,
+  limitTitle,
+  TOPIC_LIMIT_RULES,
+  TOPIC_LIMITS_COUNT,
+  type TopicLimit,
+  type TopicLimitAlteration,
+} from "../../../model/topic-limits.ts";
+import type { MetadataImage } from "../../image.ts";
+import { describeTopicLimits } from "../../limit-usage.ts";
+import type { TopicLimitRecord } from "../../records.ts";
+import type { AlterTopicLimits, SecurityRequests } from "../../security-commands.ts";
+import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
+
+export function decideAlterTopicLimits(
+  image: MetadataImage,
+  { limits, validateOnly }: AlterTopicLimits,
+): Decision<SecurityRequests["alter-topic-limits"]["reply"]> {
+  const records: TopicLimitRecord[] = [];
+  const seen = new Set<string>();
+  let limitsCount = image.topicLimits.size;
+  const errors = limits.map((change) =>
+    itemErrorOf(() => {
+      requireMetadataVersion(image.metadataVersion, TOPIC_LIMITS_METADATA_VERSION, "a topic limit");
+      checkTopicLimit(change);
+      if (seen.has(change.prefix)) {
+        const message = `${limitTitle(change)} is listed more than once`;
+        throw new OttlaError("INVALID_REQUEST", message, { field: "prefix" });
+      }
+      seen.add(change.prefix);
+      const old = image.topicLimits.get(change.prefix);
+      const limit = altered(old, change);
+      if (TOPIC_LIMIT_RULES.every((rule) => limit[rule] === old?.[rule])) return;
+      if (old === undefined && ++limitsCount > TOPIC_LIMITS_COUNT) {
+        const message = `a cluster stores at most ${TOPIC_LIMITS_COUNT} topic limits; remove one first`;
+        throw new OttlaError("POLICY_VIOLATION", message);
+      }
+      records.push({ type: "topic-limit", ...limit });
+    }),
+  );
+  return { records: validateOnly ? [] : records, reply: { errors } };
+}
+
+function altered(old: TopicLimit | undefined, change: TopicLimitAlteration): TopicLimit {
+  const rules = TOPIC_LIMIT_RULES.flatMap((rule) => {
+    const value = change[rule] === undefined ? old?.[rule] : change[rule];
+    return (value ?? false) === false ? [] : [[rule, value]];
+  });
+  return { prefix: change.prefix, ...Object.fromEntries(rules) };
+}
+
+export function decideDescribeTopicLimits(
+  image: MetadataImage,
+  _request: Record<string, never>,
+  { properties }: Pick<DecideContext, "properties">,
+): Decision<SecurityRequests["describe-topic-limits"]["reply"]> {
+  return { records: [], reply: { limits: describeTopicLimits(image, properties) } };
+}

@@ -52,11 +52,17 @@ const COLUMNS: readonly Column<Quota>[] = [
     cell: ({ values }) => rate(values.consumer_byte_rate),
   },
   {
-    title: "Other",
+    title: "Partition changes",
+    number: true,
+    wideOnly: true,
+    cell: ({ values: { controller_mutation_rate: perSecond } }) => perSecond && `${perSecond}/s`,
+  },
+  {
+    title: "Not enforced",
     wideOnly: true,
     cell: ({ values }) =>
       Object.entries(values)
-        .filter(([key]) => !key.endsWith("byte_rate"))
+        .filter(([key]) => !key.endsWith("byte_rate") && key !== "controller_mutation_rate")
         .map(([key, value]) => `${key} ${number(value)}`)
         .join(", "),
   },
@@ -86,9 +92,14 @@ function SetQuota(): VNode {
   const [clientId, setClientId] = useState("");
   const [produce, setProduce] = useState("");
   const [fetch, setFetch] = useState("");
+  const [mutations, setMutations] = useState("");
   const nameOf = (text: string) => (text === "*" ? null : text || undefined);
   const entity = { user: nameOf(user), clientId: nameOf(clientId) };
-  const rates = Object.entries({ producer_byte_rate: produce, consumer_byte_rate: fetch })
+  const rates = Object.entries({
+    producer_byte_rate: produce,
+    consumer_byte_rate: fetch,
+    controller_mutation_rate: mutations,
+  })
     .filter(([, text]) => text !== "")
     .map(([key, text]) => [key, Number(text)] as const);
   async function run(): Promise<string> {
@@ -112,6 +123,12 @@ function SetQuota(): VNode {
         <TextField label="Client id" value={clientId} onChange={setClientId} />
         <TextField label="Produce bytes per second" min={1} value={produce} onChange={setProduce} />
         <TextField label="Fetch bytes per second" min={1} value={fetch} onChange={setFetch} />
+        <TextField
+          label="Partition changes per second"
+          min={1}
+          value={mutations}
+          onChange={setMutations}
+        />
       </div>
       <p class="soft small">
         Give a user, a client id or both. * sets the default for those without a quota of their own.

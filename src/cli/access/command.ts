@@ -1,4 +1,4 @@
-/** What `ottla user`, `ottla acl` and `ottla quota` share. */
+/** What `ottla user`, `ottla acl`, `ottla quota` and `ottla limit` share. */
 import { type Command, Option } from "commander";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";

@@ -5,11 +5,13 @@ import {
   CLIENT_QUOTA_KEYS,
   type ClientQuota,
   IP_QUOTA_KEYS,
+  isEnforced,
   type QuotaEntity,
   type QuotaKey,
+  quotaWarnings,
 } from "../../core/security/quota/entity.ts";
 import { withAdmin } from "../common.ts";
-import { formatTable, UsageError } from "../output.ts";
+import { formatTable, note, UsageError } from "../output.ts";
 import { type AccessOptions, accessCommand, report, reportAll } from "./command.ts";
 
 interface Options extends AccessOptions {
@@ -38,12 +40,13 @@ export function registerQuota(program: Command): void {
     accessCommand(
       quota,
       "set",
-      "set quotas; each applies per broker and second",
+      "set quotas per second; byte rates apply per broker",
       "set --user alice producer_byte_rate=10MiB consumer_byte_rate=20MiB",
       "set --default-user --client-id batch producer_byte_rate=1048576",
+      "set --default-user controller_mutation_rate=10",
     ),
   )
-    .argument("<key=value...>", KEYS.join(", "), assignment)
+    .argument("<key=value...>", KEYS.map(labelOf).join(", "), assignment)
     .action(set);
   withEntity(accessCommand(quota, "list", "list quotas", "list", "list --user alice")).action(list);
   withEntity(
@@ -61,6 +64,15 @@ function withEntity(command: Command): Command {
     .option("--default-client-id", "each client id that has no quota of its own")
     .addOption(new Option("--ip <address>", "an IP address").conflicts("defaultIp"))
     .option("--default-ip", "each address that has no quota of its own");
+}
+
+function labelOf(key: string): string {
+  return isEnforced(key) ? key : `${key} (not enforced)`;
+}
+
+function warnOfUnenforced(quotas: readonly ClientQuota[]): void {
+  const warnings = new Set(quotas.flatMap(({ values }) => quotaWarnings(values)));
+  for (const warning of warnings) note(`warning: ${warning}`);
 }
 
 function keyOf(text: string): QuotaKey {
@@ -108,6 +120,7 @@ async function set(values: ClientQuota["values"], options: Options): Promise<voi
   await withAdmin(options, (admin) => admin.alterClientQuotas([{ entity, values }]));
   const text = Object.entries(values).map((each) => each.join("="));
   await report(options, { entity, values }, `${text.join(", ")} set for ${titleOf(entity)}`);
+  warnOfUnenforced([{ entity, values }]);
 }
 
 async function list(options: Options): Promise<void> {
@@ -120,6 +133,7 @@ async function list(options: Options): Promise<void> {
   await reportAll(options, quotas, () =>
     formatTable(["User", "ClientId", "IP", "Quota", "Value"], rows),
   );
+  warnOfUnenforced(quotas);
 }
 
 async function remove(names: readonly string[], options: Options): Promise<void> {

@@ -1,5 +1,6 @@
 /** A restore in the metadata: the mark on its topics, its records, and its requests to the controller. */
 import type { ClusterId, LeaderEpoch, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { TopicLimitAlteration } from "../model/topic-limits.ts";
 import type { AclBinding } from "../security/acl/binding.ts";
 import type { QuotaChange, UserChange } from "./security-commands.ts";
 
@@ -100,6 +101,8 @@ export interface RestoredConfig {
 export interface RestoredSettings {
   readonly configs: readonly RestoredConfig[];
   readonly quotas: readonly QuotaChange[];
+  /** Absent in a request of release 0.4.0. */
+  readonly limits?: readonly TopicLimitAlteration[] | undefined;
   readonly users: readonly UserChange[];
   readonly acls: readonly AclBinding[];
 }

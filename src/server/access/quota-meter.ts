@@ -2,13 +2,9 @@
 
 import { lengthOf } from "../../core/base/file-range.ts";
 import type { QuotaSettings } from "../../core/config/security/access-config.ts";
-import { type ClientQuotas, quotaEntityKey } from "../../core/security/quota/entity.ts";
-import {
-  type AppliedQuota,
-  ByteBucket,
-  type ByteRateKey,
-  QuotaTable,
-} from "../../core/security/quota/rates.ts";
+import type { ClientQuotas } from "../../core/security/quota/entity.ts";
+import type { AppliedQuota, ByteRateKey } from "../../core/security/quota/rates.ts";
+import { QuotaUsage } from "../../core/security/quota/usage.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Caller } from "../operations/caller.ts";
 import type {
@@ -21,11 +17,8 @@ import type {
 import type { NoteObstacle } from "../queues/monitor/worker-obstacles.ts";
 import type { PendingShareFetch, ShareFetchRequest } from "../queues/share/share-api.ts";
 
-/** For each direction. Clients choose their ids freely, so the number of buckets needs a bound. */
-export const BUCKETS_COUNT = 10_000;
 /** A waiting stream checks again this often, so that a raised quota releases it. */
 export const THROTTLE_CHECK_MS = 1_000;
-const SWEEP_MS = 1_000;
 
 type Client = Pick<Caller, "principal" | "clientId"> & Partial<Pick<Caller, "protocol">>;
 
@@ -34,12 +27,7 @@ export class QuotaMeter {
   readonly #quotas: () => ClientQuotas;
   readonly #noteObstacle: NoteObstacle | undefined;
   readonly #burstMs: number;
-  readonly #buckets: Readonly<Record<ByteRateKey, Map<string, ByteBucket>>> = {
-    producer_byte_rate: new Map(),
-    consumer_byte_rate: new Map(),
-  };
-  #table: { readonly of: ClientQuotas; readonly table: QuotaTable } | undefined;
-  #sweptMs = Number.NEGATIVE_INFINITY;
+  readonly #usage: Readonly<Record<ByteRateKey, QuotaUsage>>;
 
   constructor(
     ports: Pick<Ports, "clock" | "meter" | "timers">,
@@ -52,26 +40,26 @@ export class QuotaMeter {
     this.#quotas = quotas;
     // Kafka measures a rate over at least all of its windows but the current one.
     this.#burstMs = Math.max(1, settings.windowsCount - 1) * settings.windowMs;
-    for (const quota of Object.keys(this.#buckets)) {
+    this.#usage = {
+      producer_byte_rate: new QuotaUsage("producer_byte_rate", this.#burstMs),
+      consumer_byte_rate: new QuotaUsage("consumer_byte_rate", this.#burstMs),
+    };
+    for (const quota of Object.keys(this.#usage)) {
       ports.meter.count("ottla_quota_exceeded_total", { quota }, 0);
     }
   }
 
   get bucketsCount(): number {
-    return this.#buckets.producer_byte_rate.size + this.#buckets.consumer_byte_rate.size;
+    return (
+      this.#usage.producer_byte_rate.bucketsCount + this.#usage.consumer_byte_rate.bucketsCount
+    );
   }
 
   /** Counts bytes, which may be 0. Returns how long the caller must wait to be within its quota. */
   record(caller: Client, key: ByteRateKey, bytes: number): number {
     const quota = this.#find(caller, key);
     if (quota === undefined) return 0;
-    const nowMs = this.#ports.clock.monotonicMs();
-    const waitMs = this.#bucketOf(key, quota, nowMs).add(
-      bytes,
-      quota.bytesPerSecond,
-      this.#burstMs,
-      nowMs,
-    );
+    const waitMs = this.#usage[key].add(quota, bytes, this.#ports.clock.monotonicMs());
     if (waitMs > 0 && bytes > 0)
       this.#ports.meter.count("ottla_quota_exceeded_total", { quota: key }, 1);
     return waitMs;
@@ -85,7 +73,7 @@ export class QuotaMeter {
   ): PendingFetch {
     const quota = this.#find(caller, "consumer_byte_rate");
     if (quota === undefined) return fetch(options);
-    const burstBytes = Math.ceil((quota.bytesPerSecond * this.#burstMs) / 1_000);
+    const burstBytes = Math.ceil((quota.perSecond * this.#burstMs) / 1_000);
     const maxBytes = Math.min(options.maxBytes, burstBytes);
     const pending = fetch({ ...options, maxBytes, minBytes: Math.min(options.minBytes, maxBytes) });
     const done = pending.done.then((results) => {
@@ -102,7 +90,7 @@ export class QuotaMeter {
   ): PendingShareFetch {
     const quota = this.#find(caller, "consumer_byte_rate");
     if (quota === undefined) return fetch(request);
-    const burstBytes = Math.ceil((quota.bytesPerSecond * this.#burstMs) / 1_000);
+    const burstBytes = Math.ceil((quota.perSecond * this.#burstMs) / 1_000);
     const pending = fetch({ ...request, maxBytes: Math.min(request.maxBytes, burstBytes) });
     const done = pending.done.then((result) => {
       const waitMs = this.record(caller, "consumer_byte_rate", bytesOf(result.partitions));
@@ -147,29 +135,7 @@ export class QuotaMeter {
   #find(caller: Client, key: ByteRateKey): AppliedQuota | undefined {
     const quotas = this.#quotas();
     if (quotas.size === 0 || caller.protocol === "internal") return undefined;
-    if (this.#table?.of !== quotas) this.#table = { of: quotas, table: new QuotaTable(quotas) };
-    const { clientId, principal } = caller;
-    return this.#table.table.find(key, principal.slice(principal.indexOf(":") + 1), clientId);
-  }
-
-  /** Beyond the limit, new clients share one bucket for each entity that has the quota. */
-  #bucketOf(key: ByteRateKey, quota: AppliedQuota, nowMs: number): ByteBucket {
-    const buckets = this.#buckets[key];
-    const known = buckets.get(quota.bucket);
-    if (known !== undefined) return known;
-    if (buckets.size >= BUCKETS_COUNT) this.#sweep(nowMs);
-    const name = buckets.size < BUCKETS_COUNT ? quota.bucket : quotaEntityKey(quota.source.entity);
-    const bucket = buckets.get(name) ?? new ByteBucket();
-    buckets.set(name, bucket);
-    return bucket;
-  }
-
-  #sweep(nowMs: number): void {
-    if (nowMs - this.#sweptMs < SWEEP_MS) return;
-    this.#sweptMs = nowMs;
-    for (const buckets of Object.values(this.#buckets)) {
-      for (const [name, bucket] of buckets) if (bucket.isEmpty(nowMs)) buckets.delete(name);
-    }
+    return this.#usage[key].find(quotas, caller);
   }
 }
 

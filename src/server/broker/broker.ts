@@ -13,6 +13,7 @@ import type {
   UpgradeClusterResult,
 } from "../../core/metadata/commands.ts";
 import type { BrokerRegistration, MetadataImage } from "../../core/metadata/image.ts";
+import { isMutation } from "../../core/metadata/mutation-quota.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { RESTORE_PRODUCER_ID_STEP } from "../../core/metadata/restores.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -57,6 +58,7 @@ import type {
 import { deleteRecordsOf } from "../operations/admin/delete-records.ts";
 import { describeProducersOf } from "../operations/admin/descriptions.ts";
 import { type MirrorBatchesContext, mirrorBatches } from "../operations/admin/mirror-batches.ts";
+import type { MutationQuota } from "../operations/admin/mutation-quota.ts";
 import { probeReplicas } from "../operations/admin/replica-probe.ts";
 import {
   type RestoreBatches,
@@ -195,7 +197,8 @@ export class Broker implements ListenerApi, BrokerAccess {
       newInternalTopic: (name) =>
         name === SCHEDULED_TOPIC ? newScheduledTopic(groups) : newInternalTopic(name, groups),
       timeoutMs: requestTimeoutMs,
-      createTopics: (request) => session.request("create-topics", request, requestTimeoutMs),
+      createTopics: (request, quota) =>
+        this.#askController("create-topics", request, requestTimeoutMs, quota),
     });
     this.schemaLog = new SchemaLog(ports, {
       image,
@@ -387,8 +390,12 @@ export class Broker implements ListenerApi, BrokerAccess {
     return session.isFenced ? new Set([...lost, config.nodeId]) : lost;
   }
 
-  topics(names: readonly string[], allowAutoCreate: boolean): Promise<readonly FoundTopic[]> {
-    return this.#topics.find(names, allowAutoCreate);
+  topics(
+    names: readonly string[],
+    allowAutoCreate: boolean,
+    quota?: MutationQuota,
+  ): Promise<readonly FoundTopic[]> {
+    return this.#topics.find(names, allowAutoCreate, quota);
   }
 
   produce(one: ProduceOne): Promise<ProduceResult> {
@@ -529,13 +536,25 @@ export class Broker implements ListenerApi, BrokerAccess {
     name: Name,
     request: ControllerRequests[Name]["request"],
     timeoutMs: number,
+    quota?: MutationQuota,
   ): Promise<ControllerRequests[Name]["reply"]> {
     const { length } = utf8(JSON.stringify(request));
     if (length > LIMITS.controllerCallBytes) {
       const message = `the request has ${length} bytes for the controller; the limit is ${LIMITS.controllerCallBytes}, so split the request`;
       throw new OttlaError("LIMIT_EXCEEDED", message);
     }
-    return this.#lifecycle.session.request(name, request, timeoutMs);
+    return this.#askController(name, request, timeoutMs, quota);
+  }
+
+  #askController<Name extends AdminRequestName>(
+    name: Name,
+    request: ControllerRequests[Name]["request"],
+    timeoutMs: number,
+    quota: MutationQuota | undefined,
+  ): Promise<ControllerRequests[Name]["reply"]> {
+    const send = (body: typeof request) => this.#lifecycle.session.request(name, body, timeoutMs);
+    const isMetered = quota !== undefined && isMutation(name) && this.image().clientQuotas.size > 0;
+    return isMetered ? quota.send(request, send) : send(request);
   }
 
   upgradeCluster(request: UpgradeCluster, timeoutMs: number): Promise<UpgradeClusterResult> {

@@ -1,7 +1,12 @@
 /** Logs and counts the changes that the active controller has committed. */
 import type { MetadataImage } from "../../core/metadata/image.ts";
-import type { MetadataRecord, PartitionChangeRecord } from "../../core/metadata/records.ts";
+import type {
+  ClientQuotaRecord,
+  MetadataRecord,
+  PartitionChangeRecord,
+} from "../../core/metadata/records.ts";
 import { NONE } from "../../core/model/ids.ts";
+import { quotaEntityKey, quotaWarnings } from "../../core/security/quota/entity.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { Ports } from "../../ports/ports.ts";
 
@@ -28,6 +33,7 @@ export function reportChanges(
   }
   let leadersCount = 0;
   for (const record of records) {
+    if (record.type === "client-quota") warnIfUnenforced(ports, record);
     if (record.type !== "partition-change" || record.leader === undefined) continue;
     leadersCount++;
     if (record.leader !== NONE) countElection(ports, before, record);
@@ -36,6 +42,15 @@ export function reportChanges(
   if (leadersCount > LINES_MAX) {
     ports.logger.info("more partition leaders changed", { count: leadersCount - LINES_MAX });
   }
+}
+
+/** Kafka's protocol cannot warn the tool that set the quota. */
+function warnIfUnenforced(
+  { logger }: Pick<Ports, "logger">,
+  { entity, key, value }: ClientQuotaRecord,
+): void {
+  for (const reason of quotaWarnings({ [key]: value }))
+    logger.warn("a quota has no effect", { entity: quotaEntityKey(entity), reason });
 }
 
 function countElection(

@@ -4,6 +4,7 @@ import { badlySpreadTopics, badlySpreadVoters } from "../../core/metadata/bad-sp
 import type { QuorumDescription } from "../../core/metadata/commands.ts";
 import type { RepairWait } from "../../core/metadata/decide/repair/facts.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import { describeTopicLimits, type Settings } from "../../core/metadata/limit-usage.ts";
 import { NONE } from "../../core/model/ids.ts";
 import type { SetAsideBroker } from "../../core/model/set-aside.ts";
 import type { SetGauge } from "../../ports/meter.ts";
@@ -55,4 +56,17 @@ export function showPlacement(
   set("ottla_controller_badly_spread_partitions", {}, partitionsCount);
   set("ottla_controller_badly_spread_voters", {}, badlySpreadVoters(image, voters).length);
   set("ottla_controller_repair_waiting", { reason: wait?.reason ?? "none" }, wait ? 1 : 0);
+}
+
+export function showLimits(set: SetGauge, image: MetadataImage, properties: Settings): void {
+  for (const limit of describeTopicLimits(image, properties)) {
+    const labels = { prefix: limit.prefix || "*" };
+    set("ottla_controller_limit_violations", labels, limit.violationsCount);
+    if (limit.maxPartitions === undefined) continue;
+    set(
+      "ottla_controller_limit_remaining_partitions",
+      labels,
+      limit.maxPartitions - limit.partitionsCount,
+    );
+  }
 }

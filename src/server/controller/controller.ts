@@ -33,7 +33,7 @@ import { AutoRepair } from "./auto-repair.ts";
 import { BrokerFencing } from "./broker-fencing.ts";
 import { BrokerLiveness } from "./broker-liveness.ts";
 import { countNoElections } from "./committed-changes.ts";
-import { showCluster, showPlacement } from "./controller-metrics.ts";
+import { showCluster, showLimits, showPlacement } from "./controller-metrics.ts";
 import { PROBE_FROM_MS } from "./disk-comparison.ts";
 import { MetadataChanges } from "./metadata-changes.ts";
 import { PartitionMoves } from "./partition-moves.ts";
@@ -148,6 +148,7 @@ export class Controller implements LeadershipListener {
       if (!active) return;
       set("ottla_controller_pending_requests", {}, this.#requests.pendingCount);
       showCluster(set, loader.image, this.#setAside?.all ?? []);
+      showLimits(set, loader.image, config.properties);
       showPlacement(set, loader.image, describeQuorum(this.#log().status()), this.#repair.wait);
     });
   }

@@ -11,6 +11,7 @@ import { decideRegisterBroker } from "../../core/metadata/decide/brokers/registe
 import { decideAssignDirectories } from "../../core/metadata/decide/brokers/replica-reports.ts";
 import type { DecideContext, Decision } from "../../core/metadata/decide/decision.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
+import { isMutation } from "../../core/metadata/mutation-quota.ts";
 import type { ControllerDown, ControllerUp } from "../../core/metadata/session-messages.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type LogIndex, partitionKey, uuidFrom } from "../../core/model/ids.ts";
@@ -26,6 +27,7 @@ import type { BrokerLiveness } from "./broker-liveness.ts";
 import { DECISIONS, type DecidedRequestName } from "./decisions.ts";
 import type { LeaveReason } from "./isr-log.ts";
 import type { MetadataChanges } from "./metadata-changes.ts";
+import { MutationMeter } from "./mutation-meter.ts";
 import { describeQuorum } from "./quorum.ts";
 import { isRequestName, REQUEST_SHAPES } from "./request-shapes.ts";
 
@@ -47,12 +49,14 @@ export class RequestHandler {
   readonly #ports: Ports;
   readonly #config: BrokerConfig;
   readonly #options: RequestHandlerOptions;
+  readonly #mutations: MutationMeter;
   #requestsInFlight = 0;
 
   constructor(ports: Ports, options: RequestHandlerOptions) {
     this.#ports = ports;
     this.#config = options.config;
     this.#options = options;
+    this.#mutations = new MutationMeter(ports, options.config);
   }
 
   get pendingCount(): number {
@@ -132,7 +136,10 @@ export class RequestHandler {
         return { index };
       }
       default:
-        return this.#decide(active, name, body);
+        if (!isMutation(name)) return this.#decide(active, name, body);
+        return this.#mutations.run(active.image.clientQuotas, body, (charge) =>
+          this.#decide(active, name, body, charge),
+        );
     }
   }
 
@@ -165,13 +172,17 @@ export class RequestHandler {
     active: ActiveTerm,
     name: Name,
     body: unknown,
+    charge?: DecideContext["charge"],
   ): Promise<ControllerRequests[Name]["reply"]> {
     const request = REQUEST_SHAPES[name](body, "");
     const topicsCount =
       name === "create-topics" || name === "start-restore" || name === "follow-topics"
         ? (request as { readonly topics: readonly unknown[] }).topics.length
         : 0;
-    const context = this.#context(Math.min(topicsCount, LIMITS.topicsPerRequestCount));
+    const context = {
+      ...this.#context(Math.min(topicsCount, LIMITS.topicsPerRequestCount)),
+      charge,
+    };
     const { reply } = await this.#decided<ControllerRequests[Name]["reply"]>(
       active,
       leaveReasonOf(name, request),

@@ -62,6 +62,10 @@ export const RESTORE_SHAPES: {
     ),
     quotas: (entries, field) =>
       SECURITY_SHAPES["alter-client-quotas"]({ entries, validateOnly: false }, field).entries,
+    limits: optional(
+      (limits, field) =>
+        SECURITY_SHAPES["alter-topic-limits"]({ limits, validateOnly: false }, field).limits,
+    ),
     users: (users, field) =>
       SECURITY_SHAPES["alter-user-scram-credentials"]({ users }, field).users,
     acls: (acls, field) => SECURITY_SHAPES["create-acls"]({ acls }, field).acls,

@@ -6,7 +6,7 @@ import type {
   NewTopic,
 } from "../../core/metadata/commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../core/metadata/image.ts";
-import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type ErrorCode, OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
   internalTopic,
   isScheduledTopic,
@@ -16,6 +16,7 @@ import {
 } from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { MutationQuota } from "./admin/mutation-quota.ts";
 import { itemError, missingTopic } from "./partitions.ts";
 
 export interface TopicsOptions {
@@ -27,7 +28,10 @@ export interface TopicsOptions {
   /** Returns the settings with which an internal topic is created. */
   readonly newInternalTopic: (name: typeof OFFSETS_TOPIC | typeof SCHEDULED_TOPIC) => NewTopic;
   readonly timeoutMs: number;
-  readonly createTopics: (request: CreateTopics) => Promise<CreateTopicsReply>;
+  readonly createTopics: (
+    request: CreateTopics,
+    quota?: MutationQuota,
+  ) => Promise<CreateTopicsReply>;
 }
 
 type CreateTopicsReply = ControllerRequests["create-topics"]["reply"];
@@ -35,6 +39,12 @@ type CreateTopicsReply = ControllerRequests["create-topics"]["reply"];
 export type FoundTopic = TopicImage | (ItemError & { readonly name: string });
 
 const WARNING_INTERVAL_MS = 10_000;
+
+/** More brokers may register and a quota refills, so clients get an error that they retry. */
+const RETRIED_AS: Partial<Record<ErrorCode, ErrorCode>> = {
+  INVALID_REPLICATION_FACTOR: "UNKNOWN_TOPIC_OR_PARTITION",
+  THROTTLING_QUOTA_EXCEEDED: "LEADER_NOT_AVAILABLE",
+};
 
 export class Topics {
   #nextWarningMs = Number.NEGATIVE_INFINITY;
@@ -48,7 +58,11 @@ export class Topics {
     this.#options = options;
   }
 
-  async find(names: readonly string[], allowAutoCreate: boolean): Promise<readonly FoundTopic[]> {
+  async find(
+    names: readonly string[],
+    allowAutoCreate: boolean,
+    quota?: MutationQuota,
+  ): Promise<readonly FoundTopic[]> {
     const { autoCreate, image } = this.#options;
     // Only its coordinator creates the transaction log: below metadata.version 2 it blocks the upgrade.
     // So would `__scheduled` below its level. From that level on, the setting does not apply to it.
@@ -64,7 +78,10 @@ export class Topics {
           name.length <= LIMITS.topicNameCharacters &&
           topicByName(image(), name) === undefined,
       );
-      this.#create([...new Set(missing)].map((name) => this.#newTopic(name)));
+      this.#create(
+        [...new Set(missing)].map((name) => this.#newTopic(name)),
+        quota,
+      );
     }
     return await Promise.all(names.map((name) => this.#find(name, mayCreate(name))));
   }
@@ -81,10 +98,10 @@ export class Topics {
       return await this.ensure(this.#newTopic(name));
     } catch (thrown) {
       const error = toOttlaError(thrown);
-      if (error.code !== "INVALID_REPLICATION_FACTOR") return { name, ...itemError(error) };
-      // More brokers may register, so the client gets the retriable error that Kafka sends.
+      const code = RETRIED_AS[error.code];
+      if (code === undefined) return { name, ...itemError(error) };
       const message = `topic ${name} could not be auto-created: ${error.message}`;
-      return { name, ...itemError(new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", message)) };
+      return { name, ...itemError(new OttlaError(code, message)) };
     }
   }
 
@@ -109,11 +126,11 @@ export class Topics {
   }
 
   /** Creates the topics that are not in progress yet, batched to save controller round trips. */
-  #create(topics: readonly NewTopic[]): void {
+  #create(topics: readonly NewTopic[], quota?: MutationQuota): void {
     const fresh = topics.filter(({ name }) => !this.#creating.has(name));
     for (let at = 0; at < fresh.length; at += LIMITS.topicsPerRequestCount) {
       const some = fresh.slice(at, at + LIMITS.topicsPerRequestCount);
-      const reply = this.#ask({ topics: some, validateOnly: false });
+      const reply = this.#ask({ topics: some, validateOnly: false }, quota);
       for (const [index, { name }] of some.entries()) {
         const creating = this.#created(name, reply, index).finally(() =>
           this.#creating.delete(name),
@@ -126,13 +143,13 @@ export class Topics {
   /**
    * Retries after a controller failover. A topic that the first attempt created counts as success.
    */
-  async #ask(request: CreateTopics): Promise<CreateTopicsReply> {
+  async #ask(request: CreateTopics, quota: MutationQuota | undefined): Promise<CreateTopicsReply> {
     const { createTopics, timeoutMs } = this.#options;
     const { clock } = this.#ports;
     const untilMs = clock.monotonicMs() + timeoutMs;
     for (;;) {
       try {
-        return await createTopics(request);
+        return await createTopics(request, quota);
       } catch (thrown) {
         const isUnknown = toOttlaError(thrown).code === "REQUEST_TIMED_OUT";
         if (!isUnknown || clock.monotonicMs() >= untilMs) throw thrown;
@@ -147,20 +164,23 @@ export class Topics {
   ): Promise<TopicImage> {
     const error = (await reply).topics[index]?.error ?? null;
     if (error !== null && error.code !== "TOPIC_ALREADY_EXISTS") {
-      if (error.code === "INVALID_REPLICATION_FACTOR") this.#warnOfFactor(name, error.message);
+      if (error.code in RETRIED_AS || error.code === "POLICY_VIOLATION") this.#warn(name, error);
       throw new OttlaError(error.code, error.message);
     }
     return await this.#published(name);
   }
 
-  /** Clients only retry, so the log is where an operator finds the cause. */
-  #warnOfFactor(topic: string, reason: string): void {
+  /** Kafka clients get no message, so the log is where an operator finds the cause. */
+  #warn(topic: string, { code, message: reason }: ItemError): void {
     const { clock, logger } = this.#ports;
     if (clock.monotonicMs() < this.#nextWarningMs) return;
     this.#nextWarningMs = clock.monotonicMs() + WARNING_INTERVAL_MS;
     const internal = internalTopic(topic, this.#options.image().metadataVersion);
     const key = internal?.replicationFactorKey ?? "default.replication.factor";
-    const action = `Start more brokers, or lower ${key}.`;
+    const action =
+      code === "INVALID_REPLICATION_FACTOR"
+        ? `Start more brokers, or lower ${key}.`
+        : "Create the topic with `ottla topic create`.";
     logger.warn("A topic could not be auto-created", { topic, reason, action });
   }
 

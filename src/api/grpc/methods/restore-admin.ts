@@ -97,9 +97,9 @@ async function finish(
 function settingsOf(json: Uint8Array | null | undefined): RestoredSettings {
   try {
     const given = json?.length ? (JSON.parse(text(json)) as Partial<RestoredSettings>) : {};
-    const { configs = [], quotas = [], users = [], acls = [] } = given;
-    if ([configs, quotas, users, acls].every(Array.isArray))
-      return { configs, quotas, users, acls };
+    const { configs = [], quotas = [], users = [], acls = [], limits } = given;
+    if ([configs, quotas, users, acls, limits ?? []].every(Array.isArray))
+      return { configs, quotas, users, acls, limits };
   } catch {
     // Refused below.
   }

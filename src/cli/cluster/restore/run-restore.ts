@@ -129,6 +129,7 @@ function formatPlan(plan: RestorePlan): string {
       `${count(usersCount, "user")}, ${count(aclsCount, "ACL")}, ${count(quotasCount, "quota")}`,
     );
   }
+  if (plan.limitsCount > 0) lines.push(count(plan.limitsCount, "topic limit"));
   return lines.join("\n");
 }
 

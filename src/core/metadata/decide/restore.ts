@@ -9,6 +9,7 @@ import {
   requireMetadataVersion,
 } from "../../model/metadata-version.ts";
 import { SCHEMAS_TOPIC } from "../../model/schemas-topic.ts";
+import { limitTitle } from "../../model/topic-limits.ts";
 import { formatAcl } from "../../security/acl/binding.ts";
 import { quotaEntityKey } from "../../security/quota/entity.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../image.ts";
@@ -36,6 +37,7 @@ import { confirmedWallMs, type DecideContext, type Decision, imageAfter } from "
 import { decideCreateAcls } from "./security/acls.ts";
 import { decideAlterClientQuotas } from "./security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "./security/scram-credentials.ts";
+import { decideAlterTopicLimits } from "./security/topic-limits.ts";
 import { placeableBrokers } from "./topics/assignment.ts";
 import { decideCreateTopics, withMarks } from "./topics/create-topics.ts";
 import { restoredTiering } from "./topics/tiering-checks.ts";
@@ -212,16 +214,19 @@ export function decideFinishRestore(
       if (error !== null) skipped.push(`${nameOf(index)} was not restored: ${error.message}`);
     }
   };
+  // A limit must not keep a default out, because a shorter retention would delete restored records.
+  const unlimited: MetadataImage = { ...image, topicLimits: new Map() };
   // One refused default must not take the others with it, because the topics' retention relies on them.
   const valid = request.configs.filter((config) => {
     if (config.resource !== "broker") return true;
     const one = { resources: newConfigs(image, [config], []), validateOnly: true };
-    const error = decideAlterConfigs(image, one, { properties }).reply.resources[0]?.error ?? null;
+    const error =
+      decideAlterConfigs(unlimited, one, { properties }).reply.resources[0]?.error ?? null;
     report([error], () => `${config.key} of ${describeResource(config)}`);
     return error === null;
   });
   const resources = newConfigs(image, valid, skipped);
-  const configs = decideAlterConfigs(image, { resources, validateOnly: false }, { properties });
+  const configs = decideAlterConfigs(unlimited, { resources, validateOnly: false }, { properties });
   report(
     configs.reply.resources.map(({ error }) => error),
     (index) => `the configuration of ${describeResource(resources[index]!)}`,
@@ -231,6 +236,9 @@ export function decideFinishRestore(
   );
   const quotas = decideAlterClientQuotas(image, { entries, validateOnly: false });
   report(quotas.reply.errors, (index) => `the quota of ${JSON.stringify(entries[index]!.entity)}`);
+  const newLimits = (request.limits ?? []).filter(({ prefix }) => !image.topicLimits.has(prefix));
+  const limits = decideAlterTopicLimits(image, { limits: newLimits, validateOnly: false });
+  report(limits.reply.errors, (index) => limitTitle(newLimits[index]!));
   const newUsers = request.users.filter(({ name, credentials }) => {
     const own = image.scramCredentials.get(name);
     const differs = credentials.some(
@@ -243,7 +251,7 @@ export function decideFinishRestore(
   report(users.reply.errors, (index) => `user ${newUsers[index]!.name}`);
   const acls = decideCreateAcls(image, request);
   report(acls.reply.errors, (index) => `the ACL ${formatAcl(request.acls[index]!)}`);
-  const records = [configs, quotas, users, acls].flatMap((decision) => decision.records);
+  const records = [configs, quotas, limits, users, acls].flatMap((decision) => decision.records);
   if (topic?.restoring !== undefined) records.push({ type: "restore-finished", topicId: topic.id });
   return { records, reply: { skipped } };
 }

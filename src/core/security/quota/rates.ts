@@ -1,10 +1,10 @@
-/** Which byte-rate quota applies to a client, and how long a client that exceeds it must wait. */
-import type { ClientQuota, ClientQuotas } from "./entity.ts";
+/** Which quota applies to a client, and how long a client that exceeds it must wait. */
+import type { ClientQuota, ClientQuotas, QuotaKey } from "./entity.ts";
 
 export type ByteRateKey = "producer_byte_rate" | "consumer_byte_rate";
 
 export interface AppliedQuota {
-  readonly bytesPerSecond: number;
+  readonly perSecond: number;
   /** Clients with the same bucket share the rate. */
   readonly bucket: string;
   readonly source: ClientQuota;
@@ -28,19 +28,19 @@ export class QuotaTable {
    * Under each, the named client id comes before the default one, and that before none. A default
    * entity gives each user or client id its own bucket.
    */
-  find(key: ByteRateKey, user: string, clientId: string): AppliedQuota | undefined {
+  find(key: QuotaKey, user: string, clientId: string): AppliedQuota | undefined {
     for (const userName of [user, null, undefined]) {
       const byClient = this.#byUser.get(userName);
       if (byClient === undefined) continue;
       for (const clientName of [clientId, null, undefined]) {
         const source = byClient.get(clientName);
-        const bytesPerSecond = source?.values[key];
-        if (source === undefined || bytesPerSecond === undefined) continue;
+        const perSecond = source?.values[key];
+        if (source === undefined || perSecond === undefined) continue;
         const bucket = JSON.stringify([
           userName === undefined ? null : user,
           clientName === undefined ? null : clientId.slice(0, BUCKET_CLIENT_ID_CHARACTERS),
         ]);
-        return { bytesPerSecond, bucket, source };
+        return { perSecond, bucket, source };
       }
     }
     return undefined;
@@ -53,26 +53,26 @@ const BUCKET_CLIENT_ID_CHARACTERS = 1_024;
 /** Kafka's `throttle_time_ms` is an int32. */
 const THROTTLE_MAX_MS = 2 ** 31 - 1;
 
-/** A leaky bucket. Bytes drain at the quota's rate, and a client may be `burstMs` ahead of it. */
-export class ByteBucket {
-  #bytes = 0;
-  #bytesPerSecond = 1;
+/** It drains at the quota's rate, and a client may be `burstMs` ahead of it. */
+export class LeakyBucket {
+  #level = 0;
+  #perSecond = 1;
   #atMs = 0;
 
-  /** Adds bytes, which may be 0. Returns how long the client must wait to be within its quota. */
-  add(bytes: number, bytesPerSecond: number, burstMs: number, nowMs: number): number {
-    this.#bytes = this.#bytesAt(nowMs) + bytes;
-    this.#bytesPerSecond = bytesPerSecond;
+  /** Adds an amount, which may be 0. Returns how long the client must wait to be within its quota. */
+  add(amount: number, perSecond: number, burstMs: number, nowMs: number): number {
+    this.#level = this.#levelAt(nowMs) + amount;
+    this.#perSecond = perSecond;
     this.#atMs = nowMs;
-    const waitMs = Math.ceil((this.#bytes * 1_000) / bytesPerSecond - burstMs);
+    const waitMs = Math.ceil((this.#level * 1_000) / perSecond - burstMs);
     return Math.min(Math.max(0, waitMs), THROTTLE_MAX_MS);
   }
 
   isEmpty(nowMs: number): boolean {
-    return this.#bytesAt(nowMs) === 0;
+    return this.#levelAt(nowMs) === 0;
   }
 
-  #bytesAt(nowMs: number): number {
-    return Math.max(0, this.#bytes - ((nowMs - this.#atMs) * this.#bytesPerSecond) / 1_000);
+  #levelAt(nowMs: number): number {
+    return Math.max(0, this.#level - ((nowMs - this.#atMs) * this.#perSecond) / 1_000);
   }
 }

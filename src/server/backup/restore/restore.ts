@@ -63,6 +63,7 @@ export interface RestorePlan {
   readonly usersCount: number;
   readonly aclsCount: number;
   readonly quotasCount: number;
+  readonly limitsCount: number;
   /** What earlier points have and this one lacks. */
   readonly lacks: readonly Lack[];
   /** The offsets that are past the retention of their restored topic. */
@@ -144,6 +145,7 @@ export async function prepareRestore(
     usersCount: settings.users.length,
     aclsCount: settings.acls.length,
     quotasCount: settings.quotas.length,
+    limitsCount: settings.limits?.length ?? 0,
     lacks: point.lacks,
     expiring: found.expiring,
     missing: found.missing,

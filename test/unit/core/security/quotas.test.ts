@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { type QuotaEntity, quotaEntityKey } from "../../../../src/core/security/quota/entity.ts";
-import { ByteBucket, QuotaTable } from "../../../../src/core/security/quota/rates.ts";
-import { BUCKETS_COUNT, QuotaMeter } from "../../../../src/server/access/quota-meter.ts";
+import { LeakyBucket, QuotaTable } from "../../../../src/core/security/quota/rates.ts";
+import { BUCKETS_COUNT } from "../../../../src/core/security/quota/usage.ts";
+import { QuotaMeter } from "../../../../src/server/access/quota-meter.ts";
 import { anonymousCaller, internalCaller } from "../../../../src/server/operations/caller.ts";
 
 const KEY = "producer_byte_rate";
@@ -41,7 +42,7 @@ test("the most specific entity wins, in Kafka's order", () => {
 });
 
 test("a client that waits as told gets the burst and then the rate", () => {
-  const bucket = new ByteBucket();
+  const bucket = new LeakyBucket();
   let nowMs = 50_000;
   for (let count = 0; count < 100; count++) nowMs += bucket.add(500, 1_000, 10_000, nowMs);
   expect(nowMs).toBe(50_000 + 40_000);

@@ -2,6 +2,7 @@
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import type { ItemError } from "../../../../core/metadata/commands.ts";
 import { inTurns } from "../../../../server/concurrency/in-turns.ts";
+import { MutationQuota } from "../../../../server/operations/admin/mutation-quota.ts";
 import type { RequestContext } from "../../handler.ts";
 import {
   duplicatesOf,
@@ -14,12 +15,16 @@ import {
   waitTogether,
 } from "../common/admin-requests.ts";
 
+/** The first version with THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+const STRICT_QUOTA = 3;
+
 export async function createPartitions(
   { topics, timeoutMs, validateOnly }: Requests["CreatePartitions"],
-  { broker, ports }: RequestContext,
+  { broker, ports, version }: RequestContext,
 ): Promise<ResponseInputs["CreatePartitions"]> {
   const twice = duplicatesOf(topics.map(({ name }) => name));
   const once = new Map(topics.map((topic) => [topic.name, topic]));
+  const quota = new MutationQuota(broker.caller, version >= STRICT_QUOTA);
   const leftMs = waitTogether(ports.clock, timeoutMs);
   const create = async ({ name, count, assignments }: (typeof topics)[number]) => {
     if (twice.has(name)) {
@@ -36,14 +41,14 @@ export async function createPartitions(
     if (assignments?.length === 0) return { name, ...errorFields(noReplicas(name)) };
     const assignment = assignments?.map(({ brokerIds }) => brokerIds) ?? [];
     const request = { topic: name, partitionsCount: count, assignment, validateOnly };
-    const reply = await settled(broker.controller("create-partitions", request, leftMs()));
+    const reply = await settled(broker.controller("create-partitions", request, leftMs(), quota));
     return { name, ...errorFields("error" in reply ? reply.error : null) };
   };
   // Each is a request of its own to the controller.
   const results = await inTurns(ports, [...once.values()], (piece) =>
     Promise.all(piece.map(create)),
   );
-  return { results };
+  return { throttleTimeMs: quota.throttleMs, results };
 }
 
 /** An assignment must have an entry for each new partition. */

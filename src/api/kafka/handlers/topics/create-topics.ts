@@ -10,6 +10,7 @@ import { NONE } from "../../../../core/model/ids.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import { inPieces, inTurns, TURN_COUNT } from "../../../../server/concurrency/in-turns.ts";
 import type { DescribedConfigEntry } from "../../../../server/operations/admin/admin-api.ts";
+import { MutationQuota } from "../../../../server/operations/admin/mutation-quota.ts";
 import type { RequestContext } from "../../handler.ts";
 import { errorNumber } from "../../wire-errors.ts";
 import {
@@ -30,11 +31,14 @@ type TopicCreated = ResponseInputs["CreateTopics"]["topics"][number];
 const TOPICS_COUNT = 20_000;
 const DESCRIBED_AT_ONCE_COUNT = 100;
 
+/** The first version with THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+const STRICT_QUOTA = 6;
+
 export async function createTopics(
   { topics, timeoutMs, validateOnly }: Requests["CreateTopics"],
   context: RequestContext,
 ): Promise<ResponseInputs["CreateTopics"]> {
-  const { ports } = context;
+  const { broker, ports, version } = context;
   if (topics.length > TOPICS_COUNT) {
     const error: ItemError = {
       code: "POLICY_VIOLATION",
@@ -57,11 +61,12 @@ export async function createTopics(
       results.set(topic.name, notCreated(topic.name, refusalOf(thrown)));
     }
   }
+  const quota = new MutationQuota(broker.caller, version >= STRICT_QUOTA);
   if (wanted.length > 0) {
     const leftMs = waitTogether(ports.clock, timeoutMs);
     const answers = await inPieces(wanted, LIMITS.topicsPerRequestCount, async (piece) => {
       const request = { topics: piece, validateOnly };
-      const reply = await settled(context.broker.controller("create-topics", request, leftMs()));
+      const reply = await settled(broker.controller("create-topics", request, leftMs(), quota));
       const error = "error" in reply ? reply.error : null;
       const replies = "value" in reply ? reply.value.topics : [];
       const describe = async (some: readonly (readonly [number, NewTopic])[]) =>
@@ -71,7 +76,10 @@ export async function createTopics(
     for (const answer of answers) results.set(answer.name, answer);
   }
   const names = new Set(topics.map(({ name }) => name));
-  return { topics: [...names].flatMap((name) => results.get(name) ?? []) };
+  return {
+    throttleTimeMs: quota.throttleMs,
+    topics: [...names].flatMap((name) => results.get(name) ?? []),
+  };
 }
 
 function newTopic(topic: NewTopicAsked): NewTopic {

@@ -5,6 +5,7 @@ import type { DeleteTopicResult, ItemError } from "../../../../core/metadata/com
 import type { MetadataImage } from "../../../../core/metadata/image.ts";
 import { LIMITS } from "../../../../core/model/limits.ts";
 import { inTurns } from "../../../../server/concurrency/in-turns.ts";
+import { MutationQuota } from "../../../../server/operations/admin/mutation-quota.ts";
 import type { RequestContext } from "../../handler.ts";
 import {
   duplicatesOf,
@@ -20,6 +21,9 @@ const DELETED_BY_ID = 6;
 /** The first version with TOPIC_DELETION_DISABLED. */
 const KNOWS_DELETION_DISABLED = 3;
 
+/** The first version with THROTTLING_QUOTA_EXCEEDED (KIP-599). */
+const STRICT_QUOTA = 5;
+
 export async function deleteTopics(
   { topicNames, topics: named, timeoutMs }: Requests["DeleteTopics"],
   { broker, ports, version }: RequestContext,
@@ -28,6 +32,7 @@ export async function deleteTopics(
     version < DELETED_BY_ID ? topicNames.map((name) => ({ name, topicId: ZERO_UUID })) : named;
   const { asked, refused } = sortDeletions(given, broker.image());
   if (asked.length === 0 && refused.length > 0) return { responses: refused };
+  const quota = new MutationQuota(broker.caller, version >= STRICT_QUOTA);
   const leftMs = waitTogether(ports.clock, timeoutMs);
   const responses = await inTurns(
     ports,
@@ -37,7 +42,7 @@ export async function deleteTopics(
         ...(name === null ? {} : { name }),
         ...(topicId === ZERO_UUID ? {} : { topicId }),
       }));
-      const reply = await settled(broker.controller("delete-topics", { topics }, leftMs()));
+      const reply = await settled(broker.controller("delete-topics", { topics }, leftMs(), quota));
       return piece.map((topic, index) => {
         const result = "value" in reply ? reply.value.topics[index] : undefined;
         const error = "error" in reply ? reply.error : (result?.error ?? null);
@@ -51,7 +56,7 @@ export async function deleteTopics(
     },
     LIMITS.topicsPerRequestCount,
   );
-  return { responses: [...responses, ...refused] };
+  return { throttleTimeMs: quota.throttleMs, responses: [...responses, ...refused] };
 }
 
 type TopicReference = Requests["DeleteTopics"]["topics"][number];

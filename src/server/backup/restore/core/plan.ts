@@ -128,6 +128,7 @@ export function settingsOf(image: MetadataImage): RestoredSettings {
       entity,
       operations: Object.entries(values).map(([key, value]) => ({ key, value })),
     })),
+    limits: [...image.topicLimits.values()],
     users: [...image.scramCredentials].map(([name, credentials]) => ({
       name,
       credentials: [...credentials].map(([mechanism, credential]) => ({ mechanism, credential })),
@@ -141,7 +142,7 @@ export function settingsOf(image: MetadataImage): RestoredSettings {
  * out, so they go into the last one, which also ends the restore. A deny precedes its allows.
  */
 export function settingsRequests(settings: RestoredSettings): RestoredSettings[] {
-  const { configs, quotas, users } = settings;
+  const { configs, limits = [], quotas, users } = settings;
   const acls = settings.acls.toSorted(
     (left, right) => Number(left.permission === "allow") - Number(right.permission === "allow"),
   );
@@ -150,6 +151,7 @@ export function settingsRequests(settings: RestoredSettings): RestoredSettings[]
   return [
     ...slices(configs).map((some) => ({ ...NO_SETTINGS, configs: some })),
     ...slices(quotas).map((some) => ({ ...NO_SETTINGS, quotas: some })),
+    ...slices(limits).map((some) => ({ ...NO_SETTINGS, limits: some })),
     ...slices(others).map((some) => ({ ...NO_SETTINGS, acls: some })),
     { ...NO_SETTINGS, users, acls: acls.filter(isOfCluster) },
   ];

@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import { registerAcl } from "./access/acl.ts";
+import { registerLimit } from "./access/limit.ts";
 import { registerQuota } from "./access/quota.ts";
 import { registerUser } from "./access/user.ts";
 import { registerBackup } from "./backup/backup.ts";
@@ -52,6 +53,7 @@ export function makeProgram(): Command {
     registerUser,
     registerAcl,
     registerQuota,
+    registerLimit,
     registerLog,
     registerProfile,
     registerCompletion,

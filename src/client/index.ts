@@ -59,6 +59,11 @@ export type {
   MemberReconciliation,
 } from "./admin/group-admin.ts";
 export type { GroupListing, GroupListings, MissingGroups } from "./admin/group-listing.ts";
+export type {
+  TopicLimit,
+  TopicLimitAlteration,
+  TopicLimitDescription,
+} from "./admin/limit-admin.ts";
 export type { MirrorDescription } from "./admin/mirror-admin.ts";
 export type {
   BrokerLoad,

@@ -138,6 +138,7 @@ export const HTTP_BODIES: Readonly<Record<string, unknown>> = {
   "POST /api/v1/users": { name: "new", password: PASSWORD },
   "PATCH /api/v1/users/{user}": { password: PASSWORD },
   "POST /api/v1/acls": { acls: [ACL] },
+  "PATCH /api/v1/limits": { prefix: "other", maxPartitions: 1 },
   "PATCH /api/v1/quotas": { entity: { user: "other" }, values: { producer_byte_rate: 1 } },
   "POST /topics/{topic}": PROXY_RECORDS,
   "POST /topics/{topic}/partitions/{partition}": PROXY_RECORDS,

@@ -151,6 +151,11 @@ describe("Admin", () => {
     deleteUsers: [["a"], call],
     listUsers: [call],
     alterClientQuotas: [[{ entity, values: { producer_byte_rate: 1 } }], change],
+    alterTopicLimits: [
+      [{ prefix: "a", maxPartitions: 1, maxRetentionMs: 1, deletionProtection: true }],
+      change,
+    ],
+    describeTopicLimits: [call],
     describeClientQuotas: [{ ...entity, strict: true }, call],
     createTopics: [[topic], { ...change, ifNotExists: true }],
     deleteTopics: [["t"], { ...call, ifExists: true }],

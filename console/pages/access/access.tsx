@@ -1,4 +1,4 @@
-/** Users, ACLs and quotas. */
+/** Users, ACLs, quotas and topic limits. */
 import type { VNode } from "preact";
 import { href, hrefWith, segments } from "../../lib/router.ts";
 import { session } from "../../lib/session.ts";
@@ -7,6 +7,7 @@ import { Page, Tabs } from "../../ui/layout.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { Acls } from "./acls.tsx";
 import { Explain } from "./explain.tsx";
+import { Limits } from "./limits.tsx";
 import { Quotas } from "./quotas.tsx";
 import { Users } from "./users.tsx";
 
@@ -14,6 +15,7 @@ const TABS = [
   { path: "acls", label: "ACLs", View: Acls, action: "Add ACL" },
   { path: "users", label: "Users", View: Users, action: "Create user" },
   { path: "quotas", label: "Quotas", View: Quotas, action: "Set quota" },
+  { path: "limits", label: "Limits", View: Limits, action: "Set limit" },
   { path: "explain", label: "Explain", View: Explain, action: undefined },
 ] as const;
 

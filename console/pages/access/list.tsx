@@ -17,7 +17,7 @@ export type * from "../../../src/api/http/v1/access-contract.ts";
 type Page<Name extends string, Row> = Record<Name, readonly Row[]> &
   Record<"total" | "offset" | "limit", number>;
 
-export function List<Name extends "users" | "acls" | "quotas", Row>(props: {
+export function List<Name extends "users" | "acls" | "quotas" | "limits", Row>(props: {
   name: Name;
   noun: string;
   columns: readonly Column<Row>[];

@@ -58,6 +58,12 @@ import {
   listReachableGroups,
 } from "./group-listing.ts";
 import { throwFirst, throwItem, throwPartitions } from "./item-errors.ts";
+import {
+  describedLimit,
+  limitChanges,
+  type TopicLimitAlteration,
+  type TopicLimitDescription,
+} from "./limit-admin.ts";
 import * as logs from "./log-admin.ts";
 import { describeMirrors, describeUncopied, type MirrorDescription } from "./mirror-admin.ts";
 import { PendingCalls } from "./pending-calls.ts";
@@ -92,6 +98,7 @@ import type {
   ShareGroupOffsetChange,
 } from "./share-offsets.ts";
 import * as shares from "./share-offsets.ts";
+import { retryThrottled } from "./throttled-calls.ts";
 import { createdTopics, describedTopic, newTopicMessage, TopicLookup } from "./topic-admin.ts";
 import type {
   ListTransactionsOptions,
@@ -186,12 +193,15 @@ export class Admin implements AsyncDisposable {
       validateOnly = false,
       ...call
     } = parse.createTopicsOptions(options);
-    const request = { topics: wanted.map(newTopicMessage), validateOnly };
-    const response = await this.#change("CreateTopics", request, call);
-    throwFirst(response.topics, ifNotExists ? "TOPIC_ALREADY_EXISTS" : undefined);
+    const results = await this.#run(call, (whole) =>
+      retryThrottled(this.#cluster, wanted.map(newTopicMessage), whole, (some, attempt) =>
+        this.#cluster.find("CreateTopics", { topics: some, validateOnly }, attempt),
+      ),
+    );
+    throwFirst(results, ifNotExists ? "TOPIC_ALREADY_EXISTS" : undefined);
     // A topic that exists may be as new as one that this call created.
-    this.#topics.onCreated(validateOnly ? [] : response.topics);
-    return createdTopics(response);
+    this.#topics.onCreated(validateOnly ? [] : results);
+    return createdTopics({ topics: results });
   }
 
   /**
@@ -201,8 +211,12 @@ export class Admin implements AsyncDisposable {
   async deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Promise<void> {
     const topics = parse.names(names, "names");
     const { ifExists = false, ...call } = parse.deleteTopicsOptions(options);
-    const response = await this.#change("DeleteTopics", { topics }, call);
-    throwFirst(response.topics, ifExists ? "UNKNOWN_TOPIC_OR_PARTITION" : undefined);
+    const results = await this.#run(call, (whole) =>
+      retryThrottled(this.#cluster, topics, whole, (some, attempt) =>
+        this.#cluster.find("DeleteTopics", { topics: some }, attempt),
+      ),
+    );
+    throwFirst(results, ifExists ? "UNKNOWN_TOPIC_OR_PARTITION" : undefined);
   }
 
   /** Returns all topics. They are sorted by name. */
@@ -239,7 +253,11 @@ export class Admin implements AsyncDisposable {
       assignment: assignment.map((replicas) => ({ replicas })),
       validateOnly,
     };
-    await this.#change("CreatePartitions", request, call);
+    await this.#run(call, (whole) =>
+      retryThrottled(this.#cluster, [], whole, (_, attempt) =>
+        this.#cluster.find("CreatePartitions", request, attempt),
+      ),
+    );
   }
 
   async describeConfigs(
@@ -577,7 +595,10 @@ export class Admin implements AsyncDisposable {
     return users.map(security.describedUser);
   }
 
-  /** Sets or removes quotas. Each broker enforces a quota on its own traffic. */
+  /**
+   * Sets or removes quotas. `request_percentage` and `connection_creation_rate` are stored, but not
+   * enforced.
+   */
   async alterClientQuotas(
     alterations: readonly QuotaAlteration[],
     options: ChangeOptions = {},
@@ -600,6 +621,23 @@ export class Admin implements AsyncDisposable {
       parse.callOptions(options),
     );
     return quotas.map(security.describedQuota);
+  }
+
+  /** Sets or removes rules for the topics with a prefix. Null removes a rule, and the others stay. */
+  async alterTopicLimits(
+    alterations: readonly TopicLimitAlteration[],
+    options: ChangeOptions = {},
+  ): Promise<void> {
+    const changes = limitChanges(alterations, "alterations");
+    const { validateOnly = false, ...call } = parse.changeOptions(options);
+    const { results } = await this.#change("AlterTopicLimits", { changes, validateOnly }, call);
+    security.throwFirstResult(results, "alterations");
+  }
+
+  /** Returns all limits, with the existing topics that break them. They are sorted by prefix. */
+  async describeTopicLimits(options: CallOptions = {}): Promise<readonly TopicLimitDescription[]> {
+    const { limits } = await this.#read("DescribeTopicLimits", {}, parse.callOptions(options));
+    return limits.map(describedLimit);
   }
 
   /**

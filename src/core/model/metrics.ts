@@ -188,7 +188,7 @@ export const COUNTERS = {
     labels: ["resource_type", "outcome"],
   },
   ottla_quota_exceeded_total: {
-    help: "Produced batches and fetch responses that left a client above its quota.",
+    help: "Produced batches, fetch responses and topic changes for which a client was throttled.",
     labels: ["quota"],
   },
   ottla_share_records_total: {
@@ -508,6 +508,14 @@ export const GAUGES = {
   ottla_controller_badly_spread_voters: {
     help: "Voters that share a rack or a machine although another live node would spread them better.",
     labels: [],
+  },
+  ottla_controller_limit_violations: {
+    help: "Violations of a topic limit by existing topics. The prefix * is the limit for all topics.",
+    labels: ["prefix"],
+  },
+  ottla_controller_limit_remaining_partitions: {
+    help: "Partitions that can still be created under a topic limit. Negative above the limit.",
+    labels: ["prefix"],
   },
   ottla_controller_repair_waiting: {
     help: "1 if an automatic repair is needed and does not proceed; otherwise 0, with the reason none.",

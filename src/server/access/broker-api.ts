@@ -30,6 +30,7 @@ import type {
   DescribedProducers,
   MoveReplicaOne,
 } from "../operations/admin/admin-api.ts";
+import type { MutationQuota } from "../operations/admin/mutation-quota.ts";
 import type { RestoreBatches, RestoredBatches } from "../operations/admin/restore-batches.ts";
 import type {
   FetchMemory,
@@ -91,6 +92,7 @@ export interface BrokerApi {
   topics(
     names: readonly string[],
     allowAutoCreate: boolean,
+    quota?: MutationQuota,
   ): Promise<readonly (TopicImage | (ItemError & { readonly name: string }))[]>;
   /** Never rejects: errors are in the result. */
   produce(one: ProduceOne): Promise<ProduceResult>;
@@ -136,6 +138,7 @@ export interface BrokerApi {
     name: Name,
     request: ControllerRequests[Name]["request"],
     timeoutMs: number,
+    quota?: MutationQuota,
   ): Promise<ControllerRequests[Name]["reply"]>;
   /** Rejects with FEATURE_UPDATE_FAILED, naming the brokers that do not support the level. */
   upgradeCluster(request: UpgradeCluster, timeoutMs: number): Promise<UpgradeClusterResult>;
@@ -159,4 +162,6 @@ export type AdminRequestName =
   | "create-acls"
   | "delete-acls"
   | "alter-user-scram-credentials"
-  | "alter-client-quotas";
+  | "alter-client-quotas"
+  | "alter-topic-limits"
+  | "describe-topic-limits";

@@ -25,6 +25,7 @@ import {
 import type { ByteRateKey } from "../../core/security/quota/rates.ts";
 import { describeUsers, type UserDescription } from "../../core/security/scram-credential.ts";
 import type { MoveReplicaOne } from "../operations/admin/admin-api.ts";
+import { MutationQuota } from "../operations/admin/mutation-quota.ts";
 import type { Caller } from "../operations/caller.ts";
 import type { AdminRequestName, BrokerHealth, ListenerApi } from "./broker-api.ts";
 import { type Audit, NO_AUDIT } from "./guard/audit.ts";
@@ -216,8 +217,8 @@ export class CallerApi implements Operations {
     return this.#broker.justLostLeaders();
   }
 
-  topics(...args: Args<"topics">): Result<"topics"> {
-    return this.#broker.topics(...args);
+  topics(names: readonly string[], allowAutoCreate: boolean): Result<"topics"> {
+    return this.#broker.topics(names, allowAutoCreate, new MutationQuota(this.caller));
   }
 
   /**
@@ -317,11 +318,12 @@ export class CallerApi implements Operations {
     name: Name,
     request: ControllerRequests[Name]["request"],
     timeoutMs: number,
+    quota: MutationQuota = new MutationQuota(this.caller),
   ): Promise<ControllerRequests[Name]["reply"]> {
     if (ACL_CHANGES.has(name) && this.#guard?.authorizer === undefined) {
       return Promise.reject(securityDisabled());
     }
-    return this.#broker.controller(name, request, timeoutMs);
+    return this.#broker.controller(name, request, timeoutMs, quota);
   }
 
   upgradeCluster(...args: Args<"upgradeCluster">): Result<"upgradeCluster"> {

@@ -91,6 +91,7 @@ const BODIES: readonly (readonly [line: string, sample: unknown, mediaType?: str
   ["POST /api/v1/users", { name: "a", password: "password" }],
   ["PATCH /api/v1/users/a", { password: "password" }],
   ["POST /api/v1/acls", { acls: [acl] }],
+  ["PATCH /api/v1/limits", { prefix: "limited", minReplicationFactor: 1 }],
   ["PATCH /api/v1/quotas", { entity: { user: "a" }, values: { producer_byte_rate: 1e9 } }],
   ["POST /subjects/s/versions", schema],
   ["POST /subjects/any", { schema: "{}", schemaType: "JSON" }],

@@ -30,6 +30,7 @@ import { REASSIGNMENT_METHODS } from "./reassignment-admin.ts";
 import { RESTORE_METHODS } from "./restore-admin.ts";
 import { SCHEDULE_METHODS } from "./schedules.ts";
 import { SECURITY_METHODS } from "./security-admin.ts";
+import { TOPIC_LIMIT_METHODS } from "./topic-limits.ts";
 
 const v1 = ottla.v1;
 const COORDINATOR_TOPICS: ReadonlySet<string> = new Set([OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC]);
@@ -77,6 +78,7 @@ export const ADMIN_METHODS = {
   ...RESTORE_METHODS,
   ...MIRROR_METHODS,
   ...SECURITY_METHODS,
+  ...TOPIC_LIMIT_METHODS,
   ...SCHEDULE_METHODS,
 } as const;
 

@@ -1,4 +1,4 @@
-/** The requests and responses of the routes for users, ACLs and quotas. The console imports their types. */
+/** The requests and responses of the routes for users, ACLs, quotas and limits. The console imports their types. */
 import { z } from "zod";
 import {
   ACL_OPERATIONS,
@@ -88,5 +88,36 @@ export type QuotaPage = z.infer<typeof QuotaPage>;
 
 export const QuotaChange = z.strictObject({
   entity,
-  values: z.partialRecord(quotaKey, z.number().nullable()).describe("Null removes a quota"),
+  values: z
+    .partialRecord(quotaKey, z.number().nullable())
+    .describe(
+      "Null removes a quota. request_percentage and connection_creation_rate are not enforced",
+    ),
 });
+
+const prefix = z.string().describe("The start of the topic names. Empty for all topics");
+
+export const Limit = z.object({
+  prefix,
+  maxPartitions: z.int().optional().describe("For all topics with the prefix together"),
+  minReplicationFactor: z.int().optional(),
+  maxRetentionMs: z.int().optional(),
+  deletionProtection: z.boolean().optional(),
+  partitionsCount: z.int(),
+  violationsCount: z.int(),
+  violations: z.array(z.object({ topic: z.string().nullable(), message: z.string() })).readonly(),
+});
+export type Limit = z.infer<typeof Limit>;
+
+export const LimitPage = z.object({ limits: z.array(Limit), ...page });
+export type LimitPage = z.infer<typeof LimitPage>;
+
+export const LimitChange = z
+  .strictObject({
+    prefix,
+    maxPartitions: z.int32().nullish(),
+    minReplicationFactor: z.int32().nullish(),
+    maxRetentionMs: z.int().nullish(),
+    deletionProtection: z.boolean().nullish(),
+  })
+  .describe("Null removes a rule, and an absent rule stays");

@@ -37,7 +37,7 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "The scopes of a token are not used: ACLs decide what its subject may do.",
   ],
   [
-    "sasl.*.class *.sasl.*.class principal.builder.class *.policy.class.name group.share.dlq.manager.class.name",
+    "sasl.*.class *.sasl.*.class principal.builder.class group.share.dlq.manager.class.name",
     "Java plug-ins are not loaded.",
   ],
   [
@@ -89,6 +89,7 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
     "group.streams.* streams.*",
     "There are no streams groups: an application with group.protocol=streams fails.",
   ],
+  ["*.policy.class.name", "Java plug-ins are not loaded. Set topic limits with ottla limit."],
   ["client.quota.callback.class", "Java plug-ins are not loaded."],
   [
     "max.connection.creation.rate",

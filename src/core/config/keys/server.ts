@@ -31,8 +31,8 @@ controller.quorum.fetch.timeout.ms | int | 2000 | 0.. | read-only | no | A metad
 controller.quorum.request.timeout.ms | int | 2000 | 0.. | read-only | no | Timeout for quorum requests.
 controller.quorum.retry.backoff.ms | int | 20 | 0.. | read-only | no | Wait before a failed quorum request is sent again.
 controller.quorum.voters | list |  | * | read-only | yes | The voters of the metadata quorum, as id@host:port.
-controller.quota.window.num | int | 11 | 1.. | read-only | no | Samples kept for the quota on topic mutations.
-controller.quota.window.size.seconds | int | 1 | 1.. | read-only | no | Length of one sample of the quota on topic mutations.
+controller.quota.window.num | int | 11 | 1.. | read-only | yes | Samples in a burst of controller_mutation_rate.
+controller.quota.window.size.seconds | int | 1 | 1.. | read-only | yes | Length of one sample of controller_mutation_rate.
 controller.socket.timeout.ms | int | 30000 | * | read-only | no | Timeout of a connection to the controller.
 create.topic.policy.class.name | class | ~ | * | read-only | no | Class that may veto the creation of topics.
 early.start.listeners | list | ~ | * | read-only | no | Listeners that open before the broker has finished starting.

@@ -1,4 +1,4 @@
-/** The routes that administer users, ACLs and quotas. */
+/** The routes that administer users, ACLs, quotas and topic limits. */
 import type { z } from "zod";
 import type { Admin } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
@@ -11,6 +11,8 @@ import {
   AclPage,
   AclQuestion,
   AclsQuery,
+  LimitChange,
+  LimitPage,
   NewPassword,
   NewUser,
   QuotaChange,
@@ -179,6 +181,32 @@ export const ACCESS_ROUTES: readonly Route[] = [
     body: QuotaChange,
     handle: async (call) => {
       await withAdmin(call, (admin) => admin.alterClientQuotas([call.body]));
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/limits",
+    api: "admin",
+    name: "listLimits",
+    summary: "List topic limits, and the topics that break them",
+    query: SearchQuery,
+    response: LimitPage,
+    handle: async (call) => {
+      const all = await withAdmin(call, (admin) => admin.describeTopicLimits());
+      const found = all.filter(({ prefix }) => matches(prefix, call.query.search));
+      const [limits, page] = pageOf(found, call.query);
+      return { limits, ...page };
+    },
+  }),
+  route({
+    method: "PATCH",
+    path: "/limits",
+    api: "admin",
+    name: "changeLimit",
+    summary: "Set or remove the rules of a topic prefix",
+    body: LimitChange,
+    handle: async (call) => {
+      await withAdmin(call, (admin) => admin.alterTopicLimits([call.body]));
     },
   }),
 ];

@@ -18,6 +18,7 @@ import {
   partitionName,
   type Rules,
 } from "./rule.ts";
+import { TOPIC_LIMIT_ADMIN_RULES } from "./topic-limits.ts";
 import { alterConfigs, createPartitions, createTopics, deleteTopics } from "./topics.ts";
 
 /** The rule of a change that needs one right on the cluster. `describe` words its audit line. */
@@ -65,6 +66,7 @@ export const ADMIN_RULES: {
 } = {
   ...RESTORE_ADMIN_RULES,
   ...MIRROR_ADMIN_RULES,
+  ...TOPIC_LIMIT_ADMIN_RULES,
   "create-topics": createTopics,
   "delete-topics": deleteTopics,
   "create-partitions": createPartitions,
@@ -166,8 +168,10 @@ export const CLUSTER_RULES = {
     return await audited(call, change, call.broker.upgradeCluster(asked, timeoutMs));
   },
 
-  controller(call, name, request, timeoutMs) {
+  controller(call, name, request, timeoutMs, quota) {
     const rule = ADMIN_RULES[name] as AdminRule<AdminRequestName>;
-    return rule(call, request, (allowed) => call.broker.controller(name, allowed, timeoutMs));
+    return rule(call, request, (allowed) =>
+      call.broker.controller(name, allowed, timeoutMs, quota),
+    );
   },
 } satisfies Partial<Rules>;

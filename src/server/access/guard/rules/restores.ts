@@ -17,9 +17,9 @@ export const RESTORE_ADMIN_RULES: { readonly [Name in keyof RestoreRequests]: Ad
   async "finish-restore"(call, asked, send) {
     const request = "FinishRestore";
     call.rights.require(request, "alter", "cluster");
-    const { acls, configs, quotas, users } = asked;
+    const { acls, configs, limits = [], quotas, users } = asked;
     const resources = [
-      `restore with ${configs.length} settings, ${quotas.length} quotas, ${users.length} users and ${acls.length} ACLs`,
+      `restore with ${configs.length} settings, ${quotas.length} quotas, ${limits.length} limits, ${users.length} users and ${acls.length} ACLs`,
     ];
     return await audited(call, { request, resources }, send(asked));
   },

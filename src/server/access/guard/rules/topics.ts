@@ -50,7 +50,7 @@ function createRefusal(rights: Rights, request: string, topic: string): ItemErro
 
 export const TOPIC_RULES = {
   /** Describe is checked first, so the answer is the same whether or not a hidden topic exists. */
-  topics(call, names, allowAutoCreate) {
+  topics(call, names, allowAutoCreate, quota) {
     const { broker, rights } = call;
     const creates = (name: string): boolean =>
       allowAutoCreate &&
@@ -64,7 +64,7 @@ export const TOPIC_RULES = {
         (creates(name) ? createRefusal(rights, "Metadata", name) : undefined),
       async (allowed) => {
         const missing = new Set(allowed.filter(creates));
-        const found = await broker.topics(allowed, allowAutoCreate);
+        const found = await broker.topics(allowed, allowAutoCreate, quota);
         const created = found.filter((topic) => missing.has(topic.name) && !("code" in topic));
         const resources = created.map(({ name }) => `topic ${name}`);
         return await audited(

@@ -100,6 +100,8 @@ test.each(Object.entries(METHODS))("gRPC's %s", async (name, method) => {
 test.each([
   ["delete-acls", "alter", { filters: [{ principal: "User:other" }] }],
   ["alter-user-scram-credentials", "alter", { users: [] }],
+  ["alter-topic-limits", "alter-configs", { limits: [], validateOnly: true }],
+  ["describe-topic-limits", "describe-configs", {}],
   ["alter-client-quotas", "alter-configs", { entries: [], validateOnly: true }],
 ] as const)("the controller's %s", async (name, operation, request) => {
   await check(name, [`${operation} cluster`], (user) =>

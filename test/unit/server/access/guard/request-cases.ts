@@ -410,4 +410,9 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
     },
   ],
   DescribeClientQuotas: [["describe-configs cluster"], {}],
+  AlterTopicLimits: [
+    ["alter-configs cluster"],
+    { changes: [{ set: { prefix: "team.", maxPartitions: 1 }, remove: [] }], validateOnly: true },
+  ],
+  DescribeTopicLimits: [["describe-configs cluster"], {}],
 };

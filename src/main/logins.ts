@@ -3,7 +3,10 @@ import { readFile } from "node:fs/promises";
 import { NODE_HASHES } from "../adapters/login/node-hashes.ts";
 import { onlyLine, savedText } from "../core/base/saved-text.ts";
 import type { BrokerConfig, Listener } from "../core/config/broker-config.ts";
-import { adminPasswordFileOf } from "../core/config/security/access-config.ts";
+import {
+  adminPasswordFileOf,
+  reservedPrincipalsOf,
+} from "../core/config/security/access-config.ts";
 import { usersOfJaasFile } from "../core/config/security/jaas.ts";
 import {
   type LoginSettings,
@@ -36,7 +39,12 @@ export async function openAuthenticator(
   }
   const listeners = forClients.filter(({ login, tls }) => login || tls);
   if (listeners.length === 0) return undefined;
-  const authenticator = new Authenticator({ ...parts, hashes: NODE_HASHES, adminPassword });
+  const authenticator = new Authenticator({
+    ...parts,
+    hashes: NODE_HASHES,
+    adminPassword,
+    reserved: reservedPrincipalsOf(config),
+  });
   const verifiers = new Map<string, TokenVerifier>();
   for (const listener of listeners) {
     const given = loginSettingsOf(config, listener);

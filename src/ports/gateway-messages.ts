@@ -4,12 +4,12 @@
  */
 import type { ItemError } from "../core/metadata/commands.ts";
 import type { SetAsideBroker } from "../core/model/set-aside.ts";
+import type { Identity } from "../core/security/identity.ts";
 
-export interface GatewayOpen {
+export interface GatewayOpen extends Identity {
   readonly type: "open";
   /** A method of the public API, `Ping`, `Traffic` or `ProbeReplicas`. */
   readonly method: string;
-  readonly principal: string;
   readonly clientAddress: string;
   readonly clientId: string;
   /** The client's protocol and IP address. Both are empty if an older broker opened the call. */

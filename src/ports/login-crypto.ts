@@ -12,9 +12,22 @@ export interface Hash {
 export type Hashes = Readonly<Record<"SCRAM-SHA-256" | "SCRAM-SHA-512", Hash>>;
 
 export type TokenResult =
-  | { readonly outcome: "valid"; readonly subject: string; readonly expiresAtMs: number }
+  | {
+      readonly outcome: "valid";
+      /** From the claim that `sasl.oauthbearer.sub.claim.name` names. */
+      readonly user: string;
+      /** The `sub` claim. */
+      readonly subject: string | undefined;
+      readonly groups: readonly string[];
+      readonly expiresAtMs: number;
+    }
   /** `unavailable`: there is no key set to check with. A reason never quotes the token. */
-  | { readonly outcome: "invalid" | "unavailable"; readonly reason: string };
+  | {
+      readonly outcome: "invalid" | "unavailable";
+      readonly reason: string;
+      /** Only of a genuine token. */
+      readonly user?: string;
+    };
 
 export interface TokenVerifier {
   /** Never rejects. */

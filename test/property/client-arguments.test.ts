@@ -145,6 +145,7 @@ describe("Admin", () => {
     createAcls: [[acl], call],
     describeAcls: [acl, call],
     deleteAcls: [[acl], call],
+    whoAmI: [call],
     explainAcl: [question, call],
     createUser: ["a", "secret", call],
     alterUser: ["a", "secret", call],

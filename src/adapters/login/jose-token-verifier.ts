@@ -6,6 +6,7 @@ import { createReadStream } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { createLocalJWKSet, errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from "jose";
 import type { OAuthSettings } from "../../core/config/security/login-config.ts";
+import { groupsOfClaims } from "../../core/security/groups-claim.ts";
 import type { TokenResult, TokenVerifier } from "../../ports/login-crypto.ts";
 import type { Ports } from "../../ports/ports.ts";
 
@@ -65,7 +66,7 @@ export class JoseTokenVerifier implements TokenVerifier {
   }
 
   async #check(token: string, keys: KeySet): Promise<TokenResult> {
-    const { audiences, clockSkewSeconds, issuer, subClaimName } = this.#settings;
+    const { audiences, clockSkewSeconds, groupsClaimName, issuer, subClaimName } = this.#settings;
     const payload = await verifiedClaims(token, keys, {
       issuer,
       ...(audiences.length > 0 ? { audience: [...audiences] } : {}),
@@ -78,12 +79,15 @@ export class JoseTokenVerifier implements TokenVerifier {
       const reason = `the token has an "aud" claim, and sasl.oauthbearer.expected.audience is not set`;
       return { outcome: "invalid", reason };
     }
-    const subject = payload[subClaimName];
-    if (typeof subject !== "string" || subject.trim() === "") {
+    const user = payload[subClaimName];
+    if (typeof user !== "string" || user.trim() === "") {
       return { outcome: "invalid", reason: `the token has no "${subClaimName}" claim` };
     }
     const expiresAtMs = Math.min(((payload.exp ?? 0) + clockSkewSeconds) * 1_000, LAST_DATE_MS);
-    return { outcome: "valid", subject, expiresAtMs };
+    const found = groupsOfClaims(payload, groupsClaimName);
+    if ("reason" in found) return { outcome: "invalid", reason: found.reason, user };
+    const subject = typeof payload.sub === "string" ? payload.sub : undefined;
+    return { outcome: "valid", user, subject, groups: found.groups, expiresAtMs };
   }
 
   async #load(): Promise<void> {

@@ -432,7 +432,10 @@ function decodeTransactionAnswers(bytes: Buffer): TransactionAnswers {
 }
 
 function encodeGatewayUp(up: GatewayUp): Buffer {
-  if (up.type === "open") return encodeMessage(v1.GatewayUp, new v1.GatewayUp({ open: up }));
+  if (up.type === "open") {
+    const open = { ...up, groups: [...up.groups], subject: up.subject ?? null };
+    return encodeMessage(v1.GatewayUp, new v1.GatewayUp({ open }));
+  }
   const body =
     up.type === "message" ? { message: up.bytes, confirm: up.confirm } : { halfClose: true };
   return encodeMessage(v1.GatewayUp, new v1.GatewayUp(body));
@@ -445,6 +448,8 @@ function decodeGatewayUp(bytes: Buffer): GatewayUp {
       type: "open",
       method: open.method ?? "",
       principal: open.principal ?? "",
+      groups: open.groups ?? [],
+      subject: open.subject || undefined,
       clientAddress: open.clientAddress ?? "",
       clientId: open.clientId ?? "",
       protocol: open.protocol ?? "",

@@ -12,6 +12,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { identityOf } from "../../core/security/identity.ts";
 import { ottla } from "../../gen/ottla.js";
 import type {
   GatewayDown,
@@ -232,12 +233,12 @@ class ForwardedCall extends EventEmitter {
 }
 
 function callerOf(open: GatewayOpen, listenerName: string): Caller {
-  const { clientAddress, clientId, principal } = open;
+  const { clientAddress, clientId } = open;
   const protocol =
     open.protocol === "grpc" || open.protocol === "internal" ? open.protocol : "http";
   // An older broker sends only the address, which has no port there.
   const host = open.host || anonymousCaller(listenerName, clientAddress).host;
-  return { principal, protocol, listenerName, clientAddress, host, clientId };
+  return { ...identityOf(open), protocol, listenerName, clientAddress, host, clientId };
 }
 
 function errorOf({ details: message, metadata }: Status): ItemError {

@@ -16,11 +16,11 @@
 
 import type { Piece } from "../../core/base/file-range.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { Identity } from "../../core/security/identity.ts";
 import type { ByteStream } from "../../ports/byte-streams.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { AnswerReader } from "../../server/operations/answer-memory.ts";
-import { ANONYMOUS } from "../../server/operations/caller.ts";
 import type { ProduceSender } from "../../server/operations/produce/produce-api.ts";
 import { type FrameRefusal, FrameSplitter, type LoginFrames } from "./frames.ts";
 
@@ -95,8 +95,8 @@ export class Connection implements AnswerReader, ProduceSender {
   readonly listenerName: string;
   /** The client's name and version from ApiVersions, for the log. */
   clientSoftware = "";
-  /** From the client's SASL login, or else from its certificate. */
-  principal: string = ANONYMOUS;
+  /** From the client's SASL login, or else from its certificate. Undefined if it is anonymous. */
+  identity: Identity | undefined;
   readonly #ports: Ports;
   readonly #host: ConnectionHost;
   readonly #server: RequestServer;

@@ -16,7 +16,7 @@ import type { ByteRateKey } from "../../core/security/quota/rates.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { BrokerAccess } from "../../server/access/caller-api.ts";
 import { admitLarge, type Weighed } from "../../server/concurrency/admission.ts";
-import { ANONYMOUS, anonymousCaller } from "../../server/operations/caller.ts";
+import { anonymousCaller } from "../../server/operations/caller.ts";
 import type { Answer, Connection, RequestServer } from "./connection.ts";
 import { Disconnect, type Handler, type Handlers, type ServerState } from "./handler.ts";
 import { apiVersionsRefusal } from "./handlers/api-versions.ts";
@@ -215,9 +215,9 @@ export class KafkaRequests implements RequestServer {
         return { chunks: encoded, isShared, throttleMs: throttleTimeMs, onSent: allOf(afterSent) };
       return encoded.then((chunks) => ({ chunks, throttleMs: throttleTimeMs }), closeOf);
     };
-    const { listenerName, principal = ANONYMOUS, stream } = connection;
+    const { listenerName, identity, stream } = connection;
     const anonymous = anonymousCaller(listenerName, stream.remoteHost, clientId ?? "");
-    const caller = principal === ANONYMOUS ? anonymous : { ...anonymous, principal };
+    const caller = identity === undefined ? anonymous : { ...anonymous, ...identity };
     const broker = this.#broker.as(caller);
     try {
       const served = handler(request, {

@@ -14,6 +14,7 @@ import {
   type RequestHeader,
   type ResponseInputs,
 } from "../../core/kafka-wire/messages.ts";
+import { identityOf } from "../../core/security/identity.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { LOGIN_LIMITS } from "../../server/access/login/limits.ts";
@@ -186,7 +187,7 @@ export class SaslGate implements RequestServer {
     this.#session = session;
     this.#deadline?.cancel();
     this.#deadline = undefined;
-    connection.principal = session.principal;
+    connection.identity = identityOf(session);
     connection.limitFrames(undefined);
     this.#unwatch?.();
     // As in Kafka, an idle connection may outlive its session and re-authenticate when it is used.

@@ -6,6 +6,7 @@
 import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
 import { API_NAMES, APIS } from "../../core/kafka-wire/api-keys.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { NO_GROUPS } from "../../core/security/identity.ts";
 import type { ByteListener, ByteStream, ByteStreams } from "../../ports/byte-streams.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -229,8 +230,9 @@ export class KafkaServer implements ConnectionHost, ServerState {
     this.#connections.add(connection);
     if (gate !== undefined) gate.attach(connection);
     else if (stream.certificate !== undefined) {
-      connection.principal = stream.certificate.principal;
-      login?.certificate(anonymousCaller(listenerName, stream.remoteHost), connection.principal);
+      const { principal } = stream.certificate;
+      connection.identity = { principal, groups: NO_GROUPS };
+      login?.certificate(anonymousCaller(listenerName, stream.remoteHost), principal);
     }
   }
 

@@ -10,11 +10,13 @@ import {
   type ResourceType,
   WILDCARD,
 } from "../../core/security/acl/binding.ts";
+import { GROUP_PREFIX } from "../../core/security/identity.ts";
 import { collect } from "../arguments.ts";
-import { UsageError } from "../output.ts";
+import { note, UsageError } from "../output.ts";
 
 export interface AclSelection {
   readonly user?: readonly string[];
+  readonly principal?: readonly string[];
   readonly topic?: readonly string[];
   readonly group?: readonly string[];
   readonly transactionalId?: readonly string[];
@@ -68,8 +70,13 @@ export function withSelection(command: Command): Command {
   const role = (flag: string, text: string) => new Option(flag, text).conflicts("operation");
   return command
     .option("--user <name>", "a user, a principal such as User:alice, or *; repeatable", collect)
+    .option(
+      "--principal <type:name>",
+      "a principal such as Group:shop or User:alice; repeatable",
+      principals,
+    )
     .option("-t, --topic <name>", "a topic, or *; repeatable", collect)
-    .option("-g, --group <id>", "a group, or *; repeatable", collect)
+    .option("-g, --group <id>", "a consumer group, or *; repeatable", collect)
     .option("--transactional-id <id>", "a transactional id, or *; repeatable", collect)
     .option("--subject <name>", "a subject of the schema registry, or *; repeatable", collect)
     .option("--cluster", "the cluster")
@@ -94,9 +101,21 @@ function operations(text: string, earlier: readonly AclOperation[] = []): AclOpe
   return [...earlier, ...named];
 }
 
+function principals(text: string, earlier: readonly string[] = []): string[] {
+  if (/^(?:User|Group):\S/.test(text)) return [...earlier, text];
+  throw new InvalidArgumentError("Expected User:NAME or Group:NAME, with a capital letter.");
+}
+
+function selectedPrincipals({ principal = [], user = [] }: AclSelection): string[] {
+  return [...user.map(principalOf), ...principal];
+}
+
 function principalOf(name: string): string {
   // An empty name, as from an unset shell variable, must not select anything.
   if (name === "") throw new UsageError("--user is empty");
+  if (name.startsWith(GROUP_PREFIX)) {
+    note(`warning: --user ${name} names the user User:${name}; for the group, use --principal`);
+  }
   return name.startsWith("User:") ? name : `User:${name}`;
 }
 
@@ -140,9 +159,11 @@ function checkRoles({ consumer, group, producer, topic }: AclSelection): void {
 /** Every combination of user, resource and operation. */
 export function bindingsOf(options: AclSelection): AclBinding[] {
   checkRoles(options);
-  const { host = WILDCARD, user = [] } = options;
+  const { host = WILDCARD } = options;
+  const grantees = selectedPrincipals(options);
   const resources = resourcesOf(options);
-  if (user.length === 0) throw new UsageError("specify whose rights: --user NAME");
+  if (grantees.length === 0)
+    throw new UsageError("specify whose rights: --user NAME or --principal Group:NAME");
   if (resources.length === 0) {
     throw new UsageError(
       "specify a resource: --topic, --group, --transactional-id, --subject or --cluster",
@@ -166,7 +187,7 @@ export function bindingsOf(options: AclSelection): AclBinding[] {
       );
     }
     const patternType = options.prefixed && type !== "cluster" ? "prefixed" : "literal";
-    return user.map(principalOf).flatMap((principal) =>
+    return grantees.flatMap((principal) =>
       named.map(
         (operation): AclBinding => ({
           ...resource,
@@ -189,11 +210,12 @@ export function filtersOf(
 ): AclFilter[] {
   checkRoles(options);
   const resources = resourcesOf(options);
+  const grantees = selectedPrincipals(options);
   const selected: readonly Partial<Resource>[] = resources.length === 0 ? [{}] : resources;
   return selected.flatMap((resource) => {
     const { resourceType: type } = resource;
     const named = type === undefined ? options.operation : operationsOn(type, options);
-    return (options.user?.map(principalOf) ?? [undefined]).flatMap((principal) =>
+    return (grantees.length > 0 ? grantees : [undefined]).flatMap((principal) =>
       (named ?? [undefined]).map(
         (operation): AclFilter => ({
           ...resource,

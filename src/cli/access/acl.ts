@@ -2,9 +2,11 @@
 import { createReadStream } from "node:fs";
 import type { Command } from "commander";
 import { ruleOf } from "../../api/services/inspect/acl-rule.ts";
-import type { Admin } from "../../client/index.ts";
+import type { AclExplanation, AclQuestion, Admin } from "../../client/index.ts";
 import type { AclBinding, AclFilter } from "../../core/security/acl/binding.ts";
+import { GROUP_PREFIX } from "../../core/security/identity.ts";
 import { EXIT } from "../../main/exit-codes.ts";
+import { collect } from "../arguments.ts";
 import { type OutputOptions, withAdmin } from "../common.ts";
 import { count, formatTable, note, styledIf, UsageError, writeJson, writeLine } from "../output.ts";
 import { textLinesOf } from "../records/line-reader.ts";
@@ -18,8 +20,10 @@ import {
 } from "./acl-selection.ts";
 import { AclSuggestions, addCommand } from "./acl-suggestions.ts";
 import { type AccessOptions, accessCommand, offlineCommand, reportAll } from "./command.ts";
+import { GROUPS_DISABLED } from "./whoami.ts";
 
 interface Options extends AccessOptions, AclSelection {
+  readonly memberOf?: readonly string[];
   readonly dryRun?: true;
 }
 
@@ -34,6 +38,7 @@ export function registerAcl(program: Command): void {
     "allow or deny operations",
     "add --user alice --producer --topic orders",
     "add --user bob --consumer --topic shop. --group shop. --prefixed",
+    "add --principal Group:shop --operation all --topic shop. --prefixed",
     "add --user '*' --deny --operation delete --topic orders",
   )
     .option(...PREFIXED)
@@ -64,7 +69,14 @@ export function registerAcl(program: Command): void {
     "name the rule that allows or denies; the exit code is 3 if any is denied",
     "explain --user alice --operation read --topic orders",
     "explain --user bob --consumer --topic orders --group billing --host 10.0.0.7",
-  ).action(explain);
+    "explain --user carol --member-of shop --operation write --topic shop.orders",
+  )
+    .option(
+      "--member-of <group>",
+      "a group in the user's token; repeatable. For yourself, the default is your own groups",
+      collect,
+    )
+    .action(explain);
   offlineCommand(
     acl,
     "suggest",
@@ -95,7 +107,15 @@ async function matching(admin: Admin, filters: readonly AclFilter[]): Promise<Ac
 
 async function add(options: Options): Promise<void> {
   const acls = bindingsOf(options);
-  if (!options.dryRun) await withAdmin(options, (admin) => admin.createAcls(acls));
+  if (!options.dryRun) {
+    await withAdmin(options, async (admin) => {
+      await admin.createAcls(acls);
+      if (!acls.some(({ principal }) => principal.startsWith(GROUP_PREFIX))) return;
+      // The ACLs are stored, so a failure here must not fail the command. An older broker lacks the call.
+      const caller = await admin.whoAmI().catch(() => undefined);
+      if (caller?.groupsEnabled !== true) note(`warning: ${GROUPS_DISABLED}`);
+    });
+  }
   await printAcls(acls, options);
   note(`${count(acls.length, "ACL")} ${options.dryRun ? "would be added" : "added"}`);
 }
@@ -110,7 +130,7 @@ async function remove(options: Options): Promise<void> {
   const permission = options.deny ? "deny" : "allow";
   const filters = filtersOf(options, "literal").map((each): AclFilter => ({ ...each, permission }));
   if (filters.some(({ principal, resourceType }) => (principal ?? resourceType) === undefined)) {
-    throw new UsageError("specify which ACLs: --user, or a resource such as --topic");
+    throw new UsageError("specify which ACLs: --user, --principal, or a resource such as --topic");
   }
   const acls = await withAdmin(options, (admin) =>
     options.dryRun ? matching(admin, filters) : admin.deleteAcls(filters),
@@ -123,32 +143,42 @@ async function remove(options: Options): Promise<void> {
   note(`${count(acls.length, "ACL")} ${options.dryRun ? "would be removed" : "removed"}`);
 }
 
-async function explain(options: Options): Promise<void> {
-  const questions = bindingsOf(options).map(
-    ({ operation, principal, resourceName, resourceType }) => ({
-      principal,
-      host: options.host,
-      operation,
-      resourceType,
-      resourceName,
+type Answer = AclQuestion & AclExplanation;
+
+/** Without a user or a principal, it asks about the caller. */
+async function ask(admin: Admin, options: Options): Promise<Answer[]> {
+  const { host, memberOf } = options;
+  const isOwn = options.user === undefined && options.principal === undefined;
+  const selection = isOwn ? { ...options, principal: [(await admin.whoAmI()).principal] } : options;
+  const groups = memberOf?.map((name) => name.replace(/^Group:/, ""));
+  return await Promise.all(
+    bindingsOf(selection).map(async ({ operation, principal, resourceName, resourceType }) => {
+      const question = { principal, host, operation, resourceType, resourceName };
+      const explanation = await admin.explainAcl({ ...question, groups });
+      return { ...question, ...explanation, rule: ruleOf(explanation) };
     }),
   );
-  const answers = await withAdmin(options, (admin) =>
-    Promise.all(
-      questions.map(async (question) => {
-        const explanation = await admin.explainAcl(question);
-        return { ...question, ...explanation, rule: ruleOf(explanation) };
-      }),
-    ),
-  );
+}
+
+async function explain(options: Options): Promise<void> {
+  const answers = await withAdmin(options, (admin) => ask(admin, options));
+  const hasGroups = answers.some(({ groups }) => groups !== undefined);
   const rows = answers.map(({ allowed, ...each }) => [
     each.principal,
     each.operation,
     `${each.resourceType} ${each.resourceName}`,
     { text: allowed ? "allowed" : "denied", style: allowed ? "good" : "bad" } as const,
     each.rule,
+    ...(hasGroups ? [each.groups?.join(", ") ?? "-"] : []),
   ]);
-  const head = ["Principal", "Operation", "Resource", "Result", "Rule"];
+  const head = [
+    "Principal",
+    "Operation",
+    "Resource",
+    "Result",
+    "Rule",
+    ...(hasGroups ? ["Groups"] : []),
+  ];
   await reportAll(options, answers, () => formatTable(head, rows));
   if (answers.some(({ allowed }) => !allowed)) process.exitCode = EXIT.REFUSED;
 }

@@ -48,7 +48,7 @@ export type { AclBinding, AclOperation, ClientQuota, QuotaEntity, QuotaKey, User
 export type AclResourceType = ResourceType;
 
 export interface NewAcl {
-  /** Such as `User:alice`. `User:*` matches everyone. */
+  /** Such as `User:alice` or `Group:shop`. `User:*` matches everyone. */
   readonly principal: string;
   readonly operation: AclOperation;
   readonly resourceType: AclResourceType;
@@ -76,6 +76,8 @@ export interface AclFilter {
 
 export interface AclQuestion {
   readonly principal: string;
+  /** The groups of its token, without `Group:`. Default: the caller's for its own principal, else none. */
+  readonly groups?: readonly string[] | undefined;
   readonly operation: AclOperation;
   readonly resourceType: AclResourceType;
   /** Only the cluster needs no name. */
@@ -92,6 +94,20 @@ export interface AclExplanation {
   readonly rule: string;
   /** The deciding rule, if the reason is `acl`. */
   readonly acl: AclBinding | null;
+  /** The groups that the decision counted. Absent if there were none. */
+  readonly groups?: readonly string[];
+}
+
+export interface CallerDescription {
+  /** Such as `User:alice`. Without a login it is `User:ANONYMOUS`. */
+  readonly principal: string;
+  /** The token's groups, sorted, without `Group:`. */
+  readonly groups: readonly string[];
+  /** The token's `sub` claim. */
+  readonly subject: string | null;
+  readonly isSuperUser: boolean;
+  /** Whether the broker applies the ACLs of groups: it has an authorizer, a groups claim and `metadata.version` 12. */
+  readonly groupsEnabled: boolean;
 }
 
 export interface QuotaAlteration {
@@ -117,14 +133,14 @@ export function exactObject<Value>(fields: Fields<Value>): Shape<Value> {
   };
 }
 
-const QUESTION: Fields<AclQuestion> = {
+const QUESTION: Fields<Omit<AclQuestion, "groups">> = {
   principal: string,
   operation: oneOf(...ACL_OPERATIONS),
   resourceType: oneOf(...RESOURCE_TYPES),
   resourceName: optional(string),
   host: optional(string),
 };
-const question = exactObject(QUESTION);
+const question = exactObject<AclQuestion>({ ...QUESTION, groups: optional(arrayOf(string)) });
 const newAcl = exactObject<NewAcl>({
   ...QUESTION,
   patternType: optional(oneOf(...PATTERN_TYPES)),
@@ -145,9 +161,20 @@ export const newAcls: Shape<readonly AclBinding[]> = arrayOf((value, field) => {
 export function aclQuestion(
   value: unknown,
   field: string,
-): AclQuestion & { host: string; resourceName: string } {
+): AclQuestion & {
+  host: string;
+  resourceName: string;
+  groups: readonly string[];
+  withoutGroups: boolean;
+} {
   const parsed = question(value, field);
-  return { ...parsed, host: parsed.host ?? "", resourceName: resourceNameOf(parsed, field) };
+  return {
+    ...parsed,
+    groups: parsed.groups ?? [],
+    withoutGroups: parsed.groups?.length === 0,
+    host: parsed.host ?? "",
+    resourceName: resourceNameOf(parsed, field),
+  };
 }
 
 export const aclFilter: Shape<AclFilter> = exactObject<AclFilter>({
@@ -212,8 +239,16 @@ export function describedAcl(message: AclMessage): AclBinding {
   return bindingOf(message as AclBinding);
 }
 
-export function explanation({ acl, allowed, reason, rule }: ExplainAclResponse): AclExplanation {
+export function explanation(
+  { acl, allowed, groups, reason, rule }: ExplainAclResponse,
+  asked: AclQuestion,
+): AclExplanation {
+  if (asked.groups?.length && groups.length === 0) {
+    const message = "the broker runs an older release, which ignores groups; upgrade it first";
+    throw new OttlaError("UNSUPPORTED_VERSION", message, { field: "question.groups" });
+  }
   return {
+    ...(groups.length > 0 && { groups }),
     allowed,
     rule,
     reason: reason as AclExplanation["reason"],

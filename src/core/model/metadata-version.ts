@@ -61,6 +61,9 @@ export const PLACEMENT_METADATA_VERSION = 12;
 /** Topic limits in the metadata log. */
 export const TOPIC_LIMITS_METADATA_VERSION = 12;
 
+/** A token's groups in forwarded calls, and in the owners of `__scheduled`. */
+export const TOKEN_GROUPS_METADATA_VERSION = 12;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

@@ -36,6 +36,8 @@ export interface LaneTarget {
 /** The client that scheduled a record, as ACLs and quotas identify it. */
 export interface Owner {
   readonly principal: string;
+  /** The groups of its token at that time. Absent if it had none. */
+  readonly groups?: readonly string[];
   readonly host: string;
   /** Only of a recurring record. Any other was charged to its quota when it was sent. */
   readonly clientId?: string;

@@ -11,6 +11,8 @@ export const SECURITY_LIMITS = {
   aclComparisonsCount: 5_000_000,
   /** A principal, host, resource name, user name or client id. */
   nameCharacters: 1_024,
+  /** A token's groups as JSON. Forwarded calls, audit lines and scheduled records repeat them. */
+  groupsCharacters: 65_536,
   saltBytes: 512,
   passwordCharacters: 1_024,
 } as const;

@@ -9,6 +9,7 @@ import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, TopicId } from "../../core/model/ids.ts";
 import { MIRROR_CLIENT_ID } from "../../core/model/internal-topics.ts";
+import { TOKEN_GROUPS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import {
   type AclFilter,
   type AclOperation,
@@ -17,6 +18,13 @@ import {
   type StoredAcl,
 } from "../../core/security/acl/binding.ts";
 import type { AclRequester } from "../../core/security/acl/decide.ts";
+import {
+  type Identity,
+  identityOf,
+  isListed,
+  NO_GROUPS,
+  principalsOf,
+} from "../../core/security/identity.ts";
 import {
   type ClientQuota,
   findQuotas,
@@ -60,6 +68,14 @@ export interface AclQuestion extends AclRequester {
 export interface AclExplanation extends Decision {
   /** The deciding rule in words. */
   readonly rule: string;
+  /** The groups that the decision counted. */
+  readonly groups: readonly string[];
+}
+
+export interface CallerDescription extends Identity {
+  readonly isSuperUser: boolean;
+  /** Whether this broker applies the ACLs of groups to tokens. */
+  readonly groupsEnabled: boolean;
 }
 
 type Args<Name extends keyof Operations> = Parameters<Operations[Name]>;
@@ -136,13 +152,28 @@ export class CallerApi implements Operations {
     );
   }
 
+  whoAmI(): CallerDescription {
+    const options = this.#guard?.authorizer?.options;
+    const hasLevel = this.image().metadataVersion >= TOKEN_GROUPS_METADATA_VERSION;
+    return {
+      ...identityOf(this.caller),
+      isSuperUser: options !== undefined && isListed(this.caller, options.superUsers),
+      groupsEnabled: hasLevel && options?.hasGroupsClaim === true,
+    };
+  }
+
   /**
-   * Decides as `authorizer.mode=enforce` does. A question about another principal needs Describe on
-   * the cluster.
+   * Decides as `authorizer.mode=enforce` does. The caller's own principal has the caller's groups by
+   * default. A question about another principal or group needs Describe on the cluster.
    */
   explainAcl(question: AclQuestion): AclExplanation {
     const { operation, principal, resourceName, resourceType } = question;
-    if (principal !== this.caller.principal) this.require("ExplainAcl", "describe", "cluster");
+    const { caller } = this;
+    const { groups = principal === caller.principal ? caller.groups : NO_GROUPS } = question;
+    const requester = { ...question, groups };
+    const own = new Set(principalsOf(caller));
+    if ([...principalsOf(requester)].some((each) => !own.has(each)))
+      this.require("ExplainAcl", "describe", "cluster");
     const authorizer = this.#guard?.authorizer;
     if (authorizer?.metadata.isCurrent() === false) {
       throw new OttlaError(
@@ -151,12 +182,12 @@ export class CallerApi implements Operations {
       );
     }
     const decision = authorizer
-      ?.decisionsOf(question)
+      ?.decisionsOf(requester)
       .of(operation, resourceType, resourceName) ?? {
       allowed: true,
       reason: "no-authorizer",
     };
-    return { ...decision, rule: ruleOf(decision) };
+    return { ...decision, rule: ruleOf(decision), groups };
   }
 
   describeAcls(filter: AclFilter): readonly StoredAcl[] {

@@ -1,16 +1,15 @@
 /** The client on whose behalf a listener calls the broker. */
 import type { ItemError } from "../../core/metadata/commands.ts";
+import { ANONYMOUS, type Identity, NO_GROUPS } from "../../core/security/identity.ts";
 
-/** Kafka's principal for a client that has not authenticated. */
-export const ANONYMOUS = "User:ANONYMOUS";
+export { ANONYMOUS };
 
 /** The broker itself, which no ACL restricts. No login yields it, since logins yield `User:`. */
 export const BROKER_PRINCIPAL = "Ottla:broker";
 
 export type ClientProtocol = "kafka" | "grpc" | "http" | "internal";
 
-export interface Caller {
-  readonly principal: string;
+export interface Caller extends Identity {
   readonly protocol: ClientProtocol;
   /** The client is given the addresses of the other brokers' listeners of this name. */
   readonly listenerName: string;
@@ -32,7 +31,7 @@ export interface CallerSession {
   onEnd(listener: (reason: ItemError) => void): () => void;
 }
 
-/** For a login, spread the result and replace `principal` and `session`. */
+/** For a login, spread the result and then `identityOf(session)`, and add `session`. */
 export function anonymousCaller(
   listenerName: string,
   clientAddress: string,
@@ -40,7 +39,16 @@ export function anonymousCaller(
   protocol: ClientProtocol = "kafka",
 ): Caller {
   const host = hostOf(clientAddress, protocol);
-  return { principal: ANONYMOUS, protocol, listenerName, clientAddress, host, clientId };
+  return {
+    principal: ANONYMOUS,
+    groups: NO_GROUPS,
+    subject: undefined,
+    protocol,
+    listenerName,
+    clientAddress,
+    host,
+    clientId,
+  };
 }
 
 /** The broker's own work, such as reading the schema registry's log. */

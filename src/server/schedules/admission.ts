@@ -259,9 +259,10 @@ function checkStoredSize(sizeBytes: number): void {
 /** A record without a time is an ordinary write, whose right is checked only when it is sent. */
 function ownerOf(caller: Caller | undefined, { when }: ScheduleRequest): Owner | undefined {
   if (caller === undefined || when.type === "now") return undefined;
-  const { clientId, host, principal } = caller;
-  if (when.type !== "cron") return { principal, host };
-  return { principal, host, clientId: clientId.slice(0, CLIENT_ID_CHARACTERS) };
+  const { clientId, groups, host, principal } = caller;
+  const owner = groups.length === 0 ? { principal, host } : { principal, groups, host };
+  if (when.type !== "cron") return owner;
+  return { ...owner, clientId: clientId.slice(0, CLIENT_ID_CHARACTERS) };
 }
 
 function refusalOfRecord(batchIndex: number, thrown: unknown): unknown {

@@ -75,14 +75,32 @@ export const SECURITY_METHODS = {
       const principal = request.principal ?? "";
       if (!principal.includes(":"))
         throw invalid("principal", principal, "it must be a type and a name, such as User:alice");
-      const { acl, allowed, reason, rule } = broker.explainAcl({
+      const given = [...items("groups", request.groups)];
+      const { length } = JSON.stringify(given);
+      const most = SECURITY_LIMITS.groupsCharacters;
+      if (length > most)
+        throw invalid("groups", `${length} characters long`, `the limit is ${most}`);
+      const { acl, allowed, groups, reason, rule } = broker.explainAcl({
         principal,
+        groups: given.length > 0 || request.withoutGroups ? given : undefined,
         host: request.host ?? "",
         operation: oneOf("operation", request.operation, ACL_OPERATIONS),
         resourceType: oneOf("resource_type", request.resourceType, RESOURCE_TYPES),
         resourceName: request.resourceName ?? "",
       });
-      return { allowed, reason, rule, acl: acl ?? null };
+      return { allowed, reason, rule, acl: acl ?? null, groups: [...groups] };
+    },
+  ),
+
+  WhoAmI: method(
+    v1.WhoAmIRequest,
+    v1.WhoAmIResponse,
+    async (
+      _request: ottla.v1.WhoAmIRequest.$Properties,
+      { broker },
+    ): Promise<ottla.v1.WhoAmIResponse.$Properties> => {
+      const { groups, subject = "", ...rest } = broker.whoAmI();
+      return { ...rest, groups: [...groups], subject };
     },
   ),
 

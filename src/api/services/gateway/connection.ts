@@ -24,6 +24,7 @@ import type {
 import { deserializer, serializer } from "../../../client/cluster/wire.ts";
 import { abortedError } from "../../../client/errors.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
+import { identityOf } from "../../../core/security/identity.ts";
 import type { Timers } from "../../../ports/clock.ts";
 import type { GatewayDown, GatewayUp } from "../../../ports/gateway-messages.ts";
 import type { PeerStream } from "../../../ports/peer-network.ts";
@@ -150,7 +151,7 @@ export class GatewayConnection implements Connection {
   }
 
   #open(method: string, timeoutMs: number, events: CallEvents): OpenCall {
-    const { clientAddress, clientId, host, principal, protocol } = this.#options.caller;
+    const { clientAddress, clientId, host, protocol } = this.#options.caller;
     const stream = this.#options.open();
     const unconfirmed: (() => void)[] = [];
     const end = (error: OttlaError | undefined): void => {
@@ -182,7 +183,7 @@ export class GatewayConnection implements Connection {
     };
     // A stream can end within `send`, where the SDK expects no event.
     stream.onEnd = (reason) => queueMicrotask(() => end(this.#broken(reason)));
-    const caller = { principal, protocol, clientAddress, host, clientId };
+    const caller = { ...identityOf(this.#options.caller), protocol, clientAddress, host, clientId };
     stream.send({ type: "open", method, ...caller, timeoutMs });
     return call;
   }

@@ -16,6 +16,7 @@ import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
+import { identityKey } from "../../../core/security/identity.ts";
 import type { GatewayDown, GatewayUp, TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { PeerAddress, PeerStream } from "../../../ports/peer-network.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -239,7 +240,8 @@ export class Gateway {
   }
 }
 
-/** Access rules and quotas may depend on each of these parts, so callers share only if all match. */
-function keyOf(kind: string, { clientId, host, principal, protocol }: Caller): string {
-  return JSON.stringify([kind, principal, protocol, host, clientId]);
+/** Access rules, quotas and audit lines depend on each of these parts, so callers share only if all match. */
+function keyOf(kind: string, caller: Caller): string {
+  const { clientId, host, protocol, subject } = caller;
+  return JSON.stringify([kind, subject, protocol, host, clientId]) + identityKey(caller);
 }

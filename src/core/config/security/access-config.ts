@@ -1,4 +1,8 @@
 /** The broker-wide settings of ACLs, the first administrator, audit and quotas. */
+
+import { WILDCARD_PRINCIPAL } from "../../security/acl/binding.ts";
+import { GROUPS_CLAIM_KEY } from "../../security/groups-claim.ts";
+import { ANONYMOUS } from "../../security/identity.ts";
 import { refuse, refuseJoinedSecret } from "../refuse.ts";
 import { configBoolean, configNumber, resolveConfig } from "../values.ts";
 import type { SecuritySources } from "./listener-values.ts";
@@ -40,6 +44,34 @@ export function authorizerSettingsOf(config: Sources): AuthorizerSettings | unde
   return { mode, superUsers, allowEveryoneIfNoAclFound };
 }
 
+/** Whether some listener reads groups from tokens. */
+export function hasGroupsClaim({ properties }: Sources): boolean {
+  return [...properties].some(
+    ([key, value]) => key.endsWith(GROUPS_CLAIM_KEY) && value.trim() !== "",
+  );
+}
+
+/**
+ * The built-in principals that a token must not name, each with the reason. The provider's users can
+ * often choose their names. Without an authorizer, a name grants nothing.
+ */
+export function reservedPrincipalsOf(config: Sources): ReadonlyMap<string, string> {
+  if (authorizerSettingsOf(config) === undefined) return new Map();
+  const reserved = new Map([
+    [ANONYMOUS, "stands for clients without a login; use another account"],
+    [WILDCARD_PRINCIPAL, "stands for every user; use another account"],
+  ]);
+  const admin = `User:${ADMIN_USER}`;
+  if (
+    adminPasswordFileOf(config) !== undefined &&
+    !principalsOf(config, "super.users").includes(admin)
+  ) {
+    const advice = `use another account, or add ${admin} to super.users to give this one every right`;
+    reserved.set(admin, `is the built-in administrator of admin.password.file; ${advice}`);
+  }
+  return reserved;
+}
+
 export function adminPasswordFileOf(config: Sources): string | undefined {
   const key = "admin.password.file";
   const file = textOf(config, key);
@@ -50,18 +82,23 @@ export function adminPasswordFileOf(config: Sources): string | undefined {
 export interface AuditSettings {
   /** Undefined for the broker's log. */
   readonly file: string | undefined;
+  readonly reads: boolean;
 }
 
 /** Undefined if there is no audit. By default there is one with an authorizer, a login or a file. */
 export function auditSettingsOf(config: SecuritySources): AuditSettings | undefined {
   const file = textOf(config, "audit.file");
+  const reads = configBoolean("broker", "audit.reads.enable", config);
   const enabled =
     textOf(config, "audit.enable") === undefined
       ? file !== undefined ||
+        reads ||
         textOf(config, "authorizer.class.name") !== undefined ||
         config.listeners.some(({ login }) => login)
       : configBoolean("broker", "audit.enable", config);
-  return enabled ? { file } : undefined;
+  if (reads && !enabled)
+    refuse("audit.reads.enable", "true", "false, because audit.enable is false");
+  return enabled ? { file, reads } : undefined;
 }
 
 export interface QuotaSettings {

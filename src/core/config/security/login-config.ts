@@ -1,5 +1,6 @@
 /** The login settings of one listener. They hold secrets, so they are never logged. */
 import { OttlaError } from "../../model/errors.ts";
+import { GROUPS_CLAIM_KEY } from "../../security/groups-claim.ts";
 import type { Listener } from "../broker-config.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
 import { refuse } from "../refuse.ts";
@@ -16,6 +17,8 @@ export interface OAuthSettings {
   /** Never empty. */
   readonly audiences: readonly string[];
   readonly subClaimName: string;
+  /** Undefined: tokens have no groups. */
+  readonly groupsClaimName?: string | undefined;
   readonly clockSkewSeconds: number;
   readonly jwksRefreshMs: number;
   readonly jwksRetryBackoffMs: number;
@@ -114,6 +117,7 @@ function oauthOf(values: ListenerValues): OAuthSettings {
     issuer: required("sasl.oauthbearer.expected.issuer"),
     audiences: values.list("sasl.oauthbearer.expected.audience"),
     subClaimName: required("sasl.oauthbearer.sub.claim.name"),
+    groupsClaimName: values.text(GROUPS_CLAIM_KEY),
     clockSkewSeconds: values.number("sasl.oauthbearer.clock.skew.seconds"),
     jwksRefreshMs: values.number("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
     jwksRetryBackoffMs: values.number("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),

@@ -43,12 +43,14 @@ export const CLUSTER_RESOURCE_NAME = "kafka-cluster";
 /** As a literal resource name it matches every resource, and as a host every host. */
 export const WILDCARD = "*";
 export const WILDCARD_PRINCIPAL = "User:*";
+/** Matches every caller that has a group. */
+export const WILDCARD_GROUP = "Group:*";
 
 export interface AclBinding {
   readonly resourceType: ResourceType;
   readonly resourceName: string;
   readonly patternType: PatternType;
-  /** Such as `User:alice`. */
+  /** Such as `User:alice` or `Group:shop`. */
   readonly principal: string;
   /** An IP address, a range such as `10.0.0.0/8`, or `*`. */
   readonly host: string;

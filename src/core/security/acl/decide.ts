@@ -1,10 +1,13 @@
 /** The authorization decision of Kafka's StandardAuthorizer, with the rule that decided it. */
+
+import { GROUP_PREFIX, type Grantee, isListed, principalsOf } from "../identity.ts";
 import { aclIndexOf } from "./acl-index.ts";
 import {
   type AclBinding,
   type AclOperation,
   type Acls,
   type ResourceType,
+  WILDCARD_GROUP,
   WILDCARD_PRINCIPAL,
 } from "./binding.ts";
 import { coversHost } from "./host.ts";
@@ -16,8 +19,7 @@ export interface AclPolicy {
   readonly allowIfNoAcl: boolean;
 }
 
-export interface AclRequester {
-  readonly principal: string;
+export interface AclRequester extends Grantee {
   /** The client's IP address, without a port. */
   readonly host: string;
 }
@@ -46,12 +48,13 @@ export function decide(
   resourceType: ResourceType,
   resourceName: string,
 ): AclDecision {
-  if (policy.superUsers.has(requester.principal)) return SUPER_USER;
+  if (isListed(requester, policy.superUsers)) return SUPER_USER;
   const patterns = aclIndexOf(acls, resourceType).patternsOf(resourceName);
   if (patterns.length === 0) return { allowed: policy.allowIfNoAcl, reason: "no-acl" };
+  const principals = matchingPrincipals(requester);
   let allow: AclBinding | undefined;
   for (const pattern of patterns) {
-    for (const principal of [requester.principal, WILDCARD_PRINCIPAL]) {
+    for (const principal of principals) {
       for (const acl of pattern.get(principal) ?? []) {
         if (!applies(acl, requester.host, operation)) continue;
         if (acl.permission === "deny") return { allowed: false, reason: "acl", acl };
@@ -80,7 +83,7 @@ export function decideAny(
   if (unlisted.allowed || unlisted.reason === "acl") return unlisted;
   const index = aclIndexOf(acls, resourceType);
   let denied: AclDecision = NO_MATCH;
-  for (const principal of [requester.principal, WILDCARD_PRINCIPAL]) {
+  for (const principal of matchingPrincipals(requester)) {
     for (const acl of index.ofPrincipal(principal)) {
       if (acl.permission === "deny" || !applies(acl, requester.host, operation)) continue;
       const name = acl.resourceName + (acl.patternType === "prefixed" ? UNLISTED_NAME : "");
@@ -90,6 +93,12 @@ export function decideAny(
     }
   }
   return denied;
+}
+
+function matchingPrincipals(requester: AclRequester): readonly string[] {
+  const principals = [...principalsOf(requester)];
+  if (principals.some((each) => each.startsWith(GROUP_PREFIX))) principals.push(WILDCARD_GROUP);
+  return [...principals, WILDCARD_PRINCIPAL];
 }
 
 function applies(acl: AclBinding, host: string, operation: AclOperation): boolean {

@@ -1,4 +1,4 @@
-/** The audit log: one line for each login, denial and administrative change. */
+/** The audit log: one line for each login, denial and administrative change, and optionally for reads. */
 import type { Timers } from "../../../ports/clock.ts";
 import type { LogFields } from "../../../ports/logger.ts";
 import type { Caller } from "../../operations/caller.ts";
@@ -29,21 +29,31 @@ export interface ChangeEvent {
   readonly event: "change";
   readonly outcome: "succeeded" | "failed";
   readonly request: string;
-  /** What was changed. Never the value of a setting, a credential or the content of a record. */
+  /** What was changed. Never a secret setting's value, a credential or the content of a record. */
   readonly resources: readonly string[];
   /** The error code of a failed change. */
   readonly error?: string | undefined;
 }
 
-export type AuditEvent = LoginEvent | DenialEvent | ChangeEvent;
+export interface ReadEvent {
+  readonly event: "read";
+  readonly outcome: "allowed";
+  readonly request: string;
+  readonly resourceType: string;
+  readonly resourceName: string;
+}
+
+export type AuditEvent = LoginEvent | DenialEvent | ChangeEvent | ReadEvent;
 
 export interface Audit {
+  /** `audit.reads.enable` */
+  readonly includesReads?: boolean | undefined;
   record(caller: Caller, event: AuditEvent): void;
 }
 
 export const NO_AUDIT: Audit = { record: () => {} };
 
-/** Repeats of a login or denial within this time become one line with a count. */
+/** Repeats of a login, denial or read within this time become one line with a count. */
 export const FOLD_MS = 10_000;
 /** Clients can invent names freely. Beyond this many different lines per period, they are counted. */
 export const DISTINCT_LINES_COUNT = 1_000;
@@ -64,7 +74,12 @@ export class AuditLog implements Audit {
 
   record(caller: Caller, event: AuditEvent): void {
     const { principal, host, protocol, listenerName: listener, clientId } = caller;
-    const line = shortened({ ...event, principal, host, protocol, listener, clientId });
+    const { groups, subject } = caller;
+    const token = {
+      ...(subject !== undefined && { subject }),
+      ...(groups.length > 0 && { groups }),
+    };
+    const line = shortened({ ...event, principal, ...token, host, protocol, listener, clientId });
     if (event.event === "change") {
       this.#write({ ...line, count: 1 });
       return;

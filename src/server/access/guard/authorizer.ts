@@ -3,12 +3,15 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { type Acls, WILDCARD } from "../../../core/security/acl/binding.ts";
 import type { AclPolicy, AclRequester } from "../../../core/security/acl/decide.ts";
 import { coversHost } from "../../../core/security/acl/host.ts";
+import { identityKey } from "../../../core/security/identity.ts";
 import { Decisions } from "./decisions.ts";
 import { viewOf } from "./view.ts";
 
 export interface AuthorizerOptions extends AclPolicy {
   /** `authorizer.mode`: `audit` allows everything, and logs what `enforce` would deny. */
   readonly mode: "enforce" | "audit";
+  /** Whether some listener reads groups from tokens. */
+  readonly hasGroupsClaim?: boolean;
 }
 
 export interface MetadataSource {
@@ -17,14 +20,14 @@ export interface MetadataSource {
   isCurrent(): boolean;
 }
 
-/** Beyond this many cached decisions and requesters, the cache starts again. */
+/** Beyond this many cached decisions, requesters and their groups, the cache starts again. */
 export const CACHED_COUNT = 500_000;
 
 export class Authorizer {
   readonly options: AuthorizerOptions;
   readonly metadata: MetadataSource;
   readonly #listeners = new Set<() => void>();
-  /** By the ACL hosts that cover the client's address, then by principal. */
+  /** By the ACL hosts that cover the client's address, then by `identityKey`. */
   readonly #decisions = new Map<string, Map<string, Decisions>>();
   #views = new WeakMap<Decisions, MetadataImage>();
   #viewed: MetadataImage | undefined;
@@ -40,16 +43,23 @@ export class Authorizer {
     this.metadata = metadata;
   }
 
-  decisionsOf({ host: address, principal }: AclRequester): Decisions {
+  decisionsOf(requester: AclRequester): Decisions {
+    const { groups, host: address, principal } = requester;
+    const identity = identityKey(requester);
     const { acls } = this.metadata.image();
     if (acls !== this.#acls || this.#cachedCount > CACHED_COUNT) this.#reset(acls);
     const host = this.#keyOf(address);
-    const known = this.#decisions.get(host)?.get(principal);
+    const known = this.#decisions.get(host)?.get(identity);
     if (known !== undefined) return known;
     const count = (): void => void this.#cachedCount++;
-    const decisions = new Decisions(acls, this.options, { principal, host: address }, count);
-    this.#decisions.set(host, (this.#decisions.get(host) ?? new Map()).set(principal, decisions));
-    count();
+    const decisions = new Decisions(
+      acls,
+      this.options,
+      { principal, groups, host: address },
+      count,
+    );
+    this.#decisions.set(host, (this.#decisions.get(host) ?? new Map()).set(identity, decisions));
+    this.#cachedCount += 1 + (groups?.length ?? 0);
     return decisions;
   }
 

@@ -1,4 +1,4 @@
-/** What one principal on one host may do under one set of ACLs. Each decision is made once. */
+/** What one identity on one host may do under one set of ACLs. Each decision is made once. */
 import {
   type AclBinding,
   type AclOperation,
@@ -41,6 +41,7 @@ export class Decisions {
   readonly #policy: AclPolicy;
   readonly #requester: AclRequester;
   readonly #onCached: () => void;
+  readonly #onAny = new Map<string, Decision>();
   readonly #cache: { [Type in ResourceType]?: { [Name in AclOperation]?: Map<string, Decision> } } =
     {};
 
@@ -67,7 +68,11 @@ export class Decisions {
   }
 
   onAny(operation: AclOperation, type: ResourceType): Decision {
-    return decideAny(this.#acls, this.#policy, this.#requester, operation, type);
+    const key = `${operation} ${type}`;
+    const decision =
+      this.#onAny.get(key) ?? decideAny(this.#acls, this.#policy, this.#requester, operation, type);
+    this.#onAny.set(key, decision);
+    return decision;
   }
 
   #decide(operation: AclOperation, type: ResourceType, name: string): Decision {

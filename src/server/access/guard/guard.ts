@@ -4,11 +4,13 @@ import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import {
   auditSettingsOf,
   authorizerSettingsOf,
+  hasGroupsClaim,
   type QuotaSettings,
   quotaSettingsOf,
 } from "../../../core/config/security/access-config.ts";
 import type { OwnerAccess } from "../../../core/schedule/owners.ts";
 import type { Owner } from "../../../core/schedule/records.ts";
+import { NO_GROUPS } from "../../../core/security/identity.ts";
 import type { LogFields } from "../../../ports/logger.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Caller } from "../../operations/caller.ts";
@@ -28,6 +30,7 @@ export interface GuardOptions {
   /** Undefined: every caller may do everything. */
   readonly authorizer: AuthorizerOptions | undefined;
   readonly audits: boolean;
+  readonly auditsReads?: boolean | undefined;
   readonly noteObstacle?: NoteObstacle | undefined;
   /** Default: quotas are not enforced. */
   readonly quotas?: QuotaSettings | undefined;
@@ -37,8 +40,13 @@ export interface GuardOptions {
 export function guardSettingsOf(config: BrokerConfig): Omit<GuardOptions, "broker" | "isCurrent"> {
   const settings = authorizerSettingsOf(config);
   return {
-    authorizer: settings && { ...settings, allowIfNoAcl: settings.allowEveryoneIfNoAclFound },
+    authorizer: settings && {
+      ...settings,
+      allowIfNoAcl: settings.allowEveryoneIfNoAclFound,
+      hasGroupsClaim: hasGroupsClaim(config),
+    },
     audits: auditSettingsOf(config) !== undefined,
+    auditsReads: auditSettingsOf(config)?.reads,
     quotas: quotaSettingsOf(config),
     autoCreatesTopics: config.autoCreateTopicsEnable,
   };
@@ -85,6 +93,7 @@ export class Guard {
     const usual = authorizer?.mode === "audit" ? "would-deny" : "denied";
     for (const type of COUNTED_TYPES) count(type, usual, 0);
     this.audit = {
+      includesReads: options.auditsReads,
       record: (caller, event) => {
         if (event.event === "denial") count(event.resourceType, event.outcome, 1);
         this.#log?.record(caller, event);
@@ -114,6 +123,14 @@ export class Guard {
   }
 }
 
-function callerOf({ clientId = "", host, principal }: Owner): Caller {
-  return { principal, protocol: "internal", listenerName: "", clientAddress: host, host, clientId };
+function callerOf({ clientId = "", groups = NO_GROUPS, host, principal }: Owner): Caller {
+  return {
+    principal,
+    groups,
+    protocol: "internal",
+    listenerName: "",
+    clientAddress: host,
+    host,
+    clientId,
+  };
 }

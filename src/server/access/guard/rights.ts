@@ -9,6 +9,7 @@ import {
   CLUSTER_RESOURCE_NAME,
   type ResourceType,
 } from "../../../core/security/acl/binding.ts";
+import { isListed } from "../../../core/security/identity.ts";
 import { BROKER_PRINCIPAL, type Caller } from "../../operations/caller.ts";
 import type { Audit } from "./audit.ts";
 import type { Authorizer } from "./authorizer.ts";
@@ -31,10 +32,13 @@ export class Rights {
   readonly #audit: Audit;
   /** Undefined if no ACL restricts the caller. */
   readonly #authorizer: Authorizer | undefined;
+  #auditedReads: Set<string> | undefined;
 
   constructor(caller: Caller, audit: Audit, authorizer: Authorizer | undefined) {
     const { principal } = caller;
-    const isFree = principal === BROKER_PRINCIPAL || authorizer?.options.superUsers.has(principal);
+    const isFree =
+      principal === BROKER_PRINCIPAL ||
+      (authorizer && isListed(caller, authorizer.options.superUsers));
     this.#caller = caller;
     this.#audit = audit;
     this.#authorizer = isFree ? undefined : authorizer;
@@ -73,6 +77,14 @@ export class Rights {
     const hint = decision.reason === "protected" ? `: ${denial.rule}` : "";
     const message = `${caller.principal} lacks the right to ${operation} on ${resource}${hint}`;
     return { code: CODES[resourceType][0], message };
+  }
+
+  /** Audits an allowed read, once for each topic of a request or stream. */
+  noteRead(request: string, topic: string): void {
+    if (this.#audit.includesReads !== true || this.#auditedReads?.has(topic)) return;
+    this.#auditedReads = (this.#auditedReads ?? new Set<string>()).add(topic);
+    const resource = { resourceType: "topic", resourceName: topic };
+    this.#audit.record(this.#caller, { event: "read", outcome: "allowed", request, ...resource });
   }
 
   /** Like `refusal`, but throws it. */

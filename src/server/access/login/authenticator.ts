@@ -18,6 +18,7 @@ export interface AuthenticatorOptions {
   readonly broker: { image(): MetadataImage; health(): { readonly ready: boolean } };
   readonly audit: Audit;
   readonly adminPassword: string | undefined;
+  readonly reserved: SharedLogins["reserved"];
 }
 
 export class Authenticator {
@@ -25,7 +26,7 @@ export class Authenticator {
   readonly #listeners = new Map<string, ListenerLogin>();
   readonly #stop: () => void;
 
-  constructor({ adminPassword, audit, broker, hashes, ports }: AuthenticatorOptions) {
+  constructor({ adminPassword, audit, broker, hashes, ports, reserved }: AuthenticatorOptions) {
     const { random, timers } = ports;
     // A broker that later loses the quorum keeps using the users that it knows.
     let wasReady = false;
@@ -41,6 +42,8 @@ export class Authenticator {
       hashes,
       audit,
       knowsUsers,
+      reserved,
+      image: () => broker.image(),
       users: new Users({ hashes, random, image: () => broker.image(), adminPassword }),
       passwords: new PasswordChecks(hashes, random),
       sessions: new Sessions(ports),

@@ -1,6 +1,7 @@
 /** Logins on gRPC and HTTP, where every request carries its proof in the `authorization` header. */
 import { utf8 } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
+import { identityOf } from "../../../core/security/identity.ts";
 import { parseAuthorization } from "../../../core/security/sasl/authorization-header.ts";
 import type { Caller } from "../../operations/caller.ts";
 import type { ListenerLogin, LoginResult } from "./listener-login.ts";
@@ -34,7 +35,7 @@ export class HeaderLogin {
   }
 
   /**
-   * Returns the caller with its principal and session. A header takes precedence over a certificate.
+   * Returns the caller with its identity and session. A header takes precedence over a certificate.
    * Rejects with SASL_AUTHENTICATION_FAILED, or with BROKER_NOT_AVAILABLE if a retry may succeed.
    */
   async callerOf(credentials: Credentials): Promise<Caller> {
@@ -54,7 +55,7 @@ export class HeaderLogin {
       throw new OttlaError("SASL_AUTHENTICATION_FAILED", message);
     }
     this.#last.set(connection, { proof, session });
-    return { ...caller, principal: session.principal, session };
+    return { ...caller, ...identityOf(session), session };
   }
 
   async #check(caller: Caller, header: string): Promise<LoginResult> {

@@ -2,6 +2,11 @@
 
 import { base64Url, utf8 } from "../../../core/base/bytes.ts";
 import type { LoginSettings } from "../../../core/config/security/login-config.ts";
+import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { TOKEN_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import type { Acls } from "../../../core/security/acl/binding.ts";
+import { GROUPS_CLAIM_KEY } from "../../../core/security/groups-claim.ts";
+import { GROUP_PREFIX, type Identity, NO_GROUPS } from "../../../core/security/identity.ts";
 import {
   type ClientFirst,
   challenge,
@@ -32,6 +37,9 @@ export interface SharedLogins {
   readonly sessions: Sessions;
   /** False until the broker has caught up with the metadata log, which holds the users. */
   readonly knowsUsers: () => boolean;
+  readonly image: () => MetadataImage;
+  /** The principals that a token must not name, each with the reason. */
+  readonly reserved: ReadonlyMap<string, string>;
 }
 
 export interface Attempt {
@@ -70,7 +78,7 @@ export interface ScramChallenge {
   finish(clientFinal: Uint8Array): LoginResult;
 }
 
-interface Proof {
+interface Proof extends Partial<Omit<Identity, "principal">> {
   readonly user: string;
   readonly expiresAtMs?: number;
   readonly account?: Account;
@@ -88,6 +96,7 @@ export class ListenerLogin {
   readonly #shared: SharedLogins;
   readonly #tokens: TokenVerifier | undefined;
   #tokenChecksCount = 0;
+  #checkedAcls: Acls | undefined;
 
   constructor(
     shared: SharedLogins,
@@ -152,11 +161,10 @@ export class ListenerLogin {
     this.#tokenChecksCount++;
     const result = await this.#tokens.verify(token);
     this.#tokenChecksCount--;
-    if (result.outcome === "valid") {
-      return this.#accept(attempt, { user: result.subject, expiresAtMs: result.expiresAtMs });
-    }
+    const named = result.user === undefined ? attempt : { ...attempt, user: result.user };
+    if (result.outcome === "valid") return this.#acceptToken(named, result);
     const { outcome, reason } = result;
-    return outcome === "invalid" ? this.refuse(attempt, reason) : this.#defer(attempt, reason);
+    return outcome === "invalid" ? this.refuse(named, reason) : this.#defer(attempt, reason);
   }
 
   /** Records a login with a certificate that the TLS handshake has verified. */
@@ -190,6 +198,31 @@ export class ListenerLogin {
     return refusal;
   }
 
+  #acceptToken(attempt: Attempt, proof: Proof): LoginResult {
+    const { image, knowsUsers, reserved } = this.#shared;
+    const principal = `User:${proof.user}`;
+    const meaning = reserved.get(principal);
+    if (meaning !== undefined)
+      return this.refuse(attempt, `the token names ${principal}, which ${meaning}`);
+    const { acls, metadataVersion } = image();
+    // An older broker would drop the groups of a forwarded call, and miss their Deny ACLs.
+    if (proof.groups?.length && metadataVersion < TOKEN_GROUPS_METADATA_VERSION) {
+      if (!knowsUsers()) return this.#defer(attempt, "the broker is starting");
+      const message = `the token's groups need metadata.version ${TOKEN_GROUPS_METADATA_VERSION}, and the cluster is at ${metadataVersion}: run \`ottla cluster upgrade\`, or remove ${GROUPS_CLAIM_KEY}`;
+      return this.refuse(attempt, message);
+    }
+    if (this.settings?.oauth?.groupsClaimName === undefined) this.#warnOfGroupAcls(acls);
+    return this.#accept(attempt, proof);
+  }
+
+  #warnOfGroupAcls(acls: Acls): void {
+    if (acls === this.#checkedAcls) return;
+    this.#checkedAcls = acls;
+    if (![...acls.values()].some(({ principal }) => principal.startsWith(GROUP_PREFIX))) return;
+    const message = `the ACLs of groups do not apply to this listener's tokens; set ${GROUPS_CLAIM_KEY}`;
+    this.#shared.ports.logger.warn(message, { listener: this.name });
+  }
+
   #accept(attempt: Attempt, proof: Proof): LoginResult {
     const principal = `User:${proof.user}`;
     if (attempt.authorizationId && attempt.authorizationId !== proof.user) {
@@ -206,10 +239,11 @@ export class ListenerLogin {
     const { caller, lifetimeMs, mechanism } = attempt;
     const { account, password, expiresAtMs = Number.POSITIVE_INFINITY } = proof;
     const isRevoked = account && watchCredential(passwords, { account, password, principal });
+    const identity = { principal, groups: proof.groups ?? NO_GROUPS, subject: proof.subject };
     this.#count("succeeded");
-    audit.record({ ...caller, principal }, { event: "login", outcome: "succeeded", mechanism });
+    audit.record({ ...caller, ...identity }, { event: "login", outcome: "succeeded", mechanism });
     return this.sessions.open({
-      principal,
+      ...identity,
       mechanism,
       expiresAtMs: lifetimeMs
         ? Math.min(expiresAtMs, ports.clock.wallMs() + lifetimeMs)

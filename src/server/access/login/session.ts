@@ -1,5 +1,6 @@
 /** A successful login, which lasts until it expires or is revoked. */
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import type { Identity } from "../../../core/security/identity.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { CallerSession } from "../../operations/caller.ts";
@@ -12,8 +13,7 @@ export const REVOKED: ItemError = {
   message: "the user was changed or deleted; log in again",
 };
 
-export interface Session extends CallerSession {
-  readonly principal: string;
+export interface Session extends CallerSession, Identity {
   readonly mechanism: string;
   /** Wall-clock time, or Infinity. */
   readonly expiresAtMs: number;
@@ -21,8 +21,7 @@ export interface Session extends CallerSession {
   readonly isOutdated: () => boolean;
 }
 
-export interface SessionTerms {
-  readonly principal: string;
+export interface SessionTerms extends Identity {
   readonly mechanism: string;
   readonly expiresAtMs: number;
   readonly isOutdated?: () => boolean;

@@ -21,11 +21,13 @@ function notFetched(_one: PartitionFetch, error: ItemError): PartitionFetchResul
 
 /** `__scheduled` has records of every topic, so a mirror needs a replica's right or an administrator's. */
 function fetchRefusal(rights: Rights, topic: string, isMirror = false): ItemError | undefined {
+  let error: ItemError | undefined;
   if (!isMirror || topic !== SCHEDULED_TOPIC)
-    return rights.refusal("Fetch", "read", "topic", topic);
-  return rights.holds("alter", "cluster")
-    ? undefined
-    : rights.refusal("Fetch", "cluster-action", "cluster");
+    error = rights.refusal("Fetch", "read", "topic", topic);
+  else if (!rights.holds("alter", "cluster"))
+    error = rights.refusal("Fetch", "cluster-action", "cluster");
+  if (error === undefined) rights.noteRead("Fetch", topic);
+  return error;
 }
 
 export const RECORD_RULES = {

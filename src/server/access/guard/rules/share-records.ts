@@ -26,7 +26,11 @@ export const SHARE_RECORD_RULES = {
     const error = noted(rights.refusal("ShareFetch", "read", "group", request.groupId));
     if (error) return refusedShareFetch(error);
     const check = topicCheck(rights, "ShareFetch");
-    const checkTopic = (topic: string) => noted(check(topic));
+    const checkTopic = (topic: string) => {
+      const refusal = noted(check(topic));
+      if (refusal === undefined) rights.noteRead("ShareFetch", topic);
+      return refusal;
+    };
     const pending = broker.shareFetch({ ...request, checkTopic });
     // A waiting fetch acquires nothing after a change of the ACLs. The client's next one is checked.
     const unsubscribe = rights.onChanged(() => pending.finish());

@@ -399,6 +399,7 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
     [DESCRIBE],
     { principal: "User:other", operation: "read", resourceType: "topic", resourceName: "t" },
   ],
+  WhoAmI: [[], {}],
   SetUserPassword: [[ALTER], { name: "other", password: "a long password" }],
   DeleteUsers: [[ALTER], { names: ["other"] }],
   ListUsers: [[DESCRIBE], {}],

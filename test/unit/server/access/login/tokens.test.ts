@@ -51,7 +51,9 @@ it("accepts a token until its expiry plus the clock skew", async () => {
   const exp = Math.floor(Date.now() / 1_000) - 5;
   expect(await verifier.verify(await provider.token({ exp }))).toEqual({
     outcome: "valid",
+    user: "alice",
     subject: "alice",
+    groups: [],
     expiresAtMs: (exp + 30) * 1_000,
   });
 });

@@ -5,6 +5,7 @@ import { registerAcl } from "./access/acl.ts";
 import { registerLimit } from "./access/limit.ts";
 import { registerQuota } from "./access/quota.ts";
 import { registerUser } from "./access/user.ts";
+import { registerWhoAmI } from "./access/whoami.ts";
 import { registerBackup } from "./backup/backup.ts";
 import { registerBroker } from "./broker/broker.ts";
 import { registerHealth } from "./broker/health.ts";
@@ -52,6 +53,7 @@ export function makeProgram(): Command {
     registerConfig,
     registerUser,
     registerAcl,
+    registerWhoAmI,
     registerQuota,
     registerLimit,
     registerLog,

@@ -94,6 +94,7 @@ export type {
   AclOperation,
   AclQuestion,
   AclResourceType,
+  CallerDescription,
   ClientQuota,
   NewAcl,
   QuotaAlteration,

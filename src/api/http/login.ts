@@ -4,6 +4,7 @@ import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts"
 import { tlsSettingsOf } from "../../core/config/security/tls-config.ts";
 import { certificateOf } from "../../core/model/certificate.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
+import { identityOf } from "../../core/security/identity.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { BrokerAccess } from "../../server/access/caller-api.ts";
 import { type Authenticator, loginOf } from "../../server/access/login/authenticator.ts";
@@ -57,7 +58,7 @@ export class HttpLogin {
     const caller = anonymousCaller(this.#listenerName, address, "ottla-http", "http");
     const header = headers.authorization;
     const session = header ? undefined : this.cookies.find(request);
-    if (session !== undefined) return { ...caller, principal: session.principal, session };
+    if (session !== undefined) return { ...caller, ...identityOf(session), session };
     const certified = certificateOf(socket)?.principal;
     return await this.#headers.callerOf({ caller, connection: socket, header, certified });
   }

@@ -5,6 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { base64Url, utf8 } from "../../core/base/bytes.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
+import { identityOf } from "../../core/security/identity.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { ListenerLogin } from "../../server/access/login/listener-login.ts";
 import { REVOKED, type Session } from "../../server/access/login/session.ts";
@@ -61,7 +62,12 @@ export class SessionCookies {
       if (!this.#sessions.has(id)) return LOGGED_OUT;
       return login.isOutdated() ? REVOKED : login.ended;
     };
-    const session = this.#login.sessions.open({ principal, mechanism, expiresAtMs, endedEarly });
+    const session = this.#login.sessions.open({
+      ...identityOf(login),
+      mechanism,
+      expiresAtMs,
+      endedEarly,
+    });
     this.#sessions.set(id, session);
     const seconds = Math.ceil((expiresAtMs - clock.wallMs()) / 1_000);
     return { session, cookie: this.#cookie(request, `${id}.${this.#sign(id)}`, seconds) };

@@ -85,6 +85,7 @@ import type {
   AclExplanation,
   AclFilter,
   AclQuestion,
+  CallerDescription,
   ClientQuota,
   NewAcl,
   QuotaAlteration,
@@ -551,7 +552,15 @@ export class Admin implements AsyncDisposable {
     const request = security.aclQuestion(question, "question");
     return security.explanation(
       await this.#read("ExplainAcl", request, parse.callOptions(options)),
+      request,
     );
+  }
+
+  /** The principal and the groups that the brokers give this client's login. It needs no right. */
+  async whoAmI(options: CallOptions = {}): Promise<CallerDescription> {
+    const caller = await this.#read("WhoAmI", {}, parse.callOptions(options));
+    const { groups, groupsEnabled, isSuperUser, principal, subject } = caller;
+    return { principal, groups, subject: subject || null, isSuperUser, groupsEnabled };
   }
 
   /**

@@ -10,7 +10,7 @@ import { CLIENT_QUOTA_KEYS, IP_QUOTA_KEYS } from "../../../core/security/quota/e
 import { PageQuery } from "./contract.ts";
 
 const name = z.string().min(1);
-const principal = name.describe("Such as User:alice");
+const principal = name.describe("Such as User:alice or Group:shop");
 const operation = z.enum(ACL_OPERATIONS);
 const resourceType = z.enum(RESOURCE_TYPES);
 const resourceName = name.describe("kafka-cluster for the cluster");
@@ -62,6 +62,12 @@ export type AclPage = z.infer<typeof AclPage>;
 
 export const AclQuestion = z.strictObject({
   principal,
+  groups: z
+    .string()
+    .optional()
+    .describe(
+      "Its token's groups, separated by semicolons. Default: the caller's for its own principal",
+    ),
   operation,
   resourceType,
   resourceName,
@@ -73,6 +79,7 @@ export const AclExplanation = z.object({
   reason: z.enum(["acl", "super-user", "no-acl", "no-match", "protected", "no-authorizer"]),
   rule: z.string().describe("The deciding ACL, or the reason why none decided"),
   acl: Acl.nullable(),
+  groups: z.array(z.string()).optional().describe("The groups that the decision counted, if any"),
 });
 export type AclExplanation = z.infer<typeof AclExplanation>;
 

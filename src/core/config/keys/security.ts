@@ -94,6 +94,7 @@ admin.password.file | string | ~ | * | read-only | yes | File with the password 
 allow.everyone.if.no.acl.found | boolean | false | * | read-only | yes | Whether everyone may use a resource that has no ACL at all.
 audit.enable | boolean | ~ | * | read-only | yes | Whether logins, denials and administrative changes are logged. By default they are if there is an authorizer, a listener with logins or an audit.file.
 audit.file | string | ~ | * | read-only | yes | File that audit lines are appended to. By default they go to the broker's log.
+audit.reads.enable | boolean | false | * | read-only | yes | Whether the audit log also shows which clients read which topics.
 authorizer.mode | string | enforce | enforce,audit | read-only | yes | The mode audit allows everything and logs what the ACLs would deny.
 inter.broker.principals | string | ~ | * | read-only | yes | Principals that count as brokers although their certificates have no broker URI, separated by semicolons. By default, super.users.
 inter.broker.tls | string | ~ | off,accept,send,required | read-only | yes | Mutual TLS between brokers. accept serves TLS and plaintext, send also connects with TLS, and required refuses plaintext. By default required if the controller listener uses SSL, and otherwise off. Must be set if ACLs are enforced and that listener reaches beyond loopback without TLS.
@@ -106,5 +107,6 @@ ssl.keystore.password.file | string | ~ | * | read-only | yes | File with ssl.ke
 ssl.max.pending.handshakes | int | 1024 | 1.. | read-only | yes | Maximum TLS handshakes in which a listener waits for the client. Beyond it, the oldest one of the address that has the most is closed.
 ssl.reload.interval.ms | int | 5000 | 10.. | read-only | yes | Interval between checks for changed certificates, keys and trust stores.
 ssl.truststore.password.file | string | ~ | * | read-only | yes | File with ssl.truststore.password.
-super.users | string | ~ | * | read-only | yes | Principals that may do everything, separated by semicolons, such as User:alice;User:bob.
+sasl.oauthbearer.groups.claim.name | string | ~ | * | read-only | yes | Claim with the groups of a token, or a path such as realm_access.roles. ACLs and super.users name them as Group:NAME. By default tokens have no groups.
+super.users | string | ~ | * | read-only | yes | Principals that may do everything, separated by semicolons, such as User:alice;Group:operators.
 `;

@@ -151,7 +151,13 @@ export const ACCESS_ROUTES: readonly Route[] = [
     query: AclQuestion,
     response: AclExplanation,
     handle: async (call) => {
-      const explanation = await withAdmin(call, (admin) => admin.explainAcl(call.query));
+      const groups = call.query.groups
+        ?.split(";")
+        .map((name) => name.trim())
+        .filter(Boolean);
+      const explanation = await withAdmin(call, (admin) =>
+        admin.explainAcl({ ...call.query, groups }),
+      );
       return { ...explanation, rule: ruleOf(explanation) };
     },
   }),

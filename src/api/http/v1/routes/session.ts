@@ -6,6 +6,7 @@ import { type Route, route } from "../route.ts";
 
 export const SessionInfo = z.object({
   principal: z.string().describe("Such as User:alice. Without a login it is User:ANONYMOUS."),
+  groups: z.array(z.string()).describe("The token's groups, which ACLs name as Group:NAME."),
   mechanism: z.string().nullable().describe("Basic, Bearer or certificate; null without a login."),
   expiresAt: z.string().nullable().describe("ISO 8601; null if the login does not expire."),
   loginRequired: z.boolean(),
@@ -53,5 +54,11 @@ function infoOf(caller: Caller, loginRequired: boolean): z.infer<typeof SessionI
   const { expiresAtMs = Number.POSITIVE_INFINITY, mechanism = null } =
     (caller.session as Session | undefined) ?? {};
   const expiresAt = Number.isFinite(expiresAtMs) ? new Date(expiresAtMs).toISOString() : null;
-  return { principal: caller.principal, mechanism, expiresAt, loginRequired };
+  return {
+    principal: caller.principal,
+    groups: [...caller.groups],
+    mechanism,
+    expiresAt,
+    loginRequired,
+  };
 }

@@ -15,7 +15,7 @@ export const BUNDLE_OPTIONS = { platform: "node", external: isPackage };
 const IN_COMMAND = new Set([
   ...["@grpc/grpc-js", "classic-level", "cli-progress", "commander", "lossless-json", "pino"],
   ...["prom-client", "protobufjs", "string-width", "zod", "@marcbachmann/cel-js", "jose"],
-  ...["http-proxy-agent", "https-proxy-agent", "@peculiar/x509", "level"],
+  ...["http-proxy-agent", "https-proxy-agent", "@peculiar/x509", "level", "openid-client"],
 ]);
 /** Imports of those packages that stay installed files: the way to each, from this package. */
 const LEFT_INSTALLED = [

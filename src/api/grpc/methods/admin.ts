@@ -1,6 +1,7 @@
 /** The unary methods of the Admin service. */
 
 import type { ConfigOperation } from "../../../core/metadata/commands.ts";
+import { configuredGroups } from "../../../core/metadata/group-configs.ts";
 import type { ConfigResourceType } from "../../../core/metadata/records.ts";
 import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
 import { withoutSecrets } from "../../../core/metadata/secret-configs.ts";
@@ -269,9 +270,19 @@ async function describeConfigs(
     broker.describeConfigs(piece).map((described) => ({
       resource: resourceMessage(described),
       error: errorMessage(described.error),
-      entries: described.entries.map((entry) => ({ ...entry })),
+      entries: described.entries.map((entry) => ({
+        fallback: entry.fallbacks[1]?.value ?? null,
+        ...entry,
+      })),
     }));
-  return { resources: [...(await inTurns(ports, resources, describe, DESCRIBED_AT_ONCE_COUNT))] };
+  const isVisible = (name: string): boolean =>
+    broker.allows("describe-configs", "group", name) || broker.allows("describe", "group", name);
+  return {
+    resources: [...(await inTurns(ports, resources, describe, DESCRIBED_AT_ONCE_COUNT))],
+    configuredGroups: request.listGroups
+      ? { names: configuredGroups(broker.image()).filter(isVisible) }
+      : null,
+  };
 }
 
 const { Operation } = v1.ConfigOperation;

@@ -67,7 +67,7 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
 
   await follow("ACLs");
   await follow("Add ACL");
-  await fill({ User: "alice", "Resource name": "ord" });
+  await fill({ "User or group": "alice", "Resource name": "ord" });
   await page.getByLabel("The resource name is a prefix").check();
   await picture("add");
   await press("Add ACL");
@@ -82,7 +82,7 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
   await shows("No ACLs yet");
 
   await follow("Explain");
-  await fill({ User: "alice", "Resource name": "orders" });
+  await fill({ "User or group": "alice", "Resource name": "orders" });
   await press("Explain");
   await shows("allow User:alice from * to read topic prefix ord");
   await picture("explain");

@@ -18,11 +18,15 @@ import {
   RequestFields,
 } from "./request-fields.tsx";
 
-type Question = AclRequest & { readonly host: string | undefined };
+type Question = AclRequest & {
+  readonly host: string | undefined;
+  readonly groups: string | undefined;
+};
 
 export function Explain(): VNode {
   const [request, setRequest] = useState(EMPTY_REQUEST);
   const [host, setHost] = useState("");
+  const [groups, setGroups] = useState("");
   const [asked, setAsked] = useState<Question>();
   return (
     <>
@@ -31,10 +35,20 @@ export function Explain(): VNode {
           class="stack"
           onSubmit={(event) => {
             event.preventDefault();
-            setAsked({ ...completed(request), host: host.trim() || undefined });
+            setAsked({
+              ...completed(request),
+              host: host.trim() || undefined,
+              groups: groups.trim() || undefined,
+            });
           }}
         >
           <RequestFields value={request} onChange={setRequest} />
+          <TextField
+            label="Member of"
+            hint="The groups in the user's token, separated by semicolons. For yourself, the default is your own groups."
+            value={groups}
+            onChange={setGroups}
+          />
           <TextField
             label="Client's IP address"
             hint="Needed only if ACLs name hosts."
@@ -53,19 +67,26 @@ export function Explain(): VNode {
 
 function Answer({ question }: { question: Question }): VNode {
   const { host, operation, principal, resourceName, resourceType } = question;
+  const memberOf = question.groups
+    ?.split(";")
+    .map((name) => name.trim())
+    .filter(Boolean);
   return (
     <>
       <Loaded resource={useApi<AclExplanation>("/acls/explain", question)}>
-        {({ allowed, rule }) => (
+        {({ allowed, groups, rule }) => (
           <Notice tone={allowed ? "good" : "bad"} alert>
             <strong>
               {principal} {allowed ? "may" : "may not"} {operation} {resourceType} {resourceName}.
             </strong>
             <p>Deciding rule: {rule}</p>
+            {groups && <p>Groups: {groups.join(", ")}</p>}
           </Notice>
         )}
       </Loaded>
-      <Command line={ottla("acl explain", [], { ...flagsOf(question), host })} />
+      <Command
+        line={ottla("acl explain", [], { ...flagsOf(question), "member-of": memberOf, host })}
+      />
     </>
   );
 }

@@ -1,4 +1,4 @@
-/** The fields that name a user, an operation and a resource. */
+/** The fields that name a user or group, an operation and a resource. */
 import type { VNode } from "preact";
 import type { Options } from "../../lib/command-line.ts";
 import { Select, TextField } from "../../ui/fields.tsx";
@@ -27,13 +27,18 @@ export function completed(request: AclRequest): AclRequest {
   const { principal, resourceName, resourceType } = request;
   return {
     ...request,
-    principal: principal.startsWith("User:") ? principal : `User:${principal}`,
+    principal: /^(?:User|Group):/.test(principal) ? principal : `User:${principal}`,
     resourceName: resourceType === "cluster" ? "kafka-cluster" : resourceName,
   };
 }
 
 export function flagsOf({ operation, principal, resourceName, resourceType }: AclRequest): Options {
-  return { user: principal, operation, [resourceType]: resourceType === "cluster" || resourceName };
+  const flag = principal.startsWith("User:") ? "user" : "principal";
+  return {
+    [flag]: principal,
+    operation,
+    [resourceType]: resourceType === "cluster" || resourceName,
+  };
 }
 
 export function RequestFields(props: {
@@ -47,8 +52,8 @@ export function RequestFields(props: {
   return (
     <div class="field-grid">
       <TextField
-        label="User"
-        placeholder="alice"
+        label="User or group"
+        placeholder="alice or Group:shop"
         required
         value={value.principal}
         onChange={(principal) => change({ principal })}

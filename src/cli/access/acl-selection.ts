@@ -102,8 +102,9 @@ function operations(text: string, earlier: readonly AclOperation[] = []): AclOpe
 }
 
 function principals(text: string, earlier: readonly string[] = []): string[] {
-  if (/^(?:User|Group):\S/.test(text)) return [...earlier, text];
-  throw new InvalidArgumentError("Expected User:NAME or Group:NAME, with a capital letter.");
+  // ACLs that were made for Kafka's plug-ins have other types, and can be listed and removed.
+  if (/^\w+:\S/.test(text)) return [...earlier, text];
+  throw new InvalidArgumentError("Expected User:NAME or Group:NAME.");
 }
 
 function selectedPrincipals({ principal = [], user = [] }: AclSelection): string[] {

@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import type { Command } from "commander";
 import { ruleOf } from "../../api/services/inspect/acl-rule.ts";
-import type { AclExplanation, AclQuestion, Admin } from "../../client/index.ts";
+import type { AclExplanation, AclQuestion, Admin, CallerDescription } from "../../client/index.ts";
 import type { AclBinding, AclFilter } from "../../core/security/acl/binding.ts";
 import { GROUP_PREFIX } from "../../core/security/identity.ts";
 import { EXIT } from "../../main/exit-codes.ts";
@@ -73,7 +73,7 @@ export function registerAcl(program: Command): void {
   )
     .option(
       "--member-of <group>",
-      "a group in the user's token; repeatable. For yourself, the default is your own groups",
+      "a group as the user's token names it; repeatable. For yourself, the default is your own groups",
       collect,
     )
     .action(explain);
@@ -105,8 +105,16 @@ async function matching(admin: Admin, filters: readonly AclFilter[]): Promise<Ac
   return distinctAcls((await Promise.all(filters.map((each) => admin.describeAcls(each)))).flat());
 }
 
+/** Only for hints, so a failure does not fail the command. An older broker lacks the call. */
+function callerOf(admin: Admin): Promise<CallerDescription | undefined> {
+  return admin.whoAmI().catch(() => undefined);
+}
+
 async function add(options: Options): Promise<void> {
   const acls = bindingsOf(options);
+  const odd = options.principal?.find((each) => !/^(?:User|Group):/.test(each));
+  if (odd !== undefined)
+    throw new UsageError(`--principal ${odd} matches no client; expected User:NAME or Group:NAME`);
   if (!options.dryRun) {
     await withAdmin(options, async (admin) => {
       await admin.createAcls(acls);
@@ -147,12 +155,18 @@ type Answer = AclQuestion & AclExplanation;
 
 /** Without a user or a principal, it asks about the caller. */
 async function ask(admin: Admin, options: Options): Promise<Answer[]> {
-  const { host, memberOf } = options;
+  const { host, memberOf: groups } = options;
   const isOwn = options.user === undefined && options.principal === undefined;
   const selection = isOwn ? { ...options, principal: [(await admin.whoAmI()).principal] } : options;
-  const groups = memberOf?.map((name) => name.replace(/^Group:/, ""));
+  const bindings = bindingsOf(selection);
+  const caller = isOwn || groups ? undefined : await callerOf(admin);
+  const isOtherUser = ({ principal }: AclBinding): boolean =>
+    principal.startsWith("User:") && principal !== caller?.principal;
+  if (caller?.groupsEnabled && bindings.some(isOtherUser)) {
+    note("another user's groups are not counted; name them with --member-of");
+  }
   return await Promise.all(
-    bindingsOf(selection).map(async ({ operation, principal, resourceName, resourceType }) => {
+    bindings.map(async ({ operation, principal, resourceName, resourceType }) => {
       const question = { principal, host, operation, resourceType, resourceName };
       const explanation = await admin.explainAcl({ ...question, groups });
       return { ...question, ...explanation, rule: ruleOf(explanation) };
@@ -161,6 +175,8 @@ async function ask(admin: Admin, options: Options): Promise<Answer[]> {
 }
 
 async function explain(options: Options): Promise<void> {
+  // Reports wrong options before it connects.
+  bindingsOf({ ...options, user: ["*"] });
   const answers = await withAdmin(options, (admin) => ask(admin, options));
   const hasGroups = answers.some(({ groups }) => groups !== undefined);
   const rows = answers.map(({ allowed, ...each }) => [

@@ -41,6 +41,8 @@ export class DueRecords {
   readonly #untilMs: number;
   readonly #records: PendingRecord[] = [];
   #leftBytes: number;
+  /** Parking writes the records again in one batch, each with its owner's groups. */
+  #leftGroupsBytes = BATCH_BYTES;
   #leftCrons = CRON_COUNT;
   #next = LAST_PLACE;
 
@@ -64,8 +66,10 @@ export class DueRecords {
     const { length } = this.#records;
     this.#leftBytes -= deliveredBytes(record.content, idOfKey(record.key));
     if (record.timing.cron !== undefined) this.#leftCrons--;
-    const fits =
-      length === 0 || (length < BATCH_COUNT && this.#leftBytes >= 0 && this.#leftCrons >= 0);
+    const groups = record.timing.owner?.groups;
+    if (groups !== undefined) this.#leftGroupsBytes -= JSON.stringify(groups).length;
+    const left = Math.min(this.#leftBytes, this.#leftGroupsBytes, this.#leftCrons);
+    const fits = length === 0 || (length < BATCH_COUNT && left >= 0);
     if (record.dueMs <= this.#untilMs && fits) return this.#records.push(record) > 0;
     this.#next = earlier(this.#next, record);
     return false;

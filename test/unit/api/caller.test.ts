@@ -45,6 +45,7 @@ test("each Kafka request has the caller of its connection and its header", async
   await list(null);
   const caller = {
     principal: "User:ANONYMOUS",
+    groups: [],
     listenerName: "OUTSIDE",
     protocol: "kafka",
     clientAddress: "10.0.0.7",
@@ -64,6 +65,7 @@ test("a gRPC call has the caller of its connection", async () => {
   expect(callers).toEqual([
     {
       principal: "User:ANONYMOUS",
+      groups: [],
       listenerName: "OUTSIDE",
       protocol: "grpc",
       clientAddress,

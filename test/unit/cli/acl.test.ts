@@ -68,3 +68,15 @@ test("suggestions leave out what is implied, denied on purpose or a wildcard", (
   ]);
   expect(suggestions.skippedCount).toBe(3);
 });
+
+test("--principal selects a group, beside --user", () => {
+  const options = {
+    user: ["ann"],
+    principal: ["Group:shop"],
+    topic: ["t"],
+    operation: ["read"],
+  } as const;
+  for (const selected of [bindingsOf(options), filtersOf(options, "literal")]) {
+    expect(selected.map(({ principal }) => principal)).toEqual(["User:ann", "Group:shop"]);
+  }
+});

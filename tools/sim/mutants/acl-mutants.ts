@@ -11,6 +11,14 @@ export const ACL_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "tokens-share-decisions",
+    file: "src/server/access/guard/authorizer.ts",
+    find: "identityKey(requester)",
+    replace: "principal",
+    scenario: "two-tokens",
+    seeds: "cluster",
+  },
+  {
     name: "stream-outlives-its-right",
     file: "src/server/access/guard/rules/records.ts",
     find: "rights.onChanged(() => stream.revoke(refusalOf));",

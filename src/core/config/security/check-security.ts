@@ -1,9 +1,16 @@
 /** Checks the security settings as a whole: what stops the start, and what deserves a warning. */
 import { OttlaError } from "../../model/errors.ts";
+import { GROUPS_CLAIM_KEY } from "../../security/groups-claim.ts";
+import { GROUP_PREFIX } from "../../security/identity.ts";
 import type { Listener } from "../broker-config.ts";
 import { BROKER_CONFIG_KEYS, validateConfigValue } from "../definitions.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
-import { authorizerSettingsOf, malformedPrincipalsOf, principalsOf } from "./access-config.ts";
+import {
+  authorizerSettingsOf,
+  hasGroupsClaim,
+  malformedPrincipalsOf,
+  principalsOf,
+} from "./access-config.ts";
 import { interBrokerSettingsOf, withInterBrokerTls } from "./inter-broker-config.ts";
 import { ListenerValues, type SecuritySources, splitListenerKey } from "./listener-values.ts";
 import { loginSettingsOf, MECHANISMS_KEY, SASL_MECHANISMS, withLogin } from "./login-config.ts";
@@ -126,6 +133,14 @@ export function securityWarnings(config: SecuritySources): readonly Warning[] {
         'these settings list "User:", the principal of every trusted certificate without a name',
       fields: {
         settings: PRINCIPAL_KEYS.filter((key) => principalsOf(config, key).includes("User:")),
+      },
+    },
+    {
+      message: `these entries of super.users match nobody; set ${GROUPS_CLAIM_KEY}`,
+      fields: {
+        entries: hasGroupsClaim(config)
+          ? []
+          : principalsOf(config, "super.users").filter((each) => each.startsWith(GROUP_PREFIX)),
       },
     },
   ];

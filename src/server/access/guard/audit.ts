@@ -25,12 +25,17 @@ export interface DenialEvent {
   readonly rule: string;
 }
 
+/** By the name of a setting or quota. Null stands for a removal. */
+export type ChangedValues = Readonly<Record<string, string | number | null>>;
+
 export interface ChangeEvent {
   readonly event: "change";
   readonly outcome: "succeeded" | "failed";
   readonly request: string;
   /** What was changed. Never a secret setting's value, a credential or the content of a record. */
   readonly resources: readonly string[];
+  /** The new values of each resource, if the change has any. */
+  readonly values?: readonly ChangedValues[];
   /** The error code of a failed change. */
   readonly error?: string | undefined;
 }
@@ -115,10 +120,11 @@ export class AuditLog implements Audit {
   }
 }
 
+export function shortText(text: string): string {
+  return text.length > TEXT_LENGTH ? `${text.slice(0, TEXT_LENGTH)}...` : text;
+}
+
 function shortened(line: LogFields): LogFields {
-  const short = (value: unknown): unknown =>
-    typeof value === "string" && value.length > TEXT_LENGTH
-      ? `${value.slice(0, TEXT_LENGTH)}...`
-      : value;
+  const short = (value: unknown): unknown => (typeof value === "string" ? shortText(value) : value);
   return Object.fromEntries(Object.entries(line).map(([key, value]) => [key, short(value)]));
 }

@@ -106,7 +106,7 @@ describe("security settings", () => {
       mode: "send",
       principals: new Set(given),
     });
-    expect(auditSettingsOf(config)).toEqual({ file: undefined });
+    expect(auditSettingsOf(config)).toEqual({ file: undefined, reads: false });
     expect(auditSettingsOf(parse({}))).toBeUndefined();
   });
 

@@ -131,6 +131,13 @@ describe("a claim", () => {
 
   test.each([
     ["a record that is not due", [record(5), record(6)], "complete"],
+    [
+      "the size of its owners' groups",
+      [1, 2].map((dueMs) =>
+        record(dueMs, { owner: { principal: "User:a", host: "", groups: ["g".repeat(300_000)] } }),
+      ),
+      "full",
+    ],
     ["the target's size limit", [record(1, {}, 2_000), record(2)], "full"],
   ])("ends at %s", (_title, records, outcome) => {
     const due = new DueRecords(5, 1_000);

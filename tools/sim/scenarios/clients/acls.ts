@@ -1,4 +1,6 @@
 /** ACLs change while reads are open, and while a broker is down. */
+
+import { anonymousCaller } from "../../../../src/server/operations/caller.ts";
 import {
   ACL_PROPERTIES,
   AclUsers,
@@ -18,11 +20,16 @@ async function answer(script: Script, outcome: Outcome): Promise<string> {
   return outcome.state;
 }
 
-async function setRights(script: Script, users: AclUsers, how: "create" | "delete"): Promise<void> {
-  users.invariants.expect(RIGHTS, undefined);
-  const changed = users.change(script.broker(CONTROLLER), how, [RIGHTS]);
+async function setRights(
+  script: Script,
+  users: AclUsers,
+  how: "create" | "delete",
+  acl = RIGHTS,
+): Promise<void> {
+  users.invariants.expect(acl, undefined);
+  const changed = users.change(script.broker(CONTROLLER), how, [acl]);
   script.expectEqual("the change is acknowledged", await answer(script, changed), "served");
-  users.invariants.expect(RIGHTS, how === "create");
+  users.invariants.expect(acl, how === "create");
   await script.wait(500);
 }
 
@@ -75,4 +82,26 @@ const staleAclsAtStart = scenario(
   },
 );
 
-export const ACL_SCENARIOS = [revokedRight, staleAclsAtStart];
+const twoTokens = scenario(
+  "two-tokens",
+  "each token of one user has the rights of its own groups",
+  SHAPE,
+  async (script) => {
+    await setRights(
+      script,
+      new AclUsers(script.cluster, TOPIC),
+      "create",
+      topicAcl("Group:shop", "write", TOPIC),
+    );
+    const alice = { ...anonymousCaller("PLAINTEXT", "10.0.0.1"), principal: ALICE };
+    const allowed = [["shop"], [], ["other"]].map((groups) =>
+      script
+        .broker(A)
+        .running?.as?.({ ...alice, groups })
+        .allows("write", "topic", TOPIC),
+    );
+    script.expectEqual("only the member may write", allowed, [true, false, false]);
+  },
+);
+
+export const ACL_SCENARIOS = [revokedRight, twoTokens, staleAclsAtStart];

@@ -122,6 +122,9 @@ export const ADMIN_RULES: {
   })),
   "alter-client-quotas": onCluster("AlterClientQuotas", "alter-configs", (asked) => ({
     resources: asked.entries.map(({ entity }) => `quota ${JSON.stringify(entity)}`),
+    values: asked.entries.map(({ operations }) =>
+      Object.fromEntries(operations.map(({ key, value }) => [key, value])),
+    ),
     errors: ({ errors }) => errors,
     validateOnly: asked.validateOnly,
   })),

@@ -5,7 +5,7 @@ import { toOttlaError } from "../../../../core/model/errors.ts";
 import type { Caller } from "../../../operations/caller.ts";
 import type { NoteObstacle } from "../../../queues/monitor/worker-obstacles.ts";
 import type { ListenerApi } from "../../broker-api.ts";
-import type { Audit } from "../audit.ts";
+import type { Audit, ChangedValues } from "../audit.ts";
 import type { Rights } from "../rights.ts";
 
 export type Operations = Omit<ListenerApi, "brokerId" | "health">;
@@ -84,6 +84,8 @@ export interface Change<Result> {
   readonly request: string;
   /** One for each item of the request. */
   readonly resources: readonly string[];
+  /** One for each resource. */
+  readonly values?: readonly ChangedValues[];
   /** The error of each item. Default: the change succeeds unless it rejects. */
   readonly errors?: (result: Result) => readonly Outcome[];
   readonly validateOnly?: boolean;
@@ -92,21 +94,23 @@ export interface Change<Result> {
 /** Writes one audit line for the items of a change that succeeded, and one for each error code. */
 export async function audited<Result>(
   { audit, caller }: Pick<Call, "audit" | "caller">,
-  { errors, request, resources, validateOnly }: Change<NoInfer<Result>>,
+  { errors, request, resources, validateOnly, values }: Change<NoInfer<Result>>,
   change: Promise<Result>,
 ): Promise<Result> {
   if (validateOnly === true) return await change;
   const record = (outcomeOf: (index: number) => Outcome): void => {
-    const byCode = new Map<string | undefined, string[]>();
-    for (const [index, resource] of resources.entries()) {
+    const byCode = new Map<string | undefined, number[]>();
+    for (const index of resources.keys()) {
       const code = outcomeOf(index)?.code;
       const some = byCode.get(code) ?? [];
       byCode.set(code, some);
-      some.push(resource);
+      some.push(index);
     }
     for (const [error, some] of byCode) {
       const outcome = error === undefined ? "succeeded" : "failed";
-      audit.record(caller, { event: "change", outcome, request, resources: some, error });
+      const pick = <Item>(all: readonly Item[]): Item[] => some.map((index) => all[index] as Item);
+      const changed = { resources: pick(resources), ...(values && { values: pick(values) }) };
+      audit.record(caller, { event: "change", outcome, request, ...changed, error });
     }
   };
   const result = await change.catch((thrown: unknown) => {

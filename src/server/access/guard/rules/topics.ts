@@ -8,6 +8,7 @@ import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { AclOperation, ResourceType } from "../../../../core/security/acl/binding.ts";
 import type { ConfigResourceName } from "../../../operations/admin/admin-api.ts";
 import { SCHEMAS_TOPIC } from "../../../operations/schema-log.ts";
+import { auditedSettings } from "../audited-settings.ts";
 import type { Rights } from "../rights.ts";
 import {
   type AdminRule,
@@ -101,7 +102,13 @@ export const createTopics: AdminRule<"create-topics"> = async (
     ({ name }) => createRefusal(call.rights, "CreateTopics", name),
     (allowed) => {
       const resources = allowed.map(({ name }) => `topic ${name}`);
-      const change = { request: "CreateTopics", resources, errors: errorsOf, validateOnly };
+      const values = allowed.map(({ configs }) =>
+        auditedSettings(
+          "topic",
+          Object.entries(configs).map(([key, value]) => ({ key, value, operation: "set" })),
+        ),
+      );
+      const change = { request: "CreateTopics", resources, values, errors: errorsOf, validateOnly };
       return audited(
         call,
         change,
@@ -204,10 +211,13 @@ export const alterConfigs: AdminRule<"alter-configs"> = async (call, asked, send
         ({ name, operations, resource }) =>
           `${resource} ${name}: ${operations.map(({ key }) => key).join(", ")}`,
       );
+      const values = allowed.map(({ operations, resource }) =>
+        auditedSettings(resource, operations),
+      );
       const altered = send({ ...asked, resources: allowed }).then((reply) => reply.resources);
       return audited(
         call,
-        { request: "AlterConfigs", resources, errors: errorsOf, validateOnly },
+        { request: "AlterConfigs", resources, values, errors: errorsOf, validateOnly },
         altered,
       );
     },

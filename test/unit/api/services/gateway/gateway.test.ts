@@ -41,6 +41,8 @@ test("the broker that executes a forwarded call sees the original caller", async
   const caller = {
     principal: "User:ann",
     listenerName: "API",
+    groups: ["shop"],
+    subject: "id-7",
     clientAddress: "10.0.0.7",
     host: "10.0.0.7",
     protocol: "grpc",

@@ -33,7 +33,7 @@ export function aclOf(user: string, right: string, host = "*"): AclBinding {
     ResourceType,
     string?,
   ];
-  const principal = `User:${user}`;
+  const principal = user.startsWith("Group:") ? user : `User:${user}`;
   return {
     principal,
     host,
@@ -83,6 +83,11 @@ export class GuardedBroker {
       ...anonymousCaller("PLAINTEXT", host, "app"),
       principal: `User:${user}`,
     });
+  }
+
+  /** Ann, with a token that has these groups. */
+  member(...groups: string[]): CallerApi {
+    return this.bare.as({ ...this.as("ann").caller, groups, subject: "id-7" });
   }
 
   settle<Result>(work: Promise<Result> | Result): Promise<Result> {

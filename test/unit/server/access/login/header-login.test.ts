@@ -195,6 +195,7 @@ describe("HTTP", () => {
     const session = await logIn();
     expect(JSON.parse((await send("GET /api/v1/session", session)).text)).toEqual({
       principal: "User:alice",
+      groups: [],
       mechanism: "Basic",
       expiresAt: expect.any(String),
       loginRequired: true,

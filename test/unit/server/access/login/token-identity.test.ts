@@ -1,0 +1,60 @@
+/** Which identities a token may take. */
+import { expect, onTestFinished, test } from "vitest";
+import { anonymousCaller } from "../../../../../src/server/operations/caller.ts";
+import { aclOf } from "../guard/guard-fixture.ts";
+import { openLogins } from "./login-fixture.ts";
+
+async function open(settings: Record<string, string> = {}) {
+  const fixture = await openLogins("GRPC", {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    ...settings,
+  });
+  onTestFinished(fixture.close);
+  const attempt = { caller: anonymousCaller("SECURE", "10.0.0.7"), mechanism: "Bearer" };
+  const logIn = async (claims) =>
+    fixture.authenticator?.of("SECURE")?.token(attempt, await fixture.provider.token(claims));
+  return { ...fixture, logIn };
+}
+
+test.each([
+  ["admin", {}, "failed"],
+  ["admin", { "authorizer.mode": "audit" }, "failed"],
+  ["admin", { "super.users": "User:admin" }, "succeeded"],
+  ["admin", { "super.users": "User:root", "admin.password.file": "" }, "succeeded"],
+  ["admin", { "authorizer.class.name": "" }, "succeeded"],
+  ["ANONYMOUS", { "super.users": "User:ANONYMOUS" }, "failed"],
+  ["*", {}, "failed"],
+])("a token for %s with %j has %s", async (sub, settings, outcome) => {
+  const { logIn } = await open(settings);
+  expect(await logIn({ sub })).toMatchObject({ outcome });
+});
+
+test("a token always names a user", async () => {
+  const { logIn } = await open();
+  expect(await logIn({ sub: "Ottla:broker" })).toMatchObject({
+    session: { principal: "User:Ottla:broker" },
+  });
+});
+
+test("a token with groups is refused until every broker can apply them", async () => {
+  const { logIn, state } = await open({ "sasl.oauthbearer.groups.claim.name": "groups" });
+  const groups = ["shop"];
+  Object.assign(state, { ready: false, image: { ...state.image, metadataVersion: 11 } });
+  expect(await logIn({ groups })).toMatchObject({ outcome: "unavailable" });
+  state.ready = true;
+  expect(await logIn({ groups })).toEqual({
+    outcome: "failed",
+    message: expect.stringContaining("ottla cluster upgrade"),
+  });
+  expect(await logIn({})).toMatchObject({ outcome: "succeeded" });
+  state.image = { ...state.image, metadataVersion: 12 };
+  expect(await logIn({ groups })).toMatchObject({ session: { groups } });
+});
+
+test("a listener without a groups claim warns once of the ACLs that it cannot apply", async () => {
+  const { logIn, logs, state } = await open();
+  state.image = { ...state.image, acls: new Map([["", aclOf("Group:shop", "deny read topic t")]]) };
+  for (const sub of ["ann", "bob"])
+    expect(await logIn({ sub, groups: ["shop"] })).toMatchObject({ session: { groups: [] } });
+  expect(logs.filter((line) => line.includes("groups.claim.name"))).toHaveLength(1);
+});

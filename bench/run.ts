@@ -45,6 +45,7 @@ import {
   streamsRestart,
 } from "./workloads/streams/streams.ts";
 import { batchSizes, throughput } from "./workloads/throughput.ts";
+import { tokenGroups } from "./workloads/token-groups.ts";
 import { validation } from "./workloads/validation.ts";
 
 interface Options extends ComparisonFlags {
@@ -60,7 +61,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed logins logins-node reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -133,6 +134,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "overload-mixed": () => mixedOverload(Number(options.scale)),
   logins: () => logins(runs, "light"),
   "logins-node": () => logins(runs, "node"),
+  "token-groups": () => tokenGroups(runs, Number(options.scale)),
   reassignment: () => reassignment(runs),
   remote: () => remote(Number(options.scale)),
   standby: () => standby(Number(options.scale)),

@@ -5,6 +5,7 @@ import { printable } from "../api/services/inspect/wording.ts";
 import { count } from "../core/base/text.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { EXIT, type ExitCode, exitCodeOf } from "../main/exit-codes.ts";
+import { Mistakes } from "../resources/core/mistakes.ts";
 import { paint, type Style } from "./colour.ts";
 import { adaptAdvice } from "./suggestions.ts";
 
@@ -98,6 +99,9 @@ export function formatError(thrown: unknown): { readonly text: string; readonly 
   if (thrown instanceof UsageError) return { text: `error: ${thrown.message}`, exit: EXIT.USAGE };
   const error = toOttlaError(thrown);
   const exit = exitCodeOf(error.code);
+  if (thrown instanceof Mistakes) {
+    return { text: `${error.message.replace(/^/gm, "error: ")}\nNothing was changed.`, exit };
+  }
   const lines = [`error: ${error.message} (${error.code})`, `  ${error.action}`];
   if (exit === EXIT.BROKEN && thrown instanceof Error && thrown.stack !== undefined) {
     lines.push(thrown.stack);

@@ -13,6 +13,8 @@ export const EXIT = {
   UNREACHABLE: 4,
   /** `produce`: some records were not acknowledged; `log verify`: something is damaged. */
   RECORDS_FAILED: 5,
+  /** `apply --check`: the cluster differs from the files. */
+  DRIFT: 6,
   /** `broker`: its data directory cannot be written at all. */
   READ_ONLY: 10,
   /** `broker`: its data directory, or something in it, belongs to another user. */

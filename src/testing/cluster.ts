@@ -26,6 +26,7 @@ import {
   type StartClusterOptions,
   type StopOptions,
 } from "./options.ts";
+import { applyFiles, readFiles } from "./resources.ts";
 import { prepareSecurity } from "./security.ts";
 import { type ClusterClientOptions, createTopics } from "./topics.ts";
 
@@ -85,10 +86,12 @@ export class Cluster implements AsyncDisposable {
   /** Resolves once every broker is unfenced. A write to three replicas can then be acknowledged. */
   static async start(given: StartClusterOptions = {}): Promise<Cluster> {
     const options = parseStartOptions(given);
+    const resources = await readFiles([options.apply ?? []].flat());
     for (let tries = 1; ; tries++) {
       const cluster = await Cluster.#make(options);
       try {
         await Promise.all([...cluster.#members.keys()].map((id) => cluster.startBroker(id)));
+        if (resources) await applyFiles(resources, cluster, cluster.#startTimeoutMs);
         await createTopics(cluster.clientOptions, options.topics ?? [], cluster.#startTimeoutMs);
         return cluster;
       } catch (thrown) {

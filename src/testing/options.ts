@@ -30,6 +30,8 @@ export interface StartClusterOptions {
   readonly controllers?: number | undefined;
   /** Topics to create. Every broker knows them when `startCluster` resolves. */
   readonly topics?: readonly (string | NewTopic)[] | undefined;
+  /** Resource files, or directories of them, to apply as `ottla apply` does. */
+  readonly apply?: string | readonly string[] | undefined;
   /** Sets `auto.create.topics.enable`. Default false. */
   readonly autoCreateTopics?: boolean | undefined;
   /**
@@ -81,6 +83,9 @@ const startOptions = optionsObject<StartClusterOptions>("startCluster()", "call"
   controllers: optional(int32),
   topics: optional(
     arrayOf((value, field) => (typeof value === "string" ? value : newTopic(value, field))),
+  ),
+  apply: optional((value, field) =>
+    (typeof value === "string" ? systemString : arrayOf(systemString))(value, field),
   ),
   autoCreateTopics: optional(boolean),
   secure: optional(boolean),

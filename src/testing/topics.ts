@@ -12,7 +12,7 @@ export interface ClusterClientOptions extends Partial<Pick<ClusterSecurity, "tls
   readonly bootstrapServers: readonly string[];
 }
 
-const POLL_MS = 20;
+export const POLL_MS = 20;
 
 /** Resolves once every broker reports a leader for each partition. Keeps topics that exist. */
 export async function createTopics(
@@ -28,8 +28,19 @@ export async function createTopics(
   } finally {
     await admin.close();
   }
+  await waitForTopics(
+    options,
+    wanted.map(({ name }) => name),
+    timeoutMs,
+  );
+}
+
+export async function waitForTopics(
+  options: ClusterClientOptions,
+  names: readonly string[],
+  timeoutMs: number,
+): Promise<void> {
   const environment = clientEnvironment({}, "", options);
-  const names = wanted.map(({ name }) => name);
   for (const address of parseBootstrapServers(options.bootstrapServers)) {
     const connection = environment.transport.connect(address);
     try {

@@ -105,14 +105,15 @@ const LAYERS = {
     `${API} core/registry server/concurrency adapters/system adapters schema client ${services("inspect gateway registry")}`,
     "node: zod",
   ),
+  resources: layer(`${COMMON} core/metadata schema client client/schema`, "node: yaml zod"),
   main: layer(`${PROCESS} adapters/grpc`, "node: @peculiar/x509 reflect-metadata"),
-  testing: layer(`${PROCESS} client main`, "node:"),
+  testing: layer(`${PROCESS} client resources main`, "node:"),
   simulation: layer(
     `${BROKER} adapters/system adapters adapters/grpc gen schema client client/schema api/grpc api/http api/services/registry`,
     "node: @grpc/grpc-js",
   ),
   cli: layer(
-    `${PROCESS} client schema client/schema streams mirror api/services/inspect main`,
+    `${PROCESS} client schema client/schema streams mirror api/services/inspect resources main`,
     "node: commander cli-progress csv-parse string-width zod",
   ),
 };

@@ -125,6 +125,18 @@ security:
   enabled: false
   # The password of the super user admin. Default: a random one in the Secret NAME-admin.
   adminPasswordSecret: { name: "", key: password }
+  # Single sign-on. With issuer and jwksUrl, every listener also accepts the provider's tokens.
+  oidc:
+    issuer: ""
+    jwksUrl: ""
+    audience: ottla
+    userClaim: sub
+    groupsClaim: groups
+    # With clientId, people sign in to the console. clientSecret names a Secret with the key client-secret.
+    clientId: ""
+    clientSecret: ""
+    # The address at which browsers reach the console. Default: https:// and ingress.host.
+    publicUrl: ""
   tls:
     # generated, certManager or secrets. Each broker has a Secret NAME-broker-ID with tls.crt, tls.key and ca.crt.
     source: generated
@@ -139,14 +151,20 @@ security:
     # The pods are prepared for the Secrets of this many brokers. Raising it causes a rolling restart.
     maxBrokers: 12
 
-# Created or updated after each installation and upgrade, and never deleted.
-#   - { name: orders, partitions: 6, replicationFactor: 3, configs: { retention.ms: 86400000 } }
+# Created or updated after each installation and upgrade, and never deleted. A setting or an ACL that
+# you remove from these two lists is removed from the cluster.
+#   - { name: orders, partitions: 6, replicationFactor: 3, configs: { retention.ms: 1d } }
 topics: []
 # Without passwordSecret, a user gets a random password in the Secret NAME-user-USER.
 #   - name: billing
 #     passwordSecret: { name: billing, key: password }
 #     acls: [{ operation: read, resourceType: topic, resourceName: orders }]
 users: []
+setup:
+  # Also removes the settings and ACLs of these topics and users that the chart did not apply.
+  prune: false
+  # Makes changes that can lose records, such as a shorter retention. Otherwise they are only reported.
+  allowShorten: false
 
 backup:
   # remote.log.storage.url, such as s3://bucket/prefix?region=eu-west-1. Empty turns backups off.

@@ -26,6 +26,7 @@ import {
   securityDirectoryOf,
   wasSecure,
 } from "../../main/security/local-security.ts";
+import type { Resources } from "../../resources/core/model.ts";
 import { note, UsageError } from "../output.ts";
 import type { ConsoleServer } from "./tour/console-server.ts";
 import type { SupervisedBroker } from "./tour/tour.ts";
@@ -38,6 +39,8 @@ export interface DevOptions {
   readonly secure?: boolean;
   /** Settings for every broker, from `--set`. */
   readonly settings?: ReadonlyMap<string, string>;
+  /** From `--apply`. */
+  readonly resources?: Resources | undefined;
 }
 
 /** An event, as `--output json` prints it. */
@@ -75,6 +78,7 @@ export type DevEvent =
       readonly securityDirectory?: string;
     }
   | ({ readonly event: "upgraded" } & ClusterUpgrade)
+  | { readonly event: "applied"; readonly changes: readonly string[] }
   | { readonly event: "stopped" };
 
 const CONSOLE_PORT = 9290;
@@ -180,6 +184,7 @@ export class DevSupervisor {
     }
     this.#started = true;
     const [consoleUrl] = await Promise.all([this.#serveConsole(), this.#upgrade()]);
+    if (!this.#stopping) await this.#apply();
     if (this.#stopping) return await this.#console?.close();
     const { bootstrapServers, kafkaBootstrapServers } = this;
     const httpAddresses = this.#members.map((member) => this.#httpUrlOf(member));
@@ -208,6 +213,24 @@ export class DevSupervisor {
   /** Settles when no broker is running or waiting to restart. */
   async stopped(): Promise<void> {
     await Promise.all(this.#members.map(({ child }) => child.process?.exited));
+  }
+
+  async #apply(): Promise<void> {
+    const { resources } = this.#options;
+    if (resources === undefined) return;
+    try {
+      const { applyAtStart } = await import("../../resources/apply.ts");
+      const plan = await applyAtStart(
+        resources,
+        this.connection,
+        this.#httpUrlOf(this.#members[0]!),
+      );
+      for (const warning of plan.warnings) note(`warning: ${warning}`);
+      this.#report({ event: "applied", changes: plan.steps.map(({ text }) => text) });
+    } catch (thrown) {
+      if (!this.#stopping) await this.stop();
+      throw thrown;
+    }
   }
 
   async #prepareSecurity(): Promise<void> {

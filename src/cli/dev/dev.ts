@@ -6,11 +6,12 @@ import { FIRST_GRPC_PORT, LOCAL_BROKERS_MAX, PORT_OFFSET_MAX } from "../../main/
 import { parseAssignment } from "../../main/properties.ts";
 import { securityFiles } from "../../main/security/layout.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
+import type { Resources } from "../../resources/core/model.ts";
 import { collect, integer } from "../arguments.ts";
 import { dormantTieringText } from "../cluster/cluster-upgrade.ts";
 import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
-import { writeJson, writeLine } from "../output.ts";
+import { printable, writeJson, writeLine } from "../output.ts";
 import { readProfiles } from "../profile/profile-file.ts";
 import { ownCommand, shellWord, userShell } from "../suggestions.ts";
 import { type DevEvent, DevSupervisor } from "./dev-supervisor.ts";
@@ -22,6 +23,7 @@ interface Options extends OutputOptions {
   readonly portOffset: number;
   readonly restart: boolean;
   readonly secure: boolean;
+  readonly apply: readonly string[];
   readonly set: readonly string[];
 }
 
@@ -49,6 +51,7 @@ export function registerDev(program: Command): void {
       )
       .option("--secure", "require TLS and a login on every listener, and enforce ACLs", false)
       .option("--set <key=value>", "a setting for every broker; repeatable", collect, [])
+      .option("--apply <files...>", "resource files to apply before the cluster is ready", [])
       .option("--no-restart", "do not restart a broker that dies")
       .addHelpText(
         "after",
@@ -59,6 +62,7 @@ Missing topics are auto-created on the first write. To see a failover, kill -9 o
 Examples:
   $ ottla dev
   $ ottla dev --secure
+  $ ottla dev --apply shop.yaml
   $ ottla dev --brokers 5 --data /tmp/five --port-offset 100
   $ ottla dev --set num.partitions=3 --set auto.create.topics.enable=false
   $ ottla dev --output json`,
@@ -76,6 +80,7 @@ async function runDev(options: Options): Promise<void> {
       portOffset: options.portOffset,
       restart: options.restart,
       secure: options.secure,
+      resources: await resourcesOf(options),
       settings: new Map(options.set.map((text) => parseAssignment(text, "--set"))),
     },
     print,
@@ -92,6 +97,12 @@ async function runDev(options: Options): Promise<void> {
   });
   await supervisor.stopped();
   print({ event: "stopped" });
+}
+
+async function resourcesOf({ apply }: Options): Promise<Resources | undefined> {
+  if (apply.length === 0) return undefined;
+  const { readResources } = await import("../../resources/files/resources.ts");
+  return await readResources(apply);
 }
 
 async function needsAddress({ portOffset }: Options): Promise<boolean> {
@@ -149,6 +160,8 @@ function describeEvent(event: DevEvent, options: Run, began: number): string {
     }
     case "upgraded":
       return `metadata.version was raised from ${event.previousMetadataVersion} to ${event.metadataVersion}${dormantTieringText(event)}`;
+    case "applied":
+      return event.changes.map(printable).join("\n") || "the resource files need no changes";
     case "ready":
       return readyText(event, options, performance.now() - began);
     case "stopped":

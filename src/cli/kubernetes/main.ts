@@ -6,6 +6,7 @@ import { Command } from "commander";
 import type { Admin } from "../../client/index.ts";
 import { type ClusterOptions, withAdmin, withCluster } from "../common.ts";
 import { note } from "../output.ts";
+import { openTarget } from "../resources/connect.ts";
 import { runProgram } from "../root-command.ts";
 import { inClusterApi } from "./api.ts";
 
@@ -29,9 +30,10 @@ task("credentials").action(async (spec) => {
   const { ensureCredentials } = await import("./credentials.ts");
   await ensureCredentials(inClusterApi(), spec, note);
 });
-adminTask("setup", async (admin, spec: import("./setup.ts").SetupSpec) => {
+withCluster(task("setup")).action(async (spec, options: ClusterOptions) => {
   const { setUp } = await import("./setup.ts");
-  await setUp(admin, spec, note);
+  await using target = await openTarget(options);
+  await setUp(inClusterApi(), target, spec, note);
 });
 adminTask("drain", async (admin, spec: import("./drain.ts").DrainSpec) => {
   const { drain } = await import("./drain.ts");

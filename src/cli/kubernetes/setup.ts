@@ -1,20 +1,15 @@
-/** Creates the users and topics in the chart's values, and rebalances. It never deletes anything. */
-import type { Admin, NewAcl, NewTopic } from "../../client/index.ts";
+/** Waits for the brokers, applies the chart's values, and rebalances. */
+import type { Admin } from "../../client/index.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { Target } from "../../resources/target.ts";
 import { formatJob, isMoving } from "../reassign/wording.ts";
-import { readSecretFile } from "../secret-input.ts";
-import type { Log } from "./api.ts";
+import type { KubernetesApi, Log } from "./api.ts";
+import { applyValues, type Values } from "./values.ts";
 import { waitFor } from "./wait.ts";
 
-export interface SetupSpec {
+export interface SetupSpec extends Values {
   /** Placement needs brokers 1 to this number to be live. */
   readonly brokers: number;
-  readonly users: readonly {
-    readonly name: string;
-    readonly passwordFile: string;
-    readonly acls: readonly Omit<NewAcl, "principal">[];
-  }[];
-  readonly topics: readonly NewTopic[];
   readonly rebalance?: { readonly throttleBytesPerSecond: number };
 }
 
@@ -22,7 +17,13 @@ const BROKERS_MS = 900_000;
 /** A longer rebalance continues in the controller, so that it does not time out the upgrade. */
 const FOLLOW_MS = 120_000;
 
-export async function setUp(admin: Admin, spec: SetupSpec, log: Log): Promise<void> {
+export async function setUp(
+  api: KubernetesApi,
+  target: Target,
+  spec: SetupSpec,
+  log: Log,
+): Promise<void> {
+  const { admin } = target;
   await waitFor(`${spec.brokers} live brokers`, BROKERS_MS, async () => {
     const cluster = await admin.describeCluster().catch((thrown: unknown) => {
       const error = toOttlaError(thrown);
@@ -35,37 +36,8 @@ export async function setUp(admin: Admin, spec: SetupSpec, log: Log): Promise<vo
     );
     return live?.length === spec.brokers || undefined;
   });
-  for (const user of spec.users) {
-    await setUpUser(admin, user);
-    log(`user ${user.name} is set up`);
-  }
-  for (const topic of spec.topics) {
-    await setUpTopic(admin, topic);
-    log(`topic ${topic.name} is set up`);
-  }
+  await applyValues(api, target, spec, log);
   if (spec.rebalance) await rebalance(admin, spec.rebalance.throttleBytesPerSecond, log);
-}
-
-async function setUpUser(admin: Admin, user: SetupSpec["users"][number]): Promise<void> {
-  const { acls, name } = user;
-  const password = await readSecretFile(user.passwordFile, "password");
-  const exists = (await admin.listUsers()).some((each) => each.name === name);
-  await (exists ? admin.alterUser(name, password) : admin.createUser(name, password));
-  if (acls.length === 0) return;
-  await admin.createAcls(acls.map((acl) => ({ ...acl, principal: `User:${name}` })));
-}
-
-async function setUpTopic(admin: Admin, topic: NewTopic): Promise<void> {
-  const { configs = {}, name, partitions = 0 } = topic;
-  await admin.createTopics([topic], { ifNotExists: true });
-  const [described] = await admin.describeTopics([name]);
-  if (partitions > (described?.partitions.length ?? 0)) {
-    await admin.createPartitions({ topic: name, partitions });
-  }
-  const changes = Object.entries(configs).map(
-    ([key, value]) => ({ key, operation: "set", value }) as const,
-  );
-  if (changes.length > 0) await admin.alterConfigs([{ type: "topic", name, changes }]);
 }
 
 async function rebalance(admin: Admin, throttleBytesPerSecond: number, log: Log): Promise<void> {

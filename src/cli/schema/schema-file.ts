@@ -1,26 +1,18 @@
 /** Reads a schema file. Its encoding and line endings do not change the schema. */
 import { extname } from "node:path";
 import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
-import type { SchemaType } from "../../core/model/schema-types.ts";
+import { SCHEMA_FILE_TYPES, type SchemaType } from "../../core/model/schema-types.ts";
 import { withoutComments } from "../../schema/avro/comments.ts";
 import { UsageError } from "../output.ts";
 import { checkFiles, openInput, placeOf } from "../records/produce-input.ts";
 import { asUtf8 } from "../records/text-encoding.ts";
-
-const TYPES: ReadonlyMap<string, SchemaType> = new Map([
-  [".avsc", "AVRO"],
-  [".avro", "AVRO"],
-  [".json", "JSON"],
-  [".jsonschema", "JSON"],
-  [".proto", "PROTOBUF"],
-]);
 
 export async function readSchemaFile(
   file: string,
   type: SchemaType | undefined,
 ): Promise<{ readonly schemaType: SchemaType; readonly schema: string }> {
   const name = placeOf(file, undefined);
-  const schemaType = type ?? TYPES.get(extname(file).toLowerCase());
+  const schemaType = type ?? SCHEMA_FILE_TYPES.get(extname(file).toLowerCase());
   if (schemaType === undefined) {
     throw new UsageError(
       `the format of ${name} is not known; give --type, or name the file .avsc, .json or .proto`,

@@ -3,6 +3,15 @@
 export const SCHEMA_TYPES = ["AVRO", "JSON", "PROTOBUF"] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
 
+/** By the ending of a file's name. */
+export const SCHEMA_FILE_TYPES: ReadonlyMap<string, SchemaType> = /* @__PURE__ */ new Map([
+  [".avsc", "AVRO"],
+  [".avro", "AVRO"],
+  [".json", "JSON"],
+  [".jsonschema", "JSON"],
+  [".proto", "PROTOBUF"],
+]);
+
 /** A schema that another one imports, under the name by which it is imported. */
 export interface ResolvedReference {
   readonly name: string;

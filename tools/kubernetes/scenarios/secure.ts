@@ -65,6 +65,13 @@ export async function secure(scene: Scene): Promise<void> {
       }
     });
 
+    await step("a user that leaves the values loses its ACLs", async () => {
+      const list = "kubectl exec ottla-0 -- ottla acl list";
+      assert.match(await run(list), /User:billing/);
+      await helm({ users: [] });
+      assert.doesNotMatch(await run(list), /User:billing/);
+    });
+
     await step("a broker's container has only its own key", async () => {
       const find = "find /etc/ottla /secrets -name tls.key -exec cat {} +";
       const keys = await run("kubectl exec -i ottla-1 -- sh", `${find}; true`);

@@ -45,15 +45,30 @@
 {{- end }}
 
 {{- if $secure }}
+{{- $oidc := $v.security.oidc | default dict }}
+{{- $tokens := ternary "" ",OAUTHBEARER" (empty $oidc.issuer) }}
+{{- if $oidc.issuer }}
+{{- $_ := set $s "sasl.oauthbearer.expected.issuer" $oidc.issuer }}
+{{- $_ := set $s "sasl.oauthbearer.jwks.endpoint.url" $oidc.jwksUrl }}
+{{- /* `helm upgrade --reuse-values` from an older chart lacks the defaults. */}}
+{{- $_ := set $s "sasl.oauthbearer.expected.audience" ($oidc.audience | default "ottla") }}
+{{- $_ := set $s "sasl.oauthbearer.sub.claim.name" ($oidc.userClaim | default "sub") }}
+{{- with dig "groupsClaim" "groups" $oidc }}{{ $_ := set $s "sasl.oauthbearer.groups.claim.name" . }}{{ end }}
+{{- end }}
+{{- if and $isBroker $oidc.clientId }}
+{{- $_ := set $s "console.oidc.client.id" $oidc.clientId }}
+{{- $_ := set $s "console.public.url" ($oidc.publicUrl | default (print "https://" $v.ingress.host)) }}
+{{- if $oidc.clientSecret }}{{ $_ := set $s "console.oidc.client.secret.file" "/etc/ottla/oidc/client-secret" }}{{ end }}
+{{- end }}
 {{- $_ := set $s "inter.broker.tls" "required" }}
 {{- $_ := set $s "ssl.ca.location" "/etc/ottla/tls/current/ca.crt" }}
 {{- $_ := set $s "ssl.certificate.location" "/etc/ottla/tls/current/tls.crt" }}
 {{- $_ := set $s "ssl.key.location" "/etc/ottla/tls/current/tls.key" }}
-{{- $_ := set $s "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN" }}
+{{- $_ := set $s "sasl.enabled.mechanisms" (print "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN" $tokens) }}
 {{- $_ := set $s "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer" }}
 {{- $_ := set $s "admin.password.file" "/etc/ottla/login/admin.password" }}
 {{- range $logins }}
-{{- $_ := set $s (printf "listener.name.%s.sasl.enabled.mechanisms" .) "PLAIN" }}
+{{- $_ := set $s (printf "listener.name.%s.sasl.enabled.mechanisms" .) (print "PLAIN" $tokens) }}
 {{- $_ := set $s (printf "listener.name.%s.ssl.client.auth" .) "requested" }}
 {{- end }}
 {{- with $v.security.tls.principal }}{{ $_ := set $s "inter.broker.principals" . }}{{ end }}

@@ -19,6 +19,12 @@
 {{- fail "voterSpread=hard and rack.nodeLabel=kubernetes.io/hostname would be two constraints on one label; an empty rack.nodeLabel also makes each node a rack" }}
 {{- end }}
 {{- if and $v.users (not $secure) }}{{ fail "users needs security.enabled=true" }}{{ end }}
+{{- with $v.security.oidc }}{{ if or .issuer .jwksUrl .clientId .clientSecret .publicUrl }}
+{{- if not $secure }}{{ fail "security.oidc needs security.enabled=true" }}{{ end }}
+{{- if not (and .issuer .jwksUrl) }}{{ fail "security.oidc needs both issuer and jwksUrl" }}{{ end }}
+{{- if and (or .clientSecret .publicUrl) (not .clientId) }}{{ fail "security.oidc.clientSecret and publicUrl need security.oidc.clientId" }}{{ end }}
+{{- if and .clientId (not (or .publicUrl $v.ingress.host)) }}{{ fail "security.oidc.clientId needs security.oidc.publicUrl or ingress.host" }}{{ end }}
+{{- end }}{{ end }}
 {{- with $v.mirror }}
 {{- if and .enabled (not (and .source .topics)) }}{{ fail "mirror.enabled needs mirror.source and mirror.topics" }}{{ end }}
 {{- end }}

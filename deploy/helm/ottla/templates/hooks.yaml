@@ -36,15 +36,23 @@ spec:
 {{- if and $v.scaling.rebalance (lt (int $before) (int $v.replicas)) }}
 {{- $_ := set $spec "rebalance" (pick $v.scaling "throttleBytesPerSecond") }}
 {{- end }}
-{{- if or $users $v.topics $spec.rebalance }}
+{{- /* With empty values the Job still withdraws what earlier values granted, but waits for no broker. */}}
+{{- if not (or $users $v.topics $spec.rebalance) }}{{ $_ := set $spec "brokers" 0 }}{{ end }}
 {{- $setup := printf "%s-setup" $name }}
+{{- $others := list }}
+{{- range include "ottla.users" . | fromJson | keys | sortAlpha }}{{ if not (has . $users) }}{{ $others = append $others . }}{{ end }}{{ end }}
+{{- $spec = merge $spec (dict "record" $setup "otherUsers" $others) ($v.setup | default dict) }}
+{{- $events = "post-install,post-upgrade,post-rollback" }}
+{{- $create := dict "apiGroups" (list "") "resources" (list "configmaps") "verbs" (list "create") }}
+{{- $change := dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list $setup) "verbs" (list "get" "patch") }}
+{{- include "ottla.account" (list . $setup (list $create $change) (include "ottla.hook" (list $events -1) | fromJson)) }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $setup }}
   labels: {{ include "ottla.labels" (list . $setup) }}
-  annotations: {{ include "ottla.hook" (list "post-install,post-upgrade" 0) }}
+  annotations: {{ set (include "ottla.hook" (list $events 0) | fromJson) "helm.sh/hook-output-log-policy" "hook-succeeded,hook-failed" | toJson }}
 spec:
   backoffLimit: 2
   template:
@@ -52,7 +60,7 @@ spec:
       labels: {{ include "ottla.labels" (list . $setup) }}
     spec:
       {{- include "ottla.pod" . | nindent 6 }}
-      automountServiceAccountToken: false
+      serviceAccountName: {{ $setup }}
       restartPolicy: Never
       containers:
         - {{ include "ottla.task" (list . "setup" $spec) | indent 10 | trim }}
@@ -60,7 +68,6 @@ spec:
       {{- if $v.security.enabled }}
       volumes: {{- include "ottla.loginVolume" (concat (list . "login" "admin") $users) | nindent 8 }}
       {{- end }}
-{{- end }}
 ---
 {{- $test := printf "%s-test" $name }}
 apiVersion: v1

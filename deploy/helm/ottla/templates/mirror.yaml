@@ -27,7 +27,7 @@ spec:
       initContainers:
         # Waits for the cluster and creates the user. `helm --wait` runs the setup hook only after this pod.
         {{- $users := include "ottla.setupUsers" (ternary (list $ "mirror") (list $) $secure) | fromJsonArray }}
-        - {{ include "ottla.task" (list $ "setup" (dict "brokers" 0 "topics" list "users" $users)) | indent 10 | trim }}
+        - {{ include "ottla.task" (list $ "setup" (dict "brokers" 0 "isPart" true "topics" list "users" $users)) | indent 10 | trim }}
           {{- include "ottla.client" (list $ "admin" "admin") | nindent 10 }}
       containers:
         - name: mirror

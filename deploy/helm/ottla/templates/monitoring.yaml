@@ -22,7 +22,7 @@ spec:
       {{- if $secure }}
       initContainers:
         # The setup hook would be too late, because `helm --wait` waits for this pod first.
-        {{- $spec := dict "brokers" 0 "topics" list "users" (include "ottla.setupUsers" (list . "monitor") | fromJsonArray) }}
+        {{- $spec := dict "brokers" 0 "isPart" true "topics" list "users" (include "ottla.setupUsers" (list . "monitor") | fromJsonArray) }}
         - {{ include "ottla.task" (list . "setup" $spec) | indent 10 | trim }}
           {{- include "ottla.client" (list . "admin" "admin") | nindent 10 }}
       volumes:

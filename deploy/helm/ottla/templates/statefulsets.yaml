@@ -150,6 +150,9 @@ spec:
             - { name: login, mountPath: /etc/ottla/login, readOnly: true }
             - { name: tls, mountPath: /etc/ottla/tls{{ if not $copies }}/current{{ end }}, readOnly: true }
             {{- end }}
+            {{- if and $isBroker ($v.security.oidc).clientSecret }}
+            - { name: oidc, mountPath: /etc/ottla/oidc, readOnly: true }
+            {{- end }}
             {{- if $v.backup.caSecret }}
             - { name: store-ca, mountPath: /etc/ottla/store, readOnly: true }
             {{- end }}
@@ -184,6 +187,9 @@ spec:
               {{- end }}
         {{- else if $secure }}
         - { name: tls, secret: { secretName: {{ quote $v.security.tls.sharedSecret }}, defaultMode: 288 } }
+        {{- end }}
+        {{- with and $isBroker ($v.security.oidc).clientSecret }}
+        - { name: oidc, secret: { secretName: {{ quote . }}, defaultMode: 288 } }
         {{- end }}
         {{- with $v.backup.caSecret }}
         # Optional, because a broker with data has to start without its store.

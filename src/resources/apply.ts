@@ -1,0 +1,82 @@
+/** Compares resources with a cluster, and applies the difference. */
+import type { ClientOptions } from "../client/options.ts";
+import { SchemaRegistry } from "../client/schema/registry.ts";
+import { count } from "../core/base/text.ts";
+import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { refuseIfAny } from "./core/mistakes.ts";
+import type { Consent, Plan, Policy, Resources, Step } from "./core/model.ts";
+import { planOf, unconfirmed } from "./core/plan.ts";
+import { readCurrent } from "./read-current.ts";
+import { batchesOf, type Context, send } from "./requests.ts";
+import { Subjects } from "./subjects.ts";
+import { Target } from "./target.ts";
+import { type Refusal, refusalsOf } from "./validate.ts";
+
+export interface Comparison extends Plan {
+  /** Asks the cluster whether it would accept the steps. */
+  refusals(steps: readonly Step[]): Promise<Refusal[]>;
+  /** Runs the steps, unless one lacks its consent or would be refused. Then it throws `Mistakes`. */
+  apply(
+    steps: readonly Step[],
+    allowed: readonly Consent[],
+    onDone?: (step: Step) => unknown,
+  ): Promise<void>;
+}
+
+export async function compare(
+  target: Target,
+  wanted: Resources,
+  policy: Policy = {},
+): Promise<Comparison> {
+  const subjects = new Subjects(target, wanted.subjects);
+  const current = await readCurrent(target, subjects, wanted);
+  const refusals: Comparison["refusals"] = (steps) =>
+    refusalsOf(steps, wanted, current, { target, subjects, validateOnly: true });
+  return {
+    ...planOf(wanted, current, policy),
+    refusals,
+    async apply(steps, allowed, onDone) {
+      const refused = await refusals(steps);
+      const messages = [...refused.map(({ message }) => message), ...unconfirmed(steps, allowed)];
+      refuseIfAny(refused[0]?.code ?? "INVALID_REQUEST", messages);
+      await run(steps, { target, subjects, validateOnly: false }, onDone);
+    },
+  };
+}
+
+async function run(
+  steps: readonly Step[],
+  context: Context,
+  onDone?: (step: Step) => unknown,
+): Promise<void> {
+  let doneCount = 0;
+  for (const batch of batchesOf(steps)) {
+    await send(batch, context).catch((cause: unknown) => {
+      const { code, message } = toOttlaError(cause);
+      const { entry, text } = batch[0]!;
+      const others = batch.length > 1 ? ", or a change of the same kind after it" : "";
+      const state = `At least ${doneCount} of ${count(steps.length, "change")} succeeded; apply the files again for the rest`;
+      throw new OttlaError(
+        code,
+        `${entry.at()}: could not ${text}${others}: ${message}. ${state}`,
+        { cause },
+      );
+    });
+    doneCount += batch.length;
+    for (const step of batch) await onDone?.(step);
+  }
+}
+
+/** For `ottla dev` and `startCluster`, which make no change that needs a consent. */
+export async function applyAtStart(
+  wanted: Resources,
+  options: ClientOptions,
+  registryUrl: string,
+): Promise<Plan> {
+  const registry = new SchemaRegistry({ url: registryUrl, tls: options.tls, auth: options.auth });
+  await using target = new Target(options, registry);
+  const plan = await compare(target, wanted);
+  refuseIfAny("INVALID_REQUEST", plan.conflicts);
+  await plan.apply(plan.steps, []);
+  return plan;
+}

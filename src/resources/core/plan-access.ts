@@ -1,0 +1,92 @@
+/** The steps for users, ACLs, quotas and limits. */
+import type { TopicLimit } from "../../core/model/topic-limits.ts";
+import { type AclBinding, aclKey, formatAcl } from "../../core/security/acl/binding.ts";
+import { quotaEntityKey, quotaWarnings } from "../../core/security/quota/entity.ts";
+import { changesOf, formatChanges, type Values } from "./changes.ts";
+import { about, type Current, type Plan, type Policy, type Resources, type User } from "./model.ts";
+
+export function planUser(plan: Plan, entry: User, { users }: Current, policy: Policy): void {
+  const { absent, id, name, passwordFile } = entry;
+  const step = { entry, item: entry };
+  if (absent) {
+    if (users.has(name))
+      plan.steps.push({ action: "delete-user", ...step, text: `delete ${id}`, needs: "delete" });
+  } else if (passwordFile === undefined) {
+    if (!users.has(name))
+      plan.conflicts.push(about(entry, "it does not exist; add a passwordFile to create it"));
+  } else if (!users.has(name)) {
+    plan.steps.push({ action: "create-user", ...step, text: `create ${id}` });
+  } else if (policy.updatePasswords) {
+    plan.steps.push({ action: "set-password", ...step, text: `set the password of ${id}` });
+  }
+}
+
+export function planAcls(plan: Plan, wanted: Resources, current: Current, { keeps }: Policy): void {
+  const owners = new Map(wanted.acls.map((entry) => [entry.principal, entry]));
+  const listed = new Map(
+    wanted.acls.flatMap(({ acls }) => acls.map((acl) => [aclKey(acl), acl] as const)),
+  );
+  const existing = new Set(current.acls.map(aclKey));
+  // In this order, no Allow is ever in force without the Deny that belongs to it.
+  for (const item of startingWith("deny", [...listed.values()])) {
+    const entry = owners.get(item.principal);
+    if (entry === undefined || existing.has(aclKey(item))) continue;
+    plan.steps.push({ action: "add-acl", entry, item, text: `add ACL: ${formatAcl(item)}` });
+  }
+  for (const item of startingWith("allow", current.acls)) {
+    const entry = owners.get(item.principal);
+    if (entry === undefined || listed.has(aclKey(item))) continue;
+    if (keeps?.(entry, aclKey(item), `the ACL "${formatAcl(item)}"`)) continue;
+    plan.steps.push({ action: "remove-acl", entry, item, text: `remove ACL: ${formatAcl(item)}` });
+  }
+  for (const user of wanted.users) {
+    const principal = `User:${user.name}`;
+    if (!user.absent || !current.users.has(user.name) || owners.has(principal)) continue;
+    const message = `its ACLs stay; to remove them, list ${principal} under acls with rules: []`;
+    plan.warnings.push(about(user, message));
+  }
+}
+
+function startingWith(
+  permission: AclBinding["permission"],
+  acls: readonly AclBinding[],
+): AclBinding[] {
+  const rank = (acl: AclBinding): number => (acl.permission === permission ? 0 : 1);
+  return acls.toSorted((left, right) => rank(left) - rank(right));
+}
+
+export function planQuotas(plan: Plan, wanted: Resources, current: Current): void {
+  const existing = new Map(
+    current.quotas.map(({ entity, values }) => [quotaEntityKey(entity), values]),
+  );
+  for (const entry of wanted.quotas) {
+    const { entity, id, values } = entry;
+    plan.warnings.push(...quotaWarnings(values).map((text) => about(entry, text)));
+    const before = existing.get(quotaEntityKey(entity)) ?? {};
+    const changes = changesOf<number>(before, values);
+    if (changes === undefined) continue;
+    const text = `change ${id}: ${formatChanges(changes, before)}`;
+    plan.steps.push({ action: "set-quota", entry, item: { entity, changes }, text });
+  }
+}
+
+export function rulesOf(limit: TopicLimit): Values<number | boolean> {
+  const { deletionProtection, maxPartitions, maxRetentionMs, minReplicationFactor } = limit;
+  return {
+    maxPartitions,
+    minReplicationFactor,
+    maxRetentionMs,
+    deletionProtection: deletionProtection || undefined,
+  };
+}
+
+export function planLimits(plan: Plan, wanted: Resources, current: Current): void {
+  for (const entry of wanted.limits) {
+    const { id, prefix } = entry;
+    const before = rulesOf(current.limits.find((limit) => limit.prefix === prefix) ?? { prefix });
+    const changes = changesOf(before, rulesOf(entry));
+    if (changes === undefined) continue;
+    const text = `change ${id}: ${formatChanges(changes, before)}`;
+    plan.steps.push({ action: "set-limit", entry, item: { prefix, changes }, text });
+  }
+}

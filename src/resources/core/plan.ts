@@ -1,0 +1,64 @@
+/**
+ * Turns files and a cluster into steps. An entry owns all settings, ACLs or quotas of what it names,
+ * and nothing else changes. No state is kept, so an interrupted run is finished by planning again.
+ */
+import type { Action, Consent, Current, Plan, Policy, Resources, Step } from "./model.ts";
+import { planAcls, planLimits, planQuotas, planUser } from "./plan-access.ts";
+import { planSubject } from "./plan-subjects.ts";
+import { planTopic } from "./plan-topics.ts";
+import { settingsSteps } from "./settings.ts";
+
+/**
+ * Restrictions precede the users and topics that they restrict. Deletions free partitions for new
+ * topics, and a queue's hold precedes a shorter retention. Steps that can lock the caller out come last.
+ */
+const ORDER: readonly Action[] = [
+  "set-limit",
+  "set-quota",
+  "add-acl",
+  "create-user",
+  "set-compatibility",
+  "register-schema",
+  "delete-subject",
+  "delete-topic",
+  "create-topic",
+  "configure-group",
+  "configure-topic",
+  "add-partitions",
+  "remove-acl",
+  "delete-user",
+  "set-password",
+];
+
+export function planOf(wanted: Resources, current: Current, policy: Policy = {}): Plan {
+  const plan: Plan = { steps: [], conflicts: [], warnings: [] };
+  for (const topic of wanted.topics) planTopic(plan, topic, current, policy);
+  for (const group of wanted.groups) {
+    plan.steps.push(
+      ...settingsSteps("group", group, current.settings.group.get(group.name)!, policy),
+    );
+  }
+  for (const user of wanted.users) planUser(plan, user, current, policy);
+  planAcls(plan, wanted, current, policy);
+  planQuotas(plan, wanted, current);
+  planLimits(plan, wanted, current);
+  for (const subject of wanted.subjects)
+    planSubject(plan, subject, current.subjects.get(subject.name)!);
+  plan.steps.sort((left, right) => ORDER.indexOf(left.action) - ORDER.indexOf(right.action));
+  return plan;
+}
+
+const RISKS: Readonly<Record<Consent, string>> = {
+  delete: "This cannot be undone",
+  shorten: "This can lose records",
+  "more-partitions": "This sends keys to other partitions",
+};
+
+/** One message for each step that needs a consent which was not given. */
+export function unconfirmed(steps: readonly Step[], allowed: readonly Consent[]): string[] {
+  return steps.flatMap(({ entry, needs, text }) =>
+    needs === undefined || allowed.includes(needs)
+      ? []
+      : [`${entry.at()}: ${text}. ${RISKS[needs]}; confirm it with: ottla apply --allow-${needs}`],
+  );
+}

@@ -1,0 +1,228 @@
+/** Writes what a cluster has as a resource file. Applying that file changes nothing. */
+import { Document, visit } from "yaml";
+import { inContextOf } from "../client/schema/contexts.ts";
+import type { SchemaVersion } from "../client/schema/types.ts";
+import { compareText } from "../core/base/text.ts";
+import { toOttlaError } from "../core/model/errors.ts";
+import { isInternalTopic, MONITOR_TOPIC } from "../core/model/internal-topics.ts";
+import { type AclBinding, aclKey, WILDCARD } from "../core/security/acl/binding.ts";
+import type { Values } from "./core/changes.ts";
+import type { CurrentSettings, Resources, Scope } from "./core/model.ts";
+import { rulesOf } from "./core/plan-access.ts";
+import { replicationFactorOf } from "./core/plan-topics.ts";
+import { withUnit } from "./core/quantities.ts";
+import { TEMPORARY_KEYS } from "./core/settings.ts";
+import { DEFAULT_ENTITY } from "./files/format.ts";
+import { ownConfig } from "./subjects.ts";
+import { isDenied, type Target } from "./target.ts";
+
+export type List = keyof Resources;
+
+export interface Export {
+  readonly content: Partial<Record<List, readonly object[]>>;
+  /** What was left out, and why. */
+  readonly omissions: readonly string[];
+}
+
+interface Context {
+  readonly target: Target;
+  readonly matches: (name: string) => boolean;
+  readonly omit: (what: string, why: string) => void;
+}
+
+/** `prefix` selects entries by their name. For a principal, that is the part after its type. */
+export async function exportResources(
+  target: Target,
+  lists: readonly List[],
+  prefix = "",
+): Promise<Export> {
+  const content: Export["content"] = {};
+  const omissions: string[] = [];
+  const context: Context = {
+    target,
+    matches: (name) => name.startsWith(prefix),
+    omit: (what, why) => omissions.push(`not exported: ${what}, because ${why}`),
+  };
+  for (const list of lists) {
+    const entries = await unlessDenied(context, list, EXPORTS[list](context));
+    if (entries?.length) content[list] = entries;
+  }
+  return { content, omissions };
+}
+
+export function asYaml({ content, omissions }: Export): string {
+  const document = new Document(content, { aliasDuplicateObjects: false });
+  visit(document, {
+    Map(_, map) {
+      if (map.has("operation")) map.flow = true;
+    },
+  });
+  document.commentBefore =
+    omissions.map((line) => ` ${line.replace(/\p{Cc}/gu, " ")}`).join("\n") || null;
+  return document.toString({ lineWidth: 0 });
+}
+
+const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> = {
+  async topics(context) {
+    const all = await context.target.topics();
+    const isOwn = (name: string): boolean =>
+      isInternalTopic(name, Infinity) || name === "_schemas" || name === MONITOR_TOPIC;
+    const names = [...all.keys()].filter((name) => context.matches(name) && !isOwn(name));
+    return (await settingsOf(context, "topic", names)).flatMap(([name, { own }]) => {
+      const topic = all.get(name)!;
+      if (topic.isMirror) {
+        context.omit(`topic ${name}`, "it is a mirror");
+        return [];
+      }
+      return {
+        name,
+        partitions: topic.partitions.length,
+        replicationFactor: replicationFactorOf(topic),
+        configs: written(own),
+      };
+    });
+  },
+
+  async groups(context) {
+    const { matches, omit, target } = context;
+    let names = await target.configuredGroups();
+    if (names === undefined) {
+      omit("the settings of unused groups", "brokers before 0.5.0 cannot list them");
+      names = (await target.admin.listGroups()).map(({ groupId }) => groupId);
+    }
+    const found = await settingsOf(context, "group", names.filter(matches).sort(compareText));
+    return found
+      .map(([name, { own }]) => ({ name, configs: written(own) }))
+      .filter(({ configs }) => configs);
+  },
+
+  async users({ matches, target }) {
+    return (await target.admin.listUsers())
+      .filter(({ name }) => matches(name))
+      .map(({ name }) => ({ name }));
+  },
+
+  async acls({ matches, target }) {
+    const acls = await target.admin.describeAcls().catch((thrown: unknown) => {
+      if (toOttlaError(thrown).code === "SECURITY_DISABLED") return [];
+      throw thrown;
+    });
+    return grouped(acls, ({ principal }) => principal)
+      .filter(([principal]) => matches(principal.slice(principal.indexOf(":") + 1)))
+      .map(([principal, own]) => ({
+        principal,
+        rules: grouped(own, (acl) => aclKey({ ...acl, operation: "all" })).map(([, same]) =>
+          ruleOf(same),
+        ),
+      }));
+  },
+
+  async quotas({ matches, target }) {
+    return (await target.admin.describeClientQuotas())
+      .filter(({ entity }) => Object.values(entity).some((name) => matches(name ?? "")))
+      .map(({ entity, values }) => ({
+        ...Object.fromEntries(
+          Object.entries(entity).map(([field, name]) => [field, name ?? DEFAULT_ENTITY]),
+        ),
+        ...written(values),
+      }));
+  },
+
+  async limits({ matches, target }) {
+    return (await target.admin.describeTopicLimits())
+      .filter(({ prefix }) => matches(prefix))
+      .map((limit) => ({ prefix: limit.prefix, ...written(rulesOf(limit)) }));
+  },
+
+  async subjects(context) {
+    const { registry } = context.target;
+    const latest = new Map<string, SchemaVersion>();
+    for (const name of (await registry.subjects()).filter(context.matches).sort(compareText)) {
+      const found = await unlessDenied(context, `subject ${name}`, registry.getVersion(name));
+      if (found !== undefined) latest.set(name, found);
+    }
+    const entries: object[] = [];
+    for (const [name, { metadata, references = [], ruleSet, schema, schemaType }] of latest) {
+      const config = await unlessDenied(
+        context,
+        `the compatibility level of ${name}`,
+        ownConfig(registry, name),
+      );
+      const { compatibilityLevel: compatibility, ...others } = config ?? {};
+      for (const [key, value] of Object.entries({ metadata, ruleSet, ...others })) {
+        if (value) context.omit(`${key} of subject ${name}`, "files cannot hold it");
+      }
+      // Another cluster gives the exported schemas other version numbers.
+      const portable = references.map(({ version, ...rest }) =>
+        latest.get(inContextOf(name, rest.subject))?.version === version
+          ? rest
+          : { ...rest, version },
+      );
+      entries.push({
+        name,
+        compatibility,
+        schemaType,
+        schema,
+        references: portable.length > 0 ? portable : undefined,
+      });
+    }
+    return entries;
+  },
+};
+
+async function unlessDenied<Result>(
+  { omit }: Context,
+  what: string,
+  read: Promise<Result>,
+): Promise<Result | undefined> {
+  try {
+    return await read;
+  } catch (thrown) {
+    if (!isDenied(thrown)) throw thrown;
+    omit(what, (thrown as Error).message);
+    return undefined;
+  }
+}
+
+async function settingsOf(
+  { omit, target }: Context,
+  scope: Scope,
+  names: readonly string[],
+): Promise<[string, CurrentSettings][]> {
+  const { found, refused } = await target.settings(scope, names);
+  for (const [name, { message }] of refused) omit(`${scope} ${name}`, message);
+  return [...found];
+}
+
+/** The values as a person would write them. Undefined if there are none. */
+function written(values: Values): Values | undefined {
+  const entries = Object.entries(values).flatMap(([key, value]) => {
+    if (value === undefined || TEMPORARY_KEYS.has(key)) return [];
+    const text = withUnit(key, value);
+    const isPlain = /^(?:true|false|0|-?[1-9]\d{0,14}|\d\.\d{0,5}[1-9])$/.test(text);
+    return [[key, isPlain ? JSON.parse(text) : text]];
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+/** One rule for ACLs that differ only in their operation. */
+function ruleOf(same: readonly AclBinding[]): object {
+  const { host, operation, patternType, permission, resourceName, resourceType } = same[0]!;
+  return {
+    operation: same.length === 1 ? operation : same.map((acl) => acl.operation),
+    resourceType,
+    ...(resourceType !== "cluster" && { resourceName }),
+    ...(patternType !== "literal" && { patternType }),
+    ...(host !== WILDCARD && { host }),
+    ...(permission !== "allow" && { permission }),
+  };
+}
+
+function grouped<Item>(items: readonly Item[], keyOf: (item: Item) => string): [string, Item[]][] {
+  const groups = new Map<string, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item]);
+  }
+  return [...groups].sort(([left], [right]) => compareText(left, right));
+}

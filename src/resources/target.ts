@@ -1,0 +1,140 @@
+/** The cluster that files are compared with. */
+import { Admin } from "../client/admin/admin.ts";
+import { CONFIG_RESOURCE_TYPE } from "../client/admin/enums.ts";
+import { ClusterClient } from "../client/cluster/cluster-client.ts";
+import type { ConfigEntryMessage, UnaryCalls, UnaryName } from "../client/cluster/messages.ts";
+import { errorFrom } from "../client/errors.ts";
+import type { ClientOptions } from "../client/options.ts";
+import { SchemaRegistryError } from "../client/schema/errors.ts";
+import type { SchemaRegistry } from "../client/schema/registry.ts";
+import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { Mistakes } from "./core/mistakes.ts";
+import {
+  about,
+  type CurrentSettings,
+  type CurrentTopic,
+  type Entry,
+  type Scope,
+} from "./core/model.ts";
+import { canonical, LOSSES } from "./core/settings.ts";
+
+/** Each description has every key with its documentation, which makes about 6 KB. */
+const DESCRIBED_AT_ONCE_COUNT = 250;
+
+export class Target implements AsyncDisposable {
+  readonly admin: Admin;
+  /** For reads that need the error of each item, where `admin` gives only the first. */
+  readonly #cluster: ClusterClient;
+  readonly #registry: SchemaRegistry | undefined;
+
+  constructor(options: ClientOptions, registry?: SchemaRegistry) {
+    this.admin = new Admin(options);
+    this.#cluster = new ClusterClient(options);
+    this.#registry = registry;
+  }
+
+  get registry(): SchemaRegistry {
+    if (this.#registry !== undefined) return this.#registry;
+    throw new OttlaError(
+      "INVALID_ARGUMENT",
+      "the schema registry is not known; give --registry-url",
+    );
+  }
+
+  /** The topics that the caller may describe, sorted by name. */
+  async topics(): Promise<Map<string, CurrentTopic>> {
+    const topics = await this.admin.listTopics();
+    const { mirrors } = await this.#read("DescribeMirrors", { statesOnly: true }).catch(
+      (thrown: unknown) => {
+        if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return { mirrors: [] };
+        throw thrown;
+      },
+    );
+    const mirrored = new Set(
+      mirrors.filter(({ state }) => state !== "promoted").map(({ name }) => name),
+    );
+    return new Map(
+      topics.map(({ name, partitions }) => [name, { partitions, isMirror: mirrored.has(name) }]),
+    );
+  }
+
+  /** A topic that is in neither map does not exist. */
+  async settings(
+    scope: Scope,
+    names: readonly string[],
+  ): Promise<{ found: Map<string, CurrentSettings>; refused: Map<string, OttlaError> }> {
+    const [found, refused] = [new Map<string, CurrentSettings>(), new Map<string, OttlaError>()];
+    const type = CONFIG_RESOURCE_TYPE[scope];
+    for (let start = 0; start < names.length; start += DESCRIBED_AT_ONCE_COUNT) {
+      const resources = names
+        .slice(start, start + DESCRIBED_AT_ONCE_COUNT)
+        .map((name) => ({ type, name }));
+      const reply = await this.#read("DescribeConfigs", { resources });
+      for (const { entries, error, resource } of reply.resources) {
+        const name = resource?.name ?? "";
+        if (error === null) found.set(name, settingsOf(scope, entries));
+        else if (isDenied(errorFrom(error))) refused.set(name, errorFrom(error));
+        else if (error.code !== "UNKNOWN_TOPIC_OR_PARTITION") throw errorFrom(error);
+      }
+    }
+    return { found, refused };
+  }
+
+  /** The groups with settings. Undefined if the broker is too old to list them. */
+  async configuredGroups(): Promise<readonly string[] | undefined> {
+    const reply = await this.#read("DescribeConfigs", { resources: [], listGroups: true });
+    return reply.configuredGroups?.names;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#cluster.close();
+    await this.admin.close();
+  }
+
+  #read<Name extends UnaryName>(
+    name: Name,
+    request: UnaryCalls[Name]["request"],
+  ): Promise<UnaryCalls[Name]["response"]> {
+    return this.#cluster.find(name, request, {
+      timeoutMs: this.#cluster.options.requestTimeoutMs,
+      hedge: true,
+    });
+  }
+}
+
+function settingsOf(scope: Scope, entries: readonly ConfigEntryMessage[]): CurrentSettings {
+  const own: Record<string, string> = {};
+  const defaults: Record<string, string> = {};
+  const ownSource = `DYNAMIC_${scope.toUpperCase()}_CONFIG`;
+  for (const { fallback, key, source, value } of entries) {
+    if (source === ownSource) own[key] = canonical(scope, key, value);
+    const inherited = source === ownSource ? fallback : value;
+    if (typeof inherited !== "string") continue;
+    defaults[key] = key in LOSSES ? canonical(scope, key, inherited) : inherited;
+  }
+  return { own, defaults };
+}
+
+export function isDenied(thrown: unknown): boolean {
+  if (thrown instanceof SchemaRegistryError) return thrown.status === 403;
+  return thrown instanceof OttlaError && thrown.code.endsWith("AUTHORIZATION_FAILED");
+}
+
+/** Whether the cluster objects to a request, and not to the connection or the login. */
+export function isRefusal(thrown: unknown): thrown is OttlaError {
+  if (!(thrown instanceof OttlaError)) return false;
+  return (
+    !thrown.retriable && !/AUTHENTICATION|TLS|NO_BROKER|TIMED_OUT|UNAVAILABLE/.test(thrown.code)
+  );
+}
+
+/** Reports a refusal as a mistake in the entry. */
+export async function forEntry<Result>(entry: Entry, read: () => Promise<Result>): Promise<Result> {
+  try {
+    return await read();
+  } catch (thrown) {
+    throw isRefusal(thrown)
+      ? new Mistakes(thrown.code, about(entry, `${thrown.message} (${thrown.code})`))
+      : thrown;
+  }
+}

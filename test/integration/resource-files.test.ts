@@ -1,0 +1,292 @@
+/** `ottla apply`, `ottla export` and the chart's setup task, against one secure broker. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import fc from "fast-check";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { KubernetesApi } from "../../src/cli/kubernetes/api.ts";
+import { applyValues, type Values } from "../../src/cli/kubernetes/values.ts";
+import { SchemaRegistry } from "../../src/client/schema/index.ts";
+import { compare } from "../../src/resources/apply.ts";
+import type { Consent } from "../../src/resources/core/model.ts";
+import { asYaml, exportResources } from "../../src/resources/export.ts";
+import { parseResources } from "../../src/resources/files/resources.ts";
+import { Target } from "../../src/resources/target.ts";
+import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { ottla } from "../support/cli.ts";
+
+const ALL: readonly Consent[] = ["delete", "shorten", "more-partitions"];
+const LISTS = ["topics", "groups", "users", "acls", "quotas", "limits", "subjects"] as const;
+const directory = mkdtempSync(join(tmpdir(), "ottla-apply-"));
+const passwordFile = join(directory, "password");
+let cluster: Cluster;
+let root: Target;
+let team: Target;
+
+beforeAll(async () => {
+  writeFileSync(passwordFile, "a-test-password\r\n");
+  const rules = ["topic", "group", "subject"].map((resourceType) => ({
+    resourceType,
+    operation: "all",
+    resourceName: "shop.",
+    patternType: "prefixed",
+  }));
+  const file = {
+    topics: [{ name: "salaries" }],
+    groups: [{ name: "payroll", configs: { "share.retry.backoff.ms": 1 } }],
+    users: [{ name: "shop", passwordFile: "password" }],
+    acls: [{ principal: "User:shop", rules }],
+  };
+  writeFileSync(join(directory, "start.json"), JSON.stringify(file));
+  cluster = await startCluster({
+    brokers: 1,
+    secure: true,
+    apply: directory,
+    properties: { "log.retention.hours": 24 },
+  });
+  const connect = (auth: { username: string; password: string }) =>
+    new Target(
+      { ...cluster.clientOptions, auth },
+      new SchemaRegistry({ url: cluster.httpUrl, tls: cluster.security.tls, auth }),
+    );
+  root = connect(cluster.security.auth);
+  team = connect({ username: "shop", password: "a-test-password" });
+});
+
+afterAll(async () => {
+  for (const each of [root, team, cluster]) await each?.[Symbol.asyncDispose]();
+  rmSync(directory, { recursive: true });
+});
+
+const plan = (target: Target, file: string | object) =>
+  compare(
+    target,
+    parseResources([{ name: "f", text: typeof file === "string" ? file : JSON.stringify(file) }]),
+  );
+
+async function apply(
+  target: Target,
+  file: string | object,
+  allowed: readonly Consent[] = [],
+): Promise<string[]> {
+  const found = await plan(target, file);
+  expect(found.conflicts).toEqual([]);
+  await found.apply(found.steps, allowed);
+  return found.steps.map(({ text }) => text);
+}
+
+it("lets a team check, apply and export its file with the command", async () => {
+  const environment = {
+    OTTLA_BOOTSTRAP_SERVERS: cluster.bootstrapServers.join(),
+    OTTLA_REGISTRY_URL: cluster.httpUrl,
+    OTTLA_CA_FILE: cluster.security.caFile,
+    OTTLA_USERNAME: "shop",
+    OTTLA_PASSWORD_FILE: passwordFile,
+  };
+  const input = `topics: [{ name: shop.a, configs: { retention.ms: 3d } }]
+groups: [{ name: shop.q, configs: { share.delivery.count.limit: 7 } }]
+subjects: [{ name: shop.a-value, schema: '"int"', compatibility: full }]`;
+  const run = (...words: string[]) => ottla(words, { environment, input });
+  const checked = await run("apply", "-", "--check");
+  expect(checked.code, checked.stderr).toBe(6);
+  expect(await run("apply", "-")).toEqual({
+    code: 0,
+    stdout: checked.stdout,
+    stderr: "Made 4 changes.\n",
+  });
+  const { stderr, stdout } = await run("export");
+  expect(stdout).toMatch(/retention.ms: 3d.*shop\.q.*FULL/s);
+  expect(stdout).not.toMatch(/salaries|payroll/);
+  expect(stderr).toContain("not exported: acls");
+  expect(await apply(team, stdout)).toEqual([]);
+});
+
+it.each([
+  "topics: [{ name: salaries, absent: true }]",
+  "groups: [{ name: payroll }]",
+  "users: [{ name: shop, absent: true }]",
+  "acls: [{ principal: User:shop, rules: [] }]",
+  "quotas: [{ user: shop }]",
+  "limits: [{ prefix: sal }]",
+  "subjects: [{ name: salaries-value, absent: true }]",
+])("does not take what is hidden as absent: %s", async (file) => {
+  await expect(plan(team, file)).rejects.toThrow(/^f:1: /);
+});
+
+it("asks before the broker's default shortens a topic", async () => {
+  const bare = "topics: [{ name: shop.b }]";
+  await apply(team, "topics: [{ name: shop.b, configs: { retention.ms: 1h } }]");
+  expect(await apply(team, bare)).toEqual(["change topic shop.b: retention.ms 1h -> default (1d)"]);
+  await apply(team, "topics: [{ name: shop.b, configs: { retention.ms: 2d } }]");
+  await expect(apply(team, bare)).rejects.toThrow("--allow-shorten");
+});
+
+it.each([
+  ["topics: [{ name: salaries, absent: true }]", /f:2: .*--allow-delete/],
+  ["topics: [{ name: salaries, partitions: 2 }]", /f:2: .*--allow-more-partitions/],
+  ["topics:\n- name: x\n- { name: y, replicationFactor: 5 }\n- name: z", /f:4: topic y/],
+  ["groups: [{ name: g, configs: { share.session.timeout.ms: 1 } }]", /f:2: group g/],
+  ["users: [{ name: u, passwordFile: none }]", /f:2: user u: passwordFile cannot be read/],
+  ["subjects: [{ name: s, schema: '{' }]", /f:2: subject s: the schema is not valid/],
+  ["limits: [{ prefix: x, maxRetentionMs: 1h }]\ntopics: [{ name: x }]", /f:3: .*not 1d/],
+])("changes nothing if a later step would fail: %j", async (file, message) => {
+  await expect(
+    apply(root, `quotas: [{ user: early, producer_byte_rate: 1MB }]\n${file}`),
+  ).rejects.toThrow(message);
+  expect(await root.admin.describeClientQuotas({ user: "early" })).toEqual([]);
+});
+
+it("raises a limit and uses it in one run", async () => {
+  await apply(root, "limits: [{ prefix: big, maxPartitions: 1 }]");
+  expect(
+    await apply(
+      root,
+      "limits: [{ prefix: big, maxPartitions: 2 }]\ntopics: [{ name: big, partitions: 2 }]",
+    ),
+  ).toHaveLength(2);
+});
+
+it("registers references first, checks their users, and deletes them last", async () => {
+  const file = (type: string) => ({
+    subjects: [
+      {
+        name: "shop.list",
+        schema: '{"type":"array","items":"M"}',
+        references: [{ name: "M", subject: "shop.m" }],
+      },
+      {
+        name: "shop.m",
+        compatibility: "NONE",
+        schema: JSON.stringify({ type: "record", name: "M", fields: [{ name: "a", type }] }),
+      },
+    ],
+  });
+  await apply(team, file("int"));
+  expect(await apply(team, file("long"))).toHaveLength(2);
+  await expect(apply(team, file("string"))).rejects.toThrow(
+    "f:1: subject shop.list: the schema is not compatible",
+  );
+  expect(await apply(team, asYaml(await exportResources(team, ["subjects"])))).toEqual([]);
+  await apply(
+    team,
+    { subjects: ["shop.m", "shop.list"].map((name) => ({ name, absent: true })) },
+    ALL,
+  );
+  expect(await team.registry.subjects({ prefix: "shop.m" })).toEqual([]);
+});
+
+it("finishes an interrupted run, and then neither the file nor an export changes anything", async () => {
+  const of = fc.constantFrom;
+  const some = (fields: Record<string, fc.Arbitrary<unknown>>) =>
+    fc.record(fields, { requiredKeys: [] });
+  const entries = (key: string, names: string[], fields: fc.Arbitrary<object>) =>
+    fc.tuple(...names.map((name) => fields.map((rest) => ({ [key]: name, ...rest }))));
+  const absent = of(false, false, true);
+  const rule = fc.record({
+    operation: of<unknown>("read", ["read", "write"]),
+    resourceType: of("topic", "subject"),
+    resourceName: of("*", "1.0", "null"),
+    patternType: of("literal", "prefixed"),
+    permission: of("allow", "deny"),
+  });
+  const configs = some({
+    "retention.ms": of("-1", "36h", "9223372036854775807"),
+    "cleanup.policy": of("", "delete, compact"),
+    "min.cleanable.dirty.ratio": of(".10", "1e-7"),
+  });
+  const files = fc.record({
+    topics: entries("name", ["007", "true"], some({ configs, absent })),
+    groups: entries(
+      "name",
+      ["a: b"],
+      some({
+        configs: some({
+          "share.retry.backoff.ms": of("0", "2s"),
+          "errors.deadletterqueue.topic.name": of("", "1.10"),
+        }),
+      }),
+    ),
+    users: entries("name", ["Zoë"], fc.record({ passwordFile: of(passwordFile), absent })),
+    acls: entries(
+      "principal",
+      ["User:Zoë", "Group:/a b"],
+      fc.record({ rules: fc.array(rule, { maxLength: 3 }) }),
+    ),
+    quotas: entries(
+      "clientId",
+      ["<default>", "1"],
+      some({ producer_byte_rate: of("1GB", "999999999"), request_percentage: of(0.5, 20) }),
+    ),
+    limits: entries(
+      "prefix",
+      ["p."],
+      some({ maxPartitions: of(0, 5), maxRetentionMs: of("1w"), deletionProtection: fc.boolean() }),
+    ),
+    subjects: entries(
+      "name",
+      ["p/1"],
+      fc.record({
+        schema: of('{"type": "string"}', '"bytes"'),
+        compatibility: of(undefined, "NONE", "FULL"),
+        absent,
+      }),
+    ),
+  });
+  const property = fc.asyncProperty(files, fc.nat(), async (file, cut) => {
+    const first = await plan(root, file);
+    const done = cut % (first.steps.length + 1);
+    await first.apply(first.steps.slice(0, done), ALL);
+    expect(await apply(root, file, ALL)).toEqual(first.steps.slice(done).map(({ text }) => text));
+    expect(await apply(root, file)).toEqual([]);
+    const exported = await exportResources(root, LISTS);
+    expect(await apply(root, cut % 2 ? asYaml(exported) : exported.content)).toEqual([]);
+  });
+  // Each run starts from the cluster that the last one left, so a failure cannot be shrunk.
+  await fc.assert(property, { numRuns: 12, endOnFailure: true });
+});
+
+it("withdraws what the chart applied, and reports what it did not", async () => {
+  let stored: object | undefined;
+  const store = async (_: string, object: object) => {
+    stored = object;
+  };
+  const api = { get: async () => stored, create: store, patch: store } as KubernetesApi;
+  const upgrade = async (values: Partial<Values>): Promise<string> => {
+    const lines: string[] = [];
+    await applyValues(api, root, { users: [], topics: [], record: "r", ...values }, (line) =>
+      lines.push(line),
+    );
+    return lines.join("\n");
+  };
+  const principal = "User:billing";
+  const acl = (resourceName: string) =>
+    ({ operation: "read", resourceType: "topic", resourceName }) as const;
+  const reading = (...names: string[]) => ({
+    users: [{ name: "billing", passwordFile, acls: names.map(acl) }],
+  });
+  const readable = async () =>
+    (await root.admin.describeAcls({ principal })).map(({ resourceName }) => resourceName);
+
+  await root.admin.createAcls([{ ...acl("by-hand"), principal }]);
+  expect(await upgrade(reading("*"))).toMatch(/by-hand" is not in the values.*User:shop/s);
+  await upgrade(reading("orders"));
+  expect(await readable()).toEqual(["by-hand", "orders"]);
+  expect(await upgrade({})).toContain("user billing is no longer in the values");
+  expect(await readable()).toEqual(["by-hand"]);
+  await upgrade({ ...reading(), prune: true });
+  expect(await readable()).toEqual([]);
+
+  const configs = { "retention.ms": -1 };
+  await upgrade({
+    topics: [{ name: "chart", partitions: 2, configs: { ...configs, "segment.ms": 1e9 } }],
+  });
+  const differing = { name: "chart", partitions: 1, replicationFactor: 3, configs };
+  expect(await upgrade({ topics: [differing] })).toMatch(
+    /cannot be removed.*\nchange topic chart: segment.ms/s,
+  );
+  const topics = [{ name: "chart" }];
+  expect(await upgrade({ topics })).toMatch(/^warning: did not change .*allowShorten=true$/);
+  expect(await upgrade({ topics, allowShorten: true })).toBe(
+    "change topic chart: retention.ms -1 -> default (1d)",
+  );
+});

@@ -1,0 +1,67 @@
+import { expect, it } from "vitest";
+import type { Current } from "../../../src/resources/core/model.ts";
+import { planOf } from "../../../src/resources/core/plan.ts";
+import { settingsSteps } from "../../../src/resources/core/settings.ts";
+import { parseResources } from "../../../src/resources/files/resources.ts";
+
+const read = (text: string) => parseResources([{ name: "f", text }]);
+const defaults = { "retention.ms": "50", "retention.bytes": "-1", "cleanup.policy": "delete" };
+const clusterWith = (replicas: number[], isr: number[], isMirror = false): Current => ({
+  topics: new Map([["a", { partitions: [{ replicas, isr }], isMirror }]]),
+  settings: { topic: new Map([["a", { own: {}, defaults }]]), group: new Map() },
+  users: new Set(),
+  acls: [],
+  quotas: [],
+  limits: [],
+  subjects: new Map(),
+});
+
+it.each([
+  ["topic", {}, { "retention.ms": "49" }, ["shorten"]],
+  ["topic", {}, { "retention.ms": "-1" }, [undefined]],
+  ["topic", { "retention.ms": "51" }, {}, ["shorten"]],
+  ["topic", { "retention.ms": "-1" }, {}, ["shorten"]],
+  ["topic", { "retention.ms": "50" }, {}, [undefined]],
+  ["topic", {}, { "retention.bytes": "9" }, ["shorten"]],
+  ["topic", { "cleanup.policy": "compact" }, {}, ["shorten"]],
+  ["topic", { "remote.storage.enable": "true" }, {}, ["shorten"]],
+  // The default of this key is not known.
+  ["topic", { "delete.retention.ms": "1" }, {}, ["shorten"]],
+  ["topic", { "leader.replication.throttled.replicas": "*" }, {}, []],
+  ["group", { "errors.deadletterqueue.topic.name": "dead" }, {}, ["shorten"]],
+  ["group", { "share.paused": "true" }, {}, []],
+] as const)("a %s from %j to %j needs %j", (scope, own, configs, needs) => {
+  const entry = { id: "a", name: "a", at: () => "", configs };
+  expect(settingsSteps(scope, entry, { own, defaults }, {}).map((step) => step.needs)).toEqual(
+    needs,
+  );
+});
+
+it("refuses another replication factor, but leaves moving replicas and mirrors alone", () => {
+  const wanted = read("topics: [{ name: a, replicationFactor: 1 }]");
+  expect(planOf(wanted, clusterWith([1, 2], [1, 2])).conflicts).toHaveLength(1);
+  const skipped = { steps: [], conflicts: [], warnings: [expect.any(String)] };
+  expect(planOf(wanted, clusterWith([1, 2], [1]))).toEqual(skipped);
+  expect(planOf(read("topics: [{ name: a, absent: true }]"), clusterWith([1], [1], true))).toEqual(
+    skipped,
+  );
+});
+
+it("adds Denies first and removes them last", () => {
+  const file = (operation: string, permissions: string[]) => {
+    const rules = permissions.map((permission) => ({
+      operation,
+      permission,
+      resourceType: "cluster",
+    }));
+    return read(JSON.stringify({ acls: [{ principal: "User:a", rules }] }));
+  };
+  const acls = file("alter", ["deny", "allow"]).acls[0]!.acls;
+  const { steps } = planOf(file("Describe", ["allow", "deny"]), { ...clusterWith([], []), acls });
+  expect(steps.map(({ text }) => text.split(" User")[0])).toEqual([
+    "add ACL: deny",
+    "add ACL: allow",
+    "remove ACL: allow",
+    "remove ACL: deny",
+  ]);
+});

@@ -11,6 +11,7 @@ import { PAIRED_ROWS } from "./peers/rows.ts";
 import { type Figure, jsonOf, tableOf } from "./report.ts";
 import { aborts } from "./workloads/aborts.ts";
 import { aged } from "./workloads/aged.ts";
+import { applyCheck } from "./workloads/apply.ts";
 import { cleaner, cleanerKeys } from "./workloads/cleaner.ts";
 import { clients } from "./workloads/clients.ts";
 import { commits } from "./workloads/commits.ts";
@@ -61,7 +62,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -121,6 +122,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   clients: () => clients(runs, options.baseline),
   http: () => http(runs),
   registry: () => registry(runs),
+  apply: () => applyCheck(runs, Number(options.scale)),
   validation: () => validation(runs),
   latency: () => latency(runs),
   startup: () => startup(Math.max(runs, 5)),

@@ -21,6 +21,8 @@ import { registerMonitor } from "./monitor/monitor.ts";
 import { registerProfile } from "./profile/profile.ts";
 import { registerConsume } from "./records/consume.ts";
 import { registerProduce } from "./records/produce.ts";
+import { registerApply } from "./resources/apply.ts";
+import { registerExport } from "./resources/export.ts";
 import { rootCommand } from "./root-command.ts";
 import { registerSchedule } from "./schedule/schedule.ts";
 import { registerSchema } from "./schema/schema.ts";
@@ -51,6 +53,8 @@ export function makeProgram(): Command {
     registerMirror,
     registerMonitor,
     registerConfig,
+    registerApply,
+    registerExport,
     registerUser,
     registerAcl,
     registerWhoAmI,

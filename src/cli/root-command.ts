@@ -58,7 +58,8 @@ Examples:
   $ echo 'alice:2 apples' | ottla produce orders --key-separator :
   $ ottla consume orders --from beginning --exit-at-end
 
-Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some records failed.`,
+Exit codes: 0 done, 2 wrong usage, 3 refused, 4 cluster unreachable, 5 some records failed,
+6 apply --check found a difference.`,
     );
   for (const register of subcommands) register(program);
   for (const command of [program, ...program.commands.flatMap(withSubcommands)]) {

@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import kafkajs from "kafkajs";
 import { Admin, type NewAcl, Producer } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { startTokenCluster, type TokenCluster } from "../../tools/support/token-cluster.ts";
 import type { Figure } from "../report.ts";
 
@@ -24,7 +25,7 @@ interface Writer extends AsyncDisposable {
 export async function tokenGroups(runs: number, scale: number): Promise<Figure[]> {
   await using tokens = await startTokenCluster(1);
   await using admin = new Admin(tokens.cluster.clientOptions);
-  const groups = Array.from({ length: GROUPS_COUNT }, () => randomUUID()).sort();
+  const groups = Array.from({ length: GROUPS_COUNT }, () => randomUUID()).sort(compareText);
   await admin.createTopics([{ name: TOPIC, partitions: 1 }]);
   await admin.createAcls(aclsOf(groups));
   const roundsCount = Math.ceil(ROUNDS_COUNT * scale);

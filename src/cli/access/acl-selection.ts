@@ -1,5 +1,6 @@
 /** Turns the options of `ottla acl` into ACLs and filters. */
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { GROUP_PREFIX } from "../../core/model/principals.ts";
 import {
   ACL_OPERATIONS,
   type AclBinding,
@@ -10,7 +11,6 @@ import {
   type ResourceType,
   WILDCARD,
 } from "../../core/security/acl/binding.ts";
-import { GROUP_PREFIX } from "../../core/security/identity.ts";
 import { collect } from "../arguments.ts";
 import { note, UsageError } from "../output.ts";
 

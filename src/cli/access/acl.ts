@@ -3,8 +3,8 @@ import { createReadStream } from "node:fs";
 import type { Command } from "commander";
 import { ruleOf } from "../../api/services/inspect/acl-rule.ts";
 import type { AclExplanation, AclQuestion, Admin, CallerDescription } from "../../client/index.ts";
+import { GROUP_PREFIX } from "../../core/model/principals.ts";
 import type { AclBinding, AclFilter } from "../../core/security/acl/binding.ts";
-import { GROUP_PREFIX } from "../../core/security/identity.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { collect } from "../arguments.ts";
 import { type OutputOptions, withAdmin } from "../common.ts";
@@ -119,9 +119,7 @@ async function add(options: Options): Promise<void> {
     await withAdmin(options, async (admin) => {
       await admin.createAcls(acls);
       if (!acls.some(({ principal }) => principal.startsWith(GROUP_PREFIX))) return;
-      // The ACLs are stored, so a failure here must not fail the command. An older broker lacks the call.
-      const caller = await admin.whoAmI().catch(() => undefined);
-      if (caller?.groupsEnabled !== true) note(`warning: ${GROUPS_DISABLED}`);
+      if (!(await callerOf(admin))?.groupsEnabled) note(`warning: ${GROUPS_DISABLED}`);
     });
   }
   await printAcls(acls, options);

@@ -1,8 +1,8 @@
 /** Reads a token's groups. An incomplete list is refused, because a Deny could name a missing group. */
+
+import { GROUPS_CLAIM_KEY } from "../model/principals.ts";
 import { NO_GROUPS } from "./identity.ts";
 import { SECURITY_LIMITS } from "./limits.ts";
-
-export const GROUPS_CLAIM_KEY = "sasl.oauthbearer.groups.claim.name";
 
 export type GroupsResult = { readonly groups: readonly string[] } | { readonly reason: string };
 

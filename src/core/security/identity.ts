@@ -2,10 +2,8 @@
  * Who a caller is. Two tokens of one user can have different groups, so a principal alone does not
  * determine rights: copy an identity with `identityOf`, and key a cache or a pool by `identityKey`.
  */
+import { GROUP_PREFIX } from "../model/principals.ts";
 
-/** Kafka's principal for a client that has not authenticated. */
-export const ANONYMOUS = "User:ANONYMOUS";
-export const GROUP_PREFIX = "Group:";
 export const NO_GROUPS: readonly string[] = [];
 
 export interface Identity {

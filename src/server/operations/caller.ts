@@ -1,6 +1,7 @@
 /** The client on whose behalf a listener calls the broker. */
 import type { ItemError } from "../../core/metadata/commands.ts";
-import { ANONYMOUS, type Identity, NO_GROUPS } from "../../core/security/identity.ts";
+import { ANONYMOUS } from "../../core/model/principals.ts";
+import { type Identity, NO_GROUPS } from "../../core/security/identity.ts";
 
 export { ANONYMOUS };
 

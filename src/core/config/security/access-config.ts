@@ -1,8 +1,6 @@
 /** The broker-wide settings of ACLs, the first administrator, audit and quotas. */
 
-import { WILDCARD_PRINCIPAL } from "../../security/acl/binding.ts";
-import { GROUPS_CLAIM_KEY } from "../../security/groups-claim.ts";
-import { ANONYMOUS } from "../../security/identity.ts";
+import { ANONYMOUS, GROUPS_CLAIM_KEY } from "../../model/principals.ts";
 import { refuse, refuseJoinedSecret } from "../refuse.ts";
 import { configBoolean, configNumber, resolveConfig } from "../values.ts";
 import type { SecuritySources } from "./listener-values.ts";
@@ -59,7 +57,7 @@ export function reservedPrincipalsOf(config: Sources): ReadonlyMap<string, strin
   if (authorizerSettingsOf(config) === undefined) return new Map();
   const reserved = new Map([
     [ANONYMOUS, "stands for clients without a login; use another account"],
-    [WILDCARD_PRINCIPAL, "stands for every user; use another account"],
+    ["User:*", "stands for every user; use another account"],
   ]);
   const admin = `User:${ADMIN_USER}`;
   if (

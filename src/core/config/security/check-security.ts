@@ -1,7 +1,6 @@
 /** Checks the security settings as a whole: what stops the start, and what deserves a warning. */
 import { OttlaError } from "../../model/errors.ts";
-import { GROUPS_CLAIM_KEY } from "../../security/groups-claim.ts";
-import { GROUP_PREFIX } from "../../security/identity.ts";
+import { GROUP_PREFIX, GROUPS_CLAIM_KEY } from "../../model/principals.ts";
 import type { Listener } from "../broker-config.ts";
 import { BROKER_CONFIG_KEYS, validateConfigValue } from "../definitions.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";

@@ -1,6 +1,6 @@
 /** The login settings of one listener. They hold secrets, so they are never logged. */
 import { OttlaError } from "../../model/errors.ts";
-import { GROUPS_CLAIM_KEY } from "../../security/groups-claim.ts";
+import { GROUPS_CLAIM_KEY } from "../../model/principals.ts";
 import type { Listener } from "../broker-config.ts";
 import { isLoopback } from "../quorum-bootstrap.ts";
 import { refuse } from "../refuse.ts";

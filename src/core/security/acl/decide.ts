@@ -1,6 +1,7 @@
 /** The authorization decision of Kafka's StandardAuthorizer, with the rule that decided it. */
 
-import { GROUP_PREFIX, type Grantee, isListed, principalsOf } from "../identity.ts";
+import { GROUP_PREFIX } from "../../model/principals.ts";
+import { type Grantee, isListed, principalsOf } from "../identity.ts";
 import { aclIndexOf } from "./acl-index.ts";
 import {
   type AclBinding,

@@ -4,9 +4,9 @@ import { base64Url, utf8 } from "../../../core/base/bytes.ts";
 import type { LoginSettings } from "../../../core/config/security/login-config.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { TOKEN_GROUPS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
+import { GROUP_PREFIX, GROUPS_CLAIM_KEY } from "../../../core/model/principals.ts";
 import type { Acls } from "../../../core/security/acl/binding.ts";
-import { GROUPS_CLAIM_KEY } from "../../../core/security/groups-claim.ts";
-import { GROUP_PREFIX, type Identity, NO_GROUPS } from "../../../core/security/identity.ts";
+import { type Identity, NO_GROUPS } from "../../../core/security/identity.ts";
 import {
   type ClientFirst,
   challenge,

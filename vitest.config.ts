@@ -70,6 +70,14 @@ const separate = [
     ...timeouts(180_000, 60_000),
   },
   {
+    // Needs Chromium, Maven and Java. CI does not run it.
+    name: "keycloak",
+    ...compiled,
+    include: ["test/keycloak/**/*.test.ts"],
+    setupFiles: [OWN_ENVIRONMENT],
+    ...timeouts(900_000, 60_000),
+  },
+  {
     // Needs micromamba and curl, to run an S3 server. The files share its ports.
     name: "s3",
     ...compiled,

@@ -5,7 +5,7 @@ import { online } from "./lib/api.ts";
 import { cluster, useCluster } from "./lib/cluster.ts";
 import { servedBy } from "./lib/connection.ts";
 import { address, BASE, segments } from "./lib/router.ts";
-import { logOut, session } from "./lib/session.ts";
+import { isSignedOn, logOut, session } from "./lib/session.ts";
 import { theme, toggleTheme } from "./lib/theme.ts";
 import { SECTIONS, type Section } from "./sections.ts";
 import { Button } from "./ui/button.tsx";
@@ -99,19 +99,43 @@ function Navigation({ current }: { current: Section | undefined }): VNode {
 }
 
 function CurrentUser(): VNode | null {
-  const { loginRequired, principal = "User:ANONYMOUS" } = session.value ?? {};
+  const { groups = [], loginRequired, principal = "User:ANONYMOUS" } = session.value ?? {};
   if (principal === "User:ANONYMOUS") return null;
   const leave = (): void => void logOut().catch((error: Error) => toast(error.message));
   return (
     <div class="current-user">
       <Icon name="user" />
-      <span class="grow" title={principal}>
-        {principal.replace(/^User:/, "")}
-      </span>
+      <div class="grow">
+        <span title={principal}>{principal.replace(/^User:/, "")}</span>
+        {(groups.length > 0 || isSignedOn()) && <UserGroups groups={groups} />}
+      </div>
       {loginRequired && (
         <Button kind="quiet" iconOnly icon="leave" label="Log out" onClick={leave} />
       )}
     </div>
+  );
+}
+
+/** One line, which opens the whole list. */
+function UserGroups({ groups }: { groups: readonly string[] }): VNode {
+  if (groups.length === 0) return <span class="soft">No groups</span>;
+  return (
+    <>
+      <button type="button" class="user-groups soft" title="Your groups" popovertarget="groups">
+        {groups.join(", ")}
+      </button>
+      <section id="groups" class="user-group-list" popover="auto" aria-label="Your groups">
+        <h2>Your groups</h2>
+        <p class="soft">The ACLs of these principals apply to you.</p>
+        <ul>
+          {groups.map((name) => (
+            <li key={name}>
+              <code>Group:{name}</code>
+            </li>
+          ))}
+        </ul>
+      </section>
+    </>
   );
 }
 

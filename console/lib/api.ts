@@ -8,7 +8,7 @@ const TIMEOUT_MS = 45_000;
 /** False while the broker does not answer. lib/connection.ts keeps it up to date. */
 export const online = signal(true);
 
-/** The methods that the broker offers, once it has demanded a login: "password" and "token". */
+/** The methods that the broker offers, once it has demanded a login: "password", "token" and "sign-on". */
 export const loginMethods = signal<readonly string[] | undefined>(undefined);
 
 export class RequestError extends Error {

@@ -4,10 +4,10 @@ import type { Admin, SecurityOptions } from "../client/index.ts";
 import { bootstrapServers, requestTimeout } from "./arguments.ts";
 import { securityOf, withCredentials } from "./credentials.ts";
 import type { OutputFormat } from "./output.ts";
-import { type Profile, selectedProfile } from "./profile/profile-file.ts";
+import { type SelectedProfile, selectedProfile } from "./profile/profile-file.ts";
 
 const DEFAULT_BOOTSTRAP_SERVER = "127.0.0.1:9192";
-const DEFAULT_TIMEOUT_MS = 30_000;
+export const DEFAULT_TIMEOUT_MS = 30_000;
 
 export interface ClusterOptions {
   readonly bootstrapServer: readonly string[];
@@ -47,7 +47,7 @@ export function withCluster(command: Command, timeoutMs: number = DEFAULT_TIMEOU
  * OTTLA_PROFILE, the current profile. The file is read only if it is needed, so a script that gives
  * an address does not depend on it.
  */
-async function applyProfile(command: Command): Promise<Profile | undefined> {
+async function applyProfile(command: Command): Promise<SelectedProfile | undefined> {
   const sourceOf = (key: string) => command.getOptionValueSource(key);
   if (sourceOf("bootstrapServer") !== "default" && sourceOf("profile") !== "cli") return undefined;
   const given = command.getOptionValue("profile") as string | undefined;

@@ -5,8 +5,10 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { AuthOptions, SecurityOptions } from "../client/index.ts";
+import { readLogin } from "./login/saved-login.ts";
+import { savedToken } from "./login/saved-token.ts";
 import { UsageError } from "./output.ts";
-import type { Profile } from "./profile/profile-file.ts";
+import type { Profile, SelectedProfile } from "./profile/profile-file.ts";
 import { promptSecret, readSecretFile } from "./secret-input.ts";
 
 export interface CredentialFlags {
@@ -23,6 +25,7 @@ export interface CredentialFlags {
 interface Source extends CredentialFlags {
   readonly password?: string | undefined;
   readonly token?: string | undefined;
+  readonly savedToken?: (() => Promise<string>) | undefined;
 }
 
 /** Option name, flag, description. */
@@ -44,18 +47,36 @@ export function withCredentials(command: Command): Command {
   return command;
 }
 
+export async function securityOf(
+  command: Command,
+  profile: SelectedProfile | undefined,
+): Promise<SecurityOptions> {
+  const sources = sourcesOf(command, await withSavedLogin(profile));
+  return { tls: tlsOf(sources), auth: await authOf(sources) };
+}
+
+export function tlsOfCommand(command: Command, profile: Profile): SecurityOptions["tls"] {
+  return tlsOf(sourcesOf(command, profileSource(profile)));
+}
+
 /**
  * Flags come first. A profile that `--profile` names comes before the environment, and any other
  * profile after it, as for the brokers' addresses.
  */
-export async function securityOf(
-  command: Command,
-  profile: Profile | undefined,
-): Promise<SecurityOptions> {
-  const rest = [environmentSource(), profileSource(profile)];
+function sourcesOf(command: Command, ofProfile: Source): readonly Source[] {
+  const rest = [environmentSource(), ofProfile];
   if (command.getOptionValueSource("profile") === "cli") rest.reverse();
-  const sources = [checked(command.opts<CredentialFlags>()), ...rest];
-  return { tls: tlsOf(sources), auth: await authOf(sources) };
+  return [checked(command.opts<CredentialFlags>()), ...rest];
+}
+
+/** `ottla login` replaces the profile's own login until `ottla logout`, even after it has expired. */
+async function withSavedLogin(profile: SelectedProfile | undefined): Promise<Source> {
+  const source = profileSource(profile);
+  const saved = profile && (await readLogin(profile.loginDirectory));
+  if (profile === undefined || saved === undefined) return source;
+  const hasOwnLogin = (source.username ?? source.tokenFile ?? source.certFile) !== undefined;
+  if (saved.tokens === undefined && hasOwnLogin) return source;
+  return { ...source, savedToken: () => savedToken(profile) };
 }
 
 /** The `tls` and `auth` of a profile after `flags` are applied. Paths become absolute. */
@@ -133,8 +154,14 @@ function tlsOf(sources: readonly Source[]): Profile["tls"] {
 
 async function authOf(sources: readonly Source[]): Promise<AuthOptions | undefined> {
   const deciding = sources.find(
-    (each) => (each.username ?? each.token ?? each.tokenFile) !== undefined,
+    (each) => (each.savedToken ?? each.username ?? each.token ?? each.tokenFile) !== undefined,
   );
+  // A flag with a password or a certificate asks for another identity.
+  if (deciding?.savedToken && (sources[0]?.passwordFile ?? sources[0]?.certFile) === undefined) {
+    // A login that has ended fails here at once, while the SDK would retry until its timeout.
+    await deciding.savedToken();
+    return { token: deciding.savedToken };
+  }
   const { token, tokenFile, username } = deciding ?? {};
   if (username === undefined) {
     if (sources[0]?.passwordFile !== undefined) {

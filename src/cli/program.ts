@@ -16,6 +16,7 @@ import { registerConfig } from "./config/config.ts";
 import { registerDev } from "./dev/dev.ts";
 import { registerGroup } from "./group/group.ts";
 import { registerQueue } from "./group/queue.ts";
+import { registerLogin } from "./login/login.ts";
 import { registerMirror } from "./mirror/mirror.ts";
 import { registerMonitor } from "./monitor/monitor.ts";
 import { registerProfile } from "./profile/profile.ts";
@@ -62,6 +63,7 @@ export function makeProgram(): Command {
     registerLimit,
     registerLog,
     registerProfile,
+    registerLogin,
     registerCompletion,
   ]);
 }

@@ -17,7 +17,7 @@ import { ERRORS } from "../../src/core/model/errors.ts";
 const SUBJECTS: Readonly<Record<string, RegExp>> = {
   "Nodes and the quorum": /^(?:broker|cluster|controlled|controller|metadata|node|process)\./,
   "Listeners and requests":
-    /^(?:advertised|connections\.max\.idle|fetch|http|inter\.broker\.listener|listener|max(?!\.decompressed|\.producer)|queued|request|socket)/,
+    /^(?:advertised|connections\.max\.idle|console|fetch|http|inter\.broker\.listener|listener|max(?!\.decompressed|\.producer)|queued|request|socket)/,
   "Topics and records":
     /^(?:auto\.create|compress|default|delete|log\.message|max\.(?:decompressed|producer)|message|num|producer)/,
   "Backups and tiered storage": /^(?:backup|remote|log\.local|follower\.fetch\.last)\./,

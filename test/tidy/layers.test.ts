@@ -74,7 +74,7 @@ const LAYERS = {
   "adapters/grpc": layer(`${COMMON} adapters/system`, GRPC),
   adapters: layer(
     `${COMMON} ${core("record raft metadata replica queue")} ports server/concurrency adapters/system adapters/grpc gen`,
-    `${GRPC} ${CODECS} level classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose`,
+    `${GRPC} ${CODECS} level classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose openid-client`,
   ),
   schema: layer(
     "core/base core/model ports adapters/system adapters/workers",

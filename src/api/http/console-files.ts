@@ -5,6 +5,7 @@ import { HttpError, shown } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
 
 const ROOT = "/console/";
+const SIGN_ON = /^\/console\/sign-on(?:\/callback)?$/;
 /** One plain file name, so that no path can leave the directory. */
 const ASSET = /^assets\/\w[\w.-]{0,200}$/;
 
@@ -31,6 +32,8 @@ export async function serve(exchange: Exchange): Promise<void> {
     throw new HttpError(405, "INVALID_REQUEST", `the method is ${method}; expected GET or HEAD`);
   }
   if (!path.startsWith(ROOT)) return await exchange.send(302, { location: ROOT }, "");
+  const signOn = SIGN_ON.test(path) ? await context.login?.signOn?.() : undefined;
+  if (signOn !== undefined) return await signOn.serve(exchange);
   const rest = path.slice(ROOT.length);
   // Every page of the console has its own URL, and the script in index.html renders it.
   const isAsset = rest.startsWith("assets/");

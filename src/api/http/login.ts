@@ -1,6 +1,8 @@
 /** Logs in each HTTP request: by its `Authorization` header, else its cookie, else its certificate. */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { readClientSecret } from "../../adapters/login/client-secret.ts";
 import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
+import { SIGN_ON_KEYS, signOnSettingsOf } from "../../core/config/security/sign-on-config.ts";
 import { tlsSettingsOf } from "../../core/config/security/tls-config.ts";
 import { certificateOf } from "../../core/model/certificate.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
@@ -13,6 +15,7 @@ import type { ListenerLogin } from "../../server/access/login/listener-login.ts"
 import { anonymousCaller, type Caller } from "../../server/operations/caller.ts";
 import { statusOf } from "./errors.ts";
 import { SessionCookies } from "./session-cookies.ts";
+import type { SignOn } from "./sign-on/sign-on.ts";
 
 const METHODS: Readonly<Record<Scheme, string>> = { Basic: "password", Bearer: "token" };
 
@@ -32,6 +35,8 @@ export function httpLoginOf(parts: HttpLoginParts): HttpLogin | undefined {
 
 export class HttpLogin {
   readonly cookies: SessionCookies;
+  /** Loads single sign-on at the first call. Undefined if the listener has none. */
+  readonly signOn: (() => Promise<SignOn>) | undefined;
   readonly #listenerName: string;
   readonly #broker: BrokerAccess;
   readonly #headers: HeaderLogin;
@@ -44,6 +49,17 @@ export class HttpLogin {
     this.#listenerName = login.name;
     this.#headers = new HeaderLogin(login);
     this.#asksForCertificates = (tlsSettingsOf(config, listener)?.clientAuth ?? "none") !== "none";
+    const settings = signOnSettingsOf(config, listener);
+    if (settings === undefined) return;
+    // A missing file stops the start. Each login reads it again, so the secret can be replaced.
+    readClientSecret(settings.clientSecretFile, SIGN_ON_KEYS.clientSecretFile);
+    let loaded: Promise<SignOn> | undefined;
+    this.signOn = () => {
+      loaded ??= import("./sign-on/sign-on.ts").then(
+        ({ SignOn }) => new SignOn(settings, { listener: login, ports }, this.cookies),
+      );
+      return loaded;
+    };
   }
 
   /** False for a listener with TLS alone. */
@@ -57,7 +73,7 @@ export class HttpLogin {
     const address = socket.remoteAddress ?? "";
     const caller = anonymousCaller(this.#listenerName, address, "ottla-http", "http");
     const header = headers.authorization;
-    const session = header ? undefined : this.cookies.find(request);
+    const session = header ? undefined : await this.cookies.find(request, caller);
     if (session !== undefined) return { ...caller, ...identityOf(session), session };
     const certified = certificateOf(socket)?.principal;
     return await this.#headers.callerOf({ caller, connection: socket, header, certified });
@@ -90,11 +106,13 @@ export class HttpLogin {
    */
   challenge(request: IncomingMessage, response: ServerResponse): void {
     const { schemes } = this.#headers;
+    const methods = schemes.map((scheme) => METHODS[scheme]);
+    if (this.signOn !== undefined) methods.push("sign-on");
     response.setHeader(
       "www-authenticate",
       request.headers["sec-fetch-site"] === undefined
         ? schemes.map((scheme) => `${scheme} realm="ottla"`)
-        : `Session methods="${schemes.map((scheme) => METHODS[scheme]).join(" ")}"`,
+        : `Session methods="${methods.join(" ")}"`,
     );
   }
 }

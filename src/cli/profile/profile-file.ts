@@ -1,4 +1,5 @@
 /** The file of named connection profiles in the user's configuration directory. */
+import { createHash } from "node:crypto";
 import { mkdir, readFile, realpath, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
@@ -14,6 +15,12 @@ export interface Profile {
   readonly tls?: boolean | Texts<(typeof TLS_FIELDS)[number]> | undefined;
   /** Names files, so that a profile holds no secret. */
   readonly auth?: Texts<(typeof AUTH_FIELDS)[number]> | undefined;
+}
+
+export interface SelectedProfile extends Profile {
+  /** As `--profile` takes it: a name, or the path of a file. */
+  readonly name: string;
+  readonly loginDirectory: string;
 }
 
 type Texts<Key extends string> = { readonly [Each in Key]?: string | undefined };
@@ -33,6 +40,12 @@ export function profilesPath(): string {
   return join(isAbsolute(configured) ? configured : usual, "ottla", "profiles.json");
 }
 
+/** Where `ottla login` keeps a profile's tokens. A hash is a valid file name on every system. */
+export function loginDirectoryOf(nameOrPath: string): string {
+  const hash = createHash("sha256").update(nameOrPath).digest("hex").slice(0, 32);
+  return join(dirname(profilesPath()), "logins", hash);
+}
+
 /** A file that does not exist, or that lies in another user's home directory, has no profiles. */
 export async function readProfiles(): Promise<Profiles> {
   const path = profilesPath();
@@ -48,7 +61,7 @@ export async function readProfiles(): Promise<Profiles> {
   }
 }
 
-function isVisible(path: string): Promise<boolean> {
+export function isVisible(path: string): Promise<boolean> {
   return realpath(path).then(
     () => true,
     () => false,
@@ -74,13 +87,17 @@ export async function writeProfiles({ byName, current }: Profiles): Promise<void
 export async function selectedProfile(
   given: string | undefined,
   isFlag: boolean,
-): Promise<Profile | undefined> {
+): Promise<SelectedProfile | undefined> {
   // The name of a saved profile has no path separator.
-  if (given !== undefined && /[/\\]/.test(given)) return await readProfileFile(given);
+  if (given !== undefined && /[/\\]/.test(given)) {
+    const loginDirectory = loginDirectoryOf(await realpath(given).catch(() => given));
+    return { ...(await readProfileFile(given)), name: given, loginDirectory };
+  }
   const profiles = await readProfiles();
   // An empty --profile, as from an unset shell variable, must not fall back to another cluster.
   const name = isFlag ? given : given || profiles.current;
-  return name === undefined ? undefined : profileNamed(profiles, name);
+  if (name === undefined) return undefined;
+  return { ...profileNamed(profiles, name), name, loginDirectory: loginDirectoryOf(name) };
 }
 
 /** A file with one profile, such as `ottla security init` writes. */

@@ -8,8 +8,10 @@ import {
   profileCredentials,
   withCredentials,
 } from "../credentials.ts";
+import { deleteLogin } from "../login/saved-login.ts";
 import { formatTable, note, UsageError, writeJson, writeLine } from "../output.ts";
 import {
+  loginDirectoryOf,
   type Profile,
   profileNamed,
   readProfileFile,
@@ -82,6 +84,8 @@ async function save(name: string, profile: Profile, options: CreateOptions): Pro
   if (byName.has(name)) {
     throw new UsageError(`profile "${name}" already exists; change it with: ottla profile set`);
   }
+  // A profile that was removed by hand has left its tokens, which are for another cluster.
+  await deleteLogin(loginDirectoryOf(name));
   await writeProfiles({
     current: options.use ? name : current,
     byName: new Map(byName).set(name, profile),
@@ -111,6 +115,10 @@ async function set(name: string, options: SetOptions): Promise<void> {
     registryUrl: options.registryUrl ?? before.registryUrl,
   });
   await writeProfiles({ ...profiles, byName });
+  // The tokens of `ottla login` would hide the new login.
+  if ((options.username ?? options.passwordFile ?? options.tokenFile) !== undefined) {
+    await deleteLogin(loginDirectoryOf(name));
+  }
   await report(options, { name, altered: true }, `profile ${name} altered`);
 }
 
@@ -160,6 +168,7 @@ async function remove(name: string, options: OutputOptions): Promise<void> {
     current: profiles.current === name ? undefined : profiles.current,
     byName: new Map([...profiles.byName].filter(([each]) => each !== name)),
   });
+  await deleteLogin(loginDirectoryOf(name));
   await report(options, { name, deleted: true }, `profile ${name} deleted`);
 }
 

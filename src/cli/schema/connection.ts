@@ -5,7 +5,7 @@ import type { SchemaRegistry } from "../../client/schema/index.ts";
 import { registryUrls } from "../arguments.ts";
 import { securityOf } from "../credentials.ts";
 import { UsageError } from "../output.ts";
-import { type Profile, selectedProfile } from "../profile/profile-file.ts";
+import { type SelectedProfile, selectedProfile } from "../profile/profile-file.ts";
 
 const DEFAULT_REGISTRY_URL = "http://127.0.0.1:9292";
 const DEV_REGISTRY: readonly string[] = [DEFAULT_REGISTRY_URL];
@@ -17,7 +17,7 @@ const RETRY_TIMEOUT_MS = 10_000;
 interface RegistryChoice {
   readonly url: readonly string[];
   /** The profile whose credentials the registry may get. */
-  readonly profile: Profile | undefined;
+  readonly profile: SelectedProfile | undefined;
 }
 
 export function withRegistry(command: Command): Command {

@@ -49,9 +49,11 @@ export function checkHttpApis(config: Config): void {
   for (const listener of listeners) httpApisOf(config, listener);
 }
 
-/** `http.allowed.hosts`, in lower case. */
+/** `http.allowed.hosts` and the host of `console.public.url`, in lower case. */
 export function httpAllowedHosts({ properties }: Pick<Config, "properties">): readonly string[] {
-  return splitList(properties.get("http.allowed.hosts")?.toLowerCase() ?? "");
+  const listed = splitList(properties.get("http.allowed.hosts")?.toLowerCase() ?? "");
+  const url = properties.get("console.public.url") ?? "";
+  return URL.canParse(url) ? [...listed, new URL(url).hostname] : listed;
 }
 
 function listenerOf(key: string): string | undefined {

@@ -26,6 +26,7 @@ import { advertisedBeside, hasOnlyRole, withControllerListener } from "./roles.t
 import { hasJoinedSecret, hideSecret } from "./secrets.ts";
 import { isListenerSecurityKey, securedListeners } from "./security/check-security.ts";
 import { checkPeerAuthentication } from "./security/peer-authentication.ts";
+import { checkSignOn } from "./security/sign-on-config.ts";
 import { configBoolean, configNumber, resolveConfig } from "./values.ts";
 
 const DEFAULT_VOTER_PORT = 9392;
@@ -84,6 +85,7 @@ export function parseBrokerConfig(
   const listeners = securedListeners({ listeners: declared, properties });
   checkPeerAuthentication({ listeners, properties }, metadataVersion);
   checkHttpApis({ listeners, properties });
+  checkSignOn({ listeners, properties });
   const bootstrapServers = parseBootstrapServers(properties);
   const votersText =
     bootstrapServers.length > 0 ? undefined : properties.get("controller.quorum.voters");

@@ -9,6 +9,7 @@ import { hasStore } from "./remote/remote-config.ts";
 import { hasOnlyRole } from "./roles.ts";
 import { hasJoinedSecret, hideSecret, JOINED_ADVICE } from "./secrets.ts";
 import { isListenerSecurityKey, isOpen, securityWarnings } from "./security/check-security.ts";
+import { isSignOnUnused } from "./security/sign-on-config.ts";
 import { configBoolean, configNumber } from "./values.ts";
 
 export interface ConfigWarning {
@@ -60,6 +61,12 @@ export function configWarnings({
     warnings.push({
       message: "every client that reaches this listener may use its HTTP APIs without a login",
       fields: { listener: listener.name, apis },
+    });
+  }
+  if (servesClients && isSignOnUnused({ listeners, properties })) {
+    warnings.push({
+      message: "the console.oidc settings have no effect, because http.apis does not name console",
+      fields: {},
     });
   }
   const joined = joinedSecrets(properties);

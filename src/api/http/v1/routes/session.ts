@@ -7,7 +7,10 @@ import { type Route, route } from "../route.ts";
 export const SessionInfo = z.object({
   principal: z.string().describe("Such as User:alice. Without a login it is User:ANONYMOUS."),
   groups: z.array(z.string()).describe("The token's groups, which ACLs name as Group:NAME."),
-  mechanism: z.string().nullable().describe("Basic, Bearer or certificate; null without a login."),
+  mechanism: z
+    .string()
+    .nullable()
+    .describe("Basic, Bearer, OIDC or certificate; null without a login."),
   expiresAt: z.string().nullable().describe("ISO 8601; null if the login does not expire."),
   loginRequired: z.boolean(),
 });

@@ -1,0 +1,187 @@
+/**
+ * Gets tokens from an OpenID Connect provider, for the console and for `ottla login`. Import it on
+ * demand. Every method rejects with an error of `oidc-errors.ts`.
+ */
+import { decodeJwt, type JWTPayload } from "jose";
+import * as oidc from "openid-client";
+import type { OidcSettings } from "../../core/config/security/sign-on-config.ts";
+import { readClientSecret } from "./client-secret.ts";
+import { explained, loginFailed, type OidcNames } from "./oidc-errors.ts";
+
+const TIMEOUT_SECONDS = 10;
+const USUAL_SCOPES = ["profile", "email", "offline_access"];
+/** The rest of a token's lifetime is left for retries. */
+const REFRESH_AT_SHARE = 0.75;
+
+/** The times are on the local clock, so the provider's clock does not matter. */
+export interface Tokens {
+  /** The token that brokers check. */
+  readonly token: string;
+  readonly refreshToken: string | undefined;
+  readonly refreshAtMs: number;
+  readonly expiresAtMs: number;
+}
+
+/** The secrets that tie the provider's answer to the login that asked for it. */
+export interface PendingLogin {
+  readonly state: string;
+  readonly nonce: string;
+  readonly verifier: string;
+}
+
+export class OidcClient {
+  readonly #settings: OidcSettings;
+  readonly #names: OidcNames;
+  readonly #nowMs: () => number;
+  #discovery: Promise<oidc.Configuration> | undefined;
+
+  constructor(settings: OidcSettings, names: OidcNames, nowMs: () => number) {
+    this.#settings = settings;
+    this.#names = names;
+    this.#nowMs = nowMs;
+  }
+
+  /** Starts the code flow. With `asksAgain`, the provider does not reuse its own session. */
+  begin(redirectUri: string, asksAgain = false): Promise<{ url: string; pending: PendingLogin }> {
+    return this.#call(async (config) => {
+      const [state, nonce] = [oidc.randomState(), oidc.randomNonce()];
+      const verifier = oidc.randomPKCECodeVerifier();
+      const { href } = oidc.buildAuthorizationUrl(config, {
+        ...(await this.#request(config, verifier)),
+        ...(asksAgain && { prompt: "login" }),
+        redirect_uri: redirectUri,
+        state,
+        nonce,
+      });
+      return { url: href, pending: { state, nonce, verifier } };
+    });
+  }
+
+  /** Exchanges the code in `answer`, and checks the ID token. */
+  finish(redirectUri: string, answer: URLSearchParams, pending: PendingLogin): Promise<Tokens> {
+    return this.#call(async (config) => {
+      const url = new URL(`${redirectUri}?${answer}`);
+      const response = await oidc.authorizationCodeGrant(config, url, {
+        expectedState: pending.state,
+        expectedNonce: pending.nonce,
+        pkceCodeVerifier: pending.verifier,
+      });
+      return this.#tokensOf(response);
+    });
+  }
+
+  /** Resolves when the person has entered the code on another device. */
+  device(show: (url: string, code: string) => void): Promise<Tokens> {
+    return this.#call(async (config) => {
+      if (config.serverMetadata().device_authorization_endpoint === undefined) {
+        throw loginFailed("the identity provider offers no device flow; log in without --device");
+      }
+      // Keycloak demands PKCE here too, if the client demands it for the code flow.
+      const verifier = oidc.randomPKCECodeVerifier();
+      const request = await this.#request(config, verifier);
+      const offer = await oidc.initiateDeviceAuthorization(config, request);
+      show(offer.verification_uri_complete ?? offer.verification_uri, offer.user_code);
+      const signal = AbortSignal.timeout(offer.expires_in * 1_000);
+      const response = await oidc
+        .pollDeviceAuthorizationGrant(config, offer, { code_verifier: verifier }, { signal })
+        .catch((thrown: unknown) => {
+          throw signal.aborted ? loginFailed("the code was not entered in time") : thrown;
+        });
+      return this.#tokensOf(response);
+    });
+  }
+
+  /** The provider may accept each refresh token only once, so calls for one login must not overlap. */
+  refresh(refreshToken: string): Promise<Tokens> {
+    return this.#call(async (config) =>
+      this.#tokensOf(await oidc.refreshTokenGrant(config, refreshToken), refreshToken),
+    );
+  }
+
+  /** Does nothing if the provider cannot revoke tokens. */
+  revoke(refreshToken: string): Promise<void> {
+    return this.#call(async (config) => {
+      if (config.serverMetadata().revocation_endpoint === undefined) return;
+      await oidc.tokenRevocation(config, refreshToken, { token_type_hint: "refresh_token" });
+    });
+  }
+
+  /** Adds what the token says to a broker's reason for refusing it. */
+  explainRefusal(reason: string, { token }: Tokens): string {
+    const claims = claimsOf(token) ?? {};
+    const settings = { aud: "audience", iss: "issuer" };
+    for (const [claim, setting] of Object.entries(settings)) {
+      if (!reason.includes(`"${claim}"`)) continue;
+      const value = JSON.stringify(claims[claim]) ?? "missing";
+      return `${reason}. The token's ${setting} is ${value}; change it at the identity provider, or change sasl.oauthbearer.expected.${setting}`;
+    }
+    return `${reason}. The token has the claims ${Object.keys(claims).join(", ")}; check the brokers' sasl.oauthbearer settings`;
+  }
+
+  /** Each call discovers anew, so no browser is sent to a provider that is down. */
+  async #call<Result>(work: (config: oidc.Configuration) => Promise<Result>): Promise<Result> {
+    try {
+      this.#discovery ??= this.#discover().finally(() => {
+        this.#discovery = undefined;
+      });
+      return await work(await this.#discovery);
+    } catch (thrown) {
+      throw explained(thrown, this.#settings, this.#names);
+    }
+  }
+
+  async #discover(): Promise<oidc.Configuration> {
+    const { clientId, clientSecretFile, issuer } = this.#settings;
+    const secret = readClientSecret(clientSecretFile, this.#names.clientSecretFile);
+    const authenticate: oidc.ClientAuth = (server, ...rest) => {
+      const mayPost = server.token_endpoint_auth_methods_supported?.includes("client_secret_post");
+      const withSecret = mayPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic;
+      return (secret === undefined ? oidc.None() : withSecret(secret))(server, ...rest);
+    };
+    const url = new URL(issuer);
+    // The settings allow http: only on loopback.
+    const execute = url.protocol === "http:" ? [oidc.allowInsecureRequests] : [];
+    const options = { execute, timeout: TIMEOUT_SECONDS };
+    return await oidc.discovery(url, clientId, undefined, authenticate, options);
+  }
+
+  async #request(config: oidc.Configuration, verifier: string): Promise<Record<string, string>> {
+    const offered = config.serverMetadata().scopes_supported ?? USUAL_SCOPES;
+    const scopes =
+      this.#settings.scopes?.match(/[^\s,]+/g) ??
+      USUAL_SCOPES.filter((scope) => offered.includes(scope));
+    return {
+      scope: [...new Set(["openid", ...scopes])].join(" "),
+      code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
+      code_challenge_method: "S256",
+    };
+  }
+
+  #tokensOf(response: oidc.TokenEndpointResponse, earlierRefreshToken?: string): Tokens {
+    const token = this.#settings.token === "id" ? response.id_token : response.access_token;
+    if (token === undefined) throw loginFailed("the identity provider sent no ID token");
+    const nowMs = this.#nowMs();
+    const { exp, iat = nowMs / 1_000 } = claimsOf(token) ?? {};
+    if (exp === undefined) {
+      throw loginFailed(
+        `the access token is not a JWT with an expiry, so brokers cannot check it; use ${this.#names.token}, and add ${this.#settings.clientId} to sasl.oauthbearer.expected.audience`,
+      );
+    }
+    const lifetimeMs = Math.min(exp - iat, response.expires_in || exp - iat) * 1_000;
+    return {
+      token,
+      refreshToken: response.refresh_token ?? earlierRefreshToken,
+      refreshAtMs: nowMs + lifetimeMs * REFRESH_AT_SHARE,
+      expiresAtMs: nowMs + lifetimeMs,
+    };
+  }
+}
+
+/** Not verified, so only for timing and messages. Undefined for an opaque token. */
+function claimsOf(token: string): JWTPayload | undefined {
+  try {
+    return decodeJwt(token);
+  } catch {
+    return undefined;
+  }
+}

@@ -234,7 +234,8 @@ describe("the command", () => {
     const text = textOf("docs/command.md").replaceAll("\\|", "|");
     const missing = pathsOf(program).filter((path) => {
       const [noun = "", verb] = path.split(" ");
-      const cell = text.split("\n").find((line) => line.startsWith(`| \`ottla ${noun}`)) ?? "";
+      const cell =
+        text.split("\n").find((line) => RegExp(`^\\| \`ottla ${noun}\\b`).test(line)) ?? "";
       return cell === "" || (verb !== undefined && !cell.includes(verb));
     });
     expect(missing).toEqual([]);

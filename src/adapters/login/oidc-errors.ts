@@ -21,8 +21,15 @@ interface Failure {
   readonly expected?: unknown;
 }
 
+/** The error table's advice is about passwords and brokers. */
+class SignOnError extends OttlaError {
+  override get action(): string {
+    return 'See "When a login fails" in docs/security/single-sign-on.md.';
+  }
+}
+
 export const loginFailed = (message: string): OttlaError =>
-  new OttlaError("SASL_AUTHENTICATION_FAILED", message);
+  new SignOnError("SASL_AUTHENTICATION_FAILED", message);
 
 /** Whether the login has ended for good. After any other failure, a retry may succeed. */
 export const isRefusal = (thrown: unknown): thrown is OttlaError =>
@@ -71,5 +78,5 @@ export function explained(thrown: unknown, settings: OidcSettings, names: OidcNa
   const reason = status === undefined ? message || code : `HTTP status ${status}`;
   const trust = /certificate/.test(message ?? "") ? " and NODE_EXTRA_CA_CERTS" : "";
   const text = `the identity provider is not available (${reason}); try again, or check ${issuer}${trust}`;
-  return new OttlaError("BROKER_NOT_AVAILABLE", text);
+  return new SignOnError("NETWORK_EXCEPTION", text);
 }

@@ -32,8 +32,10 @@ export async function serve(exchange: Exchange): Promise<void> {
     throw new HttpError(405, "INVALID_REQUEST", `the method is ${method}; expected GET or HEAD`);
   }
   if (!path.startsWith(ROOT)) return await exchange.send(302, { location: ROOT }, "");
-  const signOn = SIGN_ON.test(path) ? await context.login?.signOn?.() : undefined;
-  if (signOn !== undefined) return await signOn.serve(exchange);
+  const signOn = context.login?.signOn;
+  if (signOn !== undefined && SIGN_ON.test(path)) {
+    return await (await import("./sign-on/sign-on.ts")).serveSignOn(exchange, signOn);
+  }
   const rest = path.slice(ROOT.length);
   // Every page of the console has its own URL, and the script in index.html renders it.
   const isAsset = rest.startsWith("assets/");

@@ -2,7 +2,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { readClientSecret } from "../../adapters/login/client-secret.ts";
 import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
-import { SIGN_ON_KEYS, signOnSettingsOf } from "../../core/config/security/sign-on-config.ts";
+import {
+  SIGN_ON_KEYS,
+  type SignOnSettings,
+  signOnSettingsOf,
+} from "../../core/config/security/sign-on-config.ts";
 import { tlsSettingsOf } from "../../core/config/security/tls-config.ts";
 import { certificateOf } from "../../core/model/certificate.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
@@ -15,7 +19,6 @@ import type { ListenerLogin } from "../../server/access/login/listener-login.ts"
 import { anonymousCaller, type Caller } from "../../server/operations/caller.ts";
 import { statusOf } from "./errors.ts";
 import { SessionCookies } from "./session-cookies.ts";
-import type { SignOn } from "./sign-on/sign-on.ts";
 
 const METHODS: Readonly<Record<Scheme, string>> = { Basic: "password", Bearer: "token" };
 
@@ -27,6 +30,12 @@ export interface HttpLoginParts {
   readonly listener: Pick<Listener, "login" | "name" | "tls">;
 }
 
+export interface SignOnParts {
+  readonly settings: SignOnSettings;
+  readonly listener: ListenerLogin;
+  readonly sessions: SessionCookies;
+}
+
 /** Undefined for a listener whose clients are all anonymous. */
 export function httpLoginOf(parts: HttpLoginParts): HttpLogin | undefined {
   const login = loginOf(parts.authenticator, parts.listener);
@@ -35,8 +44,8 @@ export function httpLoginOf(parts: HttpLoginParts): HttpLogin | undefined {
 
 export class HttpLogin {
   readonly cookies: SessionCookies;
-  /** Loads single sign-on at the first call. Undefined if the listener has none. */
-  readonly signOn: (() => Promise<SignOn>) | undefined;
+  /** Undefined if the listener has no single sign-on. */
+  readonly signOn: SignOnParts | undefined;
   readonly #listenerName: string;
   readonly #broker: BrokerAccess;
   readonly #headers: HeaderLogin;
@@ -53,13 +62,7 @@ export class HttpLogin {
     if (settings === undefined) return;
     // A missing file stops the start. Each login reads it again, so the secret can be replaced.
     readClientSecret(settings.clientSecretFile, SIGN_ON_KEYS.clientSecretFile);
-    let loaded: Promise<SignOn> | undefined;
-    this.signOn = () => {
-      loaded ??= import("./sign-on/sign-on.ts").then(
-        ({ SignOn }) => new SignOn(settings, { listener: login, ports }, this.cookies),
-      );
-      return loaded;
-    };
+    this.signOn = { settings, listener: login, sessions: this.cookies };
   }
 
   /** False for a listener with TLS alone. */

@@ -4,10 +4,11 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { OidcClient } from "../../../adapters/login/oidc-client.ts";
 import { loginFailed } from "../../../adapters/login/oidc-errors.ts";
-import { SIGN_ON_KEYS, type SignOnSettings } from "../../../core/config/security/sign-on-config.ts";
+import { SIGN_ON_KEYS } from "../../../core/config/security/sign-on-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { shown, statusOf } from "../errors.ts";
 import type { Exchange } from "../exchange.ts";
+import type { SignOnParts } from "../login.ts";
 import type { SessionCookies } from "../session-cookies.ts";
 import { PENDING_MINUTES, type Pending, PendingCookies } from "./pending-cookies.ts";
 import { MECHANISM, ProviderLogin, type ProviderParts, sessionOf } from "./provider-login.ts";
@@ -16,7 +17,15 @@ const HOME = "/console/";
 const CALLBACK = "/console/sign-on/callback";
 const NAMES = { ...SIGN_ON_KEYS, token: `${SIGN_ON_KEYS.token}=id` };
 
-export class SignOn {
+const BY_LISTENER = new WeakMap<SignOnParts, SignOn>();
+
+export function serveSignOn(exchange: Exchange, parts: SignOnParts): Promise<void> {
+  const signOn = BY_LISTENER.get(parts) ?? new SignOn(parts, exchange.context.ports);
+  BY_LISTENER.set(parts, signOn);
+  return signOn.serve(exchange);
+}
+
+class SignOn {
   /** From the settings, because a proxy changes the scheme and the port of a request. */
   readonly #origin: string;
   readonly #secure: boolean;
@@ -24,15 +33,11 @@ export class SignOn {
   readonly #sessions: SessionCookies;
   readonly #pending: PendingCookies;
 
-  constructor(
-    settings: SignOnSettings,
-    parts: Omit<ProviderParts, "client">,
-    sessions: SessionCookies,
-  ) {
-    const client = new OidcClient(settings, NAMES, () => parts.ports.clock.wallMs());
+  constructor({ listener, sessions, settings }: SignOnParts, ports: ProviderParts["ports"]) {
+    const client = new OidcClient(settings, NAMES, () => ports.clock.wallMs());
     this.#origin = settings.origin;
     this.#secure = settings.origin.startsWith("https:");
-    this.#parts = { ...parts, client };
+    this.#parts = { client, listener, ports };
     this.#sessions = sessions;
     this.#pending = new PendingCookies(this.#secure);
   }

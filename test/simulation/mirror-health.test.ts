@@ -34,7 +34,7 @@ test("the command and the copier warn of a copied limit that no longer bounds th
     const changes = [{ key: "retention.ms", operation: "set", value: "-1" }] as const;
     await b.admin.alterConfigs([{ type: "topic", name: "orders", changes }]);
     for (const { admin } of [a, b]) await warnOfOtherLimit(admin, "orders", changes);
-    const warning = "a copied retention.bytes=5000 applies only after";
+    const warning = "applies retention.bytes=5000 only if you set that";
     expect(write.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(warning)]);
     expect(JSON.stringify(await mirror(a, b).plan())).toContain(warning);
   }));

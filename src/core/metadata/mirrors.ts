@@ -165,7 +165,7 @@ export function otherLimitWarnings(
   if (own === undefined || settings["cleanup.policy"] === "compact") return [];
   return LIMIT_KEYS.filter((key) => !ownKeys.includes(key) && Number(settings[key] ?? -1) >= 0).map(
     (key) =>
-      `with its own ${own}, the mirror keeps the records that the source deletes, and a copied ${key}=${settings[key]} applies only after a promotion or failover; set ${key} on the mirror too`,
+      `with its own ${own}, the mirror keeps the records that the source deletes, and applies ${key}=${settings[key]} only if you set that on it too; a copied limit waits for the promotion or failover`,
   );
 }
 

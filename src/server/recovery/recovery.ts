@@ -3,6 +3,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { isStrict } from "../../core/metadata/image-configs.ts";
 import { isLostBroker, recoveriesOf } from "../../core/metadata/recoveries.ts";
+import { unknownChangesOf } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { partitionKey, uuidFrom } from "../../core/model/ids.ts";
 import { majorityCount } from "../../core/raft/quorum.ts";
@@ -100,7 +101,7 @@ export async function planRecovery(
     objection:
       notAVoter(config, before) ??
       liveCluster(before, await runningVoters(ports, config)) ??
-      (despiteClone ? undefined : knownClone(before)),
+      (despiteClone ? undefined : knownClone(before, config)),
   };
 }
 
@@ -110,10 +111,11 @@ export async function executeRecovery(ports: Ports, plan: RecoveryPlan): Promise
   return await replaceStoredMetadata(ports, plan.before, plan.image);
 }
 
-function knownClone({ image }: StoredMetadata): OttlaError | undefined {
-  if (!hasClone(image.remoteTokens)) return undefined;
+function knownClone({ image }: StoredMetadata, config: BrokerConfig): OttlaError | undefined {
+  if (!hasClone(image.remoteTokens) && unknownChangesOf(image, config) !== "ignore")
+    return undefined;
   const message =
-    "a clone of this cluster has written to the object store, and a recovery would take its records, topics and deletions for those of the lost nodes. If the cluster can still start, first follow the runbook for OttlaStoreSharedWithClone. Otherwise restore a backup, or accept that with --despite-clone";
+    "a clone of this cluster has written to the object store, and a recovery would take its records, topics and deletions for those of the lost nodes. If the cluster can still start, first follow the runbook for OttlaStoreSharedWithClone, and delete remote.log.unknown.changes=ignore if you set it. Otherwise restore a backup, or accept that with --despite-clone";
   return new OttlaError("INVALID_ARGUMENT", message, { field: "--despite-clone" });
 }
 

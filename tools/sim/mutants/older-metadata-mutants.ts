@@ -195,6 +195,14 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "queue-for-the-store-counts-as-outage",
+    file: "src/server/tiering/rejoin/rejoiner.ts",
+    find: 'first === "settled" || signal.aborted',
+    replace: "true",
+    scenario: "rollback-of-many-partitions",
+    seeds: "cluster",
+  },
+  {
     name: "tiering-hides-a-diverged-replica",
     file: "src/server/replication/follower-replica.ts",
     find: "Math.min(offset, divergesAt)",

@@ -55,6 +55,9 @@ export class Rejoiner {
   readonly #abort = new AbortController();
   #warnedMs = Number.NEGATIVE_INFINITY;
   #undecidedCount = 0;
+  /** Comparisons that the store has answered, and those that are acting on its answer. */
+  #answeredCount = 0;
+  #heldCount = 0;
 
   constructor(ports: Ports, options: RejoinerOptions) {
     this.#ports = ports;
@@ -132,9 +135,20 @@ export class Rejoiner {
         await sleep(timers, RETRY_MS, signal);
       },
     );
-    await (mustWait ? attempt : Promise.race([attempt, sleep(timers, START_WAIT_MS, signal)]));
+    await (mustWait ? attempt : this.#whileStoreAnswers(attempt));
     check.wait = "over";
     if (!signal.aborted) check.replica.retry();
+  }
+
+  /** Partitions take turns, so a long wait alone does not show that the store is down. */
+  async #whileStoreAnswers(attempt: Promise<void>): Promise<void> {
+    const { signal } = this.#abort;
+    const settled = attempt.then(() => "settled");
+    for (let seenCount = NONE; seenCount < this.#answeredCount || this.#heldCount > 0; ) {
+      seenCount = this.#answeredCount;
+      const first = await Promise.race([settled, sleep(this.#ports.timers, START_WAIT_MS, signal)]);
+      if (first === "settled" || signal.aborted) return;
+    }
   }
 
   async #awaitChoice(): Promise<void> {
@@ -150,6 +164,7 @@ export class Rejoiner {
       const isIdleSinceStart = (): boolean => isCold(check) && log.logEndOffset === check.firstEnd;
       const hold = (): void => {
         check.isHeld = true;
+        this.#heldCount++;
       };
       const shared = { ...options, ports: this.#ports, bucket: bucket(), choice: choice() };
       const hasAsked = check.hasAsked === true;
@@ -161,11 +176,14 @@ export class Rejoiner {
         throw error;
       });
       check.hasAsked = false;
+      this.#answeredCount++;
     };
     check.running ??= this.#turns.run(compare).finally(() => {
       check.running = undefined;
       if (!check.isHeld) return;
       check.isHeld = false;
+      this.#heldCount--;
+      this.#answeredCount++;
       if (!this.#abort.signal.aborted) check.replica.retry();
     });
     return check.running;

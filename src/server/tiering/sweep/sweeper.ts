@@ -5,6 +5,7 @@
  */
 
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { unknownChangesOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
@@ -52,7 +53,7 @@ export class Sweeper {
   /** The latest image without a running backup. */
   #quietImage: MetadataImage | undefined;
   #hasTwin = false;
-  /** The tokens that the store had when this process first looked. */
+  /** The tokens that the store had when this process first looked, unless an operator says they are a clone's. */
   #firstTokens: readonly string[] | undefined;
   #seesClone = false;
   /** Listed once, because a busy partition always has an upload that is not committed yet. */
@@ -90,6 +91,7 @@ export class Sweeper {
 
   onMetadata(image: MetadataImage): void {
     if (!this.#options.isBackupRunning(image)) this.#quietImage = image;
+    if (unknownChangesOf(image, this.#options) === "ignore") this.#firstTokens = [];
   }
 
   close(): void {

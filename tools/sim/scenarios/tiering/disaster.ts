@@ -145,6 +145,15 @@ export class Disaster {
     return plan;
   }
 
+  /** The option without which broker 1 would refuse a recovery. */
+  objection(): Promise<string | undefined> {
+    return this.#onMachine(
+      this.#cluster.broker(1).node,
+      async (ports) =>
+        (await planRecovery(ports, brokerConfig(1, this.#shape), {})).objection?.field,
+    );
+  }
+
   admin<Result>(work: (admin: Admin) => Promise<Result>): Promise<Result> {
     return this.#asClient((options) => work(new Admin(options)));
   }

@@ -247,9 +247,32 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.choose("ignore");
       await it.expectLedger(TOPIC);
       await it.choose("wait");
+      await it.sweep();
       it.kill(...it.ids);
+      it.expect("the objection", await it.objection(), "--despite-clone");
       await it.start(...it.ids);
       await goesOn(it);
+    },
+  ),
+  disaster(
+    "rollback-of-many-partitions",
+    "old disks start beside a slow store: a partition that waits for its turn serves nobody",
+    1,
+    async (it) => {
+      await it.admin((admin) =>
+        admin.createTopics([{ name: "many", partitions: 80, configs: TIERED }]),
+      );
+      await it.create("z");
+      await it.copyDisks();
+      await it.tier("z");
+      await it.sweep();
+      await it.rollBack(WHOLE_DISK);
+      it.bucket.faults = { delayMs: 1_500 };
+      await it.start(1);
+      await it.expectUnavailable("z");
+      it.bucket.heal();
+      await it.choose("accept");
+      await it.expectLedger("z");
     },
   ),
   disaster(

@@ -32,7 +32,7 @@ const UNREACHABLE =
   /(?:decide.(?:mirrors|mirror-cuts|restore|repair.decide-repair)|admin.(?:mirror|restore)-batches|groups.mirror-group|rejoin.rejoin|sweep.sweep|backup.(?:verify|make-point|standby-cut))\.ts$/;
 
 function refusals(source) {
-  const names = source.match(/(?<=^export (?:async )?function )\w+/gm);
+  const names = source.match(/(?<=^export (?:(?:async )?function|class) )\w+/gm);
   return `function refuse() { throw new Error("the playground has no mirrors, backups or repairs"); }
     export { ${names.map((name) => `refuse as ${name}`)} };`;
 }

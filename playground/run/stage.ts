@@ -1,5 +1,7 @@
 /** The brokers and clients of one run. Lessons and the user's controls act on it. */
-import { Admin } from "../../src/client/admin/admin.ts";
+import { throwFirst } from "../../src/client/admin/item-errors.ts";
+import { newTopicMessage } from "../../src/client/admin/topic-admin.ts";
+import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
 import { simEnvironment } from "../../src/simulation/transport/sim-environment.ts";
 import { SimNode } from "../../src/simulation/world/sim-node.ts";
 import { createIncarnation } from "../../src/simulation/world/sim-ports.ts";
@@ -82,9 +84,14 @@ export class Stage {
     const assignment = Array.from({ length: partitionsCount }, (_, first) =>
       [...ids, ...ids].slice(first, first + replicasCount),
     );
-    const admin = new Admin(this.#options);
-    await admin.createTopics([{ name: TOPIC, assignment, configs: { "min.insync.replicas": 2 } }]);
-    await admin.close();
+    // `Admin` would add all of its calls to the download.
+    const client = new ClusterClient(this.#options);
+    const topics = [
+      newTopicMessage({ name: TOPIC, assignment, configs: { "min.insync.replicas": 2 } }),
+    ];
+    const call = { timeoutMs: client.options.requestTimeoutMs, hedge: false };
+    throwFirst((await client.find("CreateTopics", { topics, validateOnly: false }, call)).topics);
+    client.close();
     await this.settled();
   }
 }

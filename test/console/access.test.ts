@@ -94,6 +94,29 @@ it("logs in, manages users, ACLs and quotas, and logs out", async () => {
   await follow("Remove the quotas of default user");
   await press("Remove quotas");
   await shows("No quotas yet");
+
+  await follow("Limits");
+  await follow("Set limit");
+  await fill({
+    "Topic prefix": "ord",
+    "Max. partitions in total": "9",
+    "Max. retention in hours": "24",
+  });
+  await picture("set-limit");
+  await press("Set limit");
+  await shows("1 of 9");
+  await picture("limits");
+  await follow("Show 1");
+  await shows("allows a retention of at most 1d");
+  await picture("violations");
+  await page.keyboard.press("Escape");
+  await follow('Edit the limit for "ord"');
+  await fill({ "Max. retention in hours": "" });
+  await press("Set limit");
+  await page.getByRole("cell", { name: "None" }).waitFor();
+  await follow('Remove the limit for "ord"');
+  await press("Remove limit");
+  await shows("No limits yet");
   await follow("ACLs");
   await page.setViewportSize(PHONE);
   await shows("User:alice");

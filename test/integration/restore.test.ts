@@ -27,6 +27,7 @@ const ACL = {
   resourceName: "orders",
 } as const;
 const QUOTA = { entity: { user: "alice" }, values: { producer_byte_rate: 1_000_000 } };
+const LIMIT = { prefix: "team.", maxPartitions: 5 };
 const ORDERS = ["2=o2", "3=o3", "4=o4"];
 const stateDir = mkdtempSync(join(tmpdir(), "ottla-restore-state-"));
 let source: Cluster;
@@ -122,6 +123,7 @@ beforeAll(async () => {
   expect(await register(source, "sizes", SCHEMA)).toMatchObject({ id: 1 });
   await old.createUser("alice", "a long enough password");
   await old.alterClientQuotas([QUOTA]);
+  await old.alterTopicLimits([LIMIT]);
   await old.createAcls([ACL]);
   ordersId = (await old.describeTopics(["orders"]))[0].id;
   await countClick(source, 1);
@@ -192,6 +194,7 @@ test("records, settings, positions, schemas, users, ACLs and quotas are back", a
   expect(await admin.listUsers()).toMatchObject([{ name: "alice" }]);
   expect(await admin.describeAcls()).toMatchObject([ACL]);
   expect(await admin.describeClientQuotas()).toEqual([QUOTA]);
+  expect(await admin.describeTopicLimits()).toMatchObject([LIMIT]);
 });
 
 test("a cluster with topics takes only single topics, under a free name", async () => {

@@ -16,3 +16,12 @@ export async function writeSecurity(admin: Admin): Promise<void> {
   await admin.createUser(USER, "only for this fixture");
   await admin.alterClientQuotas([QUOTA]);
 }
+
+/** From format 12 on. It covers none of the fixture's topics, which tests change and delete. */
+export const LIMIT = {
+  prefix: "team.",
+  maxPartitions: 10,
+  minReplicationFactor: 1,
+  maxRetentionMs: 2_592_000_000,
+  deletionProtection: true,
+};

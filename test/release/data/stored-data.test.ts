@@ -13,6 +13,7 @@ import {
   SCHEDULES_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
+  TOPIC_LIMITS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
 import { FORMATS, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
@@ -42,7 +43,7 @@ import {
 import { JOB } from "./reassignment-job.ts";
 import { fillTieredTopic, TIERED_TOPIC } from "./remote-storage.ts";
 import { remindersOf, retryQueue, YEARLY } from "./schedules.ts";
-import { ACL, QUOTA, USER } from "./security.ts";
+import { ACL, LIMIT, QUOTA, USER } from "./security.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
 import {
   COMMITTED_OFFSET,
@@ -91,6 +92,14 @@ describe.each(fixtures)("the data directory of %s (%s)", (_version, _shutdown, f
       expect(await admin.describeClientQuotas()).toMatchObject([QUOTA]);
     });
   }
+
+  it("has the topic limit, or refuses one below its level", async () => {
+    await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+    const hasLimits = contents.metadataVersion >= TOPIC_LIMITS_METADATA_VERSION;
+    expect(await admin.describeTopicLimits()).toMatchObject(hasLimits ? [LIMIT] : []);
+    if (!hasLimits)
+      await expect(admin.alterTopicLimits([LIMIT])).rejects.toThrow("ottla cluster upgrade");
+  });
 
   if (contents.metadataVersion >= OPERATIONS_METADATA_VERSION) {
     it("has the last reassignment job", async () => {

@@ -10,6 +10,7 @@ import {
   SCHEDULES_METADATA_VERSION,
   SECURITY_METADATA_VERSION,
   SHARE_GROUPS_METADATA_VERSION,
+  TOPIC_LIMITS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
@@ -22,7 +23,7 @@ import { clusterFor, filesOf, type Manifest, readContents, type Shutdown } from 
 import { writeReassignmentJob } from "./reassignment-job.ts";
 import { writeTieredTopic } from "./remote-storage.ts";
 import { writeDelayedRetry, writeSchedules } from "./schedules.ts";
-import { writeSecurity } from "./security.ts";
+import { LIMIT, writeSecurity } from "./security.ts";
 import { newProducer, SEQUENCED_TOPIC, sendSequenced } from "./sequenced-producer.ts";
 import { openTransaction, transactionalTopics, writeTransactions } from "./transactions.ts";
 
@@ -86,6 +87,7 @@ export async function writeFixture(
   await changeMetadata(admin);
   const { formatVersion } = fixtures;
   if (formatVersion >= SECURITY_METADATA_VERSION) await writeSecurity(admin);
+  if (formatVersion >= TOPIC_LIMITS_METADATA_VERSION) await admin.alterTopicLimits([LIMIT]);
   if (formatVersion >= OPERATIONS_METADATA_VERSION) await writeReassignmentJob(admin);
   await withKafka(kafkaBootstrapServers, async (client) => {
     if (formatVersion >= CONSUMER_GROUPS_METADATA_VERSION) await writeConsumerGroup(admin, client);

@@ -9,6 +9,7 @@ import { alterPartition } from "./controller/c8-alter-partition.ts";
 import { registration } from "./controller/c10-registration.ts";
 import { topicIdentity } from "./controller/c14-topic-identity.ts";
 import { activeController } from "./controller/c16-active-controller.ts";
+import { topicLimits } from "./controller/c17-topic-limits.ts";
 import { oneOwner } from "./groups/g1-one-owner.ts";
 import { generations } from "./groups/g2-generations.ts";
 import { fencedMembers } from "./groups/g3-fenced-members.ts";
@@ -64,6 +65,7 @@ export function allInvariants(context: RunContext): readonly Invariant[] {
     alterPartition(context),
     registration(context),
     topicIdentity(context),
+    topicLimits(context),
     activeController(context),
     noAcknowledgedLoss(context),
     committedImmutable(context),

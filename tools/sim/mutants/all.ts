@@ -10,6 +10,7 @@ import { FENCING_MUTANTS } from "./fencing-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
+import { LIMIT_MUTANTS } from "./limit-mutants.ts";
 import { LINK_MUTANTS } from "./link-mutants.ts";
 import { MACHINE_MUTANTS } from "./machine-mutants.ts";
 import { METADATA_MUTANTS } from "./metadata-mutants.ts";
@@ -68,6 +69,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOB_MUTANTS,
   ...DEDUPLICATION_MUTANTS,
   ...SCHEDULE_MUTANTS,
+  ...LIMIT_MUTANTS,
   ...BACKOFF_MUTANTS,
   ...STREAMS_MUTANTS,
   ...STREAMS_TIME_MUTANTS,

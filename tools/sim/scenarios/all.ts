@@ -20,6 +20,7 @@ import { REPAIR_SCENARIOS } from "./controller/auto-repair.ts";
 import { crashLoop } from "./controller/crash-loop.ts";
 import { fastFailover } from "./controller/fast-failover.ts";
 import { impersonation } from "./controller/impersonation.ts";
+import { LIMIT_SCENARIOS } from "./controller/limits.ts";
 import { OUTAGE_SCENARIOS } from "./controller/outage.ts";
 import { OVERLOAD_SCENARIOS } from "./controller/overload.ts";
 import { reassignmentGivenUp, reassignmentUnderDeaths } from "./controller/reassignment.ts";
@@ -206,6 +207,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...DEDUPLICATION_SCENARIOS,
   ...SCHEDULE_SCENARIOS,
   ...SCHEDULE_ROUTING_SCENARIOS,
+  ...LIMIT_SCENARIOS,
   ...BACKOFF_SCENARIOS,
   ...STREAMS_SCENARIOS,
 ];

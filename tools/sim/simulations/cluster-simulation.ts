@@ -34,6 +34,7 @@ import { registerDuplicateBroker } from "../final-steps/duplicate-broker.ts";
 import type { FinalStep, WaitUntil } from "../final-steps/final-step.ts";
 import { outliveRecords, passHours, returnLate } from "../final-steps/idle-producer.ts";
 import { outlastFault } from "../final-steps/lasting-fault.ts";
+import { pressLimits } from "../final-steps/limited-team.ts";
 import { Liveness } from "../final-steps/liveness.ts";
 import { watchForStaleCommit } from "../final-steps/stale-generation-commit.ts";
 import { sendStaleIsrProposal } from "../final-steps/stale-isr-proposal.ts";
@@ -272,6 +273,15 @@ class Run implements Play {
     this.#workload.readFinally();
     await this.#waitUntil("everything is read at the end", () => this.#workload.finallyRead);
     await this.#runFinalSteps();
+    if (this.#drawn.features.has("limits")) {
+      const prng = this.#own("limits");
+      await pressLimits({
+        cluster: this.#cluster,
+        waitUntil,
+        prng,
+        topic: prng.pick(this.#workload.topics),
+      });
+    }
     this.#judge();
     this.#cluster.rest();
     this.#cluster.finish();

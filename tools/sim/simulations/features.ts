@@ -23,6 +23,7 @@ const TABLE = {
   tiered: { percent: 40, description: "tiered topics, and faults of the object store" },
   backups: { percent: 30, description: "restore points, restored and compared at the end" },
   acls: { percent: 25, description: "an authorizer, and changes of ACLs" },
+  limits: { percent: 25, description: "concurrent topic changes under a limit, at the end" },
   light: { percent: 40, description: "fewer records, with as many faults" },
 } as const;
 

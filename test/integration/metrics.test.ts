@@ -40,6 +40,7 @@ beforeAll(async () => {
   cluster = await startCluster({ brokers: 3 });
   const { bootstrapServers } = cluster;
   admin = new Admin({ bootstrapServers });
+  await admin.alterTopicLimits([{ prefix: "team.", maxPartitions: 1 }]);
   await admin.createTopics([
     { name: TOPIC, partitions: 3, replicationFactor: 3 },
     {

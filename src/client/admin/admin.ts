@@ -6,6 +6,7 @@
 import type { BrokerId } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Uncopied } from "../../core/model/uncopied.ts";
+import { quotaWarnings } from "../../core/security/quota/entity.ts";
 import { checkOptions, type OptionRules } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
@@ -615,6 +616,9 @@ export class Admin implements AsyncDisposable {
     const changes = security.quotaChanges(alterations, "alterations");
     const { validateOnly = false, ...call } = parse.changeOptions(options);
     const { results } = await this.#change("AlterClientQuotas", { changes, validateOnly }, call);
+    for (const { entity, values } of alterations) {
+      for (const warning of quotaWarnings(values)) this.#options.logger?.warn({ entity }, warning);
+    }
     security.throwFirstResult(results, "alterations");
   }
 

@@ -130,7 +130,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     listRestorePoints: (...call) => api.listRestorePoints(...call),
     verifyRestorePoint: (...call) => api.verifyRestorePoint(...call),
     describeQuorum: () => api.describeQuorum(),
-    controller: (name, request, timeoutMs) => api.controller(name, request, timeoutMs),
+    controller: (...call) => api.controller(...call),
     upgradeCluster: (request, timeoutMs) => api.upgradeCluster(request, timeoutMs),
     listSchedules: (request) => api.listSchedules(request),
     cancelSchedule: (request) => api.cancelSchedule(request),

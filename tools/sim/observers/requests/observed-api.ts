@@ -154,7 +154,7 @@ export function observedApi(
     listRestorePoints: (...call) => api.listRestorePoints(...call),
     verifyRestorePoint: (...call) => api.verifyRestorePoint(...call),
     describeQuorum: () => api.describeQuorum(),
-    controller: (name, request, timeoutMs) => api.controller(name, request, timeoutMs),
+    controller: (...call) => api.controller(...call),
     upgradeCluster: (request, timeoutMs) => api.upgradeCluster(request, timeoutMs),
     health: () => api.health(),
   };

@@ -2,6 +2,7 @@
 import type { z } from "zod";
 import type { Admin } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
+import { quotaWarnings } from "../../../../core/security/quota/entity.ts";
 import { ruleOf } from "../../../services/inspect/acl-rule.ts";
 import { bodyText, JSON_TYPE, parseBody, validated } from "../../json-body.ts";
 import {
@@ -187,6 +188,8 @@ export const ACCESS_ROUTES: readonly Route[] = [
     body: QuotaChange,
     handle: async (call) => {
       await withAdmin(call, (admin) => admin.alterClientQuotas([call.body]));
+      for (const warning of quotaWarnings(call.body.values))
+        call.exchange.response.setHeader("warning", `299 - "${warning}"`);
     },
   }),
   route({

@@ -26,7 +26,7 @@ const ADVICE: Readonly<Record<TopicLimitRule, string>> = {
   maxRetentionMs:
     "set the topic's retention.ms within the limit, with delete in its cleanup.policy",
   deletionProtection:
-    "an administrator can lift this with `ottla limit set --no-deletion-protection`",
+    "an administrator can lift this with `ottla limit set PREFIX --no-deletion-protection`",
 };
 
 /** Each method throws POLICY_VIOLATION. */

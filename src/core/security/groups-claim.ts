@@ -1,5 +1,6 @@
 /** Reads a token's groups. An incomplete list is refused, because a Deny could name a missing group. */
 
+import { compareText } from "../base/text.ts";
 import { GROUPS_CLAIM_KEY } from "../model/principals.ts";
 import { NO_GROUPS } from "./identity.ts";
 import { SECURITY_LIMITS } from "./limits.ts";
@@ -28,7 +29,7 @@ export function groupsOfClaims(claims: object, name: string | undefined): Groups
       reason: `${claim} is neither a string nor a list of strings; check ${GROUPS_CLAIM_KEY}`,
     };
   }
-  const groups = [...new Set(names)].filter((each) => each !== "").sort();
+  const groups = [...new Set(names)].filter((each) => each !== "").sort(compareText);
   const { length } = JSON.stringify(groups);
   const most = SECURITY_LIMITS.groupsCharacters;
   if (length <= most) return { groups };

@@ -133,8 +133,8 @@ export async function forEntry<Result>(entry: Entry, read: () => Promise<Result>
   try {
     return await read();
   } catch (thrown) {
-    throw isRefusal(thrown)
-      ? new Mistakes(thrown.code, about(entry, `${thrown.message} (${thrown.code})`))
-      : thrown;
+    if (!isRefusal(thrown)) throw thrown;
+    const { action, code, message } = thrown;
+    throw new Mistakes(code, about(entry, `${message} (${code}). ${action}`));
   }
 }

@@ -6,6 +6,8 @@ import { about, type Current, type Resources, type Step } from "./core/model.ts"
 import { batchesOf, type Context, send } from "./requests.ts";
 import { isDenied, isRefusal } from "./target.ts";
 
+const VIOLATION = "POLICY_VIOLATION";
+
 export interface Refusal {
   readonly code: ErrorCode;
   readonly message: string;
@@ -20,14 +22,26 @@ export async function refusalsOf(
   context: Context,
 ): Promise<Refusal[]> {
   const batches = batchesOf(steps);
-  // The controller would judge by the limits and the partitions that exist before these steps.
-  const isLimitStale = steps.some(
-    ({ action }) => action === "set-limit" || action === "delete-topic",
+  const actions = batches.map(([step]) => step?.action);
+  // The controller validates each request against the limits and partitions that exist now.
+  const isLimitStale =
+    actions.includes("set-limit") ||
+    actions.includes("delete-topic") ||
+    actions.filter((action) => action === "create-topic" || action === "add-partitions").length > 1;
+  const broken = isLimitStale
+    ? await testLimits(context.target.admin, steps, wanted, current).catch((thrown: unknown) => {
+        // If the caller may not read the limits, the controller's answers count.
+        if (isDenied(thrown)) return undefined;
+        throw thrown;
+      })
+    : undefined;
+  const refusals = (broken ?? []).map(
+    (message): Refusal => ({
+      code: VIOLATION,
+      isOfCaller: false,
+      message: `${message} (${VIOLATION})`,
+    }),
   );
-  const growing = batches.filter(
-    ([step]) => step?.action === "create-topic" || step?.action === "add-partitions",
-  );
-  const refusals: Refusal[] = [];
   for (const batch of batches) {
     for (let rest = batch; rest.length > 0; ) {
       const found = await firstRefused(rest, context);
@@ -35,24 +49,16 @@ export async function refusalsOf(
       const { code, field = "", message } = found.error;
       const { action, entry } = rest[found.index]!;
       rest = rest.slice(found.index + 1);
-      if (code === "POLICY_VIOLATION" && isLimitStale && entry.id.startsWith("topic ")) continue;
+      if (code === VIOLATION && broken !== undefined && entry.id.startsWith("topic ")) continue;
       const path = field.includes(".") ? ["configs", field] : [field];
       const isOfCaller =
         isDenied(found.error) || action === "create-user" || action === "set-password";
-      refusals.push({ code, isOfCaller, message: about(entry, `${message} (${code})`, ...path) });
+      const reason = `${message.replace(`${entry.id}: `, "")} (${code})`;
+      refusals.push({ code, isOfCaller, message: about(entry, reason, ...path) });
       break;
     }
   }
-  if (refusals.length > 0 || !(isLimitStale || growing.length > 1)) return refusals;
-  const code = "POLICY_VIOLATION";
-  const broken = await testLimits(context.target.admin, steps, wanted, current).catch(
-    (thrown: unknown) => {
-      // The controller still enforces the limits that the caller may not read.
-      if (isDenied(thrown)) return [];
-      throw thrown;
-    },
-  );
-  return broken.map((message) => ({ code, isOfCaller: false, message: `${message} (${code})` }));
+  return refusals;
 }
 
 /** Bisects for the shortest start of the batch that is refused, because steps can break a limit together. */
@@ -80,19 +86,16 @@ async function testLimits(
   steps: readonly Step[],
   wanted: Resources,
   current: Current,
-): Promise<string[]> {
+): Promise<string[] | undefined> {
   const all = [...(await admin.describeTopicLimits()), ...wanted.limits];
-  if (all.length === 0 || wanted.topics.length === 0) return [];
+  if (all.length === 0 || wanted.topics.length === 0) return undefined;
   const limits = [...new Map(all.map((limit) => [limit.prefix, limit])).values()];
-  const broker = (await admin.describeCluster()).brokers.find(({ fenced }) => !fenced);
+  const { brokers } = await admin.describeCluster();
+  const broker = brokers.find(({ fenced }) => !fenced);
   const [config] = await admin.describeConfigs([
     { type: "broker", name: String(broker?.id ?? "") },
   ]);
   const given = config?.entries.filter(({ source }) => source !== "DEFAULT_CONFIG");
-  return brokenLimits(
-    steps,
-    current,
-    limits,
-    new Map(given?.map(({ key, value }) => [key, value])),
-  );
+  const properties = new Map(given?.map(({ key, value }) => [key, value]));
+  return brokenLimits(steps, current, limits, { brokersCount: brokers.length, properties });
 }

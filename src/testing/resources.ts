@@ -4,6 +4,7 @@ import { parseBootstrapServers } from "../client/cluster/addresses.ts";
 import type { Connection } from "../client/cluster/transport.ts";
 import { clientEnvironment } from "../client/environment.ts";
 import { OttlaError } from "../core/model/errors.ts";
+import { LIMITS } from "../core/model/limits.ts";
 import type { Resources } from "../resources/core/model.ts";
 import { type ClusterClientOptions, POLL_MS, waitForTopics } from "./topics.ts";
 
@@ -26,7 +27,9 @@ export async function applyFiles(
   const { warnings } = await applyAtStart(resources, clientOptions, httpUrl);
   for (const warning of warnings) process.emitWarning(warning);
   const names = resources.topics.flatMap(({ absent, name }) => (absent ? [] : [name]));
-  await waitForTopics(clientOptions, names, timeoutMs);
+  while (names.length > 0) {
+    await waitForTopics(clientOptions, names.splice(0, LIMITS.topicsPerRequestCount), timeoutMs);
+  }
   await waitForAgreement(clientOptions, resources, timeoutMs);
 }
 

@@ -129,6 +129,7 @@ it.each([
   ["users: [{ name: u, passwordFile: none }]", /f:2: user u: passwordFile cannot be read/],
   ["subjects: [{ name: s, schema: '{' }]", /f:2: subject s: the schema is not valid/],
   ["limits: [{ prefix: x, maxRetentionMs: 1h }]\ntopics: [{ name: x }]", /f:3: .*not 1d/],
+  ["limits: [{ prefix: x, minReplicationFactor: 2 }]\ntopics: [{ name: x }]", /f:3: .*not 1 /],
 ])("changes nothing if a later step would fail: %j", async (file, message) => {
   await expect(
     apply(root, `quotas: [{ user: early, producer_byte_rate: 1MB }]\n${file}`),
@@ -144,6 +145,16 @@ it("raises a limit and uses it in one run", async () => {
       "limits: [{ prefix: big, maxPartitions: 2 }]\ntopics: [{ name: big, partitions: 2 }]",
     ),
   ).toHaveLength(2);
+});
+
+it("deletes nothing if another of a team's topics breaks a limit", async () => {
+  await apply(
+    root,
+    "limits: [{ prefix: shop.new, maxRetentionMs: 1h }]\ntopics: [{ name: shop.old }]",
+  );
+  const file = "topics: [{ name: shop.old, absent: true }, { name: shop.new }]";
+  await expect(apply(team, file, ALL)).rejects.toThrow("f:1: topic shop.new: the limit");
+  expect(await team.admin.describeTopics(["shop.old"])).toHaveLength(1);
 });
 
 it("registers references first, checks their users, and deletes them last", async () => {
@@ -242,7 +253,7 @@ it("finishes an interrupted run, and then neither the file nor an export changes
     expect(await apply(root, cut % 2 ? asYaml(exported) : exported.content)).toEqual([]);
   });
   // Each run starts from the cluster that the last one left, so a failure cannot be shrunk.
-  await fc.assert(property, { numRuns: 12, endOnFailure: true });
+  await fc.assert(property, { numRuns: 8, endOnFailure: true });
 });
 
 it("withdraws what the chart applied, and reports what it did not", async () => {

@@ -13,7 +13,10 @@ export function brokenLimits(
   steps: readonly Step[],
   current: Current,
   limits: readonly TopicLimit[],
-  properties: ReadonlyMap<string, string>,
+  {
+    brokersCount,
+    properties,
+  }: { readonly brokersCount: number; readonly properties: ReadonlyMap<string, string> },
 ): string[] {
   const sizeOf = (name: string): number => current.topics.get(name)?.partitions.length ?? 0;
   const totals = new Map<TopicLimit, number>();
@@ -48,7 +51,8 @@ export function brokenLimits(
     if (action === "delete-topic") return test(entry, item.name, 0, { isDeleted: true });
     if (action === "add-partitions") return test(entry, item.topic, item.partitions, {});
     if (action === "create-topic") {
-      const { configs, name, replicationFactor } = item;
+      const usual = configNumber("broker", "default.replication.factor", { properties });
+      const { configs, name, replicationFactor = Math.min(usual, brokersCount) } = item;
       const size = item.partitions ?? configNumber("broker", "num.partitions", { properties });
       return test(entry, name, size, { replicationFactor, ...retention(configs) });
     }

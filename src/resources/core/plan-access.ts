@@ -32,6 +32,13 @@ export function planAcls(plan: Plan, wanted: Resources, current: Current, { keep
     const entry = owners.get(item.principal);
     if (entry === undefined || existing.has(aclKey(item))) continue;
     plan.steps.push({ action: "add-acl", entry, item, text: `add ACL: ${formatAcl(item)}` });
+    if (
+      item.resourceName.includes("*") &&
+      (item.resourceName !== "*" || item.patternType === "prefixed")
+    ) {
+      const message = `the * in "${item.resourceName}" is not a wildcard; for a prefix, leave it out and write patternType: prefixed`;
+      plan.warnings.push(about(entry, message, "rules"));
+    }
   }
   for (const item of startingWith("allow", current.acls)) {
     const entry = owners.get(item.principal);

@@ -49,9 +49,10 @@ export function planOf(wanted: Resources, current: Current, policy: Policy = {})
 }
 
 const RISKS: Readonly<Record<Consent, string>> = {
-  delete: "This cannot be undone",
-  shorten: "This can lose records",
-  "more-partitions": "This sends keys to other partitions",
+  delete: "This cannot be undone; confirm it with: ottla apply FILE --allow-delete",
+  shorten: "This can lose records; confirm it with: ottla apply FILE --allow-shorten",
+  "more-partitions":
+    "This sends keys to other partitions; confirm it with: ottla apply FILE --allow-more-partitions",
 };
 
 /** One message for each step that needs a consent which was not given. */
@@ -59,6 +60,6 @@ export function unconfirmed(steps: readonly Step[], allowed: readonly Consent[])
   return steps.flatMap(({ entry, needs, text }) =>
     needs === undefined || allowed.includes(needs)
       ? []
-      : [`${entry.at()}: ${text}. ${RISKS[needs]}; confirm it with: ottla apply --allow-${needs}`],
+      : [`${entry.at()}: ${text}. ${RISKS[needs]}`],
   );
 }

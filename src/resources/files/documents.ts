@@ -25,6 +25,13 @@ export interface ParsedDocument {
 /** The library's default of 100 would refuse a file in which 101 topics share their settings. */
 const ALIASES_COUNT = 100_000;
 
+/** Pasted text often has these, and the parser's message would not name them. */
+const HIDDEN_CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/(?:^ *|[:-])\u00a0/m, "this line has a no-break space; replace it with a space"],
+  [/^`{3}/m, "this line is a Markdown fence; remove it"],
+  [/(?:^|(?<=[{[,]\n)[ \t]*)\/\//, "// does not start a comment here; use #"],
+];
+
 /** Returns the valid documents, and adds to `mistakes` for the others. */
 export function parseDocuments(
   { hasLines = true, name, text }: Source,
@@ -34,7 +41,8 @@ export function parseDocuments(
   const place = (offset: number): string =>
     hasLines ? `${name}:${lineCounter.linePos(offset).line}` : name;
   const options = { lineCounter, merge: true, prettyErrors: false, logLevel: "error" } as const;
-  return [...parseAllDocuments(text, options)].flatMap((document) => {
+  const earlierCount = mistakes.length;
+  const documents = [...parseAllDocuments(text, options)].flatMap((document) => {
     // Later errors mostly follow from the first. A warning is an unknown tag, which would be ignored.
     const [error] = [...document.errors, ...document.warnings];
     if (error !== undefined) {
@@ -58,6 +66,11 @@ export function parseDocuments(
     }
     return data === undefined ? [] : [{ content: data, at }];
   });
+  for (const [pattern, advice] of mistakes.length > earlierCount ? HIDDEN_CAUSES : []) {
+    const offset = text.search(pattern);
+    if (offset >= 0) mistakes.splice(earlierCount, 0, `${place(offset)}: ${advice}`);
+  }
+  return documents;
 }
 
 function fieldOf(path: Path): string {

@@ -49,6 +49,9 @@ it.each([
   ["limits:\n  - prefix: a*", "f:2: prefix is"],
   ["subjects:\n  - name: a\n    schemaFile: none.avsc", "f:3: subject a:"],
   ["subjects: [{ name: a, schema: x, references: [{ name: a, subject: a }] }]", "leads back"],
+  ["topics:\n  - name:\u00a0a", "f:2: this line has a no-break space"],
+  ["```yaml\ntopics: []\n```", "f:1: this line is a Markdown fence"],
+  ['{\n  // ours\n  "topics": []\n}', "f:2: // does not start a comment"],
   ["# nothing", "f:1: the file is empty"],
 ])("names the mistake in %j", (text, message) => {
   expect(() => read(text)).toThrow(message);

@@ -65,3 +65,11 @@ it("adds Denies first and removes them last", () => {
     "remove ACL: deny",
   ]);
 });
+
+it("warns about a quota and a wildcard that have no effect", () => {
+  const wanted = read(`quotas: [{ user: a, request_percentage: 5 }]
+acls: [{ principal: User:a, rules: [{ operation: read, resourceType: topic, resourceName: a.* }] }]`);
+  expect(planOf(wanted, clusterWith([], [])).warnings.join()).toMatch(
+    /not a wildcard.*not enforced/,
+  );
+});

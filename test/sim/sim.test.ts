@@ -21,9 +21,10 @@ test("4 seeds pass", async () => {
   expect(result.faultsCount).toBeGreaterThan(10);
 });
 
-// This takes over a minute of CPU, and may get only a small part of a core beside the other tests.
+// This takes most of a minute of CPU, and may get only a small part of a core beside the other tests.
 test("two runs of a seed with every feature take the same course", async () => {
-  const seed = seedsWith(1, FEATURE_NAMES)();
+  // The two earlier seeds with every feature take two and three times as long.
+  const seed = seedsWith(4_600_000, FEATURE_NAMES)();
   const first = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
   const second = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
   expect(first.failure).toBeUndefined();

@@ -34,6 +34,7 @@ const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
     "standby",
     "streams",
     "streams-state",
+    "teams",
   ],
   "is a reference or a checklist": [
     ...["README", "capacity", "command", "configuration", "errors", "guarantees"],
@@ -302,6 +303,23 @@ it.each(["docs/disks.md", "docs/machines.md", "docs/security/tls.md"])(
     await broker.succeeded();
   },
 );
+
+it("docs/teams.md: the teams apply their files, and are refused everything else", async () => {
+  const offset = await freeOffset();
+  const cluster = await startDev(offset, "--secure --data .ottla/teams");
+  const page = textOf("docs/teams.md")
+    .replaceAll(".ottla/secure", ".ottla/teams")
+    .replace(/(?<=127\.0\.0\.1:)\d+/g, (port) => `$((${port} + ${offset}))`);
+  const setup = "export XDG_CONFIG_HOME=$PWD/teams";
+  const run = (script: string) =>
+    outputOf(start("sh", ["-ec", withoutNpx(`${setup}\n${script}`)], directory));
+  await run([...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, script]) => script).join(""));
+  await follow(stepsOf(page), setup);
+  const refusals = [...page.matchAll(/^\| `(ottla .*)` \| (\w+) \|$/gm)];
+  expect(refusals).toHaveLength(5);
+  for (const [, line, code] of refusals) await expect(run(`npx ${line}`)).rejects.toThrow(code);
+  cluster.child.kill("SIGTERM");
+});
 
 describe("examples", () => {
   it("hello world reads back its record on every run", async () => {

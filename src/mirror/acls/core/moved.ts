@@ -8,6 +8,7 @@ import {
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from "../../../core/security/acl/binding.ts";
+import { GROUP_PREFIX } from "../../../core/security/identity.ts";
 
 export interface Moved {
   readonly topics: readonly string[];
@@ -64,12 +65,14 @@ export function affectsMoved(
     (showsOwn(acl) && covers(acl, "topic", own));
 }
 
-/** Whether some principal and some resource match both. */
+/** Whether some principal and some resource can match both. Brokers do not know who is in a group. */
 export function overlap(left: AclBinding, right: AclBinding): boolean {
   return (
     left.resourceType === right.resourceType &&
     (left.principal === right.principal ||
-      [left.principal, right.principal].includes(WILDCARD_PRINCIPAL)) &&
+      [left, right].some(
+        ({ principal }) => principal === WILDCARD_PRINCIPAL || principal.startsWith(GROUP_PREFIX),
+      )) &&
     (coversName(left, right.resourceName) || coversName(right, left.resourceName))
   );
 }

@@ -23,8 +23,8 @@ test("4 seeds pass", async () => {
 
 // This takes most of a minute of CPU, and may get only a small part of a core beside the other tests.
 test("two runs of a seed with every feature take the same course", async () => {
-  // The two earlier seeds with every feature take two and three times as long.
-  const seed = seedsWith(4_600_000, FEATURE_NAMES)();
+  // Such seeds are rare, so a search from 1 takes seconds. The first one also runs twice as long.
+  const seed = seedsWith(8_370_000, FEATURE_NAMES)();
   const first = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
   const second = await runSimulation({ seed, startBroker, faultsMs: 6_000 });
   expect(first.failure).toBeUndefined();

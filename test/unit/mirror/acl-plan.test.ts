@@ -60,7 +60,7 @@ test("tidying the source takes nothing from a moved application", () => {
 test.each([
   [["deny billing all topic *"], 0],
   [["deny * read group report"], 0],
-  [["deny Group:guests read topic bill-out", "allow carol read topic *"], 0],
+  [["deny report read topic clicks", "allow Group:staff read topic *"], 0],
   [["deny report read topic clicks", "allow report read topic *"], 0],
   [["deny web write topic clicks", "allow billing read group second"], 2],
 ])("of the new ACLs %j, %i are copied after a move", (texts, count) => {

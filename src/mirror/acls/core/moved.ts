@@ -2,13 +2,14 @@
  * Finds the ACLs of the applications that have moved to the target. A principal has moved if it may
  * read or write a topic that is writable there, or consume as a group that consumes there.
  */
+
+import { GROUP_PREFIX } from "../../../core/model/principals.ts";
 import {
   type AclBinding,
   coversName,
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from "../../../core/security/acl/binding.ts";
-import { GROUP_PREFIX } from "../../../core/security/identity.ts";
 
 export interface Moved {
   readonly topics: readonly string[];

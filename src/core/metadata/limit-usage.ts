@@ -51,7 +51,7 @@ export function longestRetention(
   const retentions = [...new Set(own)].map((broker) => {
     const sources = { topic, broker, allBrokers, properties };
     const policy = resolveConfig("topic", "cleanup.policy", sources).value ?? "";
-    return retentionOf(policy, configNumber("topic", "retention.ms", sources));
+    return retentionOf(name, policy, configNumber("topic", "retention.ms", sources));
   });
   return Math.max(0, ...retentions);
 }

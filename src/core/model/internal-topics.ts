@@ -63,3 +63,7 @@ export function isInternalTopic(name: string, metadataVersion: number): boolean 
 export function isScheduledTopic(name: string, metadataVersion: number): boolean {
   return name === SCHEDULED_TOPIC && metadataVersion >= SCHEDULES_METADATA_VERSION;
 }
+
+/** Stream processors delete these topics' records as soon as they have processed them. */
+export const REPARTITION_TOPICS =
+  /-(?:repartition|subscription-(?:registration|response)(?:-\d+)?-topic)$/i;

@@ -1,6 +1,7 @@
 /** Limits for the topics whose names start with a prefix, and the test of whether a topic breaks one. */
 import { count } from "../base/text.ts";
 import { OttlaError } from "./errors.ts";
+import { REPARTITION_TOPICS } from "./internal-topics.ts";
 import { LIMITS } from "./limits.ts";
 
 export interface TopicLimit {
@@ -9,7 +10,7 @@ export interface TopicLimit {
   /** For all topics with the prefix together. */
   readonly maxPartitions?: number | undefined;
   readonly minReplicationFactor?: number | undefined;
-  /** It does not apply to topics with `cleanup.policy=compact`. */
+  /** It does not apply to repartition topics, or with `cleanup.policy=compact`. */
   readonly maxRetentionMs?: number | undefined;
   readonly deletionProtection?: boolean | undefined;
 }
@@ -47,8 +48,12 @@ export interface TopicFacts {
   readonly isDeleted?: boolean | undefined;
 }
 
-/** A compacted topic holds a table, which has no retention time. An empty policy deletes nothing. */
-export function retentionOf(cleanupPolicy: string, retentionMs: number): number {
+/**
+ * A compacted topic holds a table, and a repartition topic only unprocessed records, so neither has a
+ * retention time. An empty policy deletes nothing.
+ */
+export function retentionOf(topic: string, cleanupPolicy: string, retentionMs: number): number {
+  if (REPARTITION_TOPICS.test(topic)) return 0;
   if (cleanupPolicy.includes("delete")) return retentionMs < 0 ? Infinity : retentionMs;
   return cleanupPolicy.includes("compact") ? 0 : Infinity;
 }

@@ -1,10 +1,12 @@
 /** Says where an option of `ottla mirror run` has no effect, or takes the effect of another. */
+
 import {
   type DescribedMirror,
   isRetentionKey,
   otherLimitWarnings,
 } from "../../core/metadata/mirrors.ts";
-import { type CopyOptions, REPARTITION_TOPICS, SHARED_TOPICS } from "./options.ts";
+import { REPARTITION_TOPICS } from "../../core/model/internal-topics.ts";
+import { type CopyOptions, SHARED_TOPICS } from "./options.ts";
 
 /** `mirror` is undefined for a topic that the copier has yet to create. */
 export function ignoredOptions(

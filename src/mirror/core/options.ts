@@ -1,7 +1,12 @@
 /** Which topics a mirror command works on, and how the copier treats them. */
+
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
-import { MONITOR_TOPIC, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import {
+  MONITOR_TOPIC,
+  REPARTITION_TOPICS,
+  SCHEDULED_TOPIC,
+} from "../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../core/model/schemas-topic.ts";
 
 /** No pattern selects or excludes these. Each has its own option. */
@@ -9,10 +14,6 @@ export const SHARED_TOPICS: ReadonlyMap<string, string> = new Map([
   [SCHEMAS_TOPIC, "--schemas"],
   [SCHEDULED_TOPIC, "--schedules"],
 ]);
-
-/** Stream processors delete these topics' records as soon as they have processed them. */
-export const REPARTITION_TOPICS =
-  /-(?:repartition|subscription-(?:registration|response)(?:-\d+)?-topic)$/i;
 
 export interface Selection {
   readonly matches: (topic: string) => boolean;

@@ -1,4 +1,5 @@
 /** The copy of one topic: its partitions, and the rules that follow from its settings and its mark. */
+
 import { count } from "../../core/base/text.ts";
 import {
   type DescribedMirror,
@@ -6,10 +7,11 @@ import {
   type MirrorStop,
 } from "../../core/metadata/mirrors.ts";
 import type { Offset, TopicId } from "../../core/model/ids.ts";
+import { REPARTITION_TOPICS } from "../../core/model/internal-topics.ts";
 import type { Checksum } from "../../core/tier/document.ts";
 import type { CopiedTopic } from "../context.ts";
 import type { SourceSettings, SourceTopic } from "../source/source.ts";
-import { type CopyOptions, REPARTITION_TOPICS } from "./options.ts";
+import type { CopyOptions } from "./options.ts";
 import type { CopyRules } from "./partition/rules.ts";
 import { PartitionCopy } from "./partition-copy.ts";
 import { retentionOf } from "./retention.ts";

@@ -26,10 +26,12 @@ export function brokenLimits(
       (sum, name) => (name.startsWith(limit.prefix) ? sum + sizeOf(name) : sum),
       0,
     );
-  const retention = (own: Changes<string> = {}): TopicFacts => {
+  const retention = (name: string, own: Changes<string> = {}): TopicFacts => {
     const value = (key: string): string =>
       own[key] ?? resolveConfig("topic", key, { properties }).value ?? "";
-    return { retentionMs: retentionOf(value("cleanup.policy"), Number(value("retention.ms"))) };
+    return {
+      retentionMs: retentionOf(name, value("cleanup.policy"), Number(value("retention.ms"))),
+    };
   };
   const test = (
     entry: Entry,
@@ -54,7 +56,7 @@ export function brokenLimits(
       const usual = configNumber("broker", "default.replication.factor", { properties });
       const { configs, name, replicationFactor = Math.min(usual, brokersCount) } = item;
       const size = item.partitions ?? configNumber("broker", "num.partitions", { properties });
-      return test(entry, name, size, { replicationFactor, ...retention(configs) });
+      return test(entry, name, size, { replicationFactor, ...retention(name, configs) });
     }
     if (action !== "configure-topic") return [];
     const own = current.settings.topic.get(item.name)?.own;
@@ -62,8 +64,8 @@ export function brokenLimits(
       entry,
       item.name,
       sizeOf(item.name),
-      retention({ ...own, ...item.changes }),
-      retention(own),
+      retention(item.name, { ...own, ...item.changes }),
+      retention(item.name, own),
     );
   });
 }

@@ -1,7 +1,8 @@
 /** Decides where one partition of a mirror starts, and which deleted offsets its copy skips. */
+
 import { assert } from "../../../core/base/assert.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { REPARTITION_TOPICS } from "../options.ts";
+import { REPARTITION_TOPICS } from "../../../core/model/internal-topics.ts";
 import type { CopyRules } from "./rules.ts";
 
 /** Following the start is a mirror's only retention, so a stuck group must not fill the disks. */

@@ -179,6 +179,13 @@ test.each<[string, Changes]>([
   expect(alter(...resources)).toEqual([NO]);
 });
 
+test("a repartition topic keeps its unprocessed records despite the longest retention", () => {
+  const { create, limit } = controller();
+  limit({ maxRetentionMs: WEEK_MS });
+  const topics = ["app-by-key-repartition", "app-by-key"].map((name) => topic(name, 1, 3, FOREVER));
+  expect(create(...topics)).toEqual(["ok", NO]);
+});
+
 test("an inherited retention counts, even if the same request changes it", () => {
   const { alter, create, limit } = controller();
   limit({ maxRetentionMs: WEEK_MS });

@@ -14,11 +14,25 @@ import { openEmptyStore } from "../leveldb/level-stores.ts";
 export const LOCK_NAME = ".lock";
 const WRITE_BUFFER_BYTES = 64 * 1024;
 
+/** LevelDB refuses a second lock in one process by closing the file, which also releases the first. */
+const taken = new Set<string>();
+
 /** Rejects with DIRECTORY_LOCKED. */
 export async function lockDirectory(path: string): Promise<FileLock> {
-  const place = `${path}/${LOCK_NAME}`;
-  const store = await openLock(path, place);
-  return { release: () => store.close() };
+  if (taken.has(path)) throw inUse(path);
+  taken.add(path);
+  try {
+    const store = await openLock(path, `${path}/${LOCK_NAME}`);
+    return { release: () => store.close().finally(() => taken.delete(path)) };
+  } catch (thrown) {
+    taken.delete(path);
+    throw thrown;
+  }
+}
+
+function inUse(path: string, cause?: unknown): OttlaError {
+  const message = `log.dirs: ${path} is in use by another process`;
+  return new OttlaError("DIRECTORY_LOCKED", message, { cause, field: "log.dirs" });
 }
 
 async function openLock(path: string, place: string): Promise<KeyValueStore> {
@@ -27,12 +41,7 @@ async function openLock(path: string, place: string): Promise<KeyValueStore> {
     return await openEmptyStore(place, options);
   } catch (thrown) {
     const error = toOttlaError(thrown);
-    if (error.code === "DIRECTORY_LOCKED") {
-      throw new OttlaError("DIRECTORY_LOCKED", `log.dirs: ${path} is in use by another process`, {
-        cause: thrown,
-        field: "log.dirs",
-      });
-    }
+    if (error.code === "DIRECTORY_LOCKED") throw inUse(path, thrown);
     // A power loss may have damaged the lock database. It is empty, so it can be recreated.
     if (error.code !== "DIRECTORY_DAMAGED") throw thrown;
     await rm(place, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -102,6 +102,16 @@ describe("the lock of a directory", () => {
     const lock = await nodeFiles.lock(directory);
     await lock.release();
     expect(await nodeFiles.list(directory)).toEqual([]);
+  });
+
+  test("still keeps others out after its holder has asked for it again", async () => {
+    const directory = fresh();
+    const lock = await nodeFiles.lock(directory);
+    await expect(nodeFiles.lock(directory)).rejects.toMatchObject({ code: "DIRECTORY_LOCKED" });
+    const script = `new (require("classic-level").ClassicLevel)(process.argv[1]).open()`;
+    const other = spawnSync(process.execPath, ["--eval", script, join(directory, ".lock")]);
+    expect(String(other.stderr)).toContain("LEVEL_LOCKED");
+    await lock.release();
   });
 
   test("is made anew if a power loss damaged it", async () => {

@@ -190,7 +190,11 @@ it("shares tasks among instances, forwards queries, and restarts from its disk",
   expect(await all(recovered.app)).toEqual(KEYS.map(() => 30));
   await recovered.app.close();
   await admin.createAcls([aclOf("app", "delete group app-sums")]);
+  await admin.alterTopicLimits([{ prefix: "app-sums", deletionProtection: true }]);
   await metadataApplied(cluster);
+  await expect(resetApplication(options)).rejects.toMatchObject({ code: "POLICY_VIOLATION" });
+  expect(await admin.listGroupOffsets("app-sums")).not.toEqual([]);
+  await admin.alterTopicLimits([{ prefix: "app-sums", deletionProtection: null }]);
   expect((await resetApplication(options)).internalTopics).toHaveLength(3);
 });
 

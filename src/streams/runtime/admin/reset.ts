@@ -4,6 +4,7 @@ import { checkOptional } from "../../../client/arguments.ts";
 import { arrayOf, string } from "../../../client/shapes.ts";
 import { compareText } from "../../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { limitTitle } from "../../../core/model/topic-limits.ts";
 import { type Clients, unlessNoGroup } from "../clients.ts";
 import { hasNotes } from "../core/commit-notes.ts";
 import { ledgerRows } from "../core/ledger-entries.ts";
@@ -77,6 +78,7 @@ async function reset(
   const hasTopics = found !== undefined || owned.length > 0;
   const isKnown = hasTopics || offsets.some(({ metadata }) => hasNotes(metadata));
   if (!isKnown && !(ifExists && offsets.length === 0)) throw unknown(applicationId, unclaimed);
+  if (hasTopics) await checkDeletable(clients, [...owned, ledger.name], signal);
   if (isKnown && !dryRun) {
     if (hasTopics) await deleteAll(clients, { applicationId, ledger, owned }, signal);
     else await clients.admin.deleteGroups([applicationId], { signal }).catch(unlessNoGroup);
@@ -90,6 +92,24 @@ async function reset(
     unclaimedTopics: unclaimed,
     runningInstances: instances ?? 0,
   };
+}
+
+/** The offsets are deleted first, so a later refusal would leave an application that cannot start. */
+async function checkDeletable(
+  { admin }: Clients,
+  topics: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const limits = await admin.describeTopicLimits({ signal }).catch((thrown: unknown) => {
+    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return [];
+    throw thrown;
+  });
+  for (const limit of limits) {
+    const topic = topics.find((name) => name.startsWith(limit.prefix));
+    if (topic === undefined || !limit.deletionProtection) continue;
+    const message = `a reset deletes ${topic}, but ${limitTitle(limit)} protects it; nothing was changed. An administrator can lift this with \`ottla limit set --no-deletion-protection\``;
+    throw new OttlaError("POLICY_VIOLATION", message);
+  }
 }
 
 /** An instance either joins before the group's deletion, which then fails, or finds the mark. */

@@ -69,6 +69,8 @@ export function ottla(
     loginRequired && {
       tls: location.protocol === "https:",
       username: mechanism === "Basic" && principal?.replace(/^User:/, ""),
+      // Only the person knows which profile has their `ottla login`.
+      profile: mechanism === "OIDC" && "YOUR_PROFILE",
     };
   return commandLine(command, names, { ...options, b, ...login });
 }

@@ -158,6 +158,9 @@ it("follows a person's groups in a live tail, across a restart, until the logout
   await page.getByText(/^Live$/).waitFor({ state: "hidden" });
   await shows(/User:alice/);
   await picture("left");
+  await page.getByRole("link", { name: "Brokers", exact: true }).click();
+  await shows("The active controller is node 1");
+  await shows("--profile YOUR_PROFILE");
 
   await press("Log out");
   await press(SIGN_ON);

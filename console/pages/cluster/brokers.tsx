@@ -69,10 +69,19 @@ export function BrokersSection(): VNode {
 }
 
 function Quorum({
-  cluster: { brokers, quorum, metadataVersion },
+  cluster: { brokers, controllerId, quorum, metadataVersion },
 }: {
   cluster: ClusterState;
 }): VNode {
+  if (quorum === null && controllerId !== null) {
+    return (
+      <Card title="Controller quorum">
+        <Empty icon="access" title={`The active controller is node ${controllerId}`}>
+          To see the voters, you need Describe on the cluster.
+        </Empty>
+      </Card>
+    );
+  }
   if (quorum === null) {
     return (
       <Card title="Controller quorum">

@@ -129,7 +129,7 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
   },
 
   async limits({ matches, target }) {
-    return (await target.admin.describeTopicLimits())
+    return (await target.allLimits())
       .filter(({ prefix }) => matches(prefix))
       .map((limit) => ({ prefix: limit.prefix, ...written(rulesOf(limit)) }));
   },

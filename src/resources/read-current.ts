@@ -38,7 +38,7 @@ export async function readCurrent(
     users: new Set(users.map(({ name }) => name)),
     acls: await ifNamed(wanted.acls, () => admin.describeAcls()),
     quotas: await ifNamed(wanted.quotas, () => admin.describeClientQuotas()),
-    limits: await ifNamed(wanted.limits, () => admin.describeTopicLimits()),
+    limits: await ifNamed(wanted.limits, () => target.allLimits()),
     subjects: await subjects.read(),
   };
 }

@@ -8,6 +8,7 @@ import type { ClientOptions } from "../client/options.ts";
 import { SchemaRegistryError } from "../client/schema/errors.ts";
 import type { SchemaRegistry } from "../client/schema/registry.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import type { TopicLimitDescription } from "../core/model/topic-limits.ts";
 import { Mistakes } from "./core/mistakes.ts";
 import {
   about,
@@ -78,6 +79,12 @@ export class Target implements AsyncDisposable {
       }
     }
     return { found, refused };
+  }
+
+  /** Throws if some may be hidden. Quotas need the same right, and are refused instead of filtered. */
+  async allLimits(): Promise<readonly TopicLimitDescription[]> {
+    await this.admin.describeClientQuotas();
+    return await this.admin.describeTopicLimits();
   }
 
   /** The groups with settings. Undefined if the broker is too old to list them. */

@@ -78,6 +78,7 @@ export const OPEN_ROUTES: ReadonlySet<string> = new Set([
     "/openapi.json",
     "/cluster",
     "/groups",
+    "/limits",
     "/queues",
     "/subjects",
     "/topics",

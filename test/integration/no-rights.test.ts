@@ -130,6 +130,7 @@ async function fill(): Promise<void> {
   admin = new Admin(options);
   await admin.createTopics(["t", "old", "older", HIDDEN].map((name) => ({ name, partitions: 1 })));
   await admin.createAcls([aclOf("other", `read topic ${HIDDEN}`)]);
+  await admin.alterTopicLimits([{ prefix: HIDDEN, maxPartitions: 0 }]);
   await using producer = new Producer(options);
   for (const topic of ["t", HIDDEN]) await producer.send({ topic, key: "k", value: HIDDEN });
   for (const name of ["other", HIDDEN]) await admin.createUser(name, "a long enough password");

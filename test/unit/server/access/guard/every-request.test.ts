@@ -101,7 +101,6 @@ test.each([
   ["delete-acls", "alter", { filters: [{ principal: "User:other" }] }],
   ["alter-user-scram-credentials", "alter", { users: [] }],
   ["alter-topic-limits", "alter-configs", { limits: [], validateOnly: true }],
-  ["describe-topic-limits", "describe-configs", {}],
   ["alter-client-quotas", "alter-configs", { entries: [], validateOnly: true }],
 ] as const)("the controller's %s", async (name, operation, request) => {
   await check(name, [`${operation} cluster`], (user) =>
@@ -112,6 +111,34 @@ test.each([
         .catch(({ code }) => code),
     ),
   );
+});
+
+test("a caller gets only the limits that bind it", async () => {
+  const all = ["", "ke", "other.", "sh", "shop.", "shop.eu."];
+  await broker.add([
+    aclOf("limiter", "alter-configs cluster"),
+    aclOf("reader", "read topic kept"),
+    { ...aclOf("shop", "describe topic shop."), patternType: "prefixed" },
+  ]);
+  const limits = all.map((prefix) => ({ prefix, maxPartitions: 1_000 }));
+  await broker.settle(
+    broker.as("limiter").controller("alter-topic-limits", { limits, validateOnly: false }, 5_000),
+  );
+  const expected = {
+    limiter: all,
+    reader: ["", "ke"],
+    shop: ["", "sh", "shop.", "shop.eu."],
+    ANONYMOUS: [],
+  };
+  for (const [user, prefixes] of Object.entries(expected)) {
+    const found = await broker.settle(
+      broker.as(user).controller("describe-topic-limits", {}, 5_000),
+    );
+    expect(
+      found.limits.map(({ prefix }) => prefix),
+      user,
+    ).toEqual(prefixes);
+  }
 });
 
 test.each(["cluster-action", "alter"])("a cut, with %s", (operation) =>

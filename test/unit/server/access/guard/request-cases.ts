@@ -415,5 +415,5 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
     ["alter-configs cluster"],
     { changes: [{ set: { prefix: "team.", maxPartitions: 1 }, remove: [] }], validateOnly: true },
   ],
-  DescribeTopicLimits: [["describe-configs cluster"], {}],
+  DescribeTopicLimits: [[], {}],
 };

@@ -1,9 +1,10 @@
 #!/usr/bin/env node
 import { EXIT } from "../main/exit-codes.ts";
-import { endReaderless, note } from "./output.ts";
+import { endReaderless, isIgnored, note } from "./output.ts";
 import { rootCommand, runProgram } from "./root-command.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+  if (isIgnored(error)) return;
   // A reader that closes the pipe (`ottla consume | head`) is not an error.
   const isDone = error.code === "EPIPE";
   if (!isDone) note(`error: standard output cannot be written: ${error.message}`);

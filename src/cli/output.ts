@@ -14,14 +14,25 @@ export type OutputFormat = "table" | "json";
 /**
  * Settles once the operating system has the data, however slow the reader is. Data still buffered in
  * this process would be lost at exit, and a group commits the offsets of printed records. A write error
- * ends the process (`main.ts`).
+ * ends the process (`main.ts`), unless it `isIgnored`.
  */
 export function write(text: string | Uint8Array): Promise<void> {
   return new Promise((resolve) => {
     process.stdout.write(text, (error) => {
-      if (!error) resolve();
+      if (!error || isIgnored(error)) resolve();
     });
   });
+}
+
+let needsReader = true;
+
+/** For a command that must finish, and give its own exit code, even if its reader closes the pipe. */
+export function outliveReader(): void {
+  needsReader = false;
+}
+
+export function isIgnored({ code }: NodeJS.ErrnoException): boolean {
+  return !needsReader && (code === "EPIPE" || code === "ERR_STREAM_DESTROYED");
 }
 
 let leave: (() => Promise<void>) | undefined;

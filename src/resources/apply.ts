@@ -50,9 +50,17 @@ async function run(
   onDone?: (step: Step) => unknown,
 ): Promise<void> {
   let doneCount = 0;
-  for (const batch of batchesOf(steps)) {
-    await send(batch, context).catch((cause: unknown) => {
+  const batches = batchesOf(steps);
+  for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
+    try {
+      await send(batch, context);
+    } catch (cause) {
       const { code, message } = toOttlaError(cause);
+      if (code === "THROTTLING_QUOTA_EXCEEDED" && batch.length > 1) {
+        // Each step gets a timeout of its own. Repeating a finished one uses no quota.
+        batches.unshift(...batch.map((step) => [step]));
+        continue;
+      }
       const { entry, text } = batch[0]!;
       const others = batch.length > 1 ? ", or a change of the same kind after it" : "";
       const state = `At least ${doneCount} of ${count(steps.length, "change")} succeeded; apply the files again for the rest`;
@@ -61,7 +69,7 @@ async function run(
         `${entry.at()}: could not ${text}${others}: ${message}. ${state}`,
         { cause },
       );
-    });
+    }
     doneCount += batch.length;
     for (const step of batch) await onDone?.(step);
   }

@@ -1,6 +1,7 @@
 /** Writes what a cluster has as a resource file. Applying that file changes nothing. */
 import { Document, visit } from "yaml";
 import { inContextOf } from "../client/schema/contexts.ts";
+import { unlessMissing } from "../client/schema/errors.ts";
 import type { SchemaVersion } from "../client/schema/types.ts";
 import { compareText } from "../core/base/text.ts";
 import { toOttlaError } from "../core/model/errors.ts";
@@ -13,7 +14,7 @@ import { replicationFactorOf } from "./core/plan-topics.ts";
 import { withUnit } from "./core/quantities.ts";
 import { TEMPORARY_KEYS } from "./core/settings.ts";
 import { DEFAULT_ENTITY } from "./files/format.ts";
-import { ownConfig } from "./subjects.ts";
+import { fingerprintOf, ownConfig } from "./subjects.ts";
 import { isDenied, type Target } from "./target.ts";
 
 export type List = keyof Resources;
@@ -117,9 +118,17 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
       }));
   },
 
-  async quotas({ matches, target }) {
+  async quotas({ matches, omit, target }) {
     return (await target.admin.describeClientQuotas())
       .filter(({ entity }) => Object.values(entity).some((name) => matches(name ?? "")))
+      .filter(({ entity }) => {
+        if (!Object.values(entity).includes(DEFAULT_ENTITY)) return true;
+        omit(
+          `the quota of ${JSON.stringify(entity)}`,
+          `in a file, the name ${DEFAULT_ENTITY} means the default quota`,
+        );
+        return false;
+      })
       .map(({ entity, values }) => ({
         ...Object.fromEntries(
           Object.entries(entity).map(([field, name]) => [field, name ?? DEFAULT_ENTITY]),
@@ -137,7 +146,8 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
   async subjects(context) {
     const { registry } = context.target;
     const latest = new Map<string, SchemaVersion>();
-    for (const name of (await registry.subjects()).filter(context.matches).sort(compareText)) {
+    const names = (await registry.subjects()).filter(context.matches).sort(compareText);
+    for (const name of names) {
       const found = await unlessDenied(context, `subject ${name}`, registry.getVersion(name));
       if (found !== undefined) latest.set(name, found);
     }
@@ -153,11 +163,16 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
         if (value) context.omit(`${key} of subject ${name}`, "files cannot hold it");
       }
       // Another cluster gives the exported schemas other version numbers.
-      const portable = references.map(({ version, ...rest }) =>
-        latest.get(inContextOf(name, rest.subject))?.version === version
-          ? rest
-          : { ...rest, version },
-      );
+      const portable: object[] = [];
+      for (const { version, ...rest } of references) {
+        const other = inContextOf(name, rest.subject);
+        if (latest.get(other)?.version === version) portable.push(rest);
+        else {
+          const what = `the fingerprint of ${other}, which subject ${name} needs`;
+          const found = await unlessDenied(context, what, fingerprintOf(registry, other, version));
+          portable.push({ ...rest, version, fingerprint: found ?? "unknown" });
+        }
+      }
       entries.push({
         name,
         compatibility,
@@ -166,9 +181,41 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
         references: portable.length > 0 ? portable : undefined,
       });
     }
-    return entries;
+    return [...entries, ...(await levelsWithoutSchema(context, names))];
   },
 };
+
+interface RegistrySettings {
+  readonly subject: string | null;
+  readonly config?: { readonly compatibilityLevel?: string };
+  readonly mode?: string;
+}
+
+/** The subjects that have only a level. It reports the registry's other settings as left out. */
+async function levelsWithoutSchema(context: Context, listed: readonly string[]): Promise<object[]> {
+  const all = await unlessDenied(
+    context,
+    "any settings of the registry, or of subjects without a schema",
+    unlessMissing(context.target.registry.request<RegistrySettings[]>("GET", "/registry/settings")),
+  );
+  return (all ?? []).flatMap(({ config, mode, subject }) => {
+    const name = subject ?? "the registry";
+    const isWide = subject === null || /^:\.[^:]*:$/.test(name);
+    if (!isWide && !context.matches(name)) return [];
+    const { compatibilityLevel: compatibility, ...others } = listed.includes(name)
+      ? {}
+      : { ...config };
+    const left = {
+      ...(isWide && { compatibility }),
+      ...others,
+      mode: mode !== "READWRITE" && mode,
+    };
+    for (const [key, value] of Object.entries(left)) {
+      if (value) context.omit(`${key} ${JSON.stringify(value)} of ${name}`, "files cannot hold it");
+    }
+    return isWide || !compatibility ? [] : [{ name, compatibility }];
+  });
+}
 
 async function unlessDenied<Result>(
   { omit }: Context,

@@ -2,7 +2,9 @@
 import type { Admin } from "../client/admin/admin.ts";
 import type { ConfigChange } from "../client/admin/types.ts";
 import type { Action, Actions, Step, User } from "./core/model.ts";
+import { requireMatching } from "./existing-topics.ts";
 import { readPassword } from "./files/sources.ts";
+import { requireRight } from "./rights.ts";
 import type { Subjects } from "./subjects.ts";
 import type { Target } from "./target.ts";
 
@@ -53,25 +55,28 @@ const REQUESTS: { readonly [One in Action]: Request<Actions[One]> } = {
   "delete-user": many((users, admin, { validateOnly }) =>
     admin.deleteUsers(validateOnly ? [] : users.map(({ name }) => name)),
   ),
-  "set-compatibility": one(
-    ({ compatibility = null, name }, _, { target, validateOnly }) =>
-      validateOnly || target.registry.setCompatibility(compatibility, name),
+  "set-compatibility": one(({ compatibility = null, name }, admin, { target, validateOnly }) =>
+    validateOnly
+      ? requireRight(admin, "alter-configs", "subject", [{ name }])
+      : target.registry.setCompatibility(compatibility, name),
   ),
-  "register-schema": one((subject, _, { subjects, validateOnly }) =>
-    validateOnly ? subjects.check(subject) : subjects.register(subject),
+  "register-schema": one(async (subject, admin, { subjects, validateOnly }) => {
+    if (!validateOnly) return await subjects.register(subject);
+    await subjects.check(subject);
+    await requireRight(admin, "write", "subject", [subject]);
+  }),
+  "delete-subject": many((items, admin, { subjects, validateOnly }) =>
+    validateOnly ? requireRight(admin, "delete", "subject", items) : subjects.delete(items),
   ),
-  "delete-subject": many(
-    (items, _, { subjects, validateOnly }) => validateOnly || subjects.delete(items),
+  "delete-topic": many((topics, admin, { validateOnly }) =>
+    validateOnly
+      ? requireRight(admin, "delete", "topic", topics)
+      : admin.deleteTopics(
+          topics.map(({ name }) => name),
+          { ifExists: true },
+        ),
   ),
-  "delete-topic": many(
-    (topics, admin, { validateOnly }) =>
-      validateOnly ||
-      admin.deleteTopics(
-        topics.map(({ name }) => name),
-        { ifExists: true },
-      ),
-  ),
-  "create-topic": many((items, admin, { validateOnly }) => {
+  "create-topic": many(async (items, admin, { target, validateOnly }) => {
     const topics = items.map(({ configs, name, partitions, replicationFactor }) => ({
       name,
       partitions,
@@ -79,7 +84,9 @@ const REQUESTS: { readonly [One in Action]: Request<Actions[One]> } = {
       configs,
     }));
     // A retry after a failover may find the topics that its first attempt created.
-    return admin.createTopics(topics, { validateOnly, ifNotExists: !validateOnly });
+    const created = await admin.createTopics(topics, { validateOnly, ifNotExists: !validateOnly });
+    const existing = items.filter(({ name }) => !created.some((topic) => topic.name === name));
+    if (existing.length > 0) await requireMatching(target, existing);
   }),
   "add-partitions": one((change, admin, { validateOnly }) =>
     admin.createPartitions(change, { validateOnly }),

@@ -1,4 +1,5 @@
 /** Reads, checks and registers the subjects of the files, and resolves their references. */
+import { createHash } from "node:crypto";
 import { inContextOf } from "../client/schema/contexts.ts";
 import { codecError, SchemaRegistryError, unlessMissing } from "../client/schema/errors.ts";
 import type { SchemaRegistry } from "../client/schema/registry.ts";
@@ -27,6 +28,25 @@ export async function ownConfig(
       registry.request<object>("GET", `/config/${encodeURIComponent(subject)}`),
     )) ?? {}
   );
+}
+
+/** Identifies a version's schema, with all that it references, in any registry. */
+export async function fingerprintOf(
+  registry: SchemaRegistry,
+  subject: string,
+  version: number | undefined,
+): Promise<string> {
+  const hash = createHash("sha256");
+  const queue = new Map([[`${version} ${subject}`, { subject, version }]]);
+  for (const from of queue.values()) {
+    const { references = [], schema } = await registry.getVersion(from.subject, from.version);
+    hash.update(JSON.stringify(schema));
+    for (const each of references) {
+      const other = inContextOf(from.subject, each.subject);
+      queue.set(`${each.version} ${other}`, { subject: other, version: each.version });
+    }
+  }
+  return `sha256:${hash.digest("hex").slice(0, 32)}`;
 }
 
 export class Subjects {
@@ -96,11 +116,31 @@ export class Subjects {
     const latest = await unlessNotFound(registry.getVersion(entry.name));
     const latestVersion = latest?.version;
     if (entry.absent) return { latestVersion, version: undefined, config: undefined };
+    for (const reference of entry.references) await this.#verify(entry, reference);
     const config = await ownConfig(registry, entry.name).catch((thrown: unknown) => {
       if (isDenied(thrown) && entry.compatibility === undefined) return undefined;
       throw thrown;
     });
     return { latestVersion, config, version: latest && (await this.#versionOf(entry, latest)) };
+  }
+
+  async #verify({ name }: Subject, { fingerprint, subject, version }: Reference): Promise<void> {
+    if (fingerprint === undefined) return;
+    if (version === undefined)
+      throw new OttlaError(
+        "INVALID_REQUEST",
+        `its reference to ${subject} has a fingerprint, so it needs a version`,
+      );
+    const found = await unlessNotFound(
+      fingerprintOf(this.#target.registry, inContextOf(name, subject), version),
+    );
+    if (found === fingerprint) return;
+    const fact =
+      found === undefined ? "does not exist here" : "is not the schema that was exported";
+    throw new OttlaError(
+      "INVALID_REQUEST",
+      `it references version ${version} of ${subject}, which ${fact}; copy the history with ottla schema import, or remove version and fingerprint to use the latest schema`,
+    );
   }
 
   async #versionOf(entry: Subject, latest: SchemaVersion): Promise<number | undefined> {
@@ -127,7 +167,7 @@ export class Subjects {
         reference.version ??
         this.#versions.get(subject) ??
         (await this.#target.registry.getVersion(subject)).version;
-      references.push({ ...reference, version });
+      references.push({ name: reference.name, subject: reference.subject, version });
     }
     return schema === undefined ? undefined : { schemaType, schema, references };
   }

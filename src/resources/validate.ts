@@ -1,7 +1,8 @@
 /** Finds the steps that the cluster would refuse, before any of them runs. */
 import type { Admin } from "../client/admin/admin.ts";
-import type { ErrorCode, OttlaError } from "../core/model/errors.ts";
-import { brokenLimits } from "./core/broken-limits.ts";
+import { type ErrorCode, type OttlaError, toOttlaError } from "../core/model/errors.ts";
+import type { TopicFacts, TopicLimit } from "../core/model/topic-limits.ts";
+import { type Brokers, brokenLimits } from "./core/broken-limits.ts";
 import { about, type Current, type Resources, type Step } from "./core/model.ts";
 import { batchesOf, type Context, send } from "./requests.ts";
 import { isDenied, isRefusal } from "./target.ts";
@@ -28,14 +29,10 @@ export async function refusalsOf(
     actions.includes("set-limit") ||
     actions.includes("delete-topic") ||
     actions.filter((action) => action === "create-topic" || action === "add-partitions").length > 1;
-  const broken = isLimitStale
-    ? await testLimits(context.target.admin, steps, wanted, current).catch((thrown: unknown) => {
-        // If the caller may not read the limits, the controller's answers count.
-        if (isDenied(thrown)) return undefined;
-        throw thrown;
-      })
+  const tested = isLimitStale
+    ? await testLimits(context.target.admin, steps, wanted, current)
     : undefined;
-  const refusals = (broken ?? []).map(
+  const refusals = (tested?.broken ?? []).map(
     (message): Refusal => ({
       code: VIOLATION,
       isOfCaller: false,
@@ -47,9 +44,11 @@ export async function refusalsOf(
       const found = await firstRefused(rest, context);
       if (found === undefined) break;
       const { code, field = "", message } = found.error;
-      const { action, entry } = rest[found.index]!;
+      const step = rest[found.index]!;
+      const { action, entry } = step;
       rest = rest.slice(found.index + 1);
-      if (code === VIOLATION && broken !== undefined && entry.id.startsWith("topic ")) continue;
+      if (code === VIOLATION && entry.id.startsWith("topic ") && tested?.covers(step, message))
+        continue;
       const path = field.includes(".") ? ["configs", field] : [field];
       const isOfCaller =
         isDenied(found.error) || action === "create-user" || action === "set-password";
@@ -81,15 +80,45 @@ async function firstRefused(
   return found;
 }
 
+interface LimitTest {
+  readonly broken: readonly string[];
+  /** Whether this test replaces the controller's objection to a step. */
+  covers(step: Step, objection: string): boolean;
+}
+
 async function testLimits(
   admin: Admin,
   steps: readonly Step[],
   wanted: Resources,
   current: Current,
-): Promise<string[] | undefined> {
-  const all = [...(await admin.describeTopicLimits()), ...wanted.limits];
-  if (all.length === 0 || wanted.topics.length === 0) return undefined;
-  const limits = [...new Map(all.map((limit) => [limit.prefix, limit])).values()];
+): Promise<LimitTest | undefined> {
+  const existing = await admin.describeTopicLimits().catch((thrown: unknown) => {
+    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return [];
+    throw thrown;
+  });
+  const limits = new Map<string, TopicLimit & TopicFacts>(
+    existing.map((limit) => [limit.prefix, limit]),
+  );
+  for (const limit of wanted.limits) {
+    const partitionsCount = limits.get(limit.prefix)?.partitionsCount;
+    limits.set(limit.prefix, { ...limit, partitionsCount });
+  }
+  if (limits.size === 0 || wanted.topics.length === 0) return undefined;
+  const brokers = await readBrokers(admin).catch((thrown: unknown) => {
+    if (isDenied(thrown)) return undefined;
+    throw thrown;
+  });
+  return {
+    broken: brokenLimits(steps, current, [...limits.values()], brokers),
+    covers({ action, item }, objection) {
+      if (brokers !== undefined) return true;
+      if (action === "create-topic" && item.partitions === undefined) return false;
+      return objection.split(". Also, ").every((reason) => reason.includes(" in total, "));
+    },
+  };
+}
+
+async function readBrokers(admin: Admin): Promise<Brokers> {
   const { brokers } = await admin.describeCluster();
   const broker = brokers.find(({ fenced }) => !fenced);
   const [config] = await admin.describeConfigs([
@@ -97,5 +126,5 @@ async function testLimits(
   ]);
   const given = config?.entries.filter(({ source }) => source !== "DEFAULT_CONFIG");
   const properties = new Map(given?.map(({ key, value }) => [key, value]));
-  return brokenLimits(steps, current, limits, { brokersCount: brokers.length, properties });
+  return { brokersCount: brokers.length, properties };
 }

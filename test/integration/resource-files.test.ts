@@ -1,19 +1,21 @@
 /** `ottla apply`, `ottla export` and the chart's setup task, against one secure broker. */
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { KubernetesApi } from "../../src/cli/kubernetes/api.ts";
 import { applyValues, type Values } from "../../src/cli/kubernetes/values.ts";
 import { SchemaRegistry } from "../../src/client/schema/index.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
 import { compare } from "../../src/resources/apply.ts";
 import type { Consent } from "../../src/resources/core/model.ts";
 import { asYaml, exportResources } from "../../src/resources/export.ts";
 import { parseResources } from "../../src/resources/files/resources.ts";
 import { Target } from "../../src/resources/target.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
-import { ottla } from "../support/cli.ts";
+import { ottla, spawnCommand } from "../support/cli.ts";
 
 const ALL: readonly Consent[] = ["delete", "shorten", "more-partitions"];
 const LISTS = ["topics", "groups", "users", "acls", "quotas", "limits", "subjects"] as const;
@@ -98,7 +100,19 @@ subjects: [{ name: shop.a-value, schema: '"int"', compatibility: full }]`;
   expect(stdout).toMatch(/retention.ms: 3d.*shop\.q.*FULL/s);
   expect(stdout).not.toMatch(/salaries|payroll/);
   expect(stderr).toContain("not exported: acls");
+  expect(stderr).toContain("not exported: limits");
   expect(await apply(team, stdout)).toEqual([]);
+
+  const withoutReader = async (file: string, ...flags: string[]) => {
+    const child = spawnCommand(["apply", "-", ...flags], { environment });
+    child.stdout?.destroy();
+    child.stdin?.end(file);
+    return (await once(child, "exit"))[0];
+  };
+  const newer = input.replace("int", "long").replace("full", "none").replace("3d", "4d");
+  expect(await withoutReader(newer)).toBe(0);
+  expect(await apply(team, newer)).toEqual([]);
+  expect(await withoutReader(newer.replace("long", "int"), "--check")).toBe(6);
 });
 
 it.each([
@@ -300,4 +314,92 @@ it("withdraws what the chart applied, and reports what it did not", async () => 
   expect(await upgrade({ topics, allowShorten: true })).toBe(
     "change topic chart: retention.ms -1 -> default (1d)",
   );
+});
+
+it("tests a team's totals and deletions against its limits", async () => {
+  await apply(
+    root,
+    "limits: [{ prefix: shop.s, maxPartitions: 2, maxRetentionMs: 1d }, { prefix: shop.s2, deletionProtection: true }]",
+  );
+  await apply(team, "topics: [{ name: shop.s1, partitions: 2 }]");
+  const swap = (fields: string) =>
+    apply(team, `topics: [{ name: shop.s1, absent: true }, { name: shop.s2, ${fields} }]`, ALL);
+  await expect(swap("partitions: 3")).rejects.toThrow("in total, not 3");
+  await expect(swap("partitions: 2, configs: { retention.ms: 2d }")).rejects.toThrow("not 2d");
+  expect(await swap("partitions: 2")).toHaveLength(2);
+  await expect(apply(team, "topics: [{ name: shop.s2, absent: true }]", ALL)).rejects.toThrow(
+    /^f:1: topic shop.s2: .*protects/,
+  );
+});
+
+it("finds a missing right to delete a topic or to change a subject beforehand", async () => {
+  await apply(team, "topics: [{ name: shop.kept }]");
+  const deny = { principal: "User:shop", permission: "deny", resourceName: "shop.kept" } as const;
+  await root.admin.createAcls([
+    { ...deny, operation: "delete", resourceType: "topic" },
+    { ...deny, operation: "write", resourceType: "subject" },
+  ]);
+  const found = await plan(
+    team,
+    `topics: [{ name: shop.kept, absent: true }]\nsubjects: [{ name: shop.kept, schema: '"int"' }]`,
+  );
+  expect((await found.refusals(found.steps)).map(({ code }) => code)).toEqual([
+    "SUBJECT_AUTHORIZATION_FAILED",
+    "TOPIC_AUTHORIZATION_FAILED",
+  ]);
+});
+
+it("fails if another client creates a topic differently during the run", async () => {
+  const found = await plan(
+    root,
+    "quotas: [{ user: r, producer_byte_rate: 1MB }]\ntopics: [{ name: race, partitions: 2 }]",
+  );
+  const intrude = () => root.admin.createTopics([{ name: "race", partitions: 1 }]);
+  await expect(found.apply(found.steps, [], intrude)).rejects.toThrow(
+    /another client.*partitions 1 -> 2/,
+  );
+});
+
+it("goes on when a quota lets only a part of a request through", async () => {
+  const create = root.admin.createTopics.bind(root.admin);
+  using _ = vi.spyOn(root.admin, "createTopics").mockImplementation(async (topics, options) => {
+    if (options?.validateOnly || topics.length === 1) return await create(topics, options);
+    await create(topics.slice(0, 1), options);
+    throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", "above the quota");
+  });
+  const file = "topics: [{ name: rate1 }, { name: rate2 }]";
+  await apply(root, file);
+  expect(await apply(root, file)).toEqual([]);
+});
+
+it("never binds an exported reference to another schema", async () => {
+  const money = (name: string, type: string) => ({
+    name,
+    schema: JSON.stringify({ type: "record", name: "M", fields: [{ name: "a", type }] }),
+  });
+  const list = {
+    name: "from.list",
+    schema: '{"type":"array","items":"M"}',
+    references: [{ name: "M", subject: "from.m" }],
+  };
+  await apply(root, { subjects: [money("from.m", "int"), list] });
+  await apply(root, { subjects: [money("from.m", "long")] });
+  const exported = asYaml(await exportResources(root, ["subjects"], "from."));
+  expect(await apply(root, exported)).toEqual([]);
+  const elsewhere = exported.replaceAll("from.", "to.");
+  await expect(plan(root, elsewhere)).rejects.toThrow("version 1 of to.m, which does not exist");
+  await apply(root, { subjects: [money("to.m", "long")] });
+  await expect(plan(root, elsewhere)).rejects.toThrow("not the schema that was exported");
+});
+
+it("exports a level without a schema, and names what files cannot hold", async () => {
+  await root.registry.setCompatibility("FULL");
+  await root.registry.setCompatibility("NONE", "<level");
+  await root.registry.request("PUT", "/config/%3Calias", { alias: "other" });
+  await root.admin.alterClientQuotas([
+    { entity: { clientId: "<default>" }, values: { producer_byte_rate: 1 } },
+  ]);
+  const { content, omissions } = await exportResources(root, ["quotas", "subjects"], "<");
+  expect(content).toEqual({ subjects: [{ name: "<level", compatibility: "NONE" }] });
+  expect(omissions.join()).toMatch(/default quota.*"FULL" of the registry.*alias "other"/);
 });

@@ -4,7 +4,7 @@ import { EXIT } from "../../main/exit-codes.ts";
 import { refuseIfAny } from "../../resources/core/mistakes.ts";
 import type { Consent, Step } from "../../resources/core/model.ts";
 import { type ClusterOptions, type OutputOptions, withCluster, withOutput } from "../common.ts";
-import { count, note, printable, writeJson, writeLine } from "../output.ts";
+import { count, note, outliveReader, printable, writeJson, writeLine } from "../output.ts";
 import { registryOf, withRegistry } from "../schema/connection.ts";
 import { openTarget } from "./connect.ts";
 
@@ -54,6 +54,7 @@ Examples:
 }
 
 async function apply(files: readonly string[], options: Options, command: Command): Promise<void> {
+  outliveReader();
   const { entriesOf, readResources } = await import("../../resources/files/resources.ts");
   const { compare } = await import("../../resources/apply.ts");
   const wanted = await readResources(files);
@@ -62,8 +63,9 @@ async function apply(files: readonly string[], options: Options, command: Comman
     wanted.subjects.length > 0 ? await registryOf(command) : undefined,
   );
   const plan = await compare(target, wanted, options);
-  const { conflicts, steps, warnings } = plan;
-  for (const warning of warnings) note(`warning: ${warning}`);
+  const { steps, warnings } = plan;
+  const conflicts = options.check ? [...plan.conflicts, ...plan.drift] : plan.conflicts;
+  for (const warning of warnings) if (!conflicts.includes(warning)) note(`warning: ${warning}`);
   if (steps.length + conflicts.length === 0) {
     return note(`No changes for ${count(entriesOf(wanted).length, "resource")}.`);
   }

@@ -41,6 +41,8 @@ export interface Reference {
   readonly name: string;
   readonly subject: string;
   readonly version?: number | undefined;
+  /** What that version must hold. See `fingerprintOf`. */
+  readonly fingerprint?: string | undefined;
 }
 
 export interface Subject extends Entry {
@@ -137,6 +139,8 @@ export interface Plan {
   /** Differences that no step can remove. */
   readonly conflicts: string[];
   readonly warnings: string[];
+  /** The warnings that a check counts as differences. */
+  readonly drift: string[];
 }
 
 export interface Policy {

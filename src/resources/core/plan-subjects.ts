@@ -30,9 +30,9 @@ export function planSubject(plan: Plan, entry: Subject, found: CurrentSubject): 
     const text = latestVersion === undefined ? `create ${id}` : `add a version to ${id}`;
     plan.steps.push({ action: "register-schema", ...step, text });
   } else if (version !== latestVersion) {
-    warn(
-      `the schema is version ${version}, and the registry also has the newer version ${latestVersion}`,
-    );
+    const message = `the schema is version ${version}, and the registry also has the newer version ${latestVersion}`;
+    warn(message);
+    plan.drift.push(about(entry, message));
   }
 }
 

@@ -19,8 +19,8 @@ const ORDER: readonly Action[] = [
   "create-user",
   "set-compatibility",
   "register-schema",
-  "delete-subject",
   "delete-topic",
+  "delete-subject",
   "create-topic",
   "configure-group",
   "configure-topic",
@@ -31,7 +31,7 @@ const ORDER: readonly Action[] = [
 ];
 
 export function planOf(wanted: Resources, current: Current, policy: Policy = {}): Plan {
-  const plan: Plan = { steps: [], conflicts: [], warnings: [] };
+  const plan: Plan = { steps: [], conflicts: [], warnings: [], drift: [] };
   for (const topic of wanted.topics) planTopic(plan, topic, current, policy);
   for (const group of wanted.groups) {
     plan.steps.push(

@@ -1,7 +1,11 @@
 /** Compares the settings of a topic or a group, and finds the changes that can lose records. */
 import { compareText } from "../../core/base/text.ts";
 import { configKeys, splitList } from "../../core/config/definitions.ts";
-import { RETENTION_HOLD, retentionHoldOf } from "../../core/config/group-config.ts";
+import {
+  DEAD_LETTER_TOPIC,
+  RETENTION_HOLD,
+  retentionHoldOf,
+} from "../../core/config/group-config.ts";
 import { changesOf, formatChanges } from "./changes.ts";
 import type { Configured, CurrentSettings, Policy, Scope, Settings, Step } from "./model.ts";
 import { withUnit } from "./quantities.ts";
@@ -50,6 +54,8 @@ export const LOSSES: Readonly<Record<string, Loses>> = {
   "cleanup.policy": (before, after) => before !== after,
   "remote.storage.enable": isTurnedOff,
   "backup.enable": isTurnedOff,
+  [DEAD_LETTER_TOPIC]: (before, after) => Boolean(before) && !after,
+  "errors.deadletterqueue.copy.record.enable": isTurnedOff,
 };
 
 export function settingsSteps(
@@ -66,13 +72,14 @@ export function settingsSteps(
   }
   const changes = changesOf(own, after);
   if (changes === undefined) return [];
+  const holdsLess = holdMsOf(after) < holdMsOf(own);
   const shortens =
-    holdMsOf(after) < holdMsOf(own) ||
+    holdsLess ||
     Object.keys(changes).some((key) =>
       LOSSES[key]?.(own[key] ?? defaults[key], after[key] ?? defaults[key]),
     );
   const hold =
-    scope === "group" && shortens && !(RETENTION_HOLD in changes)
+    holdsLess && !(RETENTION_HOLD in changes)
       ? `, which ends its retention hold of ${withUnit(RETENTION_HOLD, holdMsOf(own))}`
       : "";
   return [

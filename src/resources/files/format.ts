@@ -145,6 +145,7 @@ const reference = fields({
   version: quantity("count", 1, INT_MAX)
     .optional()
     .describe("Default: the schema in these files, or else the latest."),
+  fingerprint: z.string().optional().describe("From an export. The version must hold that schema."),
 });
 
 const subject = passing(

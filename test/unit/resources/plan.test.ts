@@ -4,6 +4,8 @@ import { planOf } from "../../../src/resources/core/plan.ts";
 import { settingsSteps } from "../../../src/resources/core/settings.ts";
 import { parseResources } from "../../../src/resources/files/resources.ts";
 
+const DEAD = "errors.deadletterqueue.topic.name";
+const HOLD = { "share.retention.hold.ms": "9" };
 const read = (text: string) => parseResources([{ name: "f", text }]);
 const defaults = { "retention.ms": "50", "retention.bytes": "-1", "cleanup.policy": "delete" };
 const clusterWith = (replicas: number[], isr: number[], isMirror = false): Current => ({
@@ -29,6 +31,9 @@ it.each([
   ["topic", { "delete.retention.ms": "1" }, {}, ["shorten"]],
   ["topic", { "leader.replication.throttled.replicas": "*" }, {}, []],
   ["group", { "errors.deadletterqueue.topic.name": "dead" }, {}, ["shorten"]],
+  ["group", { ...HOLD, [DEAD]: "dead" }, HOLD, ["shorten"]],
+  ["group", { [DEAD]: "dead" }, { [DEAD]: "other" }, [undefined]],
+  ["group", {}, { "errors.deadletterqueue.copy.record.enable": "false" }, ["shorten"]],
   ["group", { "share.paused": "true" }, {}, []],
 ] as const)("a %s from %j to %j needs %j", (scope, own, configs, needs) => {
   const entry = { id: "a", name: "a", at: () => "", configs };
@@ -40,7 +45,7 @@ it.each([
 it("refuses another replication factor, but leaves moving replicas and mirrors alone", () => {
   const wanted = read("topics: [{ name: a, replicationFactor: 1 }]");
   expect(planOf(wanted, clusterWith([1, 2], [1, 2])).conflicts).toHaveLength(1);
-  const skipped = { steps: [], conflicts: [], warnings: [expect.any(String)] };
+  const skipped = { steps: [], conflicts: [], drift: [], warnings: [expect.any(String)] };
   expect(planOf(wanted, clusterWith([1, 2], [1]))).toEqual(skipped);
   expect(planOf(read("topics: [{ name: a, absent: true }]"), clusterWith([1], [1], true))).toEqual(
     skipped,

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import type { GroupPage, Topic } from "../../lib/contract.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href } from "../../lib/router.ts";
+import { session } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { pageQuery } from "../../ui/paging.tsx";
@@ -15,6 +16,9 @@ const REFRESH_MS = 10_000;
 export function Consumers({ topic: { name: topic } }: { topic: Topic }): VNode {
   const resource = useApi<GroupPage>("/groups", { topic, ...pageQuery() }, REFRESH_MS);
   const setUp = <Button label="Set up a consumer" href={href(["client-setup"], { topic })} />;
+  const none = session.value?.loginRequired
+    ? "No group that you may see reads this topic"
+    : "No group reads this topic";
   return (
     <>
       <MissingGroups page={resource.value} />
@@ -24,7 +28,7 @@ export function Consumers({ topic: { name: topic } }: { topic: Topic }): VNode {
             page.total > 0 ? (
               <GroupTable page={page} lagTitle="Lag in this topic" />
             ) : (
-              <Empty icon="groups" title="No group reads this topic" actions={setUp}>
+              <Empty icon="groups" title={none} actions={setUp}>
                 A group appears here once it is assigned a partition or has committed an offset.
               </Empty>
             )

@@ -132,7 +132,14 @@ test("the command shows a token's groups, and explains with them", async () => {
     jsonLines((await ottla([...line.split(" "), "--json", ...login])).stdout);
   const alice = { principal: "User:alice", groups: ["shop"] };
   expect(await run("whoami")).toEqual([
-    { ...alice, subject: "alice", isSuperUser: false, groupsEnabled: true },
+    {
+      ...alice,
+      subject: "alice",
+      isSuperUser: false,
+      groupsEnabled: true,
+      host: "127.0.0.1",
+      aclsEnforced: true,
+    },
   ]);
   expect(await run("acl explain --operation read --topic shop.orders")).toMatchObject([
     { ...alice, acl: aclOf("shop", "allow") },

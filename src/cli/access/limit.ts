@@ -133,7 +133,10 @@ async function remove(prefix: string, options: AccessOptions): Promise<void> {
   const title = limitTitle({ prefix });
   await withAdmin(options, async (admin) => {
     if (!(await admin.describeTopicLimits()).some((each) => each.prefix === prefix)) {
-      throw new OttlaError("INVALID_REQUEST", `${title} does not exist; see \`ottla limit list\``);
+      throw new OttlaError(
+        "INVALID_REQUEST",
+        `${title} does not exist, or you may not see it; see \`ottla limit list\``,
+      );
     }
     const removed = Object.fromEntries(TOPIC_LIMIT_RULES.map((rule) => [rule, null]));
     await admin.alterTopicLimits([{ prefix, ...removed }]);

@@ -560,8 +560,16 @@ export class Admin implements AsyncDisposable {
   /** The principal and the groups that the brokers give this client's login. It needs no right. */
   async whoAmI(options: CallOptions = {}): Promise<CallerDescription> {
     const caller = await this.#read("WhoAmI", {}, parse.callOptions(options));
-    const { groups, groupsEnabled, isSuperUser, principal, subject } = caller;
-    return { principal, groups, subject: subject || null, isSuperUser, groupsEnabled };
+    const { aclsEnforced, groups, groupsEnabled, host, isSuperUser, principal, subject } = caller;
+    return {
+      principal,
+      groups,
+      subject: subject || null,
+      isSuperUser,
+      groupsEnabled,
+      host,
+      aclsEnforced,
+    };
   }
 
   /**

@@ -108,6 +108,10 @@ export interface CallerDescription {
   readonly isSuperUser: boolean;
   /** Whether the broker applies the ACLs of groups: it has an authorizer, a groups claim and `metadata.version` 12. */
   readonly groupsEnabled: boolean;
+  /** The client's IP address, as ACLs see it. */
+  readonly host: string;
+  /** False without an authorizer, and with `authorizer.mode=audit`. */
+  readonly aclsEnforced: boolean;
 }
 
 export interface QuotaAlteration {

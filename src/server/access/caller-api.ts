@@ -76,6 +76,10 @@ export interface CallerDescription extends Identity {
   readonly isSuperUser: boolean;
   /** Whether this broker applies the ACLs of groups to tokens. */
   readonly groupsEnabled: boolean;
+  /** The client's IP address, as ACLs see it. */
+  readonly host: string;
+  /** False without an authorizer, and with `authorizer.mode=audit`. */
+  readonly aclsEnforced: boolean;
 }
 
 type Args<Name extends keyof Operations> = Parameters<Operations[Name]>;
@@ -159,6 +163,8 @@ export class CallerApi implements Operations {
       ...identityOf(this.caller),
       isSuperUser: options !== undefined && isListed(this.caller, options.superUsers),
       groupsEnabled: hasLevel && options?.hasGroupsClaim === true,
+      host: this.caller.host,
+      aclsEnforced: options?.mode === "enforce",
     };
   }
 

@@ -46,10 +46,7 @@ export const TOPIC_LIMIT_METHODS = {
       _request,
       { broker, timeoutMs },
     ): Promise<ottla.v1.DescribeTopicLimitsResponse.$Properties> => {
-      if (isBelowLevel(broker)) {
-        broker.require("DescribeTopicLimits", "describe-configs", "cluster");
-        return { limits: [] };
-      }
+      if (isBelowLevel(broker)) return { limits: [] };
       const { limits } = await broker.controller("describe-topic-limits", {}, timeoutMs);
       return {
         limits: limits.map(({ partitionsCount, violations, violationsCount, ...limit }) => ({

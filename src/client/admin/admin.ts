@@ -655,7 +655,7 @@ export class Admin implements AsyncDisposable {
     security.throwFirstResult(results, "alterations");
   }
 
-  /** Returns all limits, with the existing topics that break them. They are sorted by prefix. */
+  /** Returns the limits that the caller may see, by prefix, with the existing topics that break them. */
   async describeTopicLimits(options: CallOptions = {}): Promise<readonly TopicLimitDescription[]> {
     const { limits } = await this.#read("DescribeTopicLimits", {}, parse.callOptions(options));
     return limits.map(describedLimit);

@@ -203,6 +203,14 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "slow-store-counts-as-outage",
+    file: "src/server/tiering/rejoin/rejoiner.ts",
+    find: "this.#counted(bucket())",
+    replace: "bucket()",
+    scenario: "recover-while-undecided",
+    seeds: "cluster",
+  },
+  {
     name: "tiering-hides-a-diverged-replica",
     file: "src/server/replication/follower-replica.ts",
     find: "Math.min(offset, divergesAt)",

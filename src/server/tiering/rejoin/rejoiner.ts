@@ -9,12 +9,13 @@ import { isTieredTopic, type UnknownChanges } from "../../../core/metadata/remot
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type LeaderEpoch, NONE, type Offset } from "../../../core/model/ids.ts";
 import { hasClone } from "../../../core/tier/clones.ts";
+import type { ObjectStore } from "../../../ports/object-store.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { ElectedReplica } from "../../replication/remote-part.ts";
 import { sleep } from "../../storage/cleaner/pace.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
-import type { Bucket } from "../bucket.ts";
+import { Bucket } from "../bucket.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
 import { assertLeads } from "../upload/partition-commits.ts";
 import { StoreTurns } from "../upload/store-turns.ts";
@@ -55,8 +56,9 @@ export class Rejoiner {
   readonly #abort = new AbortController();
   #warnedMs = Number.NEGATIVE_INFINITY;
   #undecidedCount = 0;
-  /** Comparisons that the store has answered, and those that are acting on its answer. */
+  /** The store's answers to all comparisons. */
   #answeredCount = 0;
+  /** Comparisons that have found changes, and may be waiting for the controller. */
   #heldCount = 0;
 
   constructor(ports: Ports, options: RejoinerOptions) {
@@ -140,7 +142,7 @@ export class Rejoiner {
     if (!signal.aborted) check.replica.retry();
   }
 
-  /** Partitions take turns, so a long wait alone does not show that the store is down. */
+  /** A comparison makes many calls, and partitions take turns, so a long wait alone does not show that the store is down. */
   async #whileStoreAnswers(attempt: Promise<void>): Promise<void> {
     const { signal } = this.#abort;
     const settled = attempt.then(() => "settled");
@@ -149,6 +151,25 @@ export class Rejoiner {
       const first = await Promise.race([settled, sleep(this.#ports.timers, START_WAIT_MS, signal)]);
       if (first === "settled" || signal.aborted) return;
     }
+  }
+
+  #counted({ clusterId, crc32c, store }: Bucket): Bucket {
+    const counted = <Answer>(call: Promise<Answer>): Promise<Answer> => {
+      call.then(
+        () => this.#answeredCount++,
+        () => undefined,
+      );
+      return call;
+    };
+    const watched: ObjectStore = {
+      url: store.url,
+      get: (key, range) => counted(store.get(key, range)),
+      list: (folder, continuation) => counted(store.list(folder, continuation)),
+      folders: (folder) => store.folders(folder),
+      put: (key, body) => store.put(key, body),
+      delete: (key) => store.delete(key),
+    };
+    return new Bucket(watched, clusterId, crc32c);
   }
 
   async #awaitChoice(): Promise<void> {
@@ -166,7 +187,12 @@ export class Rejoiner {
         check.isHeld = true;
         this.#heldCount++;
       };
-      const shared = { ...options, ports: this.#ports, bucket: bucket(), choice: choice() };
+      const shared = {
+        ...options,
+        ports: this.#ports,
+        bucket: this.#counted(bucket()),
+        choice: choice(),
+      };
       const hasAsked = check.hasAsked === true;
       check.checkedEpoch = await rejoin(
         { ...shared, highWatermark, log, name, isIdleSinceStart, hold, hasAsked },
@@ -176,7 +202,6 @@ export class Rejoiner {
         throw error;
       });
       check.hasAsked = false;
-      this.#answeredCount++;
     };
     check.running ??= this.#turns.run(compare).finally(() => {
       check.running = undefined;

@@ -283,8 +283,11 @@ export const OLDER_METADATA_SCENARIOS: readonly Scenario[] = [
       await it.copyDisks();
       for (let left = 2; left > 0; left--) await it.tier(TOPIC);
       await it.rollBack(WHOLE_DISK);
+      it.bucket.faults = { delayMs: 1_500 };
       await it.start(1);
       await it.expectUnavailable(TOPIC);
+      it.bucket.heal();
+      await it.world.runFor(3_000);
       it.remove(it.keys("/tokens/"));
       await it.sweep();
       await it.expectUnavailable(TOPIC);

@@ -65,9 +65,11 @@ const REQUESTS: { readonly [One in Action]: Request<Actions[One]> } = {
     await subjects.check(subject);
     await requireRight(admin, "write", "subject", [subject]);
   }),
-  "delete-subject": many((items, admin, { subjects, validateOnly }) =>
-    validateOnly ? requireRight(admin, "delete", "subject", items) : subjects.delete(items),
-  ),
+  "delete-subject": many(async (items, admin, { subjects, validateOnly }) => {
+    if (!validateOnly) return await subjects.delete(items);
+    await requireRight(admin, "delete", "subject", items);
+    for (const subject of items) await subjects.checkUnused(subject);
+  }),
   "delete-topic": many((topics, admin, { validateOnly }) =>
     validateOnly
       ? requireRight(admin, "delete", "topic", topics)

@@ -96,6 +96,27 @@ export class Subjects {
     this.#versions.set(entry.name, (await registry.lookUp(entry.name, schema)).version);
   }
 
+  /** Throws if a subject that stays references it. The registry hides those that the caller may not read. */
+  async checkUnused({ name }: Subject): Promise<void> {
+    const { registry } = this.#target;
+    for (const version of await registry.versions(name)) {
+      const subject = encodeURIComponent(name);
+      const path = `/subjects/${subject}/versions/${version}/referencedby`;
+      for (const id of await registry.request<number[]>("GET", path)) {
+        const users = await registry.request<string[]>(
+          "GET",
+          `/schemas/ids/${id}/subjects?subject=${subject}`,
+        );
+        const user = users.find((each) => !this.#entries.get(each)?.absent);
+        if (user === undefined) continue;
+        throw new OttlaError(
+          "INVALID_REQUEST",
+          `subject ${user} references it; delete both, or neither`,
+        );
+      }
+    }
+  }
+
   /** Deletes softly. A subject that another of `entries` references is deleted after that one. */
   async delete(entries: readonly Subject[]): Promise<void> {
     const referenced: Subject[] = [];

@@ -84,7 +84,15 @@ export class Target implements AsyncDisposable {
   /** Throws if some may be hidden. Quotas need the same right, and are refused instead of filtered. */
   async allLimits(): Promise<readonly TopicLimitDescription[]> {
     await this.admin.describeClientQuotas();
-    return await this.admin.describeTopicLimits();
+    return await this.visibleLimits();
+  }
+
+  /** Brokers up to 0.4.0 have none. */
+  visibleLimits(): Promise<readonly TopicLimitDescription[]> {
+    return this.admin.describeTopicLimits().catch((thrown: unknown) => {
+      if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return [];
+      throw thrown;
+    });
   }
 
   /** The groups with settings. Undefined if the broker is too old to list them. */
@@ -119,7 +127,8 @@ function settingsOf(scope: Scope, entries: readonly ConfigEntryMessage[]): Curre
     if (typeof inherited !== "string") continue;
     defaults[key] = key in LOSSES ? canonical(scope, key, inherited) : inherited;
   }
-  return { own, defaults };
+  const isDormant = entries.some((one) => one.key === "remote.storage.enable" && !one.hasEffect);
+  return { own, defaults, isDormant };
 }
 
 export function isDenied(thrown: unknown): boolean {

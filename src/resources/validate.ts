@@ -1,11 +1,11 @@
 /** Finds the steps that the cluster would refuse, before any of them runs. */
 import type { Admin } from "../client/admin/admin.ts";
-import { type ErrorCode, type OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { type ErrorCode, type OttlaError } from "../core/model/errors.ts";
 import type { TopicFacts, TopicLimit } from "../core/model/topic-limits.ts";
 import { type Brokers, brokenLimits } from "./core/broken-limits.ts";
 import { about, type Current, type Resources, type Step } from "./core/model.ts";
 import { batchesOf, type Context, send } from "./requests.ts";
-import { isDenied, isRefusal } from "./target.ts";
+import { isDenied, isRefusal, type Target } from "./target.ts";
 
 const VIOLATION = "POLICY_VIOLATION";
 
@@ -30,7 +30,7 @@ export async function refusalsOf(
     actions.includes("delete-topic") ||
     actions.filter((action) => action === "create-topic" || action === "add-partitions").length > 1;
   const tested = isLimitStale
-    ? await testLimits(context.target.admin, steps, wanted, current)
+    ? await testLimits(context.target, steps, wanted, current)
     : undefined;
   const refusals = (tested?.broken ?? []).map(
     (message): Refusal => ({
@@ -87,15 +87,12 @@ interface LimitTest {
 }
 
 async function testLimits(
-  admin: Admin,
+  target: Target,
   steps: readonly Step[],
   wanted: Resources,
   current: Current,
 ): Promise<LimitTest | undefined> {
-  const existing = await admin.describeTopicLimits().catch((thrown: unknown) => {
-    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return [];
-    throw thrown;
-  });
+  const existing = await target.visibleLimits();
   const limits = new Map<string, TopicLimit & TopicFacts>(
     existing.map((limit) => [limit.prefix, limit]),
   );
@@ -104,7 +101,7 @@ async function testLimits(
     limits.set(limit.prefix, { ...limit, partitionsCount });
   }
   if (limits.size === 0 || wanted.topics.length === 0) return undefined;
-  const brokers = await readBrokers(admin).catch((thrown: unknown) => {
+  const brokers = await readBrokers(target.admin).catch((thrown: unknown) => {
     if (isDenied(thrown)) return undefined;
     throw thrown;
   });

@@ -91,8 +91,9 @@ export class Cluster implements AsyncDisposable {
       const cluster = await Cluster.#make(options);
       try {
         await Promise.all([...cluster.#members.keys()].map((id) => cluster.startBroker(id)));
-        if (resources) await applyFiles(resources, cluster, cluster.#startTimeoutMs);
         await createTopics(cluster.clientOptions, options.topics ?? [], cluster.#startTimeoutMs);
+        // Second, because it refuses a topic with other partitions, which `createTopics` would keep.
+        if (resources) await applyFiles(resources, cluster, cluster.#startTimeoutMs);
         return cluster;
       } catch (thrown) {
         await cluster.stop({ graceful: false });

@@ -192,6 +192,9 @@ it("registers references first, checks their users, and deletes them last", asyn
     "f:1: subject shop.list: the schema is not compatible",
   );
   expect(await apply(team, asYaml(await exportResources(team, ["subjects"])))).toEqual([]);
+  await expect(apply(team, "subjects: [{ name: shop.m, absent: true }]", ALL)).rejects.toThrow(
+    "subject shop.list references it",
+  );
   await apply(
     team,
     { subjects: ["shop.m", "shop.list"].map((name) => ({ name, absent: true })) },
@@ -370,6 +373,19 @@ it("goes on when a quota lets only a part of a request through", async () => {
   const file = "topics: [{ name: rate1 }, { name: rate2 }]";
   await apply(root, file);
   expect(await apply(root, file)).toEqual([]);
+});
+
+it("reports a topic that asks for tiering and does not get it", async () => {
+  const file = "topics: [{ name: untiered, configs: { remote.storage.enable: true } }]";
+  await apply(root, file);
+  expect((await plan(root, file)).warnings).toEqual([expect.stringContaining("it is not tiered")]);
+});
+
+it("exports from brokers that know no limits", async () => {
+  vi.spyOn(root.admin, "describeTopicLimits").mockRejectedValueOnce(
+    new OttlaError("UNSUPPORTED_VERSION", "an older release"),
+  );
+  expect(await exportResources(root, ["limits"])).toEqual({ content: {}, omissions: [] });
 });
 
 it("never binds an exported reference to another schema", async () => {

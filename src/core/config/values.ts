@@ -218,7 +218,10 @@ export function describeConfigs(
   return shown.map((definition) => {
     const found = resolveConfig(scope, definition.name, sources);
     const fallbacks = definition.type === "password" ? [] : fallbacksOf(scope, definition, sources);
-    return describeOne(definition, found, fallbacks);
+    const described = describeOne(definition, found, fallbacks);
+    const isDormant =
+      definition.name === "remote.storage.enable" && sources.topic?.has(DORMANT_TIERING);
+    return isDormant ? { ...described, hasEffect: false } : described;
   });
 }
 

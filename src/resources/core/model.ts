@@ -69,6 +69,8 @@ export interface CurrentSettings {
   readonly own: Settings;
   /** What applies without `own`. Brokers up to 0.4.0 do not tell it for the keys in `own`. */
   readonly defaults: Settings;
+  /** `remote.storage.enable=true` was stored while the cluster could not tier. */
+  readonly isDormant?: boolean;
 }
 
 export interface CurrentTopic {

@@ -26,6 +26,10 @@ export function planTopic(plan: Plan, entry: Topic, current: Current, policy: Po
     planPartitions(plan, entry, found.partitions.length);
     compareReplicas(plan, entry, found);
     plan.steps.push(...settingsSteps("topic", entry, settings, policy));
+    if (settings.isDormant && entry.configs?.["remote.storage.enable"] === "true") {
+      const message = `it is not tiered, because the cluster could not tier when that was set; once it has an object store, run: ottla topic alter ${name} --config remote.storage.enable=true`;
+      plan.warnings.push(about(entry, message));
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 /** Finds the steps that the cluster would refuse, before any of them runs. */
 import type { Admin } from "../client/admin/admin.ts";
-import { type ErrorCode, type OttlaError } from "../core/model/errors.ts";
+import type { ErrorCode, OttlaError } from "../core/model/errors.ts";
 import type { TopicFacts, TopicLimit } from "../core/model/topic-limits.ts";
 import { type Brokers, brokenLimits } from "./core/broken-limits.ts";
 import { about, type Current, type Resources, type Step } from "./core/model.ts";

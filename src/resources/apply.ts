@@ -6,11 +6,12 @@ import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { refuseIfAny } from "./core/mistakes.ts";
 import type { Consent, Plan, Policy, Resources, Step } from "./core/model.ts";
 import { planOf, unconfirmed } from "./core/plan.ts";
+import { tieringWarnings } from "./core/plan-topics.ts";
 import { readCurrent } from "./read-current.ts";
 import { batchesOf, type Context, send } from "./requests.ts";
 import { Subjects } from "./subjects.ts";
 import { Target } from "./target.ts";
-import { type Refusal, refusalsOf } from "./validate.ts";
+import { limitWarnings, type Refusal, refusalsOf } from "./validate.ts";
 
 export interface Comparison extends Plan {
   /** Asks the cluster whether it would accept the steps. */
@@ -32,8 +33,14 @@ export async function compare(
   const current = await readCurrent(target, subjects, wanted);
   const refusals: Comparison["refusals"] = (steps) =>
     refusalsOf(steps, wanted, current, { target, subjects, validateOnly: true });
+  const plan = planOf(wanted, current, policy);
   return {
-    ...planOf(wanted, current, policy),
+    ...plan,
+    warnings: [
+      ...plan.warnings,
+      ...tieringWarnings(wanted.topics, current),
+      ...(await limitWarnings(target, plan.steps, wanted, current)),
+    ],
     refusals,
     async apply(steps, allowed, onDone) {
       const refused = await refusals(steps);

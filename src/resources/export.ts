@@ -69,11 +69,17 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
     const isOwn = (name: string): boolean =>
       isInternalTopic(name, Infinity) || name === "_schemas" || name === MONITOR_TOPIC;
     const names = [...all.keys()].filter((name) => context.matches(name) && !isOwn(name));
-    return (await settingsOf(context, "topic", names)).flatMap(([name, { own }]) => {
+    return (await settingsOf(context, "topic", names)).flatMap(([name, { isDormant, own }]) => {
       const topic = all.get(name)!;
       if (topic.isMirror) {
         context.omit(`topic ${name}`, "it is a mirror");
         return [];
+      }
+      if (isDormant && !("remote.storage.enable" in own)) {
+        context.omit(
+          `remote.storage.enable of topic ${name}`,
+          "the topic is not tiered, and applying that setting would start tiering",
+        );
       }
       return {
         name,

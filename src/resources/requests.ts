@@ -34,14 +34,17 @@ function password(method: "createUser" | "alterUser"): Request<User> {
   });
 }
 
+const ALTER_LIMITS = many<Actions["set-limit"]>((items, admin, { validateOnly }) =>
+  admin.alterTopicLimits(
+    items.map(({ changes, prefix }) => ({ ...changes, prefix })),
+    { validateOnly },
+  ),
+);
+
 /** Requests for ACLs and users cannot be validated, but an empty one tests the caller's right. */
 const REQUESTS: { readonly [One in Action]: Request<Actions[One]> } = {
-  "set-limit": many((items, admin, { validateOnly }) =>
-    admin.alterTopicLimits(
-      items.map(({ changes, prefix }) => ({ ...changes, prefix })),
-      { validateOnly },
-    ),
-  ),
+  "set-limit": ALTER_LIMITS,
+  "tighten-limit": ALTER_LIMITS,
   "set-quota": many((items, admin, { validateOnly }) =>
     admin.alterClientQuotas(
       items.map(({ changes, entity }) => ({ entity, values: changes })),

@@ -121,8 +121,8 @@ function settingsOf(scope: Scope, entries: readonly ConfigEntryMessage[]): Curre
   const own: Record<string, string> = {};
   const defaults: Record<string, string> = {};
   const ownSource = `DYNAMIC_${scope.toUpperCase()}_CONFIG`;
-  for (const { fallback, key, source, value } of entries) {
-    if (source === ownSource) own[key] = canonical(scope, key, value);
+  for (const { canActivate, fallback, key, source, value } of entries) {
+    if (source === ownSource && !canActivate) own[key] = canonical(scope, key, value);
     const inherited = source === ownSource ? fallback : value;
     if (typeof inherited !== "string") continue;
     defaults[key] = key in LOSSES ? canonical(scope, key, inherited) : inherited;

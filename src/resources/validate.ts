@@ -2,8 +2,9 @@
 import type { Admin } from "../client/admin/admin.ts";
 import type { ErrorCode, OttlaError } from "../core/model/errors.ts";
 import type { TopicFacts, TopicLimit } from "../core/model/topic-limits.ts";
-import { type Brokers, brokenLimits } from "./core/broken-limits.ts";
+import { type Brokers, brokenLimits, toleratedViolations } from "./core/broken-limits.ts";
 import { about, type Current, type Resources, type Step } from "./core/model.ts";
+import { limitDuringRun } from "./core/plan-access.ts";
 import { batchesOf, type Context, send } from "./requests.ts";
 import { isDenied, isRefusal, type Target } from "./target.ts";
 
@@ -47,7 +48,7 @@ export async function refusalsOf(
       const step = rest[found.index]!;
       const { action, entry } = step;
       rest = rest.slice(found.index + 1);
-      if (code === VIOLATION && entry.id.startsWith("topic ") && tested?.covers(step, message))
+      if (code === VIOLATION && entry.id.startsWith("topic ") && tested?.covers(step, field))
         continue;
       const path = field.includes(".") ? ["configs", field] : [field];
       const isOfCaller =
@@ -82,8 +83,8 @@ async function firstRefused(
 
 interface LimitTest {
   readonly broken: readonly string[];
-  /** Whether this test replaces the controller's objection to a step. */
-  covers(step: Step, objection: string): boolean;
+  /** Whether this test replaces the controller's objection to a step. `field` is that of its error. */
+  covers(step: Step, field: string): boolean;
 }
 
 async function testLimits(
@@ -97,8 +98,8 @@ async function testLimits(
     existing.map((limit) => [limit.prefix, limit]),
   );
   for (const limit of wanted.limits) {
-    const partitionsCount = limits.get(limit.prefix)?.partitionsCount;
-    limits.set(limit.prefix, { ...limit, partitionsCount });
+    const before = limits.get(limit.prefix);
+    limits.set(limit.prefix, { ...before, ...limitDuringRun(before, limit) });
   }
   if (limits.size === 0 || wanted.topics.length === 0) return undefined;
   const brokers = await readBrokers(target.admin).catch((thrown: unknown) => {
@@ -107,12 +108,27 @@ async function testLimits(
   });
   return {
     broken: brokenLimits(steps, current, [...limits.values()], brokers),
-    covers({ action, item }, objection) {
+    covers({ action, item }, field) {
       if (brokers !== undefined) return true;
       if (action === "create-topic" && item.partitions === undefined) return false;
-      return objection.split(". Also, ").every((reason) => reason.includes(" in total, "));
+      return field === "maxPartitions";
     },
   };
+}
+
+export async function limitWarnings(
+  { admin }: Target,
+  steps: readonly Step[],
+  wanted: Resources,
+  current: Current,
+): Promise<string[]> {
+  const tightened = new Set(
+    steps.flatMap(({ action, entry }) => (action === "tighten-limit" ? [entry] : [])),
+  );
+  if (tightened.size === 0 || wanted.topics.length === 0) return [];
+  const limits = wanted.limits.filter((limit) => tightened.has(limit));
+  // The caller has read all limits, which needs the same right as the brokers' settings.
+  return toleratedViolations(wanted.topics, current, limits, await readBrokers(admin));
 }
 
 async function readBrokers(admin: Admin): Promise<Brokers> {

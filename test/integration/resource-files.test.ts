@@ -34,7 +34,7 @@ beforeAll(async () => {
     patternType: "prefixed",
   }));
   const file = {
-    topics: [{ name: "salaries" }],
+    topics: [{ name: "salaries" }, { name: "twice", configs: { "retention.ms": "2d" } }],
     groups: [{ name: "payroll", configs: { "share.retry.backoff.ms": 1 } }],
     users: [{ name: "shop", passwordFile: "password" }],
     acls: [{ principal: "User:shop", rules }],
@@ -43,6 +43,7 @@ beforeAll(async () => {
   cluster = await startCluster({
     brokers: 1,
     secure: true,
+    topics: [{ name: "twice", partitions: 2 }],
     apply: directory,
     properties: { "log.retention.hours": 24 },
   });
@@ -76,6 +77,12 @@ async function apply(
   await found.apply(found.steps, allowed);
   return found.steps.map(({ text }) => text);
 }
+
+it("creates a test cluster's topics before it applies its files", async () => {
+  expect((await exportResources(root, ["topics"], "twice")).content).toMatchObject({
+    topics: [{ partitions: 2, configs: { "retention.ms": "2d" } }],
+  });
+});
 
 it("lets a team check, apply and export its file with the command", async () => {
   const environment = {
@@ -142,8 +149,10 @@ it.each([
   ["groups: [{ name: g, configs: { share.session.timeout.ms: 1 } }]", /f:2: group g/],
   ["users: [{ name: u, passwordFile: none }]", /f:2: user u: passwordFile cannot be read/],
   ["subjects: [{ name: s, schema: '{' }]", /f:2: subject s: the schema is not valid/],
-  ["limits: [{ prefix: x, maxRetentionMs: 1h }]\ntopics: [{ name: x }]", /f:3: .*not 1d/],
-  ["limits: [{ prefix: x, minReplicationFactor: 2 }]\ntopics: [{ name: x }]", /f:3: .*not 1 /],
+  [
+    "limits: [{ prefix: sal, deletionProtection: true }]\ntopics: [{ name: salaries, absent: true }]",
+    /f:3: .*protects/,
+  ],
 ])("changes nothing if a later step would fail: %j", async (file, message) => {
   await expect(
     apply(root, `quotas: [{ user: early, producer_byte_rate: 1MB }]\n${file}`),
@@ -159,6 +168,36 @@ it("raises a limit and uses it in one run", async () => {
       "limits: [{ prefix: big, maxPartitions: 2 }]\ntopics: [{ name: big, partitions: 2 }]",
     ),
   ).toHaveLength(2);
+});
+
+it("copies topics that are older than their limit, wherever the run is interrupted", async () => {
+  await apply(root, "topics: [{ name: aged.a, partitions: 2 }]");
+  await apply(
+    root,
+    "limits: [{ prefix: aged., maxPartitions: 1, minReplicationFactor: 2, maxRetentionMs: 1h, deletionProtection: true }]",
+  );
+  const exported = asYaml(await exportResources(root, ["topics", "limits"], "aged."));
+  for (const done of [0, 1, 2]) {
+    const file = exported.replaceAll("aged.", `copy${done}.`);
+    const first = await plan(root, file);
+    await first.apply(first.steps.slice(0, done), []);
+    expect((await plan(root, file)).warnings.join("\n")).toMatch(
+      /^f:2: topic .*least 2, not 1.*\nf:2: topic .*not 1d.*\nf:7: limit .*in total, not 2.*$/,
+    );
+    await apply(root, file);
+    expect(await plan(root, file)).toMatchObject({ steps: [], conflicts: [], warnings: [] });
+  }
+});
+
+it.each([
+  ["maxRetentionMs: 1h", "maxRetentionMs: 2h", "at most 2h"],
+  ["maxRetentionMs: 2h", "maxRetentionMs: 1h, deletionProtection: true", "at most 2h"],
+  ["minReplicationFactor: 3", "minReplicationFactor: 2", "at least 2"],
+])("refuses a topic that breaks both %s and %s", async (before, after, message) => {
+  await apply(root, `limits: [{ prefix: both, ${before} }]`);
+  await expect(
+    apply(root, `limits: [{ prefix: both, ${after} }]\ntopics: [{ name: both }]`),
+  ).rejects.toThrow(new RegExp(`^f:2: topic both: .*${message}`));
 });
 
 it("deletes nothing if another of a team's topics breaks a limit", async () => {
@@ -370,7 +409,8 @@ it("goes on when a quota lets only a part of a request through", async () => {
     await create(topics.slice(0, 1), options);
     throw new OttlaError("THROTTLING_QUOTA_EXCEEDED", "above the quota");
   });
-  const file = "topics: [{ name: rate1 }, { name: rate2 }]";
+  const file =
+    "topics: [{ name: rate1, configs: { remote.storage.enable: true } }, { name: rate2 }]";
   await apply(root, file);
   expect(await apply(root, file)).toEqual([]);
 });
@@ -379,6 +419,8 @@ it("reports a topic that asks for tiering and does not get it", async () => {
   const file = "topics: [{ name: untiered, configs: { remote.storage.enable: true } }]";
   await apply(root, file);
   expect((await plan(root, file)).warnings).toEqual([expect.stringContaining("it is not tiered")]);
+  expect(await apply(root, file)).toEqual([]);
+  expect(await apply(root, asYaml(await exportResources(root, ["topics"])))).toEqual([]);
 });
 
 it("exports from brokers that know no limits", async () => {
@@ -418,4 +460,23 @@ it("exports a level without a schema, and names what files cannot hold", async (
   const { content, omissions } = await exportResources(root, ["quotas", "subjects"], "<");
   expect(content).toEqual({ subjects: [{ name: "<level", compatibility: "NONE" }] });
   expect(omissions.join()).toMatch(/default quota.*"FULL" of the registry.*alias "other"/);
+});
+
+it("lets a team start the tiering that it asked for before the cluster had a store", async () => {
+  const options = { brokers: 1, secure: true, directory: join(directory, "tiering") };
+  const topics = [{ name: "shop.t", configs: { "remote.storage.enable": "true" } }];
+  await (await startCluster({ ...options, topics, apply: directory })).stop();
+  await using withStore = await startCluster({ ...options, objectStore: true });
+  const auth = { username: "shop", password: "a-test-password" };
+  await using member = new Target({ ...withStore.clientOptions, auth });
+  const exported = await exportResources(member, ["topics"]);
+  expect(await apply(member, exported.content)).toEqual([]);
+  expect(await apply(member, { topics })).toEqual([
+    "change topic shop.t: remote.storage.enable default (false) -> true",
+  ]);
+  expect(exported.omissions).toEqual([expect.stringContaining("not tiered")]);
+  expect(await plan(member, { topics })).toMatchObject({ steps: [], warnings: [] });
+  expect((await exportResources(member, ["topics"])).content).toMatchObject({
+    topics: [{ configs: { "remote.storage.enable": true } }],
+  });
 });

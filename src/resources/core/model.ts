@@ -69,7 +69,10 @@ export interface CurrentSettings {
   readonly own: Settings;
   /** What applies without `own`. Brokers up to 0.4.0 do not tell it for the keys in `own`. */
   readonly defaults: Settings;
-  /** `remote.storage.enable=true` was stored while the cluster could not tier. */
+  /**
+   * `remote.storage.enable=true` was stored while the cluster could not tier. Once it can, `own` lacks
+   * the key, so an entry that lists it sets it again, and any other entry leaves it dormant.
+   */
   readonly isDormant?: boolean;
 }
 
@@ -106,6 +109,7 @@ export type Changes<Value> = Readonly<Record<string, Value | null>>;
 /** Each kind of step, and what it needs in order to run. */
 export interface Actions {
   readonly "set-limit": { readonly prefix: string; readonly changes: Changes<number | boolean> };
+  readonly "tighten-limit": Actions["set-limit"];
   readonly "set-quota": { readonly entity: QuotaEntity; readonly changes: Changes<number> };
   readonly "add-acl": AclBinding;
   readonly "create-user": User;

@@ -87,13 +87,39 @@ export function rulesOf(limit: TopicLimit): Values<number | boolean> {
   };
 }
 
+/** The limit while a run changes its topics: the looser of each bound, and the new deletion protection. */
+export function limitDuringRun(before: TopicLimit | undefined, after: TopicLimit): TopicLimit {
+  const looser = (pick: typeof Math.max, left?: number, right?: number): number | undefined =>
+    left === undefined || right === undefined ? undefined : pick(left, right);
+  return {
+    prefix: after.prefix,
+    deletionProtection: after.deletionProtection,
+    maxPartitions: looser(Math.max, before?.maxPartitions, after.maxPartitions),
+    minReplicationFactor: looser(
+      Math.min,
+      before?.minReplicationFactor,
+      after.minReplicationFactor,
+    ),
+    maxRetentionMs: looser(Math.max, before?.maxRetentionMs, after.maxRetentionMs),
+  };
+}
+
 export function planLimits(plan: Plan, wanted: Resources, current: Current): void {
   for (const entry of wanted.limits) {
     const { id, prefix } = entry;
-    const before = rulesOf(current.limits.find((limit) => limit.prefix === prefix) ?? { prefix });
-    const changes = changesOf(before, rulesOf(entry));
-    if (changes === undefined) continue;
-    const text = `change ${id}: ${formatChanges(changes, before)}`;
-    plan.steps.push({ action: "set-limit", entry, item: { prefix, changes }, text });
+    const change = (
+      action: "set-limit" | "tighten-limit",
+      from: TopicLimit,
+      to: TopicLimit,
+    ): void => {
+      const changes = changesOf(rulesOf(from), rulesOf(to));
+      if (changes === undefined) return;
+      const text = `change ${id}: ${formatChanges(changes, rulesOf(from))}`;
+      plan.steps.push({ action, entry, item: { prefix, changes }, text });
+    };
+    const before = current.limits.find((limit) => limit.prefix === prefix) ?? { prefix };
+    const during = limitDuringRun(before, entry);
+    change("set-limit", before, during);
+    change("tighten-limit", during, entry);
   }
 }

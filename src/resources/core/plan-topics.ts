@@ -26,11 +26,19 @@ export function planTopic(plan: Plan, entry: Topic, current: Current, policy: Po
     planPartitions(plan, entry, found.partitions.length);
     compareReplicas(plan, entry, found);
     plan.steps.push(...settingsSteps("topic", entry, settings, policy));
-    if (settings.isDormant && entry.configs?.["remote.storage.enable"] === "true") {
-      const message = `it is not tiered, because the cluster could not tier when that was set; once it has an object store, run: ottla topic alter ${name} --config remote.storage.enable=true`;
-      plan.warnings.push(about(entry, message));
-    }
   }
+}
+
+/** For the topics that ask for tiering, where no step can start it. */
+export function tieringWarnings(topics: readonly Topic[], current: Current): string[] {
+  const key = "remote.storage.enable";
+  const message =
+    "it is not tiered, because the cluster could not tier when that was set; apply the file again once the cluster has an object store and runs 0.5.0 or later";
+  return topics.flatMap((entry) => {
+    const settings = current.settings.topic.get(entry.name);
+    const staysDormant = settings?.isDormant && key in settings.own;
+    return staysDormant && entry.configs?.[key] === "true" ? [about(entry, message)] : [];
+  });
 }
 
 function creation({ configs, id, partitions, replicationFactor }: Topic): string {

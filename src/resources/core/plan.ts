@@ -11,6 +11,7 @@ import { settingsSteps } from "./settings.ts";
 /**
  * Restrictions precede the users and topics that they restrict. Deletions free partitions for new
  * topics, and a queue's hold precedes a shorter retention. Steps that can lock the caller out come last.
+ * A limit is tightened after the topics, because an export may have topics that are older than their limit.
  */
 const ORDER: readonly Action[] = [
   "set-limit",
@@ -25,6 +26,7 @@ const ORDER: readonly Action[] = [
   "configure-group",
   "configure-topic",
   "add-partitions",
+  "tighten-limit",
   "remove-acl",
   "delete-user",
   "set-password",
@@ -44,8 +46,19 @@ export function planOf(wanted: Resources, current: Current, policy: Policy = {})
   planLimits(plan, wanted, current);
   for (const subject of wanted.subjects)
     planSubject(plan, subject, current.subjects.get(subject.name)!);
-  plan.steps.sort((left, right) => ORDER.indexOf(left.action) - ORDER.indexOf(right.action));
+  sortSteps(plan.steps);
   return plan;
+}
+
+/** New users and Allows wait for a tighter limit, so an interrupted run lets no team in without it. */
+function sortSteps(steps: Step[]): void {
+  const tightens = steps.some(({ action }) => action === "tighten-limit");
+  const admits = ({ action, item }: Step): boolean =>
+    action === "create-user" || (action === "add-acl" && item.permission === "allow");
+  const rank = (step: Step): number => ORDER.indexOf(step.action);
+  const stage = (step: Step): number =>
+    tightens && admits(step) ? ORDER.indexOf("tighten-limit") + 0.5 : rank(step);
+  steps.sort((left, right) => stage(left) - stage(right) || rank(left) - rank(right));
 }
 
 const RISKS: Readonly<Record<Consent, string>> = {

@@ -78,3 +78,23 @@ acls: [{ principal: User:a, rules: [{ operation: read, resourceType: topic, reso
     /not a wildcard.*not enforced/,
   );
 });
+
+it("loosens a limit before the topics, and tightens it before it lets a team in", () => {
+  const wanted = read(`limits: [{ prefix: b, maxPartitions: 9, minReplicationFactor: 3 }]
+topics: [{ name: b }]
+users: [{ name: b, passwordFile: b }]
+acls:
+- principal: User:b
+  rules:
+  - { operation: all, resourceType: cluster }
+  - { operation: alter, resourceType: cluster, permission: deny }`);
+  const limits = [{ prefix: "b", maxPartitions: 1, minReplicationFactor: 2, maxRetentionMs: 1 }];
+  expect(planOf(wanted, { ...clusterWith([], []), limits }).steps).toMatchObject([
+    { action: "set-limit", item: { changes: { maxPartitions: 9, maxRetentionMs: null } } },
+    { item: { permission: "deny" } },
+    { action: "create-topic" },
+    { action: "tighten-limit", item: { changes: { minReplicationFactor: 3 } } },
+    { item: { permission: "allow" } },
+    { action: "create-user" },
+  ]);
+});

@@ -87,6 +87,8 @@ export interface DescribedConfigEntry {
   readonly type: string;
   readonly documentation: string;
   readonly hasEffect: boolean;
+  /** The value has no effect now, but gets one if it is set again. */
+  readonly canActivate?: boolean;
   /** Only for some settings of a topic that is or was a mirror. */
   readonly origin?: SettingOrigin;
 }

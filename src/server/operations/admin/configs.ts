@@ -3,6 +3,7 @@
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { ConfigScope } from "../../../core/config/definitions.ts";
 import { levelOfKey } from "../../../core/config/keys/levels.ts";
+import { allowsTiering } from "../../../core/config/remote/remote-config.ts";
 import { stateTopicRules, withCoordinatorDefaults } from "../../../core/config/state-topics.ts";
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import {
@@ -17,7 +18,7 @@ import { checkGroupResource } from "../../../core/metadata/decide/group-settings
 import { groupSources } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { settingsFrom } from "../../../core/metadata/origins.ts";
-import { tieringOf } from "../../../core/metadata/remote-settings.ts";
+import { REMOTE_STORAGE_ENABLE, tieringOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { isScheduledTopic } from "../../../core/model/internal-topics.ts";
@@ -163,7 +164,12 @@ export class Configs {
     }
     const inherited = settingsFrom(image, topicId, "inherited");
     const local = settingsFrom(image, topicId, "local");
-    return describe("topic", this.#topicSources(image, name)).map((entry) => {
+    return describe("topic", this.#topicSources(image, name)).map((found) => {
+      const canActivate =
+        found.key === REMOTE_STORAGE_ENABLE &&
+        !found.hasEffect &&
+        allowsTiering(this.#config.properties);
+      const entry = canActivate ? { canActivate, ...found } : found;
       if (entry.key in local) return { origin: "local", ...entry };
       return entry.key in inherited ? { origin: "inherited", ...entry } : entry;
     });

@@ -266,3 +266,16 @@ test("a restore keeps the target's limits, but they never shorten a restored def
     [1, 9],
   );
 });
+
+test("a refusal names its rule, unless it has several", () => {
+  const { ask, limit } = controller();
+  limit({ maxPartitions: 1, minReplicationFactor: 2 });
+  limit({ prefix: "", maxPartitions: 1 });
+  const topics = [topic("a1", 2), topic("a2", 1, 1), topic("a3", 2, 1)];
+  const reply = ask("create-topics", { topics, validateOnly: true });
+  expect(reply.topics.map(({ error }) => error?.field)).toEqual([
+    "maxPartitions",
+    "minReplicationFactor",
+    undefined,
+  ]);
+});

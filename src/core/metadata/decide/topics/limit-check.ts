@@ -29,7 +29,7 @@ const ADVICE: Readonly<Record<TopicLimitRule, string>> = {
     "an administrator can lift this with `ottla limit set PREFIX --no-deletion-protection`",
 };
 
-/** Each method throws POLICY_VIOLATION. */
+/** Each method throws POLICY_VIOLATION. Its `field` names the broken rule, unless several are broken. */
 export class LimitCheck {
   readonly #image: MetadataImage;
   readonly #partitionsCounts = new Map<TopicLimit, number>();
@@ -81,13 +81,18 @@ export class LimitCheck {
     const totals = limits.map((limit) =>
       addedCount > 0 ? this.#partitionsCount(limit) + addedCount : undefined,
     );
-    const reasons = limits
-      .flatMap((limit, at) =>
-        violationsOf(limit, { ...after, partitionsCount: totals[at] }, before),
-      )
-      .map(({ message, rule }) => `${message}; ${ADVICE[rule]}`);
-    if (reasons.length > 0) {
-      throw new OttlaError("POLICY_VIOLATION", `topic ${name}: ${reasons.join(". Also, ")}`);
+    const violations = limits.flatMap((limit, at) =>
+      violationsOf(limit, { ...after, partitionsCount: totals[at] }, before),
+    );
+    const field = violations[0]?.rule;
+    if (field !== undefined) {
+      const reasons = violations.map(({ message, rule }) => `${message}; ${ADVICE[rule]}`);
+      const details = violations.every(({ rule }) => rule === field) ? { field } : {};
+      throw new OttlaError(
+        "POLICY_VIOLATION",
+        `topic ${name}: ${reasons.join(". Also, ")}`,
+        details,
+      );
     }
     for (const [at, limit] of limits.entries()) {
       const total = totals[at];

@@ -9,6 +9,8 @@ import { readClientSecret } from "./client-secret.ts";
 import { explained, loginFailed, type OidcNames } from "./oidc-errors.ts";
 
 const TIMEOUT_SECONDS = 10;
+const DEFAULT_POLL_SECONDS = 5;
+const SLOW_POLL_SECONDS = 30;
 const USUAL_SCOPES = ["profile", "email", "offline_access"];
 /** The rest of a token's lifetime is left for retries. */
 const REFRESH_AT_SHARE = 0.75;
@@ -70,8 +72,8 @@ export class OidcClient {
     });
   }
 
-  /** Resolves when the person has entered the code on another device. */
-  device(show: (url: string, code: string) => void): Promise<Tokens> {
+  /** Resolves when the person has entered the code on another device. Warns once of failed polls. */
+  device(show: (url: string, code: string) => void, warn: (text: string) => void): Promise<Tokens> {
     return this.#call(async (config) => {
       if (config.serverMetadata().device_authorization_endpoint === undefined) {
         throw loginFailed("the identity provider offers no device flow; log in without --device");
@@ -82,12 +84,28 @@ export class OidcClient {
       const offer = await oidc.initiateDeviceAuthorization(config, request);
       show(offer.verification_uri_complete ?? offer.verification_uri, offer.user_code);
       const signal = AbortSignal.timeout(offer.expires_in * 1_000);
-      const response = await oidc
-        .pollDeviceAuthorizationGrant(config, offer, { code_verifier: verifier }, { signal })
-        .catch((thrown: unknown) => {
-          throw signal.aborted ? loginFailed("the code was not entered in time") : thrown;
-        });
-      return this.#tokensOf(response);
+      const proof = { code_verifier: verifier };
+      let interval = offer.interval ?? DEFAULT_POLL_SECONDS;
+      let outage: string | undefined;
+      while (!signal.aborted) {
+        try {
+          return this.#tokensOf(
+            await oidc.pollDeviceAuthorizationGrant(config, { ...offer, interval }, proof, {
+              signal,
+            }),
+          );
+        } catch (thrown) {
+          if (signal.aborted) break;
+          const error = explained(thrown, this.#settings, this.#names);
+          if (!error.retriable) throw error;
+          if (outage === undefined)
+            warn("the identity provider is not available; retrying until the code expires");
+          outage = `; at the last failed poll, ${error.message}`;
+          // RFC 8628, section 3.5, demands a backoff.
+          if (interval < SLOW_POLL_SECONDS) interval *= 2;
+        }
+      }
+      throw loginFailed(`the code expired before the login was confirmed${outage ?? ""}`);
     });
   }
 

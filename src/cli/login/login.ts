@@ -56,10 +56,12 @@ async function logIn(options: LoginOptions, command: Command): Promise<void> {
   const { logInWithBrowser } = await import("./loopback.ts");
   const port = settings.redirectPort ?? 0;
   const tokens = options.device
-    ? await client.device((url, code) =>
-        note(
-          `On any device, open this address, and enter or confirm the code ${code}:\n\n  ${url}\n`,
-        ),
+    ? await client.device(
+        (url, code) =>
+          note(
+            `On any device, open this address, and enter or confirm the code ${code}:\n\n  ${url}\n`,
+          ),
+        (text) => note(`warning: ${text}`),
       )
     : await logInWithBrowser(client, { port, opensBrowser: options.browser });
   const save = (): Promise<unknown> =>

@@ -6,7 +6,7 @@ import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { AuthOptions, SecurityOptions } from "../client/index.ts";
 import { readLogin } from "./login/saved-login.ts";
-import { savedToken } from "./login/saved-token.ts";
+import { endingCommand, savedToken } from "./login/saved-token.ts";
 import { UsageError } from "./output.ts";
 import type { Profile, SelectedProfile } from "./profile/profile-file.ts";
 import { promptSecret, readSecretFile } from "./secret-input.ts";
@@ -158,9 +158,9 @@ async function authOf(sources: readonly Source[]): Promise<AuthOptions | undefin
   );
   // A flag with a password or a certificate asks for another identity.
   if (deciding?.savedToken && (sources[0]?.passwordFile ?? sources[0]?.certFile) === undefined) {
-    // A login that has ended fails here at once, while the SDK would retry until its timeout.
+    // A login that has ended fails here, before the command has done anything.
     await deciding.savedToken();
-    return { token: deciding.savedToken };
+    return { token: endingCommand(deciding.savedToken) };
   }
   const { token, tokenFile, username } = deciding ?? {};
   if (username === undefined) {

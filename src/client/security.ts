@@ -1,6 +1,6 @@
 /** The `tls` and `auth` options. No message quotes their values, which may be secrets. */
 import { ClientTls, type TlsOptions, tlsProblem } from "../adapters/tls/client-tls.ts";
-import { OttlaError } from "../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { isObject } from "./arguments.ts";
 
 export { ClientTls, type TlsOptions, tlsProblem };
@@ -16,7 +16,9 @@ export interface SecurityOptions {
   readonly tls?: boolean | TlsOptions | undefined;
   /**
    * A password or an OAuth token. A token function is called again when a broker refuses its last
-   * result. Credentials are sent only over TLS or to a loopback address.
+   * result. If it throws an `OttlaError` with the code SASL_AUTHENTICATION_FAILED, the client fails as
+   * with a wrong password; a running client retries after any other error.
+   * Credentials are sent only over TLS or to a loopback address.
    */
   readonly auth?: AuthOptions | undefined;
 }
@@ -118,6 +120,11 @@ export class Login {
     this.#header = undefined;
     this.#pendingSinceMs = undefined;
   }
+}
+
+/** Whether a token function's error says that calling it again cannot help. */
+export function endsLogin(thrown: unknown): thrown is OttlaError {
+  return toOttlaError(thrown).code === "SASL_AUTHENTICATION_FAILED";
 }
 
 export function isLoopback(host: string): boolean {

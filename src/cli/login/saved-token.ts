@@ -2,8 +2,12 @@
 import type { OidcClient } from "../../adapters/login/oidc-client.ts";
 import { isRefusal, loginFailed, type OidcNames } from "../../adapters/login/oidc-errors.ts";
 import type { OidcSettings } from "../../core/config/security/sign-on-config.ts";
+import { formatError, note } from "../output.ts";
 import type { SelectedProfile } from "../profile/profile-file.ts";
 import { changeLogin, readLogin, type SavedLogin } from "./saved-login.ts";
+
+/** The time that a command has to print its summary and exit by itself. */
+const GRACE_MS = 3_000;
 
 const FLAGS: OidcNames = {
   issuer: "--issuer",
@@ -36,6 +40,29 @@ export async function savedToken(
   if (saved?.tokens === undefined) throw ended("you are not logged in");
   if (!isValid()) throw ended("the login has expired");
   return saved.tokens.token;
+}
+
+/**
+ * Makes the process exit when the login has ended. Commands such as `monitor` and `mirror run` retry
+ * after every error, but only a person can log in again.
+ */
+export function endingCommand(token: () => Promise<string>): () => Promise<string> {
+  let refusal: Error | undefined;
+  return async () => {
+    if (refusal !== undefined) throw refusal;
+    try {
+      return await token();
+    } catch (thrown) {
+      if (!isRefusal(thrown)) throw thrown;
+      refusal = thrown;
+      setTimeout(() => {
+        const { exit, text } = formatError(thrown);
+        note(text);
+        process.exit(exit);
+      }, GRACE_MS);
+      throw thrown;
+    }
+  };
 }
 
 /** The command that held the lock before may have refreshed already. */

@@ -12,7 +12,7 @@ import {
 import { expectsTls, type Socket } from "../../adapters/tls/client-tls.ts";
 import { formatAddress } from "../../core/base/text.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { type ClientSecurity, isLoopback, tlsProblem } from "../security.ts";
+import { type ClientSecurity, endsLogin, isLoopback, tlsProblem } from "../security.ts";
 import type { BrokerAddress } from "./core/metadata-cache.ts";
 import { statusError } from "./wire.ts";
 
@@ -23,6 +23,8 @@ export interface SharedSecurity extends ClientSecurity {
 }
 
 const NEEDS_TLS = "credentials are sent only over TLS or to a loopback address; set tls";
+/** Of a token function's error, grpc-js passes on only the message. */
+const LOGIN_ENDED = /the token function ended the login: (.*)/s;
 const TOKEN_FAILED = /the token function failed: .*/s;
 /** A server that does not trust a client's certificate closes the connection without a TLS alert. */
 const DROPPED_HANDSHAKES_COUNT = 3;
@@ -68,6 +70,8 @@ export class ChannelSecurity extends ChannelCredentials {
     const error = statusError(status, what);
     if (error.code !== "NETWORK_EXCEPTION") return error;
     const address = formatAddress(this.#address);
+    const ending = LOGIN_ENDED.exec(error.message)?.[1];
+    if (ending !== undefined) return new OttlaError("SASL_AUTHENTICATION_FAILED", ending);
     const tokenFailure = TOKEN_FAILED.exec(error.message)?.[0];
     if (tokenFailure !== undefined) {
       // A running client waits for an identity provider that is down, as it does for a broker.
@@ -128,7 +132,8 @@ export class ChannelSecurity extends ChannelCredentials {
         },
         (thrown: unknown) => {
           const why = thrown instanceof Error ? thrown.message : String(thrown);
-          done(new Error(`the token function failed: ${why}`));
+          const outcome = endsLogin(thrown) ? "ended the login" : "failed";
+          done(new Error(`the token function ${outcome}: ${why}`));
         },
       );
     });

@@ -2,7 +2,7 @@
 import * as http from "node:http";
 import * as https from "node:https";
 import { OttlaError } from "../../core/model/errors.ts";
-import { type ClientTls, type Login, tlsProblem } from "../security.ts";
+import { type ClientTls, endsLogin, type Login, tlsProblem } from "../security.ts";
 import { SchemaRegistryError } from "./errors.ts";
 
 export interface HttpSettings {
@@ -92,11 +92,16 @@ export class HttpClient {
     return await send();
   }
 
-  /** Any failure counts as an outage of the registry, because it says nothing about a record. */
+  /** Any failure counts as a fault of the registry, because it says nothing about a record. */
   #token(login: Login): Promise<string> {
     const { requestTimeoutMs } = this.#settings;
     return new Promise((resolve, reject) => {
-      const fail = (why: unknown): void => reject(new Error(`the token function failed: ${why}`));
+      const fail = (why: unknown): void =>
+        reject(
+          endsLogin(why)
+            ? new OttlaError("SCHEMA_REGISTRY_REFUSED", why.message, { cause: why })
+            : new Error(`the token function failed: ${why}`),
+        );
       const timer = setTimeout(fail, requestTimeoutMs, `no result within ${requestTimeoutMs} ms`);
       void login
         .header()

@@ -19,7 +19,7 @@ import { GrpcTransport } from "../../../src/client/cluster/grpc-transport.ts";
 import { methodPath } from "../../../src/client/cluster/wire.ts";
 import { Admin, Consumer, Producer, type SecurityOptions } from "../../../src/client/index.ts";
 import { SchemaRegistry } from "../../../src/client/schema/index.ts";
-import type { OttlaError } from "../../../src/core/model/errors.ts";
+import { OttlaError } from "../../../src/core/model/errors.ts";
 import { testAuthority } from "../../support/certificates.ts";
 
 const authority = await testAuthority();
@@ -148,6 +148,39 @@ test("a token function that fails is named", async () => {
     code: "SASL_AUTHENTICATION_FAILED",
     message: "the token function failed: no provider",
   });
+});
+
+test.each([
+  [new Error("down"), "NETWORK_EXCEPTION", "SCHEMA_REGISTRY_UNAVAILABLE"],
+  [
+    new OttlaError("INVALID_ARGUMENT", "no file"),
+    "NETWORK_EXCEPTION",
+    "SCHEMA_REGISTRY_UNAVAILABLE",
+  ],
+  [
+    new OttlaError("SASL_AUTHENTICATION_FAILED", "ended"),
+    "SASL_AUTHENTICATION_FAILED",
+    "SCHEMA_REGISTRY_REFUSED",
+  ],
+])("a running client's token function throws %s", async (thrown, code, registryCode) => {
+  const accepted = new Set(["Bearer t"]);
+  const { address, bootstrapServers } = await serve("plain", accepted);
+  const auth = { token: () => (accepted.size > 0 ? "t" : Promise.reject(thrown)) };
+  const connection = new GrpcTransport(systemClock, "", { auth }).connect(address);
+  onTestFinished(() => connection.close());
+  const call = () => connection.call("Metadata", NO_TOPICS, { timeoutMs: PATIENCE_MS });
+  await call();
+  accepted.clear();
+  const message = expect.stringContaining(thrown.message);
+  await expect(call()).rejects.toMatchObject({ code, message });
+  const ended = new Promise((onEnd) => connection.openFetch({ onMessage: () => undefined, onEnd }));
+  expect(await ended).toMatchObject({ code, message });
+  const registry = new SchemaRegistry({
+    url: `http://${bootstrapServers}`,
+    auth,
+    retryTimeoutMs: 0,
+  });
+  await expect(registry.subjects()).rejects.toMatchObject({ code: registryCode, message });
 });
 
 test("a new connection reads the files again, and a bad file keeps the last good one", async () => {

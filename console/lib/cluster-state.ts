@@ -30,6 +30,10 @@ export interface Evidence {
   readonly sampled?: SampledBrokers | undefined;
 }
 
+/** Only a user without Describe on the cluster is told of a controller, but not of its quorum. */
+export const isRestricted = (cluster: Pick<Cluster, "controllerId" | "quorum">): boolean =>
+  cluster.quorum === null && cluster.controllerId !== null;
+
 export function clusterState(cluster: Cluster, evidence: Evidence): ClusterState {
   const { online, failed, sampled = [] } = evidence;
   if (!online || failed) {

@@ -15,6 +15,10 @@ export const session = signal<Session | undefined>(undefined);
 
 export const isSignedOn = (): boolean => session.value?.mechanism === "OIDC";
 
+/** The title of an empty list. Brokers omit what ACLs hide, and do not say that they did. */
+export const noneVisible = (things: string, otherwise = `No ${things} yet`): string =>
+  session.value?.loginRequired ? `No ${things} that you may see` : otherwise;
+
 /** Only single sign-on changes a session's groups. */
 export async function loadSession(): Promise<void> {
   const before = session.value;

@@ -7,6 +7,7 @@ import type { CancelResult, Schedule, SchedulePage, TopicPage } from "../lib/con
 import { count, dateTime, duration, printable, size } from "../lib/format.ts";
 import { type Resource, useApi } from "../lib/resource.ts";
 import { hrefWith, param, queryString, setParams, topicHref } from "../lib/router.ts";
+import { noneVisible } from "../lib/session.ts";
 import { Button } from "../ui/button.tsx";
 import { Command } from "../ui/code.tsx";
 import { ActionDialog } from "../ui/dialog.tsx";
@@ -201,7 +202,7 @@ function List({
     <Loaded resource={resource}>
       {(page) =>
         page.schedules.length === 0 && cursor === undefined ? (
-          <Empty icon="schedules" title="No scheduled records">
+          <Empty icon="schedules" title={noneVisible("scheduled records", "No scheduled records")}>
             A record that is sent with a delay, a time or a cron expression is listed here until it
             is delivered.
           </Empty>

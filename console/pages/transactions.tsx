@@ -6,6 +6,7 @@ import type { Transaction, TransactionPage } from "../lib/contract.ts";
 import { count, dateTime, duration, number, shownId, UNKNOWN } from "../lib/format.ts";
 import { useApi } from "../lib/resource.ts";
 import { hrefWith, param, setParams, topicHref } from "../lib/router.ts";
+import { noneVisible } from "../lib/session.ts";
 import { Button } from "../ui/button.tsx";
 import { Command } from "../ui/code.tsx";
 import { ActionDialog, Dialog } from "../ui/dialog.tsx";
@@ -139,7 +140,7 @@ function List(): VNode {
             return <NoMatch noun="transaction" />;
           if (page.total === 0) {
             return (
-              <Empty icon="transactions" title="No transactions yet">
+              <Empty icon="transactions" title={noneVisible("transactions")}>
                 A producer with a transactional id writes to several partitions atomically, and
                 appears here.
               </Empty>

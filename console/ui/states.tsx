@@ -1,6 +1,8 @@
 /** What a page shows while it loads, when it has nothing to list, and when a request fails. */
 import type { ComponentChildren, VNode } from "preact";
 import { isForbidden } from "../lib/api.ts";
+import { cluster } from "../lib/cluster.ts";
+import { isRestricted } from "../lib/cluster-state.ts";
 import type { Resource } from "../lib/resource.ts";
 import { Button } from "./button.tsx";
 import { Icon, type IconName } from "./icon.tsx";
@@ -24,6 +26,12 @@ export function Empty(props: {
       {props.actions && <div class="row">{props.actions}</div>}
     </div>
   );
+}
+
+/** A card's footer that explains figures which the brokers withhold. Absent for other users. */
+export function Withheld({ what }: { what: string }): VNode | null {
+  if (cluster.value === undefined || !isRestricted(cluster.value)) return null;
+  return <p class="card-footer">To see {what}, you need Describe on the cluster.</p>;
 }
 
 export function Loading(): VNode {

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
 import { Admin } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
-import { ottla } from "../support/cli.ts";
+import { ottla, spawnCommand } from "../support/cli.ts";
 import { signIn, startIdentityProvider } from "../support/identity-provider.mjs";
 import { runLogin } from "../support/login-command.ts";
 import { type ReverseProxy, startProxy } from "../support/reverse-proxy.ts";
@@ -27,6 +27,8 @@ beforeAll(async () => {
   const properties = {
     ...provider.properties,
     "sasl.oauthbearer.expected.audience": "ottla,ottla-cli",
+    "listener.name.grpc_ssl.sasl.oauthbearer.clock.skew.seconds": "4",
+    "super.users": "Group:operators",
   };
   [cluster, browser] = await Promise.all([
     startCluster({ brokers: 1, secure: true, topics: ["orders"], properties }),
@@ -79,7 +81,10 @@ async function picture(name: string): Promise<void> {
   if (directory === undefined) return;
   for (const size of [PHONE, LAPTOP]) {
     await page.setViewportSize(size);
-    await page.screenshot({ path: `${directory}/sign-on-${name}-${size.width}.png` });
+    await page.screenshot({
+      path: `${directory}/sign-on-${name}-${size.width}.png`,
+      fullPage: true,
+    });
   }
 }
 
@@ -134,6 +139,63 @@ it("logs a command in on another device, with the ID token", async () => {
     await enterAccount();
   });
   expect(stdout, stderr).toContain("as User:alice (groups: shop, staff)");
+});
+
+it("ends running commands when the provider ends their login", async () => {
+  provider.state.groups.alice = ["operators"];
+  provider.state.tokenSeconds = 4;
+  await logIn([], async (url) => fetch(await signIn(url, "alice")));
+  await run("topic create jobs");
+  const commands = [
+    "produce jobs",
+    "consume jobs",
+    "consume jobs --group readers",
+    "consume jobs --queue workers",
+    // These retry after every error.
+    "monitor --metrics-port 0",
+    "cluster describe --watch",
+  ].map((line) => {
+    const child = spawnCommand(line.split(" "), { environment });
+    const isQuiet = /^(produce|monitor)/.test(line);
+    const seen = { line, stderr: "", code: null as number | null, works: isQuiet };
+    child.stdout.on("data", () => Object.assign(seen, { works: true }));
+    child.stderr.on("data", (chunk) => Object.assign(seen, { stderr: seen.stderr + chunk }));
+    child.on("close", (code) => Object.assign(seen, { code }));
+    child.stdin.on("error", () => undefined);
+    const input = setInterval(() => child.stdin.write("job\n"), 200);
+    onTestFinished(() => {
+      clearInterval(input);
+      child.kill("SIGKILL");
+    });
+    return seen;
+  });
+  await expect.poll(() => commands.filter(({ works }) => !works)).toEqual([]);
+  provider.state.disabled = ["alice"];
+  await expect.poll(() => commands.filter(({ code }) => !code)).toEqual([]);
+  for (const { stderr } of commands) expect(stderr).toContain("run: ottla login");
+});
+
+it("says what a person without rights on the cluster cannot see", async () => {
+  await page.goto(`${consoleUrl}/console/`);
+  await press(SIGN_ON);
+  await enterAccount();
+  for (const [path, text] of [
+    ["", "To see the throughput, you need Describe on the cluster"],
+    ["brokers", "To see each broker's traffic, you need"],
+    ["topics", "To see sizes, you need"],
+    ["topics/orders/partitions", "To see sizes, you need"],
+    ["topics/orders/consumers", "No group that you may see reads this topic"],
+    ["groups", "No groups that you may see"],
+    ["queues", "No queues that you may see"],
+    ["schemas", "No schemas that you may see"],
+    ["schedules", "No scheduled records that you may see"],
+    ["transactions", "No transactions that you may see"],
+  ]) {
+    await shows("shop, staff");
+    await page.goto(`${consoleUrl}/console/${path}`);
+    await shows(text);
+    await picture(`member-${path.replaceAll("/", "-")}`);
+  }
 });
 
 it("follows a person's groups in a live tail, across a restart, until the logout", async () => {

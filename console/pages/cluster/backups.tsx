@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { ClusterState } from "../../lib/cluster-state.ts";
+import { type ClusterState, isRestricted } from "../../lib/cluster-state.ts";
 import type { BackupStatus } from "../../lib/contract.ts";
 import { count, dateTime, duration, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
@@ -10,14 +10,21 @@ import { param, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Card, Facts } from "../../ui/layout.tsx";
+import { Withheld } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import { AsOf } from "./stale.tsx";
 
 const timeOf = (ms: number): string => dateTime(ms).slice(0, 19);
 
-/** Absent for a user who may not describe the cluster. */
 export function Backups({ cluster }: { cluster: ClusterState }): VNode | null {
   const status = useApi<BackupStatus>("/backups").value;
+  if (isRestricted(cluster)) {
+    return (
+      <Card title="Backups">
+        <Withheld what="the backups" />
+      </Card>
+    );
+  }
   if (status === undefined) return null;
   if (status.storeUrl === null) {
     return (

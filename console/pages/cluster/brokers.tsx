@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { path } from "../../lib/api.ts";
 import { ottla, useClusterState } from "../../lib/cluster.ts";
-import type { BrokerState, ClusterState } from "../../lib/cluster-state.ts";
+import { type BrokerState, type ClusterState, isRestricted } from "../../lib/cluster-state.ts";
 import type { LogDirs, Settings } from "../../lib/contract.ts";
 import { count, duration, number, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
@@ -10,7 +10,7 @@ import { href, param, segments, setParams } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card, Facts, Page, Stats } from "../../ui/layout.tsx";
-import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
+import { Empty, Loaded, NotFound, Withheld } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 import { SettingsList } from "../settings.tsx";
@@ -56,6 +56,7 @@ export function BrokersSection(): VNode {
             <JobCard />
             <Card>
               <BrokerTable cluster={cluster} />
+              <Withheld what="each broker's traffic" />
             </Card>
             <Machines cluster={cluster} />
             <Quorum cluster={cluster} />
@@ -73,7 +74,7 @@ function Quorum({
 }: {
   cluster: ClusterState;
 }): VNode {
-  if (quorum === null && controllerId !== null) {
+  if (isRestricted({ controllerId, quorum })) {
     return (
       <Card title="Controller quorum">
         <Empty icon="access" title={`The active controller is node ${controllerId}`}>

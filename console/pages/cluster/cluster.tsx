@@ -7,7 +7,7 @@ import { count, number, UNKNOWN } from "../../lib/format.ts";
 import { href, topicHref } from "../../lib/router.ts";
 import { Button } from "../../ui/button.tsx";
 import { Card, Page, Stats } from "../../ui/layout.tsx";
-import { Loaded } from "../../ui/states.tsx";
+import { Loaded, Withheld } from "../../ui/states.tsx";
 import { Notice } from "../../ui/status.tsx";
 import { Backups } from "./backups.tsx";
 import { BrokerTable } from "./broker-table.tsx";
@@ -33,6 +33,7 @@ export function ClusterPage(): VNode {
             <Throughput cluster={cluster} />
             <Card title="Brokers" aside={<AsOf cluster={cluster} />}>
               <BrokerTable cluster={cluster} />
+              <Withheld what="each broker's traffic" />
             </Card>
             <Backups cluster={cluster} />
           </MarkedIfStale>

@@ -7,6 +7,7 @@ import type { GroupPage, TopicPage } from "../../lib/contract.ts";
 import { number, shownId } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href, param, setParams } from "../../lib/router.ts";
+import { noneVisible } from "../../lib/session.ts";
 import { LiveBadge, Picture } from "../../picture/picture.tsx";
 import { useFrame } from "../../picture/use-frame.ts";
 import { Button } from "../../ui/button.tsx";
@@ -138,7 +139,11 @@ function NoTopic(): VNode {
     <Button label="Go to topics" href={href(["topics"])} />
   );
   return (
-    <Empty icon="topics" title="Nothing to replicate yet" actions={actions}>
+    <Empty
+      icon="topics"
+      title={noneVisible("topics", "Nothing to replicate yet")}
+      actions={actions}
+    >
       Once there is a topic, this shows its records reaching each broker.
     </Empty>
   );

@@ -1,13 +1,14 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { samples } from "../../lib/cluster.ts";
-import type { ClusterState } from "../../lib/cluster-state.ts";
+import { type ClusterState, isRestricted } from "../../lib/cluster-state.ts";
 import { compact, dateTime, number, size } from "../../lib/format.ts";
 import { param, setParams } from "../../lib/router.ts";
 import { totalRate } from "../../lib/throughput.ts";
 import { Segments } from "../../ui/button.tsx";
 import { Chart, type Point } from "../../ui/chart.tsx";
 import { Card } from "../../ui/layout.tsx";
+import { Withheld } from "../../ui/states.tsx";
 import { AsOf } from "./stale.tsx";
 
 const SERIES = [
@@ -26,6 +27,13 @@ export function Throughput({ cluster }: { cluster: ClusterState }): VNode {
   );
   const choose = (label: string): void =>
     setParams({ chart: SERIES.find((each) => each.label === label)?.name });
+  if (isRestricted(cluster)) {
+    return (
+      <Card title="Throughput">
+        <Withheld what="the throughput" />
+      </Card>
+    );
+  }
   return (
     <Card
       title="Throughput"

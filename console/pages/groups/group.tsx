@@ -6,6 +6,7 @@ import type { Group, GroupMember, GroupState, GroupType } from "../../lib/contra
 import { duration, number, printable, shownId, UNKNOWN } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href, hrefWith, param, queueHref, topicHref } from "../../lib/router.ts";
+import { noneVisible } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Card, Page, Stats, Tabs } from "../../ui/layout.tsx";
@@ -148,8 +149,8 @@ function Findings({ group: { findings } }: { group: Group }): VNode | null {
 function Offsets({ group }: { group: Group }): VNode {
   if (group.total === 0) {
     return (
-      <Empty icon="records" tone="neutral" title="No offsets">
-        The group has no assigned partitions and has committed nothing.
+      <Empty icon="records" tone="neutral" title={noneVisible("offsets", "No offsets")}>
+        A partition appears here once it is assigned to the group or has a committed offset.
       </Empty>
     );
   }

@@ -4,6 +4,7 @@ import { ottla } from "../../lib/cluster.ts";
 import type { GroupPage } from "../../lib/contract.ts";
 import { useApi } from "../../lib/resource.ts";
 import { href, param, segments, setParams } from "../../lib/router.ts";
+import { noneVisible } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Select } from "../../ui/fields.tsx";
@@ -60,7 +61,7 @@ function GroupList(): VNode {
             return (
               <Empty
                 icon="groups"
-                title="No groups yet"
+                title={noneVisible("groups")}
                 actions={<Button label="Set up a consumer" href={href(["client-setup"])} />}
               >
                 A group appears when a consumer subscribes with a group id.

@@ -6,6 +6,7 @@ import type { QueuePage } from "../../lib/contract.ts";
 import { number, shownId } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { param, queueHref, segments } from "../../lib/router.ts";
+import { noneVisible } from "../../lib/session.ts";
 import { Command } from "../../ui/code.tsx";
 import { Card, Page } from "../../ui/layout.tsx";
 import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
@@ -85,7 +86,7 @@ function QueueList(): VNode {
             if (page.total === 0 && search !== undefined) return <NoMatch noun="queue" />;
             if (page.total === 0) {
               return (
-                <Empty icon="queues" title="No queues yet">
+                <Empty icon="queues" title={noneVisible("queues")}>
                   A queue appears when a worker starts: a <code>QueueConsumer</code>, a Kafka share
                   consumer, or <code>ottla consume --queue</code>.
                 </Empty>

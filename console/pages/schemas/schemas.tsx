@@ -5,6 +5,7 @@ import type { SubjectPage, SubjectSummary } from "../../lib/contract.ts";
 import { number, printable } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { hrefWith, param, segments, setParams } from "../../lib/router.ts";
+import { noneVisible } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Checkbox } from "../../ui/fields.tsx";
@@ -125,7 +126,7 @@ function SubjectList(): VNode {
               return (
                 <Empty
                   icon="schemas"
-                  title="No schemas yet"
+                  title={noneVisible("schemas")}
                   actions={<Button label="Register the first schema" href={register} />}
                 >
                   Serializers register theirs when they first write. Give them{" "}

@@ -5,12 +5,13 @@ import type { Topic, TopicPage } from "../../lib/contract.ts";
 import { number, size } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { hrefWith, param, segments, setParams, topicHref } from "../../lib/router.ts";
+import { noneVisible } from "../../lib/session.ts";
 import { Button } from "../../ui/button.tsx";
 import { Command } from "../../ui/code.tsx";
 import { Checkbox } from "../../ui/fields.tsx";
 import { Card, Page } from "../../ui/layout.tsx";
 import { ListSearch, NoMatch, Pager, pageQuery } from "../../ui/paging.tsx";
-import { Empty, Loaded } from "../../ui/states.tsx";
+import { Empty, Loaded, Withheld } from "../../ui/states.tsx";
 import { Badge } from "../../ui/status.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { CreateTopic } from "./create-topic.tsx";
@@ -113,7 +114,7 @@ function TopicList(): VNode {
               return (
                 <Empty
                   icon="topics"
-                  title="No topics yet"
+                  title={noneVisible("topics")}
                   actions={<Button label="Create the first topic" href={create} />}
                 >
                   Producers write records to a topic, and consumers read them in the same order.
@@ -135,6 +136,7 @@ function TopicList(): VNode {
                   rowHref={({ name }) => topicHref(name)}
                 />
                 <Pager noun="topic" page={page} />
+                <Withheld what="sizes" />
               </>
             );
           }}

@@ -2,7 +2,13 @@
 import { readInt32 } from "../../core/base/bytes.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Offset, TopicPartition } from "../../core/model/ids.ts";
-import { type Batch, hasValidCrc, lastOffset, readBatchHeader } from "../../core/record/batch.ts";
+import {
+  type Batch,
+  type BatchHeader,
+  hasValidCrc,
+  lastOffset,
+  readBatchHeader,
+} from "../../core/record/batch.ts";
 import { type Checksum, decodeDocument, missingObject } from "../../core/tier/document.ts";
 import {
   type Block,
@@ -70,7 +76,7 @@ export class StoredObject {
   async describe(): Promise<{
     entry: ObjectEntry;
     footer?: Footer;
-    lastEpoch?: number | undefined;
+    lastBatch?: BatchHeader | undefined;
   }> {
     const dataBytes = await this.#footerPosition();
     const footer = await this.footer(dataBytes);
@@ -84,7 +90,7 @@ export class StoredObject {
     }
     const entry = { dataBytes, endOffset, maxTimestamp, ...this.#listed };
     if (footer instanceof OttlaError || chunk!.damage !== undefined) return { entry };
-    return { entry, footer, lastEpoch: chunk!.batches.at(-1)?.header.leaderEpoch };
+    return { entry, footer, lastBatch: chunk!.batches.at(-1)?.header };
   }
 
   /** If the footer's length is damaged, no footer is found at the result. */

@@ -26,11 +26,12 @@ import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
 import type { Bucket } from "../bucket.ts";
 import type { ImageWatch } from "../image-watch.ts";
 import { type FolderObject, listPartition } from "../partition-folder.ts";
-import { keepObjects, keptNotes, keptOf, markFork } from "../sweep/kept.ts";
+import { keptNotes, keptOf, markFork } from "../sweep/kept.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
-import { findStoredLog, listedLog, type Search, storedBatchAt } from "./stored-log.ts";
+import { keepTheRest } from "./keep-the-rest.ts";
+import { findStoredLog, listedLog, storedBatchAt } from "./stored-log.ts";
 
 export interface RejoinContext {
   readonly ports: Ports;
@@ -125,7 +126,9 @@ async function isStoreNewer(
 ): Promise<boolean> {
   const { revision = 0, tiered = false, startOffset = 0, endOffset = 0 } = committed ?? {};
   const newer = folder.filter((one) => one.revision > revision);
-  if (newer.length === 0) return false;
+  // Backups upload without a comparison, and may have used up the revisions of another history.
+  if (newer.length === 0)
+    return !tiered && folder.length > 0 && !(await isSoleOwner(bucket, watch.image));
   if (hasClone(watch.image().remoteTokens)) return true;
   if (tiered && log.logStartOffset > Math.max(startOffset, endOffset)) return true;
   if (newer.some((one) => one.revision > revision + 1 || one.leaderEpoch >= leaderEpoch))
@@ -164,45 +167,6 @@ async function overlapOf(
   const isSame = await isSameBelow(log.logEndOffset);
   if (isSame !== false) return isSame && "same";
   return (await isSameBelow(highWatermark)) === false ? "different" : "uncommitted";
-}
-
-interface Outcome extends Pick<RejoinFacts, "hasManifest" | "isRecovered" | "mayBeOfClone"> {
-  readonly next: StoredLog | undefined;
-}
-
-/** Keeps the objects whose records clients will not see, unless they are known to be deleted. */
-async function keepTheRest(
-  { bucket, log, name, ports }: RejoinContext,
-  { folder, committed, keptFrom }: Search,
-  { next, hasManifest, isRecovered, mayBeOfClone }: Outcome,
-): Promise<void> {
-  const { revision = 0, tiered = false, startOffset = 0 } = committed ?? {};
-  const range = next ?? (tiered ? committed : undefined);
-  const hasGap =
-    range !== undefined && log.logStartOffset > Math.max(range.startOffset, range.endOffset);
-  const isLeft = (one: FolderObject): boolean => {
-    if (hasGap || (next === undefined && tiered && !hasManifest)) return true;
-    const isUnknown = keptFrom !== undefined || one.revision > revision;
-    if (next === undefined || next.hasRival || one.offset >= next.endOffset) return isUnknown;
-    // Without a recovery, it may be a clone that has deleted the oldest records.
-    return (
-      (!isRecovered || keptFrom !== undefined) &&
-      one.offset >= startOffset &&
-      one.offset < next.startOffset
-    );
-  };
-  const left = folder.filter(isLeft);
-  const offsets = left.filter((one) => one.name.endsWith(".log")).map(({ offset }) => offset);
-  if (offsets.length === 0) return;
-  const first = offsets.reduce((min, offset) => Math.min(min, offset));
-  await keepObjects(ports, bucket, {
-    topicId: name.topicId,
-    name: name.topic,
-    partition: name.partition,
-    objects: left.map((one) => one.name),
-    ...(mayBeOfClone && { mayBeOfClone }),
-    reason: `objects from offset ${first} on do not join the log of partition ${name.partition}`,
-  });
 }
 
 async function save(

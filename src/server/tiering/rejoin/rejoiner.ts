@@ -37,6 +37,8 @@ interface Check {
   cloneToken?: string | undefined;
   running?: Promise<void> | undefined;
   isHeld: boolean;
+  /** The partition was new or not tiered when elected. It is compared only if the store has a foreign token. */
+  wasExempt?: boolean;
   /** The replica does not lead until a comparison has used the operator's choice. */
   hasAsked?: boolean;
   /** The wait for the store before the replica first leads. */
@@ -78,8 +80,11 @@ export class Rejoiner {
     this.#checks.set(log, check);
     check.replica = replica;
     if (check.isHeld) return false;
-    // Every start raises the epoch, so a partition in epoch 0 has no past.
-    if (leaderEpoch === 0 || !isTieredTopic(image, name.topic)) check.checkedEpoch = leaderEpoch;
+    // Every start raises the epoch, so a partition in epoch 0 is new.
+    if (leaderEpoch === 0 || !isTieredTopic(image, name.topic)) {
+      check.checkedEpoch = leaderEpoch;
+      check.wasExempt = true;
+    }
     if (check.checkedEpoch === leaderEpoch) return true;
     const isRecovered = awaitsStore(image, name);
     const mustWait = isRecovered || check.hasAsked === true;
@@ -97,11 +102,15 @@ export class Rejoiner {
     const check = this.#checks.get(leader.log);
     const image = this.#options.watch.image();
     if (check === undefined || !isTieredTopic(image, leader.name.topic)) return;
+    const { bucket, watch } = this.#options;
+    const isAlone = (): Promise<boolean> =>
+      this.#turns.run(() => isSoleOwner(bucket(), watch.image));
+    if (check.wasExempt && !(await isAlone())) check.checkedEpoch = NONE;
+    check.wasExempt = false;
     const token = image.remoteTokens.at(-1);
     if (hasClone(image.remoteTokens) && token !== check.cloneToken) {
       check.cloneToken = token;
-      const { bucket, watch } = this.#options;
-      const isCloneGone = await this.#turns.run(() => isSoleOwner(bucket(), watch.image));
+      const isCloneGone = await isAlone();
       // This commits a revision above the clone's objects, so that no later start takes them.
       if (isCloneGone) check.checkedEpoch = NONE;
     }

@@ -172,8 +172,9 @@ async function readUnlisted(
   epochBefore: number,
 ) {
   const object = new StoredObject(bucket, at, { name, baseOffset, sizeBytes });
-  const { entry, footer, lastEpoch } = await object.describe();
+  const { entry, footer, lastBatch } = await object.describe();
   if (footer === undefined) return undefined;
+  const lastEpoch = lastBatch?.leaderEpoch;
   const epochs = new LeaderEpochs();
   for (const block of footer.blocks) {
     if (lastEpoch === epochBefore || lastEpoch === epochs.latest) break;

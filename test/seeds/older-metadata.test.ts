@@ -1,5 +1,13 @@
 import { expect, test } from "vitest";
 import { randomDisaster } from "../../tools/sim/scenarios/tiering/older-metadata.ts";
+import { randomReuse } from "../../tools/sim/scenarios/tiering/reused-offsets.ts";
+
+test.each([1, 12, 49, 173])(
+  "records at reused offsets are salvaged in history %i",
+  async (seed) => {
+    expect((await randomReuse(seed)).failure?.message).toBeUndefined();
+  },
+);
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])("tiered records outlive random disaster %i", async (seed) => {
   expect((await randomDisaster(seed)).failure?.message).toBeUndefined();

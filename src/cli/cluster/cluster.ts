@@ -17,6 +17,7 @@ import { registerUpgrade } from "./cluster-upgrade.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { printCluster, withLag } from "./print-cluster.ts";
 import { registerRestore } from "./restore/restore.ts";
+import { registerSalvage } from "./salvage/salvage.ts";
 
 interface Options extends ClusterOptions, OutputOptions {
   readonly watch: boolean;
@@ -70,6 +71,7 @@ Examples:
   registerUnregister(cluster);
   registerRecover(cluster);
   registerRestore(cluster);
+  registerSalvage(cluster);
 }
 
 function registerUnregister(cluster: Command): void {

@@ -1,4 +1,4 @@
-/** Saves the records that a rewind removes, in the format of `ottla consume --output json`. */
+/** Saves the records of a rewind or a salvage, in the format of `ottla consume --output json`. */
 import { appendFile, mkdir, mkdtemp, open } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
@@ -118,7 +118,7 @@ async function syncPath(path: string, flags: string): Promise<void> {
 
 function notSaved({ message }: Error): never {
   throw new OttlaError(
-    "MIRROR_REFUSED",
+    "INVALID_CONFIG",
     `the records cannot be saved (${message}); name a writable directory with --save-to`,
   );
 }

@@ -101,6 +101,7 @@ import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { OLDER_METADATA_SCENARIOS } from "./tiering/older-metadata.ts";
 import { REAL_STORE_SCENARIOS } from "./tiering/real-stores.ts";
 import { RESTORE_SCENARIOS } from "./tiering/restore.ts";
+import { REUSED_OFFSETS_SCENARIOS } from "./tiering/reused-offsets.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";
 import { TRANSACTION_SCENARIOS } from "./transactions/transactions.ts";
@@ -189,6 +190,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...REAL_STORE_SCENARIOS,
   ...UPLOAD_SCENARIOS,
   ...OLDER_METADATA_SCENARIOS,
+  ...REUSED_OFFSETS_SCENARIOS,
   ...TIERED_READ_SCENARIOS,
   ...RESTORE_SCENARIOS,
   ...MIRROR_COPIER_SCENARIOS,

@@ -4,6 +4,7 @@
  */
 
 import { grpcTarget } from "../../../../src/cli/cluster/restore/grpc-target.ts";
+import { salvage } from "../../../../src/cli/cluster/salvage/unserved-records.ts";
 import { ClusterClient } from "../../../../src/client/cluster/cluster-client.ts";
 import type { ClientOptions } from "../../../../src/client/index.ts";
 import { Admin, Consumer, Producer } from "../../../../src/client/index.ts";
@@ -283,6 +284,24 @@ export class Disaster {
     this.ledger.set(as, this.ledger.get(topic)!);
     await this.expectLedger(as);
     return notes;
+  }
+
+  /** The records that `ottla cluster salvage` saves, in the form of the ledger. */
+  salvage(): Promise<[number, string][]> {
+    return this.#asClient(async (options, { objects }) => {
+      const saved: [number, string][] = [];
+      await salvage({
+        admin: new Admin(options),
+        cluster: new ClusterClient(options),
+        store: objects!,
+        write: (_topic, _partition, outcome, records) => {
+          for (const { offset, value } of records)
+            saved.push([offset, outcome === "committed" ? text(value!) : outcome]);
+          return Promise.resolve();
+        },
+      });
+      return saved;
+    });
   }
 
   keys(part: string): string[] {

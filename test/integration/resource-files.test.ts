@@ -7,9 +7,10 @@ import fc from "fast-check";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { KubernetesApi } from "../../src/cli/kubernetes/api.ts";
 import { applyValues, type Values } from "../../src/cli/kubernetes/values.ts";
+import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
 import { SchemaRegistry } from "../../src/client/schema/index.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
-import { compare } from "../../src/resources/apply.ts";
+import { applyAtStart, compare } from "../../src/resources/apply.ts";
 import type { Consent } from "../../src/resources/core/model.ts";
 import { asYaml, exportResources } from "../../src/resources/export.ts";
 import { parseResources } from "../../src/resources/files/resources.ts";
@@ -158,6 +159,35 @@ it.each([
     apply(root, `quotas: [{ user: early, producer_byte_rate: 1MB }]\n${file}`),
   ).rejects.toThrow(message);
   expect(await root.admin.describeClientQuotas({ user: "early" })).toEqual([]);
+});
+
+it("gives no consent at the start of a cluster", async () => {
+  const text = "topics: [{ name: salaries, absent: true }, { name: twice, partitions: 3 }]";
+  const wanted = parseResources([{ name: "f", text }]);
+  await expect(applyAtStart(wanted, cluster.clientOptions, cluster.httpUrl)).rejects.toThrow(
+    /--allow-delete.*--allow-shorten.*--allow-more-partitions/s,
+  );
+});
+
+it("neither changes nor exports a mirror until it is promoted", async () => {
+  const { find } = ClusterClient.prototype;
+  const mirrors = [
+    { name: "salaries", state: "paused" },
+    { name: "twice", state: "promoted" },
+  ];
+  using _ = vi.spyOn(ClusterClient.prototype, "find").mockImplementation(function (
+    this: ClusterClient,
+    ...call
+  ) {
+    return call[0] === "DescribeMirrors"
+      ? Promise.resolve({ mirrors } as never)
+      : find.apply(this, call);
+  });
+  const { steps } = await plan(root, {
+    topics: mirrors.map(({ name }) => ({ name, absent: true })),
+  });
+  expect(steps.map(({ entry }) => entry.id)).toEqual(["topic twice"]);
+  expect((await exportResources(root, ["topics"], "salaries")).content).toEqual({});
 });
 
 it("raises a limit and uses it in one run", async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Current } from "../../../src/resources/core/model.ts";
-import { planOf } from "../../../src/resources/core/plan.ts";
+import { planOf, unconfirmed } from "../../../src/resources/core/plan.ts";
 import { settingsSteps } from "../../../src/resources/core/settings.ts";
 import { parseResources } from "../../../src/resources/files/resources.ts";
 
@@ -29,6 +29,13 @@ it.each([
   ["topic", { "remote.storage.enable": "true" }, {}, ["shorten"]],
   // The default of this key is not known.
   ["topic", { "delete.retention.ms": "1" }, {}, ["shorten"]],
+  [
+    "topic",
+    { "retention.ms": "9223372036854775807" },
+    { "retention.ms": "9223372036854775806" },
+    ["shorten"],
+  ],
+  ["topic", { "follower.replication.throttled.replicas": "*" }, {}, []],
   ["topic", { "leader.replication.throttled.replicas": "*" }, {}, []],
   ["group", { "errors.deadletterqueue.topic.name": "dead" }, {}, ["shorten"]],
   ["group", { ...HOLD, [DEAD]: "dead" }, HOLD, ["shorten"]],
@@ -97,4 +104,13 @@ acls:
     { item: { permission: "allow" } },
     { action: "create-user" },
   ]);
+});
+
+it.each(["topics", "users", "subjects"])("deletes %s only with an entry and the flag", (list) => {
+  const subjects = new Map([["a", { latestVersion: 1, version: undefined, config: {} }]]);
+  const current = { ...clusterWith([1], [1]), users: new Set(["a"]), subjects };
+  expect(planOf(read(`${list}: []`), current).steps).toEqual([]);
+  const { steps } = planOf(read(`${list}: [{ name: a, absent: true }]`), current);
+  expect(unconfirmed(steps, ["shorten", "more-partitions"]).join()).toContain("--allow-delete");
+  expect(unconfirmed(steps, ["delete"])).toEqual([]);
 });

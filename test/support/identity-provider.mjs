@@ -22,6 +22,7 @@ export async function startIdentityProvider({ consoleUrl, clientSecret, port = 0
   /** Tests change these while the provider runs. */
   const state = {
     groups: { alice: ["shop"], bob: ["billing"] },
+    nicknames: {},
     disabled: [],
     audience: "ottla",
     format: "jwt",
@@ -54,7 +55,11 @@ export async function startIdentityProvider({ consoleUrl, clientSecret, port = 0
 
 function configuration(state, { consoleUrl, clientSecret }) {
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const claimsOf = (sub) => ({ sub, groups: state.groups[sub] ?? [] });
+  const claimsOf = (sub) => ({
+    sub,
+    nickname: state.nicknames[sub],
+    groups: state.groups[sub] ?? [],
+  });
   const grants = ["authorization_code", "refresh_token"];
   const show = (context, body) => Object.assign(context, { type: "html", body: page(body) });
   const lasting = ["DeviceCode", "Grant", "Interaction", "RefreshToken", "Session"];

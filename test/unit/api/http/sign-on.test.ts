@@ -6,6 +6,7 @@ import { afterEach, expect, it } from "vitest";
 import { HTTP_LIMITS } from "../../../../src/api/http/limits.ts";
 import { httpLoginOf } from "../../../../src/api/http/login.ts";
 import { startHttpServer } from "../../../../src/api/http/server.ts";
+import { clientOf } from "../../../../src/cli/login/saved-token.ts";
 import { HTTP_APIS } from "../../../../src/core/config/http-config.ts";
 import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { TOKEN_GROUPS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
@@ -120,6 +121,36 @@ it("ends the session of a disabled person before its token expires", async () =>
   provider.disabled.push("alice");
   advance(0.75);
   await expect.poll(groups).toBe(401);
+});
+
+it("ends the session if a refresh names another user", async () => {
+  const { advance, groups, logIn, provider } = await open(() => ({
+    "sasl.oauthbearer.sub.claim.name": "nickname",
+  }));
+  provider.nicknames.alice = "ali";
+  await logIn();
+  expect(await groups()).toEqual(["shop"]);
+  provider.nicknames.alice = "billing";
+  advance(2);
+  expect(await groups()).toBe(401);
+});
+
+it("accepts each state once", async () => {
+  const { answer, finish } = await open();
+  const url = await answer();
+  expect((await finish(url)).status).toBe(303);
+  expect((await finish(url)).text).toContain("matches no login");
+});
+
+it.each(["state", "nonce"])("refuses an answer with the %s of another login", async (name) => {
+  const { close, issuer } = await startIdentityProvider({ consoleUrl: PUBLIC });
+  closers.push(close);
+  const client = await clientOf({ issuer, clientId: "ottla-cli" });
+  const redirectUri = "http://127.0.0.1/callback";
+  const { pending, url } = await client.begin(redirectUri);
+  const { searchParams } = await signIn(url, "alice");
+  const other = { ...pending, [name]: "other" };
+  await expect(client.finish(redirectUri, searchParams, other)).rejects.toThrow(`"${name}"`);
 });
 
 it("outlasts an outage of the provider, during which passwords work", async () => {

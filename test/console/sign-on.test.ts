@@ -175,6 +175,25 @@ it("ends running commands when the provider ends their login", async () => {
   for (const { stderr } of commands) expect(stderr).toContain("run: ottla login");
 });
 
+it("prints whole records to a slow reader when the login ends", async () => {
+  provider.state.groups.alice = ["operators"];
+  provider.state.tokenSeconds = 4;
+  await logIn([], async (url) => fetch(await signIn(url, "alice")));
+  const line = `${"x".repeat(700_000)}\n`;
+  await run("topic create large");
+  await ottla(["produce", "large"], { environment, input: line });
+  const child = spawnCommand("consume large --from beginning".split(" "), { environment });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  let stderr = "";
+  child.stderr.on("data", (chunk) => {
+    stderr += chunk;
+  });
+  await expect.poll(() => child.stdout.readableLength).toBeGreaterThan(0);
+  provider.state.disabled = ["alice"];
+  await expect.poll(() => stderr).toContain("run: ottla login");
+  expect(Buffer.concat(await child.stdout.toArray()).length).toBe(line.length);
+});
+
 it("says what a person without rights on the cluster cannot see", async () => {
   await page.goto(`${consoleUrl}/console/`);
   await press(SIGN_ON);

@@ -14,6 +14,8 @@ const SLOW_POLL_SECONDS = 30;
 const USUAL_SCOPES = ["profile", "email", "offline_access"];
 /** The rest of a token's lifetime is left for retries. */
 const REFRESH_AT_SHARE = 0.75;
+/** A token is already this old when it arrives: `iat` is rounded down, and the response takes time. */
+const INITIAL_AGE_MS = 2_000;
 
 /** The times are on the local clock, so the provider's clock does not matter. */
 export interface Tokens {
@@ -190,7 +192,7 @@ export class OidcClient {
       token,
       refreshToken: response.refresh_token ?? earlierRefreshToken,
       refreshAtMs: nowMs + lifetimeMs * REFRESH_AT_SHARE,
-      expiresAtMs: nowMs + lifetimeMs,
+      expiresAtMs: nowMs + Math.max(lifetimeMs * REFRESH_AT_SHARE, lifetimeMs - INITIAL_AGE_MS),
     };
   }
 }

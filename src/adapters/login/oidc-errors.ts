@@ -21,6 +21,9 @@ interface Failure {
   readonly expected?: unknown;
 }
 
+/** The codes of RFC 6749 that stand for the statuses 500 and 503. */
+const OUTAGES = new Set(["server_error", "temporarily_unavailable"]);
+
 /** The error table's advice is about passwords and brokers. */
 class SignOnError extends OttlaError {
   override get action(): string {
@@ -45,7 +48,7 @@ export function explained(thrown: unknown, settings: OidcSettings, names: OidcNa
   const issuer = `${names.issuer} (${settings.issuer})`;
   const client = `${names.clientId} (${settings.clientId})`;
   const error = deepest("error") ?? (status === 401 ? "invalid_client" : undefined);
-  const isOutage = status !== undefined && status !== 400 && status !== 401 && status !== 403;
+  const isOutage = OUTAGES.has(error ?? "") || ![undefined, 400, 401, 403].includes(status);
   if (error !== undefined && !isOutage) {
     const description = deepest("error_description");
     const advice = new Map([
@@ -75,7 +78,8 @@ export function explained(thrown: unknown, settings: OidcSettings, names: OidcNa
   }
   // A parser's message would quote the response, which may hold a token.
   const { code, message } = (thrown instanceof TypeError ? chain.at(-1) : chain[0]) ?? {};
-  const reason = status === undefined ? message || code : `HTTP status ${status}`;
+  const fault = status === undefined ? message || code : `HTTP status ${status}`;
+  const reason = OUTAGES.has(error ?? "") ? error : fault;
   const trust = /certificate/.test(message ?? "") ? " and NODE_EXTRA_CA_CERTS" : "";
   const text = `the identity provider is not available (${reason}); try again, or check ${issuer}${trust}`;
   return new SignOnError("NETWORK_EXCEPTION", text);

@@ -2,7 +2,7 @@
 import type { OidcClient } from "../../adapters/login/oidc-client.ts";
 import { isRefusal, loginFailed, type OidcNames } from "../../adapters/login/oidc-errors.ts";
 import type { OidcSettings } from "../../core/config/security/sign-on-config.ts";
-import { formatError, note } from "../output.ts";
+import { formatError, note, write } from "../output.ts";
 import type { SelectedProfile } from "../profile/profile-file.ts";
 import { changeLogin, readLogin, type SavedLogin } from "./saved-login.ts";
 
@@ -55,9 +55,11 @@ export function endingCommand(token: () => Promise<string>): () => Promise<strin
     } catch (thrown) {
       if (!isRefusal(thrown)) throw thrown;
       refusal = thrown;
-      setTimeout(() => {
+      setTimeout(async () => {
         const { exit, text } = formatError(thrown);
         note(text);
+        // A slow reader would otherwise get half a record.
+        while (process.stdout.writableLength > 0) await write("");
         process.exit(exit);
       }, GRACE_MS);
       throw thrown;

@@ -33,16 +33,23 @@ async function logIn(polls: Answer[], expirySeconds = 600) {
     () => undefined,
     (text) => warnings.push(text),
   );
-  return { token: tokens.token, warnings };
+  return { ...tokens, warnings };
 }
 
 it("keeps polling through an outage, and warns once", async () => {
   const pending: Answer = [400, { error: "authorization_pending" }];
   const polls: Answer[] = ["drop", [502, "proxy"], pending, [500, { error: "server_error" }]];
-  expect(await logIn([...polls, GRANTED])).toEqual({
+  const busy: Answer = [400, { error: "temporarily_unavailable" }];
+  expect(await logIn([...polls, busy, GRANTED])).toMatchObject({
     token,
     warnings: [expect.stringContaining("until the code expires")],
   });
+});
+
+it("allows for the age that a token has on arrival", async () => {
+  const access_token = new UnsecuredJWT({ iat: 1_000, exp: 1_060 }).encode();
+  const { expiresAtMs } = await logIn([[200, { access_token, token_type: "bearer" }]]);
+  expect(expiresAtMs).toBeLessThan(Date.now() + 59_000);
 });
 
 it("stops at a refusal, and when the code expires", async () => {

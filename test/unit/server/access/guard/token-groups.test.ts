@@ -15,6 +15,7 @@ test.each([
   [["shop"], ["t", "u"]],
   [[], ["u"]],
   [["interns", "shop"], []],
+  [["billing", "interns", "shop"], []],
   [["interns,shop"], ["u"]],
   [["Shop", "root", "User:root", "*"], ["u"]],
   [

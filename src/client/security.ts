@@ -16,8 +16,9 @@ export interface SecurityOptions {
   readonly tls?: boolean | TlsOptions | undefined;
   /**
    * A password or an OAuth token. A token function is called again when a broker refuses its last
-   * result. If it throws an `OttlaError` with the code SASL_AUTHENTICATION_FAILED, the client fails as
-   * with a wrong password; a running client retries after any other error.
+   * result, and a producer also calls it shortly before the token expires. If it throws an `OttlaError`
+   * with the code SASL_AUTHENTICATION_FAILED, the client fails as with a wrong password; a running
+   * client retries after any other error.
    * Credentials are sent only over TLS or to a loopback address.
    */
   readonly auth?: AuthOptions | undefined;

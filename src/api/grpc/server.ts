@@ -2,6 +2,7 @@
 
 import {
   type ChannelOptions,
+  Metadata,
   Server,
   type ServerDuplexStream,
   type ServerUnaryCall,
@@ -160,9 +161,10 @@ class GrpcServices {
       ],
     });
     startCallsInTurns(this.server, ports.turns);
-    this.#bidi("Log/Produce", v1.ProduceRequest, (stream, broker) =>
-      serveProduce({ broker, ports, stream }),
-    );
+    this.#bidi("Log/Produce", v1.ProduceRequest, (stream, broker, call) => {
+      this.#announceLifetime(call);
+      serveProduce({ broker, ports, stream });
+    });
     this.#bidi("Log/Fetch", v1.FetchRequest, (stream, broker, call) => {
       const direct = new DirectWriter(call);
       stream.writer = { write: (pieces, onWritten) => direct.write(inPieces(pieces), onWritten) };
@@ -212,6 +214,16 @@ class GrpcServices {
 
   #brokerFor(call: ServedCall): CallerApi {
     return this.#options.broker.as(this.#callers.of(call));
+  }
+
+  /** Lets a producer replace its stream before the token's expiry breaks it. */
+  #announceLifetime(call: ServerDuplexStream<unknown, Buffer>): void {
+    const { expiresAtMs = Number.POSITIVE_INFINITY } = this.#callers.of(call).session ?? {};
+    if (!Number.isFinite(expiresAtMs)) return;
+    const lifetimeMs = Math.max(0, Math.floor(expiresAtMs - this.#options.ports.clock.wallMs()));
+    const metadata = new Metadata();
+    metadata.set("ottla-session-lifetime-ms", String(lifetimeMs));
+    call.sendMetadata(metadata);
   }
 
   #open<Request>(call: ServerDuplexStream<unknown, Buffer>): BidiStream<Request> {

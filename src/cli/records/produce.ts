@@ -229,6 +229,8 @@ class ProduceRun {
   #partitionsCount = Number.POSITIVE_INFINITY;
   /** The first two topics that the input names. */
   readonly #sources = new Set<string>();
+  /** The kinds of error that were reported with `--acks 0`. */
+  readonly #losses = new Set<ErrorCode>();
   #input: Readable | undefined;
   #stopped = false;
   /** The error that ended the run before the end of the input. */
@@ -243,6 +245,8 @@ class ProduceRun {
       () => ({ acknowledged: this.#acknowledged, failed: this.#failed }),
       isTyped,
     );
+    if (options.acks === "0")
+      producer.on("error", ({ error }) => this.#onUnacknowledged(toOttlaError(error)));
   }
 
   /** Stops reading. Records that were already read are still sent. */
@@ -311,6 +315,8 @@ class ProduceRun {
       await this.#producer.flush().catch(() => undefined);
       await pause(0);
     }
+    // With acks 0, the last refusals arrive while the producer closes.
+    await this.#producer.close();
     this.#progress?.end();
     const seconds = Math.round(performance.now() - this.#began) / 1000;
     const duplicates =
@@ -330,7 +336,7 @@ class ProduceRun {
       );
     }
     if (this.#fatal !== undefined) note(formatError(this.#fatal).text);
-    if (this.#failed === 0) return EXIT.DONE;
+    if (this.#failed === 0) return this.#losses.size === 0 ? EXIT.DONE : EXIT.RECORDS_FAILED;
     const nothing = this.#acknowledged === 0 && this.#fatal !== undefined;
     return nothing ? exitCodeOf((this.#fatal as OttlaError).code) : EXIT.RECORDS_FAILED;
   }
@@ -391,6 +397,16 @@ class ProduceRun {
     this.#failed++;
     this.#fatal ??= error;
     if (!this.#stopped) this.stop();
+  }
+
+  /** Sends with acks 0 resolve before the broker has read them, so their failures cannot be counted. */
+  #onUnacknowledged({ code, message, retriable }: OttlaError): void {
+    if (this.#losses.has(code)) return;
+    this.#losses.add(code);
+    this.#note(
+      `error: ${printable(message)} (${code}); with --acks 0, the summary can count lost records as acknowledged`,
+    );
+    if (!retriable && !OF_ONE_RECORD.has(code)) this.stop();
   }
 
   #fails(reason: string): void {

@@ -62,8 +62,9 @@ export class Contacts {
         answered();
         events.onMessage(response);
       },
+      onExpiring: () => events.onExpiring?.(),
       onEnd: (error, isClean) => {
-        failed(error);
+        if (isClean !== true) failed(error);
         events.onEnd(error, isClean);
       },
     });

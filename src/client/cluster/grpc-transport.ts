@@ -1,7 +1,7 @@
 /** The transport over gRPC: one channel for each broker, all calls and streams on it. */
 import { Client, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { onAbort } from "../../adapters/system/on-abort.ts";
-import { OttlaError } from "../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { abortedError, isDenied } from "../errors.ts";
@@ -35,6 +35,9 @@ import { deserializer, methodPath, serializer } from "./wire.ts";
 
 const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
 const LOGIN_CHECK_MS = 2_000;
+/** Kafka's clients also log in again after this share of a session (KIP-368). */
+const RENEW_AT_SHARE = 0.85;
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 
 /** Node's ERR_HTTP2_OUT_OF_STREAMS, of which grpc-js passes on only the message. */
@@ -69,6 +72,7 @@ const SHARE_CHANNEL_OPTIONS = { ...CHANNEL_OPTIONS, "grpc.keepalive_time_ms": -1
 
 /** Binary, because other gRPC metadata must be ASCII. */
 const CLIENT_ID_KEY = "ottla-client-id-bin";
+const LIFETIME_KEY = "ottla-session-lifetime-ms";
 const identity = (bytes: Buffer): Buffer => bytes;
 
 export class GrpcTransport implements Transport {
@@ -235,13 +239,27 @@ class GrpcConnection implements Connection {
    * credentials shows whether the stream can be opened again.
    */
   async #afterLogout(error: OttlaError): Promise<OttlaError> {
-    const request = { topics: [], noTopics: true, allowAutoTopicCreation: false };
-    try {
-      await this.call("Metadata", request, { timeoutMs: LOGIN_CHECK_MS });
-    } catch (thrown) {
-      if (thrown instanceof OttlaError && isDenied(thrown)) return thrown;
-    }
+    const failure = await this.#checkLogin();
+    if (failure !== undefined && isDenied(failure)) return failure;
     return new OttlaError("NETWORK_EXCEPTION", error.message, { cause: error });
+  }
+
+  #checkLogin(): Promise<OttlaError | undefined> {
+    const request = { topics: [], noTopics: true, allowAutoTopicCreation: false };
+    const checked = this.call("Metadata", request, { timeoutMs: LOGIN_CHECK_MS });
+    return checked.then(() => undefined, toOttlaError);
+  }
+
+  /**
+   * Resolves once a new stream has passed its login, or has ended. Not every broker sends headers at
+   * once, but each refuses a stream before it answers a later call.
+   */
+  async #loggedIn(headers: Promise<unknown>, hasEnded: () => boolean): Promise<void> {
+    const accepted = headers.then(() => undefined);
+    while (!hasEnded()) {
+      const failure = await Promise.race([accepted, this.#checkLogin()]);
+      if (failure?.code !== "REQUEST_TIMED_OUT") return;
+    }
   }
 
   #open<Name extends StreamName>(
@@ -262,15 +280,28 @@ class GrpcConnection implements Connection {
     const generation = login?.generation ?? 0;
     let ended = false;
     let closed = false;
+    let renewal: NodeJS.Timeout | undefined;
     const end = (error: OttlaError, isClean = false) => {
       if (ended) return;
       ended = true;
+      clearTimeout(renewal);
       if (error.code !== "SASL_AUTHENTICATION_FAILED") events.onEnd(error, isClean);
       else {
         login?.refuse(generation);
         void this.#afterLogout(error).then((last) => (closed ? undefined : events.onEnd(last)));
       }
     };
+    let loggedIn: Promise<void> | undefined;
+    const headers = new Promise<Metadata>((resolve) => call.once("metadata", resolve));
+    void headers.then((metadata) => {
+      const lifetimeMs = Number(metadata.get(LIFETIME_KEY)[0]);
+      if (ended || login?.isRenewable !== true || Number.isNaN(lifetimeMs)) return;
+      const renew = (): void => {
+        login.refuse(generation);
+        events.onExpiring?.();
+      };
+      renewal = setTimeout(renew, Math.min(lifetimeMs * RENEW_AT_SHARE, LONGEST_TIMER_MS)).unref();
+    });
     call.on("data", (response: Calls[Name]["response"]) => {
       if (!ended) events.onMessage(response);
     });
@@ -284,9 +315,12 @@ class GrpcConnection implements Connection {
         const bytes = serialize(request);
         if (handedOver === undefined) call.write(bytes);
         else {
+          // A broker reads nothing from a stream whose token it refuses, so the caller can resend.
+          if (login?.isRenewable) loggedIn ??= this.#loggedIn(headers, () => ended);
+          const report = () => setImmediate(() => (ended ? undefined : handedOver()));
           // The callback also runs after a failed write. In that case the stream ends in the same
           // turn.
-          call.write(bytes, () => setImmediate(() => (ended ? undefined : handedOver())));
+          call.write(bytes, () => (loggedIn === undefined ? report() : loggedIn.then(report)));
         }
       },
       finish: () => {
@@ -295,6 +329,7 @@ class GrpcConnection implements Connection {
       close: () => {
         ended = true;
         closed = true;
+        clearTimeout(renewal);
         call.cancel();
       },
     };

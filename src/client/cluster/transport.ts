@@ -21,6 +21,8 @@ export interface StreamEvents<Response> {
    * that the broker ended the stream with the status OK.
    */
   onEnd(error: OttlaError, isClean?: boolean): void;
+  /** The stream's token will soon expire, and a new stream would get a new one. */
+  onExpiring?(): void;
 }
 
 export interface ClientStream<Request> {

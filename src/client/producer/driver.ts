@@ -296,6 +296,7 @@ export class ProducerDriver {
         onResponse: () => {
           this.touch();
         },
+        onExpiring: () => void this.#replaceStream(brokerId, stream),
         onEnd: (error) => {
           if (this.#streams.get(brokerId) === stream) this.#dropStream(brokerId, error);
         },
@@ -305,16 +306,26 @@ export class ProducerDriver {
     return stream;
   }
 
-  #dropStream(brokerId: BrokerId, error: OttlaError): void {
-    this.#streams.get(brokerId)?.close();
+  /** Without idempotence, a stream that breaks would lose or repeat the batches in flight. */
+  async #replaceStream(brokerId: BrokerId, stream: BatchStream<Settlement>): Promise<void> {
+    this.core.pauseBroker(brokerId);
+    await stream.taken();
+    if (this.#streams.get(brokerId) !== stream) return;
     this.#streams.delete(brokerId);
-    this.#reportUnread(error.message);
+    this.#onBrokerLost(brokerId, new OttlaError("NETWORK_EXCEPTION", "the token was renewed"));
+  }
+
+  #dropStream(brokerId: BrokerId, error: OttlaError): void {
+    const stream = this.#streams.get(brokerId);
+    stream?.close();
+    this.#streams.delete(brokerId);
+    if (stream?.hasHandedOver === true) this.#reportUnread(error.message);
     this.#onBrokerLost(brokerId, error);
   }
 
   /** With acks 0 the sends have resolved, so only an event can report what a stream discards. */
   #reportUnread(reason: string): void {
-    if (this.#options.acks !== 0 || this.#closed) return;
+    if (this.#closed) return;
     const message = `records that were sent with acks 0 may be lost: ${reason}`;
     const error = new OttlaError("NETWORK_EXCEPTION", message);
     this.#cluster.observer.emit("error", { operation: "produce", error });

@@ -21,6 +21,7 @@ export interface BatchStreamEvents<Attachment> {
   /** Called after all results of one response. */
   onResponse(): void;
   onEnd(error: OttlaError): void;
+  onExpiring(): void;
 }
 
 export interface BatchStreamOptions {
@@ -32,6 +33,8 @@ export interface BatchStreamOptions {
 const HANDED_OVER: ProduceOutcome = { error: undefined, baseOffset: -1, logAppendTimeMs: -1 };
 
 export class BatchStream<Attachment> {
+  /** Whether a send with acks 0 has resolved, so that a broken stream can lose its records. */
+  hasHandedOver = false;
   readonly #events: BatchStreamEvents<Attachment>;
   readonly #stream: ProduceStream;
   readonly #acks: -1 | 0 | 1;
@@ -39,6 +42,7 @@ export class BatchStream<Attachment> {
   readonly #transaction: Pick<ProduceRequest, "transactionalId">;
   readonly #sent = new Map<number, readonly Sent<Attachment>[]>();
   #nextCorrelationId = 1;
+  #taken: Promise<void> | undefined;
   /** Set while the driver waits for the broker to read all requests. */
   #onTaken: (() => void) | undefined;
 
@@ -54,6 +58,7 @@ export class BatchStream<Attachment> {
     this.#transaction = transactionalId === undefined ? {} : { transactionalId };
     this.#stream = connection.openProduce({
       onMessage: (response) => this.#onResponse(response),
+      onExpiring: () => events.onExpiring(),
       onEnd: (error, isClean) => {
         if (this.#onTaken === undefined || isClean !== true) events.onEnd(error);
         this.#onTaken?.();
@@ -83,15 +88,13 @@ export class BatchStream<Attachment> {
     this.#stream.send(request);
   }
 
-  /**
-   * Resolves once the broker has read all requests. Used with acks 0, which has no
-   * acknowledgements.
-   */
+  /** Ends the stream, and resolves once the broker has read and answered all requests. */
   taken(): Promise<void> {
-    return new Promise((resolve) => {
+    this.#taken ??= new Promise((resolve) => {
       this.#onTaken = resolve;
       this.#stream.finish();
     });
+    return this.#taken;
   }
 
   close(): void {
@@ -99,6 +102,7 @@ export class BatchStream<Attachment> {
   }
 
   #onHandedOver(sent: readonly Sent<Attachment>[]): void {
+    this.hasHandedOver = true;
     for (const { attempt, batch } of sent) this.#events.onResult(batch, attempt, HANDED_OVER);
     this.#events.onResponse();
   }

@@ -26,6 +26,8 @@ export interface Caller extends Identity {
 
 /** A login ends when its token expires, or when its user is changed or deleted. */
 export interface CallerSession {
+  /** Wall-clock time, or Infinity. */
+  readonly expiresAtMs: number;
   /** Why the login has ended, or undefined while it lasts. */
   readonly ended: ItemError | undefined;
   /** Calls `listener` once, when the login ends. Returns a function that unsubscribes. */

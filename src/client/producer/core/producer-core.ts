@@ -357,6 +357,11 @@ export class ProducerCore<Attachment> {
     }
   }
 
+  /** Holds back the broker's next batches until `onBrokerUp`. */
+  pauseBroker(brokerId: BrokerId): void {
+    this.#down.add(brokerId);
+  }
+
   /** The broker can be reached (again). */
   onBrokerUp(brokerId: BrokerId): void {
     this.#down.delete(brokerId);

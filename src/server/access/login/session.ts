@@ -15,8 +15,6 @@ export const REVOKED: ItemError = {
 
 export interface Session extends CallerSession, Identity {
   readonly mechanism: string;
-  /** Wall-clock time, or Infinity. */
-  readonly expiresAtMs: number;
   /** The credential was set again, perhaps to the same password. A new request must log in anew. */
   readonly isOutdated: () => boolean;
 }

@@ -1,0 +1,70 @@
+/** Producers without idempotence, whose tokens expire or lack a right. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { Admin, Producer } from "../../src/client/index.ts";
+import { startTokenCluster, type TokenCluster } from "../../tools/support/token-cluster.ts";
+import { ottla } from "../support/cli.ts";
+
+let tokens: TokenCluster;
+let admin: Admin;
+
+beforeAll(async () => {
+  tokens = await startTokenCluster(1, { "sasl.oauthbearer.clock.skew.seconds": "0" });
+  admin = new Admin(await tokens.optionsOf(["operators"]));
+  const names = ["acks-0", "acks-1", "read-only"];
+  await admin.createTopics(names.map((name) => ({ name, assignment: [[1]] })));
+});
+
+afterAll(async () => {
+  await admin?.close();
+  await tokens?.[Symbol.asyncDispose]();
+});
+
+test.concurrent.for([0, 1] as const)(
+  "acks %i stores each record once through a renewal that fails at first",
+  async (acks, { expect }) => {
+    const topic = `acks-${acks}`;
+    let callsCount = 0;
+    const token = () => {
+      callsCount++;
+      if (callsCount > 1 && callsCount < 8) throw new Error("the provider is down");
+      return tokens.token(["operators"], { exp: Math.floor(Date.now() / 1_000) + 25 });
+    };
+    const producer = new Producer({ ...tokens.cluster.clientOptions, acks, auth: { token } });
+    const errors: string[] = [];
+    producer.on("error", ({ error }) => errors.push(error.message));
+    const sends: Promise<unknown>[] = [];
+    while (callsCount < 8) {
+      sends.push(producer.send({ topic, value: "x" }));
+      await delay(2);
+    }
+    await Promise.all(sends);
+    await producer.close();
+    expect(errors).toEqual([]);
+    await expect
+      .poll(() => admin.listOffsets([{ topic, partition: 0, offset: "end" }]))
+      .toMatchObject([{ offset: sends.length }]);
+  },
+);
+
+test("produce --acks 0 fails if the broker refuses its records", async () => {
+  const { cluster, directory } = tokens;
+  await admin.createAcls([
+    {
+      principal: "User:alice",
+      permission: "allow",
+      operation: "read",
+      resourceType: "topic",
+      resourceName: "read-only",
+    },
+  ]);
+  const file = join(directory, "token");
+  writeFileSync(file, await tokens.token([]));
+  const line = `produce read-only --acks 0 --bootstrap-server ${cluster.bootstrapServers}`;
+  const login = ["--ca-file", cluster.security.caFile, "--token-file", file];
+  const { code, stderr } = await ottla([...line.split(" "), ...login], { input: "a\nb\n" });
+  expect(stderr).toContain("TOPIC_AUTHORIZATION_FAILED");
+  expect(code).toBe(5);
+});

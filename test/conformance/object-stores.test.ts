@@ -1,4 +1,5 @@
 /** The directory store and the simulated one. `test/s3` runs the same suite against an S3 server. */
+import { renameSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rm, utimes, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -50,6 +51,23 @@ describe("the directory store", () => {
     }
     await expect(store.folders("")).rejects.toThrow("cannot list the objects in");
     expect(await readdir(root)).not.toContain("unmounted");
+  });
+
+  it("does not list a mount as empty at the moment when it returns", async () => {
+    const [mounted, away] = [join(root, "returning"), join(root, "away")];
+    await mkdir(mounted);
+    const store = new DirectoryStore(pathToFileURL(mounted).href);
+    await store.put("x/a", BYTES);
+    for (let left = 100; left > 0; left--) {
+      renameSync(mounted, away);
+      const outcome = store.list("x/").then(
+        ({ objects }) => objects.length,
+        ({ code }) => code,
+      );
+      await new Promise(setImmediate);
+      renameSync(away, mounted);
+      expect([1, "INVALID_CONFIG"]).toContain(await outcome);
+    }
   });
 
   it("removes empty folders, also while others write into them", async () => {

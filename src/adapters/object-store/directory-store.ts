@@ -80,7 +80,7 @@ export class DirectoryStore implements ObjectStore {
       `read ${key}`,
       range === undefined ? 0 : range.end - range.start,
       async () => {
-        const file = await this.#unlessMissing(open(this.#pathOf(key), "r"));
+        const file = await this.#unlessMissing(() => open(this.#pathOf(key), "r"));
         if (file === undefined) return undefined;
         try {
           const { size } = await file.stat();
@@ -108,7 +108,7 @@ export class DirectoryStore implements ObjectStore {
       for await (const key of this.#keysBelow(folder, continuation ?? "")) {
         if (objects.length === this.#pageCount)
           return { objects, continuation: objects.at(-1)?.key };
-        const found = await this.#unlessMissing(stat(join(this.#root, key)));
+        const found = await this.#unlessMissing(() => stat(join(this.#root, key)));
         if (found === undefined) continue;
         objects.push({ key, sizeBytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
       }
@@ -127,7 +127,7 @@ export class DirectoryStore implements ObjectStore {
   delete(key: string): Promise<void> {
     return this.#call(`delete ${key}`, 0, async () => {
       const path = this.#pathOf(key);
-      await this.#unlessMissing(unlink(path));
+      await this.#unlessMissing(() => unlink(path));
       // As in a bucket, a folder exists only while it holds an object.
       for (let parent = dirname(path); parent !== this.#root; parent = dirname(parent)) {
         try {
@@ -170,15 +170,20 @@ export class DirectoryStore implements ObjectStore {
     return join(this.#root, key);
   }
 
-  /** A missing object is an answer, but a missing store is an error. */
-  async #unlessMissing<Value>(operation: Promise<Value>): Promise<Value | undefined> {
-    try {
-      return await operation;
-    } catch (thrown) {
-      if (!isMissing(thrown)) throw thrown;
-      await stat(this.#root);
-      return undefined;
+  /**
+   * A missing object is an answer, but a missing store is an error. A mount can return between two
+   * calls, so the store must be there both before and after the operation that finds nothing.
+   */
+  async #unlessMissing<Value>(operation: () => Promise<Value>): Promise<Value | undefined> {
+    for (let left = 2; left > 0; left--) {
+      try {
+        return await operation();
+      } catch (thrown) {
+        if (!isMissing(thrown)) throw thrown;
+        await stat(this.#root);
+      }
     }
+    return undefined;
   }
 
   async #uploading(): Promise<string> {
@@ -187,7 +192,7 @@ export class DirectoryStore implements ObjectStore {
     if (this.#isSwept) return directory;
     this.#isSwept = true;
     for (const name of await readdir(directory)) {
-      const found = await this.#unlessMissing(stat(join(directory, name)));
+      const found = await this.#unlessMissing(() => stat(join(directory, name)));
       if (found === undefined || Date.now() - found.mtimeMs < ABANDONED_MS) continue;
       await rm(join(directory, name), { force: true });
     }
@@ -210,11 +215,12 @@ export class DirectoryStore implements ObjectStore {
       }
     }
     // Another process may have created a parent without having synced it yet.
-    for (const parent of [this.#root, ...parents]) await this.#unlessMissing(syncDirectory(parent));
+    for (const parent of [this.#root, ...parents])
+      await this.#unlessMissing(() => syncDirectory(parent));
   }
 
   async #entriesOf(folder: string): Promise<readonly Dirent[]> {
-    const entries = readdir(join(this.#root, folder), { withFileTypes: true });
+    const entries = () => readdir(join(this.#root, folder), { withFileTypes: true });
     return ((await this.#unlessMissing(entries)) ?? []).filter(
       ({ name }) => !name.startsWith(".") && name !== "lost+found",
     );

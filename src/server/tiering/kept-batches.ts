@@ -62,10 +62,10 @@ export async function* keptBatches(
       onDamage(missingObject(bucket.keyOf(at, name)).message);
   }
   const isListed = manifestSearch(bucket, at, folder);
-  const decided = new Map<string, Offset>();
+  const decided = new Map<string, { baseOffset: Offset; isAborted: boolean }>();
   const undecided = new Map<string, Batch>();
   for (const { name, offset, sizeBytes } of logs.sort((a, b) => a.offset - b.offset)) {
-    for (const [id, baseOffset] of decided) if (baseOffset < offset) decided.delete(id);
+    for (const [id, { baseOffset }] of decided) if (baseOffset < offset) decided.delete(id);
     const object = new StoredObject(bucket, at, { name, baseOffset: offset, sizeBytes });
     const { footer } = await object.describe();
     for (const blocks of footer === undefined ? [undefined] : inReads(footer.blocks)) {
@@ -76,14 +76,16 @@ export async function* keptBatches(
       for (const batch of chunks.flatMap(({ batches }) => batches)) {
         const { header } = batch;
         const id = `${header.baseOffset} ${header.leaderEpoch} ${header.crc}`;
-        if (isControl(header) || header.recordsCount === 0 || decided.has(id)) continue;
+        if (isControl(header) || header.recordsCount === 0) continue;
+        // Only a commit is final: one history may have aborted what another has committed.
+        if (decided.get(id)?.isAborted === false) continue;
         const state = stateOf(header, footer);
         // Only a restore point's tail, which no manifest lists, is uploaded before its transactions end.
         if (state === "unknown" || (state === "open" && !(await isListed(name)))) {
-          undecided.set(id, batch);
+          if (!decided.has(id)) undecided.set(id, batch);
           continue;
         }
-        decided.set(id, header.baseOffset);
+        decided.set(id, { baseOffset: header.baseOffset, isAborted: state === "aborted" });
         undecided.delete(id);
         if (state !== "aborted") yield { ...batch, outcome: "committed" };
       }

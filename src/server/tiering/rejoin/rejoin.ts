@@ -14,11 +14,9 @@ import { hasClone } from "../../../core/tier/clones.ts";
 import { lostMarkers, markersToCommit } from "../../../core/tier/joining.ts";
 import { type Origin, objectName } from "../../../core/tier/keys.ts";
 import {
-  isSameBatch,
   lastEpochOf,
   needsChoice,
   planRejoin,
-  type RejoinFacts,
   type StoredLog,
 } from "../../../core/tier/rejoin-rules.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -31,7 +29,8 @@ import { isSoleOwner } from "../sweep/tokens.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
 import { keepTheRest } from "./keep-the-rest.ts";
-import { findStoredLog, listedLog, storedBatchAt } from "./stored-log.ts";
+import { overlapOf } from "./overlap.ts";
+import { findStoredLog, listedLog } from "./stored-log.ts";
 
 export interface RejoinContext {
   readonly ports: Ports;
@@ -49,6 +48,8 @@ export interface RejoinContext {
   readonly choice: UnknownChanges;
   /** An earlier comparison ended with `ChoiceNeeded`. */
   readonly hasAsked: boolean;
+  /** Whether the objects of the current leader epoch can be this leader's own. */
+  readonly mayHaveUploaded: boolean;
 }
 
 export class ChoiceNeeded extends OttlaError {
@@ -90,7 +91,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
   const committed = committedNow();
   const history = { isRecovered, isIdle: context.isIdleSinceStart(), mayBeOfClone };
-  const overlap = stored && (await overlapOf(context, stored));
+  const overlap = stored && (await overlapOf(context, { ...search, committed }, stored));
   const known = committed && { ...committed, startOffset: keptFrom ?? committed.startOffset };
   const facts = { committed: known, hasManifest, local: log, overlap, ...history };
   const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
@@ -119,7 +120,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
 
 /** Objects of the next revision alone prove nothing: every interrupted upload leaves some. */
 async function isStoreNewer(
-  { bucket, log, watch }: RejoinContext,
+  { bucket, log, mayHaveUploaded, watch }: RejoinContext,
   folder: readonly FolderObject[],
   committed: RemoteLog | undefined,
   leaderEpoch: LeaderEpoch,
@@ -131,7 +132,8 @@ async function isStoreNewer(
     return !tiered && folder.length > 0 && !(await isSoleOwner(bucket, watch.image));
   if (hasClone(watch.image().remoteTokens)) return true;
   if (tiered && log.logStartOffset > Math.max(startOffset, endOffset)) return true;
-  if (newer.some((one) => one.revision > revision + 1 || one.leaderEpoch >= leaderEpoch))
+  const unusedEpoch = mayHaveUploaded ? leaderEpoch + 1 : leaderEpoch;
+  if (newer.some((one) => one.revision > revision + 1 || one.leaderEpoch >= unusedEpoch))
     return true;
   return !(await isSoleOwner(bucket, watch.image));
 }
@@ -150,23 +152,6 @@ async function raiseEpoch(
       (topics.get(topicId)?.partitions[partition]?.leaderEpoch ?? nextEpoch) >= nextEpoch,
   );
   return nextEpoch;
-}
-
-async function overlapOf(
-  { bucket, log, name: at, highWatermark }: RejoinContext,
-  stored: StoredLog,
-): Promise<RejoinFacts["overlap"]> {
-  const isSameBelow = async (end: Offset): Promise<boolean | undefined> => {
-    const offset = Math.min(end, stored.endOffset, log.logEndOffset) - 1;
-    const remote =
-      offset < log.logStartOffset ? undefined : await storedBatchAt({ bucket, at }, stored, offset);
-    if (remote === undefined) return undefined;
-    const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
-    return local !== undefined && isSameBatch(local.header, remote);
-  };
-  const isSame = await isSameBelow(log.logEndOffset);
-  if (isSame !== false) return isSame && "same";
-  return (await isSameBelow(highWatermark)) === false ? "different" : "uncommitted";
 }
 
 async function save(

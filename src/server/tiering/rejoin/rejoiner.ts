@@ -37,8 +37,8 @@ interface Check {
   cloneToken?: string | undefined;
   running?: Promise<void> | undefined;
   isHeld: boolean;
-  /** The partition was new or not tiered when elected. It is compared only if the store has a foreign token. */
-  wasExempt?: boolean;
+  /** The partition was new or not tiered when elected. So it served, and may have made backups, uncompared. */
+  exemptEpoch?: LeaderEpoch;
   /** The replica does not lead until a comparison has used the operator's choice. */
   hasAsked?: boolean;
   /** The wait for the store before the replica first leads. */
@@ -82,10 +82,10 @@ export class Rejoiner {
     if (check.isHeld) return false;
     // Every start raises the epoch, so a partition in epoch 0 is new.
     if (leaderEpoch === 0 || !isTieredTopic(image, name.topic)) {
-      check.checkedEpoch = leaderEpoch;
-      check.wasExempt = true;
+      check.checkedEpoch ??= NONE;
+      check.exemptEpoch = leaderEpoch;
     }
-    if (check.checkedEpoch === leaderEpoch) return true;
+    if (check.checkedEpoch === leaderEpoch || check.exemptEpoch === leaderEpoch) return true;
     const isRecovered = awaitsStore(image, name);
     const mustWait = isRecovered || check.hasAsked === true;
     if (!mustWait && (!isCold(check) || check.wait === "over")) return true;
@@ -103,14 +103,10 @@ export class Rejoiner {
     const image = this.#options.watch.image();
     if (check === undefined || !isTieredTopic(image, leader.name.topic)) return;
     const { bucket, watch } = this.#options;
-    const isAlone = (): Promise<boolean> =>
-      this.#turns.run(() => isSoleOwner(bucket(), watch.image));
-    if (check.wasExempt && !(await isAlone())) check.checkedEpoch = NONE;
-    check.wasExempt = false;
     const token = image.remoteTokens.at(-1);
     if (hasClone(image.remoteTokens) && token !== check.cloneToken) {
       check.cloneToken = token;
-      const isCloneGone = await isAlone();
+      const isCloneGone = await this.#turns.run(() => isSoleOwner(bucket(), watch.image));
       // This commits a revision above the clone's objects, so that no later start takes them.
       if (isCloneGone) check.checkedEpoch = NONE;
     }
@@ -201,6 +197,7 @@ export class Rejoiner {
         ports: this.#ports,
         bucket: this.#counted(bucket()),
         choice: choice(),
+        mayHaveUploaded: check.exemptEpoch === leaderEpoch,
       };
       const hasAsked = check.hasAsked === true;
       check.checkedEpoch = await rejoin(

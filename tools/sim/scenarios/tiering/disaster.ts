@@ -235,6 +235,26 @@ export class Disaster {
     });
   }
 
+  /** Writes a record in a transaction, which commits after `meanwhile`. */
+  async commitAfter(topic: string, meanwhile: () => Promise<void>): Promise<void> {
+    const { ports } = createIncarnation(this.#clientNode(), this.#cluster.network, this.bucket);
+    const producer = new Producer({ ...this.#optionsOf(ports), transactionalId: "writer" });
+    let commit: (() => void) | undefined;
+    const done = producer.transaction(async (one) => {
+      this.ledger.get(topic)!.set((await one.send({ topic, value: "late" })).offset, "late");
+      await new Promise<void>((resolve) => {
+        commit = resolve;
+      });
+    });
+    await this.until("the record is written", () => commit !== undefined);
+    await meanwhile();
+    commit?.();
+    await this.world.settle(
+      done.then(() => producer.close()),
+      WAIT_MS,
+    );
+  }
+
   /** Writes records, and waits until they are in the store and have had time to leave the disks. */
   async tier(topic: string, count = 4): Promise<void> {
     await this.write(topic, count);
@@ -328,15 +348,18 @@ export class Disaster {
   #asClient<Result>(
     work: (options: ClientOptions, ports: Ports) => Promise<Result>,
   ): Promise<Result> {
+    return this.#onMachine(this.#clientNode(), (ports) => work(this.#optionsOf(ports), ports));
+  }
+
+  #optionsOf(ports: Ports): ClientOptions {
+    return { bootstrapServers: bootstrapServers(this.#shape), environment: simEnvironment(ports) };
+  }
+
+  #clientNode(): SimNode {
     const name = `client-${this.#clientsCount++}`;
     const node = new SimNode({ world: this.world, name, prng: this.world.prng.fork(name) });
     this.#cluster.network.attach(node);
-    return this.#onMachine(node, (ports) =>
-      work(
-        { bootstrapServers: bootstrapServers(this.#shape), environment: simEnvironment(ports) },
-        ports,
-      ),
-    );
+    return node;
   }
 
   async #onMachine<Result>(

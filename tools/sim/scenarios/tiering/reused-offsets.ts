@@ -14,6 +14,21 @@ async function recover(it: Disaster): Promise<void> {
   await it.recover();
 }
 
+function restart(it: Disaster): Promise<unknown> {
+  it.kill(1);
+  return it.start(1);
+}
+
+async function removeTokens(it: Disaster): Promise<void> {
+  await it.sweep();
+  it.remove(it.keys("/tokens/"));
+}
+
+/** Leaves objects of leader epochs that the new history will not reach soon. */
+async function throughEpochs(it: Disaster): Promise<void> {
+  for (let left = 4; left > 0; left--) await it.tier(TOPIC).then(() => restart(it));
+}
+
 interface Story {
   readonly seed?: number;
   /** Otherwise the topic is tiered only after the copy of the disks. */
@@ -22,10 +37,19 @@ interface Story {
   /** Runs while the store is down, after the first new write. */
   readonly inOutage?: (it: Disaster) => Promise<unknown>;
   readonly later: (it: Disaster) => Promise<unknown>;
+  /** Runs once the operator has deleted the notes. */
+  readonly afterSalvage?: (it: Disaster) => Promise<unknown>;
 }
 
 /** In the end, the cluster serves the new history, and a salvage finds exactly the lost one. */
-function play({ inOutage, isTiered, later, lost, seed = 1 }: Story): Promise<SimulationResult> {
+function play({
+  afterSalvage,
+  inOutage,
+  isTiered,
+  later,
+  lost,
+  seed = 1,
+}: Story): Promise<SimulationResult> {
   return Disaster.play({ seed }, async (it) => {
     await it.create(TOPIC, isTiered ? TIERED : {});
     await it.write(TOPIC, 3);
@@ -43,11 +67,17 @@ function play({ inOutage, isTiered, later, lost, seed = 1 }: Story): Promise<Sim
     await inOutage?.(it);
     it.bucket.heal();
     await later(it);
-    await it.sweep();
-    it.remove(it.keys("/tokens/"));
+    await removeTokens(it);
     for (let left = 2; left > 0; left--) await it.sweep();
     await it.expectLedger(TOPIC);
     it.expect("the salvaged records", await it.salvage(), displaced);
+    if (afterSalvage === undefined) return;
+    it.remove(it.keys("/kept/"));
+    for (let left = 2; left > 0; left--) await it.sweep();
+    await afterSalvage(it);
+    await restart(it);
+    await it.write(TOPIC, 1);
+    await it.expectLedger(TOPIC);
   });
 }
 
@@ -87,6 +117,75 @@ export const REUSED_OFFSETS_SCENARIOS: readonly Scenario[] = [
         },
       }),
   },
+  {
+    name: "tiered-again-without-the-tokens",
+    title: "the tokens are gone when the topic is tiered again: a later start does not wait",
+    run: () =>
+      play({
+        lost: throughEpochs,
+        async later(it) {
+          await removeTokens(it);
+          await it.configure(TOPIC, TIERED);
+          await it.tier(TOPIC, 1);
+        },
+        afterSalvage: (it) =>
+          Promise.resolve(it.expect("the manifests", it.keys(".manifest").length, 1)),
+      }),
+  },
+  {
+    name: "half-swept-history",
+    title: "the sweep has left the later epochs of a lost history: a recovery does not take them",
+    run: () =>
+      play({
+        lost: throughEpochs,
+        later: backUp,
+        async afterSalvage(it) {
+          it.bucket.faults = { failPercent: 100 };
+          await it.configure(TOPIC, TIERED);
+          it.kill(1);
+          it.bucket.heal();
+          await it.recover();
+        },
+      }),
+  },
+  {
+    name: "writes-below-the-stored-start",
+    title:
+      "the lost history has deleted the offsets that were reused: a recovery keeps the new records",
+    run: () =>
+      play({
+        async lost(it) {
+          await throughEpochs(it);
+          await it.admin((admin) =>
+            admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: 11 }]),
+          );
+          it.forget(TOPIC, (offset) => offset >= 3 && offset < 11);
+          for (let left = 2; left > 0; left--) await it.sweep();
+        },
+        later: recover,
+      }),
+  },
+  {
+    name: "salvage-what-one-history-aborted",
+    title:
+      "a transaction was open in the copy, and only the lost history committed it: it is saved",
+    run: () =>
+      Disaster.play({}, async (it) => {
+        await it.create(TOPIC, {});
+        await it.commitAfter(TOPIC, () => it.copyDisks());
+        const displaced = [...it.ledger.get(TOPIC)!];
+        for (let left = 4; left > 0; left--) await restart(it);
+        await it.configure(TOPIC, TIERED);
+        await it.tier(TOPIC);
+        await it.rollBack(WHOLE_DISK);
+        it.forget(TOPIC, () => true);
+        await it.start(1);
+        await it.write(TOPIC, 1, "commit");
+        await backUp(it);
+        await it.sweep();
+        it.expect("the first salvaged record", (await it.salvage()).slice(0, 1), displaced);
+      }),
+  },
 ];
 
 export function randomReuse(seed: number): Promise<SimulationResult> {
@@ -101,17 +200,15 @@ export function randomReuse(seed: number): Promise<SimulationResult> {
     (it) => it.write(TOPIC, prng.between(1, 12), prng.pick(["commit", "abort"] as const)),
     (it) => it.write(TOPIC, prng.between(1, 12)),
     (it) => it.configure(TOPIC, TIERED),
-    (it) => {
-      it.kill(1);
-      return it.start(1);
-    },
+    restart,
   ];
   const all: Step[] = [...local, backUp, backUp, (it) => it.sweep()];
   return play({
     seed,
     isTiered: prng.pick([true, false, false]),
-    lost: some(4, all),
+    lost: some(4, [...all, throughEpochs]),
     inOutage: some(3, local),
-    later: some(8, [...all, recover]),
+    later: some(8, [...all, recover, removeTokens]),
+    afterSalvage: some(4, [...all, recover]),
   });
 }

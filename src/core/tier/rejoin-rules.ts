@@ -90,6 +90,9 @@ function isDeposed({ isRecovered, local, stored }: RejoinFacts): boolean {
 function epochsAgree({ local, stored }: RejoinFacts): boolean {
   const lastEpoch = lastEpochOf(stored);
   if (continuesRemote(local, { ...stored, lastEpoch })) return true;
+  // A log that has gone on past the whole stored one is never set back.
+  if (local.logStartOffset >= stored.endOffset && local.logEndOffset > stored.endOffset)
+    return false;
   const isEmpty = local.logStartOffset === local.logEndOffset;
   return isEmpty || lastEpoch === NONE || local.epochs.latest <= lastEpoch;
 }

@@ -5,6 +5,7 @@ import { MetadataDelta } from "../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { NO_REMOTE_LOG } from "../../core/metadata/remote-logs.ts";
 import { isTieredTopic } from "../../core/metadata/remote-settings.ts";
+import type { TopicId } from "../../core/model/ids.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { type CatalogTopic, longerRetention } from "../../core/tier/catalog.ts";
 import type { ReplicaName } from "../storage/log-api.ts";
@@ -15,13 +16,15 @@ interface Sources {
   readonly topics: readonly CatalogTopic[];
   /** The tokens in the store. The recovered cluster takes them as its own. */
   readonly tokens: readonly string[];
+  /** A cluster that has run since a topic's description may have reused the offsets that it shows as deleted. */
+  readonly hasRunSince: (topicId: TopicId) => boolean;
   readonly replicas: readonly ReplicaName[];
   readonly config: BrokerConfig;
 }
 
 export function withCatalogTopics(
   before: MetadataImage,
-  { topics, tokens, replicas, config }: Sources,
+  { topics, tokens, hasRunSince, replicas, config }: Sources,
 ): { readonly image: MetadataImage; readonly changes: readonly string[] } {
   if (before.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) {
     return { image: withUnknownReplicas(before, replicas, config), changes: [] };
@@ -71,7 +74,11 @@ export function withCatalogTopics(
         revision: 0,
       };
       if (startOffset <= log.startOffset) continue;
-      delta.replay({ type: "remote-log", topicId, partition, ...log, startOffset });
+      if (hasRunSince(topicId) && before.topics.get(topicId)?.partitions[partition] !== undefined)
+        changes.push(
+          `Deleted records of ${name}-${partition} before offset ${startOffset} may return, because the cluster may have reused their offsets.`,
+        );
+      else delta.replay({ type: "remote-log", topicId, partition, ...log, startOffset });
     }
   }
   delta.replay({

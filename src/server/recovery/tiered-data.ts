@@ -8,8 +8,8 @@ import type { MetadataImage } from "../../core/metadata/image.ts";
 import { recoveriesOf } from "../../core/metadata/recoveries.ts";
 import { isTieredTopic } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { type LeaderEpoch, type Offset, partitionKey } from "../../core/model/ids.ts";
-import { dataFolder } from "../../core/tier/keys.ts";
+import { type LeaderEpoch, type Offset, partitionKey, type TopicId } from "../../core/model/ids.ts";
+import { dataFolder, timeOfToken } from "../../core/tier/keys.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { StoredReplica } from "../storage/directory/inventory.ts";
 import { inParallel } from "../storage/in-parallel.ts";
@@ -112,9 +112,18 @@ async function readStore(
   const notes = await keptNotes(bucket);
   const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
   const topics = [...notes.flatMap(({ topic }) => topic ?? []), ...foreign.topics];
+  const ranUntilMs = Math.max(...before.remoteTokens.map(timeOfToken));
+  const hasRunSince = (id: TopicId): boolean =>
+    ranUntilMs > foreign.createdMs || !foreign.topics.some(({ topicId }) => topicId === id);
   const others = topicIds.filter((id) => !topics.some(({ topicId }) => topicId === id));
   topics.push(...(await uncatalogedTopics(bucket, before, others, foreign)));
-  const { image, changes } = withCatalogTopics(before, { topics, tokens, replicas, config });
+  const { image, changes } = withCatalogTopics(before, {
+    topics,
+    tokens,
+    hasRunSince,
+    replicas,
+    config,
+  });
   // A topic that only the disk knows may have been tiered after the last catalog.
   const isKnown = ([id, { name }]: [string, { name: string }]): boolean =>
     before.topics.has(id) || isTieredTopic(image, name);
@@ -132,7 +141,8 @@ async function readStore(
     const { isKept, keptFrom } = keptOf(notes, at);
     const search = { bucket, at, folder, committed, isKept, keptFrom };
     const { objects = [], ...log } = (await findStoredLog(search)) ?? NO_LOG;
-    const startOffset = Math.max(log.startOffset, keptFrom ?? committed?.startOffset ?? 0);
+    const knownStart = committed?.startOffset ?? 0;
+    const startOffset = Math.max(log.startOffset, Math.min(knownStart, keptFrom ?? knownStart));
     const endOffset = Math.max(startOffset, log.endOffset);
     const names = new Set(folder.map(({ name }) => name));
     const localStart = committed?.tiered === true ? (onDisk.get(key)?.logStartOffset ?? 0) : 0;

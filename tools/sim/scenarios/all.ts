@@ -101,6 +101,7 @@ import { BACKUP_SCENARIOS } from "./tiering/backups.ts";
 import { OLDER_METADATA_SCENARIOS } from "./tiering/older-metadata.ts";
 import { REAL_STORE_SCENARIOS } from "./tiering/real-stores.ts";
 import { RESTORE_SCENARIOS } from "./tiering/restore.ts";
+import { REUSED_AND_DELETED_SCENARIOS } from "./tiering/reused-and-deleted.ts";
 import { REUSED_OFFSETS_SCENARIOS } from "./tiering/reused-offsets.ts";
 import { UPLOAD_SCENARIOS } from "./tiering/uploads.ts";
 import { compactedTransactions } from "./transactions/compacted-transactions.ts";
@@ -191,6 +192,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...UPLOAD_SCENARIOS,
   ...OLDER_METADATA_SCENARIOS,
   ...REUSED_OFFSETS_SCENARIOS,
+  ...REUSED_AND_DELETED_SCENARIOS,
   ...TIERED_READ_SCENARIOS,
   ...RESTORE_SCENARIOS,
   ...MIRROR_COPIER_SCENARIOS,

@@ -10,6 +10,7 @@ export async function overlapOf(
   search: Search,
   stored: StoredLog,
 ): Promise<RejoinFacts["overlap"]> {
+  const isTiered = search.committed?.tiered === true;
   const isSameBelow = async (end: Offset): Promise<boolean | undefined> => {
     const offset = Math.min(end, stored.endOffset, log.logEndOffset) - 1;
     if (offset < log.logStartOffset) return undefined;
@@ -17,9 +18,11 @@ export async function overlapOf(
     const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
     if (remote !== undefined) return local !== undefined && isSameBatch(local.header, remote);
     // A lost object must not replace records that the log has.
-    if (offset >= stored.startOffset) return search.committed?.tiered === true ? undefined : false;
-    // The stored log has deleted the offset. It cannot have had a record that is newer than itself.
-    return local && local.header.maxTimestamp > lastUploadMs(search, stored) ? false : undefined;
+    if (offset >= stored.startOffset) return isTiered ? undefined : false;
+    // The stored log has deleted the offset. That does not cover what this cluster wrote afterwards.
+    const hasServed = search.isKept || (search.keptFrom !== undefined && !isTiered);
+    const isNewer = (local?.header.maxTimestamp ?? 0) > lastUploadMs(search, stored);
+    return hasServed || isNewer ? false : undefined;
   };
   const isSame = await isSameBelow(log.logEndOffset);
   if (isSame !== false) return isSame && "same";

@@ -89,10 +89,12 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   context.hold();
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
-  const committed = committedNow();
+  let committed = committedNow();
   const history = { isRecovered, isIdle: context.isIdleSinceStart(), mayBeOfClone };
   const overlap = stored && (await overlapOf(context, { ...search, committed }, stored));
-  const known = committed && { ...committed, startOffset: keptFrom ?? committed.startOffset };
+  // The recovery may have taken the start from the other history, which deleted other records.
+  if (isRecovered && overlap === "different") committed = fromAtMost(committed, log.logStartOffset);
+  const known = fromAtMost(committed, keptFrom);
   const facts = { committed: known, hasManifest, local: log, overlap, ...history };
   const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
   if (choice === "wait" && stored && needsChoice({ ...facts, stored }))
@@ -116,6 +118,10 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
     ports.logger[level](message, { ...fields, knownStart, knownEnd });
   }
   return leaderEpoch;
+}
+
+function fromAtMost(log: RemoteLog | undefined, offset: Offset | undefined): RemoteLog | undefined {
+  return log && { ...log, startOffset: Math.min(log.startOffset, offset ?? log.startOffset) };
 }
 
 /** Objects of the next revision alone prove nothing: every interrupted upload leaves some. */

@@ -116,6 +116,11 @@ export class Disaster {
     for (const id of ids) this.#cluster.kill(this.#cluster.broker(id), "crash");
   }
 
+  restart(): Promise<void> {
+    this.kill(...this.ids);
+    return this.start(...this.ids);
+  }
+
   lose(...ids: readonly number[]): void {
     this.kill(...ids);
     for (const id of ids) this.#cluster.wipe(this.#cluster.broker(id));
@@ -278,6 +283,11 @@ export class Disaster {
 
   /** A `read_committed` consumer must get exactly the ledger. */
   async expectLedger(topic: string): Promise<void> {
+    this.expect(`the records of ${topic}`, await this.read(topic), [...this.ledger.get(topic)!]);
+  }
+
+  /** Reads up to the ledger's last record. */
+  async read(topic: string): Promise<[number, string][]> {
     const wanted = [...this.ledger.get(topic)!];
     const read: [number, string][] = [];
     await this.#asClient(async (options) => {
@@ -288,7 +298,7 @@ export class Disaster {
         if (offset >= wanted.at(-1)![0]) break;
       }
     });
-    this.expect(`the records of ${topic}`, read, wanted);
+    return read;
   }
 
   /** Makes a backup, from which the topic must come back as the ledger has it. Returns the warnings. */

@@ -14,11 +14,6 @@ async function recover(it: Disaster): Promise<void> {
   await it.recover();
 }
 
-function restart(it: Disaster): Promise<unknown> {
-  it.kill(1);
-  return it.start(1);
-}
-
 async function removeTokens(it: Disaster): Promise<void> {
   await it.sweep();
   it.remove(it.keys("/tokens/"));
@@ -26,7 +21,7 @@ async function removeTokens(it: Disaster): Promise<void> {
 
 /** Leaves objects of leader epochs that the new history will not reach soon. */
 async function throughEpochs(it: Disaster): Promise<void> {
-  for (let left = 4; left > 0; left--) await it.tier(TOPIC).then(() => restart(it));
+  for (let left = 4; left > 0; left--) await it.tier(TOPIC).then(() => it.restart());
 }
 
 interface Story {
@@ -75,7 +70,7 @@ function play({
     it.remove(it.keys("/kept/"));
     for (let left = 2; left > 0; left--) await it.sweep();
     await afterSalvage(it);
-    await restart(it);
+    await it.restart();
     await it.write(TOPIC, 1);
     await it.expectLedger(TOPIC);
   });
@@ -149,23 +144,6 @@ export const REUSED_OFFSETS_SCENARIOS: readonly Scenario[] = [
       }),
   },
   {
-    name: "writes-below-the-stored-start",
-    title:
-      "the lost history has deleted the offsets that were reused: a recovery keeps the new records",
-    run: () =>
-      play({
-        async lost(it) {
-          await throughEpochs(it);
-          await it.admin((admin) =>
-            admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: 11 }]),
-          );
-          it.forget(TOPIC, (offset) => offset >= 3 && offset < 11);
-          for (let left = 2; left > 0; left--) await it.sweep();
-        },
-        later: recover,
-      }),
-  },
-  {
     name: "salvage-what-one-history-aborted",
     title:
       "a transaction was open in the copy, and only the lost history committed it: it is saved",
@@ -174,7 +152,7 @@ export const REUSED_OFFSETS_SCENARIOS: readonly Scenario[] = [
         await it.create(TOPIC, {});
         await it.commitAfter(TOPIC, () => it.copyDisks());
         const displaced = [...it.ledger.get(TOPIC)!];
-        for (let left = 4; left > 0; left--) await restart(it);
+        for (let left = 4; left > 0; left--) await it.restart();
         await it.configure(TOPIC, TIERED);
         await it.tier(TOPIC);
         await it.rollBack(WHOLE_DISK);
@@ -200,7 +178,7 @@ export function randomReuse(seed: number): Promise<SimulationResult> {
     (it) => it.write(TOPIC, prng.between(1, 12), prng.pick(["commit", "abort"] as const)),
     (it) => it.write(TOPIC, prng.between(1, 12)),
     (it) => it.configure(TOPIC, TIERED),
-    restart,
+    (it) => it.restart(),
   ];
   const all: Step[] = [...local, backUp, backUp, (it) => it.sweep()];
   return play({

@@ -1,0 +1,117 @@
+/** Old disks take writes before a recovery, and deletions leave the two histories few offsets to compare. */
+
+import { Prng } from "../../../../src/core/base/prng.ts";
+import type { SimulationResult } from "../../simulations/cluster-simulation.ts";
+import type { Scenario } from "../scenario.ts";
+import { Disaster, TIERED, WHOLE_DISK } from "./disaster.ts";
+
+const TOPIC = "orders";
+const COPIED_COUNT = 3;
+const LOST_END = 19;
+
+interface Story {
+  readonly seed?: number;
+  /** Otherwise only the lost history tiers the topic. */
+  readonly isTiered?: boolean;
+  /** A restore point keeps the manifest that the copy of the disks names. */
+  readonly hasOldBackup?: boolean;
+  /** Where each history's log starts after its deletion. */
+  readonly lostStart?: number;
+  readonly newStart?: number;
+  readonly newCount: number;
+  readonly newRestartsCount?: number;
+  /** Without a backup, the store is down until the recovery. */
+  readonly backupsCount?: number;
+  /** The store also fails for a while after the recovery. */
+  readonly isStoreLate?: boolean;
+}
+
+/** Each record that neither history has deleted is served, or salvaged if it is of the lost one. */
+function play(story: Story): Promise<SimulationResult> {
+  const { backupsCount = 0, lostStart = 0, newRestartsCount = 0, newStart = 0, seed = 1 } = story;
+  return Disaster.play({ seed }, async (it) => {
+    const deleteBefore = async (beforeOffset: number): Promise<void> => {
+      await it.admin((admin) =>
+        admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset }]),
+      );
+      it.forget(TOPIC, (offset) => offset < beforeOffset);
+      await it.world.runFor(1_000);
+    };
+    await it.create(TOPIC, story.isTiered ? TIERED : {});
+    await it.write(TOPIC, COPIED_COUNT);
+    await it.world.runFor(1_000);
+    if (story.hasOldBackup) await it.admin((admin) => admin.createBackup());
+    await it.copyDisks();
+    await it.configure(TOPIC, TIERED);
+    while (it.tieredEnd(TOPIC) < LOST_END) await it.restart().then(() => it.tier(TOPIC));
+    await deleteBefore(lostStart);
+    const lost = [...it.ledger.get(TOPIC)!].filter(([offset]) => offset >= newStart);
+    await it.rollBack(WHOLE_DISK);
+    it.forget(TOPIC, (offset) => offset >= COPIED_COUNT);
+    it.bucket.faults = { failPercent: 100 };
+    for (let left = newRestartsCount; left >= 0; left--) await it.restart();
+    await it.write(TOPIC, story.newCount);
+    await deleteBefore(newStart);
+    for (let left = backupsCount; left > 0; left--) {
+      it.bucket.heal();
+      await it.write(TOPIC, 1);
+      await it.admin((admin) => admin.createBackup());
+      await it.world.runFor(2_000);
+    }
+    it.kill(1);
+    it.bucket.heal();
+    await it.recover();
+    if (story.isStoreLate) it.bucket.faults = { failPercent: 100 };
+    await it.world.runFor(2_000);
+    it.bucket.heal();
+    await it.write(TOPIC, 1);
+    for (let left = 2; left > 0; left--) await it.sweep();
+    const served = await it.read(TOPIC);
+    it.expect("the records that are not served", without([...it.ledger.get(TOPIC)!], served), []);
+    it.expect("the records that are lost", without(without(lost, served), await it.salvage()), []);
+  });
+}
+
+function without<Item>(items: readonly Item[], others: readonly Item[]): Item[] {
+  return items.filter((item) => !others.some((other) => `${other}` === `${item}`));
+}
+
+export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
+  {
+    name: "writes-below-the-stored-start",
+    title: "the lost history has deleted the reused offsets: a recovery keeps the new records",
+    run: () => play({ isTiered: true, hasOldBackup: true, lostStart: 11, newCount: 2 }),
+  },
+  {
+    name: "uploads-below-the-stored-start",
+    title: "the new records are tiered by then: a recovery does not repeat the lost deletion",
+    run: () => play({ isTiered: true, lostStart: 11, newCount: 2, backupsCount: 1 }),
+  },
+  {
+    name: "lost-deletion-and-a-late-store",
+    title: "retention does not repeat the lost deletion while the leader waits for the store",
+    run: () => play({ seed: 23, isTiered: true, lostStart: 6, newCount: 20, isStoreLate: true }),
+  },
+  {
+    name: "log-starts-after-the-stored-end",
+    title: "the new history has deleted the reused offsets: a recovery does not set it back",
+    run: () => play({ newCount: 30, newStart: 25 }),
+  },
+];
+
+export function randomDeletions(seed: number): Promise<SimulationResult> {
+  const prng = new Prng(seed);
+  const newCount = prng.between(1, 30);
+  const newEnd = COPIED_COUNT + newCount;
+  return play({
+    seed,
+    isTiered: prng.pick([true, false]),
+    lostStart: prng.pick([0, prng.between(1, 7), prng.between(1, LOST_END), LOST_END]),
+    newStart: prng.pick([0, 0, prng.between(1, newEnd), newEnd]),
+    newCount,
+    newRestartsCount: prng.pick([0, 0, 4, 7]),
+    backupsCount: prng.pick([0, 1, 8]),
+    isStoreLate: prng.pick([true, false]),
+    hasOldBackup: prng.pick([true, false]),
+  });
+}

@@ -16,7 +16,7 @@ export interface SecurityOptions {
   readonly tls?: boolean | TlsOptions | undefined;
   /**
    * A password or an OAuth token. A token function is called again when a broker refuses its last
-   * result, and a producer also calls it shortly before the token expires. If it throws an `OttlaError`
+   * result, and shortly before the token of a producer without idempotence expires. If it throws an `OttlaError`
    * with the code SASL_AUTHENTICATION_FAILED, the client fails as with a wrong password; a running
    * client retries after any other error.
    * Credentials are sent only over TLS or to a loopback address.
@@ -75,6 +75,8 @@ export class Login {
   readonly #nowMs: () => number;
   #header: Promise<string> | undefined;
   #pendingSinceMs: number | undefined;
+  /** All get the first result of any call of the token function, so that a stuck one blocks nobody. */
+  readonly #waiting: ((call: Promise<string>) => void)[] = [];
 
   /** Throws INVALID_ARGUMENT. */
   constructor(auth: AuthOptions, nowMs: () => number) {
@@ -99,7 +101,14 @@ export class Login {
     const since = this.#pendingSinceMs;
     const isStuck = since !== undefined && this.#nowMs() - since > TOKEN_TIMEOUT_MS;
     if (this.#header !== undefined && !isStuck) return this.#header;
-    const header = Promise.resolve().then(this.#source).then(bearer);
+    const header = new Promise<string>((resolve, reject) => {
+      this.#waiting.push((call) => void call.then(resolve, reject));
+    });
+    const call = Promise.resolve().then(this.#source).then(bearer);
+    const pass = (): void => {
+      for (const settle of this.#waiting.splice(0)) settle(call);
+    };
+    call.then(pass, pass);
     const settled = (kept: Promise<string> | undefined): void => {
       if (this.#header !== header) return;
       this.#header = kept;

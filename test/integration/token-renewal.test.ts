@@ -13,7 +13,7 @@ let admin: Admin;
 beforeAll(async () => {
   tokens = await startTokenCluster(1, { "sasl.oauthbearer.clock.skew.seconds": "0" });
   admin = new Admin(await tokens.optionsOf(["operators"]));
-  const names = ["acks-0", "acks-1", "read-only"];
+  const names = ["acks-0", "acks-1", "closed", "read-only"];
   await admin.createTopics(names.map((name) => ({ name, assignment: [[1]] })));
 });
 
@@ -23,18 +23,22 @@ afterAll(async () => {
 });
 
 test.concurrent.for([0, 1] as const)(
-  "acks %i stores each record once through a renewal that fails at first",
+  "acks %i stores each record once through a renewal that hangs and fails at first",
   async (acks, { expect }) => {
     const topic = `acks-${acks}`;
     let callsCount = 0;
     const token = () => {
       callsCount++;
+      if (callsCount === 2) return new Promise<string>(() => undefined);
       if (callsCount > 1 && callsCount < 8) throw new Error("the provider is down");
       return tokens.token(["operators"], { exp: Math.floor(Date.now() / 1_000) + 25 });
     };
     const producer = new Producer({ ...tokens.cluster.clientOptions, acks, auth: { token } });
     const errors: string[] = [];
-    producer.on("error", ({ error }) => errors.push(error.message));
+    producer.on(
+      "error",
+      ({ error, operation }) => operation === "produce" && errors.push(error.message),
+    );
     const sends: Promise<unknown>[] = [];
     while (callsCount < 8) {
       sends.push(producer.send({ topic, value: "x" }));
@@ -48,6 +52,17 @@ test.concurrent.for([0, 1] as const)(
       .toMatchObject([{ offset: sends.length }]);
   },
 );
+
+test("a close that does not wait reports what acks 0 may have lost", async () => {
+  const producer = new Producer({ ...(await tokens.optionsOf(["operators"])), acks: 0 });
+  const errors: string[] = [];
+  producer.on("error", ({ error }) => errors.push(error.message));
+  await producer.send({ topic: "closed", value: "x" });
+  // This send waits for metadata, so the stream is still open at the timeout.
+  producer.send({ topic: "unknown", partition: 99, value: "x" }).catch(() => undefined);
+  await producer.close({ timeoutMs: 0 });
+  expect(errors.join()).toContain("may be lost");
+});
 
 test("produce --acks 0 fails if the broker refuses its records", async () => {
   const { cluster, directory } = tokens;

@@ -246,7 +246,9 @@ class ProduceRun {
       isTyped,
     );
     if (options.acks === "0")
-      producer.on("error", ({ error }) => this.#onUnacknowledged(toOttlaError(error)));
+      producer.on("error", ({ error, operation }) => {
+        if (operation === "produce") this.#onUnacknowledged(toOttlaError(error));
+      });
   }
 
   /** Stops reading. Records that were already read are still sent. */

@@ -62,7 +62,7 @@ export class Contacts {
         answered();
         events.onMessage(response);
       },
-      onExpiring: () => events.onExpiring?.(),
+      onExpiring: events.onExpiring,
       onEnd: (error, isClean) => {
         if (isClean !== true) failed(error);
         events.onEnd(error, isClean);

@@ -295,10 +295,11 @@ class GrpcConnection implements Connection {
     const headers = new Promise<Metadata>((resolve) => call.once("metadata", resolve));
     void headers.then((metadata) => {
       const lifetimeMs = Number(metadata.get(LIFETIME_KEY)[0]);
-      if (ended || login?.isRenewable !== true || Number.isNaN(lifetimeMs)) return;
+      const { onExpiring } = events;
+      if (ended || !onExpiring || !login?.isRenewable || Number.isNaN(lifetimeMs)) return;
       const renew = (): void => {
         login.refuse(generation);
-        events.onExpiring?.();
+        onExpiring();
       };
       renewal = setTimeout(renew, Math.min(lifetimeMs * RENEW_AT_SHARE, LONGEST_TIMER_MS)).unref();
     });

@@ -22,7 +22,7 @@ export interface StreamEvents<Response> {
    */
   onEnd(error: OttlaError, isClean?: boolean): void;
   /** The stream's token will soon expire, and a new stream would get a new one. */
-  onExpiring?(): void;
+  readonly onExpiring?: (() => void) | undefined;
 }
 
 export interface ClientStream<Request> {

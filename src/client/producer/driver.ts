@@ -139,10 +139,7 @@ export class ProducerDriver {
     const { acks, core } = this.#options;
     if (acks !== 0) return;
     const { timers } = this.#cluster.environment;
-    const late = timers.sleep(core.requestTimeoutMs, this.#closing.signal).then(
-      () => this.#reportUnread(`a broker did not read them within ${core.requestTimeoutMs} ms`),
-      () => undefined,
-    );
+    const late = timers.sleep(core.requestTimeoutMs, this.#closing.signal).catch(() => undefined);
     await Promise.race([
       late,
       Promise.all([...this.#streams.values()].map((stream) => stream.taken())),
@@ -164,6 +161,8 @@ export class ProducerDriver {
 
   /** Fails all pending sends with CLOSED. */
   close(): void {
+    if ([...this.#streams.values()].some(({ hasHandedOver }) => hasHandedOver))
+      this.#reportUnread("a broker did not read them before the producer was closed");
     this.#closed = true;
     this.#closing.abort();
     this.#ageTimer.cancel();
@@ -296,7 +295,7 @@ export class ProducerDriver {
         onResponse: () => {
           this.touch();
         },
-        onExpiring: () => void this.#replaceStream(brokerId, stream),
+        onExpiring: core.idempotent ? undefined : () => void this.#replaceStream(brokerId, stream),
         onEnd: (error) => {
           if (this.#streams.get(brokerId) === stream) this.#dropStream(brokerId, error);
         },

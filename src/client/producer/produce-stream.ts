@@ -21,7 +21,7 @@ export interface BatchStreamEvents<Attachment> {
   /** Called after all results of one response. */
   onResponse(): void;
   onEnd(error: OttlaError): void;
-  onExpiring(): void;
+  readonly onExpiring: (() => void) | undefined;
 }
 
 export interface BatchStreamOptions {
@@ -33,7 +33,7 @@ export interface BatchStreamOptions {
 const HANDED_OVER: ProduceOutcome = { error: undefined, baseOffset: -1, logAppendTimeMs: -1 };
 
 export class BatchStream<Attachment> {
-  /** Whether a send with acks 0 has resolved, so that a broken stream can lose its records. */
+  /** Whether a send with acks 0 has resolved, and the stream can still lose its records. */
   hasHandedOver = false;
   readonly #events: BatchStreamEvents<Attachment>;
   readonly #stream: ProduceStream;
@@ -58,9 +58,10 @@ export class BatchStream<Attachment> {
     this.#transaction = transactionalId === undefined ? {} : { transactionalId };
     this.#stream = connection.openProduce({
       onMessage: (response) => this.#onResponse(response),
-      onExpiring: () => events.onExpiring(),
+      onExpiring: events.onExpiring,
       onEnd: (error, isClean) => {
         if (this.#onTaken === undefined || isClean !== true) events.onEnd(error);
+        this.hasHandedOver = false;
         this.#onTaken?.();
       },
     });

@@ -108,7 +108,11 @@ export class Login {
     const pass = (): void => {
       for (const settle of this.#waiting.splice(0)) settle(call);
     };
-    call.then(pass, pass);
+    call.then(() => {
+      // A later call may have failed meanwhile.
+      this.#header ??= call;
+      pass();
+    }, pass);
     const settled = (kept: Promise<string> | undefined): void => {
       if (this.#header !== header) return;
       this.#header = kept;

@@ -15,6 +15,8 @@ beforeAll(async () => {
   admin = new Admin(await tokens.optionsOf(["operators"]));
   const names = ["acks-0", "acks-1", "closed", "read-only"];
   await admin.createTopics(names.map((name) => ({ name, assignment: [[1]] })));
+  // A send with acks 0 does not wait for a leader.
+  await admin.listOffsets(names.map((topic) => ({ topic, partition: 0, offset: "end" })));
 });
 
 afterAll(async () => {

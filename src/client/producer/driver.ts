@@ -162,7 +162,7 @@ export class ProducerDriver {
   /** Fails all pending sends with CLOSED. */
   close(): void {
     if ([...this.#streams.values()].some(({ hasHandedOver }) => hasHandedOver))
-      this.#reportUnread("a broker did not read them before the producer was closed");
+      this.#reportUnread("a broker did not confirm them before the producer was closed");
     this.#closed = true;
     this.#closing.abort();
     this.#ageTimer.cancel();

@@ -171,7 +171,7 @@ export class RoundWriter {
       from,
       producers,
       markers: kept?.markers,
-      continues: kept !== undefined,
+      continues: hasObjects(kept),
       epochs: draft.epochs,
       nameOf: (offset) => this.nameOf("log", offset, origin),
       onCompacted: () => {
@@ -212,7 +212,7 @@ export class RoundWriter {
       from,
       producers: draft && (await this.#producersAfter(round, draft)),
       markers: kept?.markers,
-      continues: kept !== undefined,
+      continues: hasObjects(kept),
       nameOf,
       onCompacted: () => undefined,
     });
@@ -265,4 +265,9 @@ export class RoundWriter {
     this.writtenRevision = origin.revision;
     return objectName(kind, offset, origin, this.#shared.ports.random.bytes(8));
   }
+}
+
+/** A remote log without objects can end inside a batch, at an offset that DeleteRecords chose. */
+function hasObjects(log: Round["kept"]): boolean {
+  return log !== undefined && log.sizeBytes > 0;
 }

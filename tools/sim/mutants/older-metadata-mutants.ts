@@ -291,6 +291,22 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "first-batch-is-uploaded-empty",
+    file: "src/server/tiering/upload/round-writer.ts",
+    find: "log.sizeBytes > 0",
+    replace: "true",
+    scenario: "recovered-start-inside-a-batch",
+    seeds: "cluster",
+  },
+  {
+    name: "doubtful-leader-does-not-ask",
+    file: "src/server/tiering/rejoin/rejoin.ts",
+    find: 'choice === "wait" && canTake',
+    replace: "false",
+    scenario: "old-disks-ran-without-writes",
+    seeds: "cluster",
+  },
+  {
     name: "mixed-histories-are-swept",
     file: "src/server/tiering/rejoin/keep-the-rest.ts",
     find: "hasGap || isMixed",

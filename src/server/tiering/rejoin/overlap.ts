@@ -5,28 +5,34 @@ import { isSameBatch, type RejoinFacts, type StoredLog } from "../../../core/tie
 import type { PartitionLog } from "../../storage/log-api.ts";
 import { type Search, storedBatchAt } from "./stored-log.ts";
 
+/** `doubtful`: no record can be compared, and it is not clear whether the log took writes after a rollback. */
+type Overlap = RejoinFacts["overlap"] | "doubtful";
+
 export async function overlapOf(
   { log, highWatermark }: { readonly log: PartitionLog; readonly highWatermark: Offset },
   search: Search,
   stored: StoredLog,
-): Promise<RejoinFacts["overlap"]> {
+): Promise<Overlap> {
   const isTiered = search.committed?.tiered === true;
-  const isSameBelow = async (end: Offset): Promise<boolean | undefined> => {
+  const below = async (end: Offset): Promise<Overlap> => {
     const offset = Math.min(end, stored.endOffset, log.logEndOffset) - 1;
     if (offset < log.logStartOffset) return undefined;
     const remote = await storedBatchAt(search, stored, offset);
     const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
-    if (remote !== undefined) return local !== undefined && isSameBatch(local.header, remote);
+    if (remote !== undefined)
+      return local && isSameBatch(local.header, remote) ? "same" : "different";
     // A lost object must not replace records that the log has.
-    if (offset >= stored.startOffset) return isTiered ? undefined : false;
-    // The stored log has deleted the offset. That does not cover what this cluster wrote afterwards.
+    if (offset >= stored.startOffset) return isTiered ? undefined : "different";
+    // The stored log has deleted the offset. A note does not prove a write, and producers choose timestamps.
     const hasServed = search.isKept || (search.keptFrom !== undefined && !isTiered);
     const isNewer = (local?.header.maxTimestamp ?? 0) > lastUploadMs(search, stored);
-    return hasServed || isNewer ? false : undefined;
+    if (hasServed !== isNewer) return "doubtful";
+    return isNewer ? "different" : undefined;
   };
-  const isSame = await isSameBelow(log.logEndOffset);
-  if (isSame !== false) return isSame && "same";
-  return (await isSameBelow(highWatermark)) === false ? "different" : "uncommitted";
+  const overlap = await below(log.logEndOffset);
+  if (overlap !== "different") return overlap;
+  const committed = await below(highWatermark);
+  return committed === "same" || committed === undefined ? "uncommitted" : "different";
 }
 
 /** By the store's clock. Infinity if the log has neither a manifest nor an object. */

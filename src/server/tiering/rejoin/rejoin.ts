@@ -52,11 +52,16 @@ export interface RejoinContext {
   readonly mayHaveUploaded: boolean;
 }
 
+const ROLLBACK_OR_CLONE =
+  "If the disks were rolled back, stop the cluster and run `ottla cluster recover`. If a clone has used the store, stop it and run `ottla config alter --cluster --set remote.log.unknown.changes=ignore`";
+const WRITTEN_OR_NOT =
+  "The two have no record to compare. If the waiting partitions took no writes since the disks were rolled back, run `ottla config alter --cluster --set remote.log.unknown.changes=accept`. Otherwise set it to ignore, which keeps this cluster's records, and salvage the stored ones";
+
 export class ChoiceNeeded extends OttlaError {
-  constructor(stored: StoredLog, startOffset: Offset, endOffset: Offset) {
+  constructor(stored: StoredLog, startOffset: Offset, endOffset: Offset, advice: string) {
     super(
       "LEADER_NOT_AVAILABLE",
-      `the log in the object store starts at ${stored.startOffset} and ends at ${stored.endOffset}, but this cluster's starts at ${startOffset} and ends at ${endOffset}. If the disks were rolled back, stop the cluster and run \`ottla cluster recover\`. If a clone has used the store, stop it and run \`ottla config alter --cluster --set remote.log.unknown.changes=ignore\``,
+      `the log in the object store starts at ${stored.startOffset} and ends at ${stored.endOffset}, but this cluster's starts at ${startOffset} and ends at ${endOffset}. ${advice}`,
     );
   }
 }
@@ -91,14 +96,25 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
   let committed = committedNow();
   const history = { isRecovered, isIdle: context.isIdleSinceStart(), mayBeOfClone };
-  const overlap = stored && (await overlapOf(context, { ...search, committed }, stored));
+  let overlap = stored && (await overlapOf(context, { ...search, committed }, stored));
+  if (overlap === "doubtful") {
+    const canTake = isRecovered || (isStale && history.isIdle && !mayBeOfClone);
+    if (choice === "wait" && canTake)
+      throw new ChoiceNeeded(stored!, log.logStartOffset, log.logEndOffset, WRITTEN_OR_NOT);
+    overlap = choice === "accept" ? undefined : "different";
+  }
   // The recovery may have taken the start from the other history, which deleted other records.
   if (isRecovered && overlap === "different") committed = fromAtMost(committed, log.logStartOffset);
   const known = fromAtMost(committed, keptFrom);
   const facts = { committed: known, hasManifest, local: log, overlap, ...history };
   const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
   if (choice === "wait" && stored && needsChoice({ ...facts, stored }))
-    throw new ChoiceNeeded(stored, knownStart, Math.max(knownEnd, log.logEndOffset));
+    throw new ChoiceNeeded(
+      stored,
+      knownStart,
+      Math.max(knownEnd, log.logEndOffset),
+      ROLLBACK_OR_CLONE,
+    );
   const { next, reason } = stored ? planRejoin({ ...facts, stored }) : {};
 
   await markFork(ports, bucket);

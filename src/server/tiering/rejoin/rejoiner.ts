@@ -137,7 +137,7 @@ export class Rejoiner {
     const attempt = (isUndecided ? this.#awaitChoice() : this.#run(check)).catch(
       async (error: unknown) => {
         if (!(error instanceof OttlaError)) throw error;
-        if (!mustWait) return;
+        if (!mustWait || error instanceof ChoiceNeeded) return;
         this.#warn(check, error);
         await sleep(timers, RETRY_MS, signal);
       },

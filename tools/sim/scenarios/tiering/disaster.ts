@@ -222,6 +222,16 @@ export class Disaster {
     });
   }
 
+  async writeBatch(topic: string, count: number): Promise<void> {
+    const values = Array.from({ length: count }, () => `record ${this.#valuesCount++}`);
+    await this.#asClient(async (options) => {
+      const producer = new Producer(options);
+      const sent = await Promise.all(values.map((value) => producer.send({ topic, value })));
+      for (const [at, { offset }] of sent.entries())
+        this.ledger.get(topic)!.set(offset, values[at]!);
+    });
+  }
+
   /** Writes three records in a transaction and one outside it. The transaction aborts after `meanwhile`. */
   async abortAfter(topic: string, meanwhile: () => void): Promise<void> {
     const aborted = new Error("aborted on purpose");

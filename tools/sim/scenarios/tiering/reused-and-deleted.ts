@@ -30,13 +30,6 @@ interface Story {
 function play(story: Story): Promise<SimulationResult> {
   const { backupsCount = 0, lostStart = 0, newRestartsCount = 0, newStart = 0, seed = 1 } = story;
   return Disaster.play({ seed }, async (it) => {
-    const deleteBefore = async (beforeOffset: number): Promise<void> => {
-      await it.admin((admin) =>
-        admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset }]),
-      );
-      it.forget(TOPIC, (offset) => offset < beforeOffset);
-      await it.world.runFor(1_000);
-    };
     await it.create(TOPIC, story.isTiered ? TIERED : {});
     await it.write(TOPIC, COPIED_COUNT);
     await it.world.runFor(1_000);
@@ -44,14 +37,14 @@ function play(story: Story): Promise<SimulationResult> {
     await it.copyDisks();
     await it.configure(TOPIC, TIERED);
     while (it.tieredEnd(TOPIC) < LOST_END) await it.restart().then(() => it.tier(TOPIC));
-    await deleteBefore(lostStart);
+    await deleteBefore(it, lostStart);
     const lost = [...it.ledger.get(TOPIC)!].filter(([offset]) => offset >= newStart);
     await it.rollBack(WHOLE_DISK);
     it.forget(TOPIC, (offset) => offset >= COPIED_COUNT);
     it.bucket.faults = { failPercent: 100 };
     for (let left = newRestartsCount; left >= 0; left--) await it.restart();
     await it.write(TOPIC, story.newCount);
-    await deleteBefore(newStart);
+    await deleteBefore(it, newStart);
     for (let left = backupsCount; left > 0; left--) {
       it.bucket.heal();
       await it.write(TOPIC, 1);
@@ -64,12 +57,21 @@ function play(story: Story): Promise<SimulationResult> {
     if (story.isStoreLate) it.bucket.faults = { failPercent: 100 };
     await it.world.runFor(2_000);
     it.bucket.heal();
+    await it.world.runFor(3_000);
+    // A partition that has guessed by now has lost its records.
+    await it.choose("ignore");
     await it.write(TOPIC, 1);
     for (let left = 2; left > 0; left--) await it.sweep();
     const served = await it.read(TOPIC);
     it.expect("the records that are not served", without([...it.ledger.get(TOPIC)!], served), []);
     it.expect("the records that are lost", without(without(lost, served), await it.salvage()), []);
   });
+}
+
+async function deleteBefore(it: Disaster, beforeOffset: number): Promise<void> {
+  await it.admin((admin) => admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset }]));
+  it.forget(TOPIC, (offset) => offset < beforeOffset);
+  await it.world.runFor(1_000);
 }
 
 function without<Item>(items: readonly Item[], others: readonly Item[]): Item[] {
@@ -96,6 +98,48 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
     name: "log-starts-after-the-stored-end",
     title: "the new history has deleted the reused offsets: a recovery does not set it back",
     run: () => play({ newCount: 30, newStart: 25 }),
+  },
+  {
+    name: "old-disks-ran-without-writes",
+    title:
+      "a partition cannot tell whether it took writes: it asks, and then serves the stored log",
+    run: () =>
+      Disaster.play({}, async (it) => {
+        await it.create(TOPIC, {});
+        await it.write(TOPIC, COPIED_COUNT);
+        await it.copyDisks();
+        await it.configure(TOPIC, TIERED);
+        for (let left = 3; left > 0; left--) await it.tier(TOPIC);
+        await deleteBefore(it, 11);
+        await it.sweep();
+        await it.rollBack(WHOLE_DISK);
+        await it.start(1);
+        await it.sweep();
+        it.kill(1);
+        await it.recover();
+        await it.expectUnavailable(TOPIC);
+        await it.choose("accept");
+        await it.write(TOPIC, 1);
+        await it.expectLedger(TOPIC);
+      }),
+  },
+  {
+    name: "recovered-start-inside-a-batch",
+    title:
+      "a recovered log starts inside a batch that is not tiered yet: its upload has the records",
+    run: () =>
+      Disaster.play({}, async (it) => {
+        await it.create(TOPIC);
+        await it.tier(TOPIC);
+        await it.configure(TOPIC, { "local.retention.ms": "3600000" });
+        await it.writeBatch(TOPIC, 10);
+        await deleteBefore(it, 8);
+        it.kill(1);
+        await it.recover();
+        await it.configure(TOPIC, TIERED);
+        await it.tier(TOPIC);
+        await it.expectLedger(TOPIC);
+      }),
   },
 ];
 

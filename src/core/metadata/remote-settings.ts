@@ -54,12 +54,12 @@ export function remoteSettingsOf(image: MetadataImage, node: AskingNode): Remote
   };
 }
 
-export type UnknownChanges = "wait" | "accept" | "ignore";
+export type UnknownChanges = "wait" | "accept" | "replace" | "ignore";
 
 export function unknownChangesOf(image: MetadataImage, node: AskingNode): UnknownChanges {
   const sources = brokerSources(image, node);
   const value = resolveConfig("broker", "remote.log.unknown.changes", sources).value?.trim();
-  return value === "accept" || value === "ignore" ? value : "wait";
+  return value === "accept" || value === "replace" || value === "ignore" ? value : "wait";
 }
 
 /** `backup.enable` */

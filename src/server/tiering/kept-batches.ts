@@ -4,8 +4,10 @@ import type { Offset, TopicId, TopicPartition } from "../../core/model/ids.ts";
 import {
   type Batch,
   type BatchHeader,
+  isCompacted,
   isControl,
   isTransactional,
+  lastOffset,
 } from "../../core/record/batch.ts";
 import { missingObject } from "../../core/tier/document.ts";
 import { dataFolder } from "../../core/tier/keys.ts";
@@ -75,7 +77,9 @@ export async function* keptBatches(
       for (const { damage } of chunks) if (damage !== undefined) onDamage(damage);
       for (const batch of chunks.flatMap(({ batches }) => batches)) {
         const { header } = batch;
-        const id = `${header.baseOffset} ${header.leaderEpoch} ${header.crc}`;
+        // A copy that was trimmed at a log start has another checksum, and comes after its original.
+        const place = `${lastOffset(header)} ${header.leaderEpoch} ${header.maxTimestamp}`;
+        const id = isCompacted(header) ? place : `${place} ${header.crc}`;
         if (isControl(header) || header.recordsCount === 0) continue;
         // Only a commit is final: one history may have aborted what another has committed.
         if (decided.get(id)?.isAborted === false) continue;
@@ -85,7 +89,8 @@ export async function* keptBatches(
           if (!decided.has(id)) undecided.set(id, batch);
           continue;
         }
-        decided.set(id, { baseOffset: header.baseOffset, isAborted: state === "aborted" });
+        for (const key of [id, place])
+          decided.set(key, { baseOffset: header.baseOffset, isAborted: state === "aborted" });
         undecided.delete(id);
         if (state !== "aborted") yield { ...batch, outcome: "committed" };
       }

@@ -189,7 +189,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "undecided-partition-serves",
     file: "src/server/tiering/rejoin/rejoiner.ts",
-    find: "check.hasAsked = true;",
+    find: "check.askedAt = choice;",
     replace: "",
     scenario: "recover-while-undecided",
     seeds: "cluster",
@@ -301,9 +301,25 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "doubtful-leader-does-not-ask",
     file: "src/server/tiering/rejoin/rejoin.ts",
-    find: 'choice === "wait" && canTake',
+    find: 'canTake && choice !== "replace"',
     replace: "false",
     scenario: "old-disks-ran-without-writes",
+    seeds: "cluster",
+  },
+  {
+    name: "trimmed-batch-is-saved-twice",
+    file: "src/server/tiering/kept-batches.ts",
+    find: "[id, place]",
+    replace: "[id]",
+    scenario: "salvage-a-trimmed-batch",
+    seeds: "cluster",
+  },
+  {
+    name: "log-starts-at-trimmed-records",
+    file: "src/server/tiering/rejoin/rejoin.ts",
+    find: "next.objects[0]?.trimmedOffset ?? 0",
+    replace: "0",
+    scenario: "recover-a-trimmed-batch",
     seeds: "cluster",
   },
   {

@@ -55,7 +55,7 @@ export interface RejoinContext {
 const ROLLBACK_OR_CLONE =
   "If the disks were rolled back, stop the cluster and run `ottla cluster recover`. If a clone has used the store, stop it and run `ottla config alter --cluster --set remote.log.unknown.changes=ignore`";
 const WRITTEN_OR_NOT =
-  "The two have no record to compare. If the waiting partitions took no writes since the disks were rolled back, run `ottla config alter --cluster --set remote.log.unknown.changes=accept`. Otherwise set it to ignore, which keeps this cluster's records, and salvage the stored ones";
+  "The two have no record to compare. If the waiting partitions took no writes since the disks were rolled back, run `ottla config alter --cluster --set remote.log.unknown.changes=replace`. Otherwise set it to ignore, which keeps this cluster's records, and salvage the stored ones";
 
 export class ChoiceNeeded extends OttlaError {
   constructor(stored: StoredLog, startOffset: Offset, endOffset: Offset, advice: string) {
@@ -99,9 +99,10 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   let overlap = stored && (await overlapOf(context, { ...search, committed }, stored));
   if (overlap === "doubtful") {
     const canTake = isRecovered || (isStale && history.isIdle && !mayBeOfClone);
-    if (choice === "wait" && canTake)
+    // `accept` may have been set for another partition, and does not agree to a loss of records.
+    if (canTake && choice !== "replace" && choice !== "ignore")
       throw new ChoiceNeeded(stored!, log.logStartOffset, log.logEndOffset, WRITTEN_OR_NOT);
-    overlap = choice === "accept" ? undefined : "different";
+    overlap = choice === "replace" ? undefined : "different";
   }
   // The recovery may have taken the start from the other history, which deleted other records.
   if (isRecovered && overlap === "different") committed = fromAtMost(committed, log.logStartOffset);
@@ -181,7 +182,8 @@ async function save(
   next: StoredLog,
   origin: Origin,
 ): Promise<Omit<RemoteLog, "revision">> {
-  const { startOffset, endOffset, epochs } = next;
+  const { endOffset, epochs } = next;
+  const startOffset = Math.max(next.startOffset, next.objects[0]?.trimmedOffset ?? 0);
   // The cluster may hand out the ids and epochs again that producers got in the time it has missed.
   const objects = next.objects.map((one) =>
     endOffset <= log.logEndOffset || one.endOffset < endOffset

@@ -39,8 +39,8 @@ interface Check {
   isHeld: boolean;
   /** The partition was new or not tiered when elected. So it served, and may have made backups, uncompared. */
   exemptEpoch?: LeaderEpoch;
-  /** The replica does not lead until a comparison has used the operator's choice. */
-  hasAsked?: boolean;
+  /** The setting under which the replica asked the operator. It does not lead until a comparison has used another. */
+  askedAt?: UnknownChanges | undefined;
   /** The wait for the store before the replica first leads. */
   wait: "due" | "begun" | "over";
 }
@@ -87,7 +87,7 @@ export class Rejoiner {
     }
     if (check.checkedEpoch === leaderEpoch || check.exemptEpoch === leaderEpoch) return true;
     const isRecovered = awaitsStore(image, name);
-    const mustWait = isRecovered || check.hasAsked === true;
+    const mustWait = isRecovered || check.askedAt !== undefined;
     if (!mustWait && (!isCold(check) || check.wait === "over")) return true;
     if (check.wait !== "begun") {
       this.#wait(check, mustWait).catch((error: unknown) =>
@@ -133,7 +133,7 @@ export class Rejoiner {
     const { timers } = this.#ports;
     const { signal } = this.#abort;
     check.wait = "begun";
-    const isUndecided = check.hasAsked === true && this.#options.choice() === "wait";
+    const isUndecided = check.askedAt === this.#options.choice();
     const attempt = (isUndecided ? this.#awaitChoice() : this.#run(check)).catch(
       async (error: unknown) => {
         if (!(error instanceof OttlaError)) throw error;
@@ -199,15 +199,15 @@ export class Rejoiner {
         choice: choice(),
         mayHaveUploaded: check.exemptEpoch === leaderEpoch,
       };
-      const hasAsked = check.hasAsked === true;
+      const hasAsked = check.askedAt !== undefined;
       check.checkedEpoch = await rejoin(
         { ...shared, highWatermark, log, name, isIdleSinceStart, hold, hasAsked },
         leaderEpoch,
       ).catch((error: unknown) => {
-        if (error instanceof ChoiceNeeded) this.#ask(check, error);
+        if (error instanceof ChoiceNeeded) this.#ask(check, error, shared.choice);
         throw error;
       });
-      check.hasAsked = false;
+      check.askedAt = undefined;
     };
     check.running ??= this.#turns.run(compare).finally(() => {
       check.running = undefined;
@@ -220,14 +220,14 @@ export class Rejoiner {
     return check.running;
   }
 
-  #ask(check: Check, question: ChoiceNeeded): void {
+  #ask(check: Check, question: ChoiceNeeded, choice: UnknownChanges): void {
     const { topic, partition } = check.replica.name;
     const fields = { topic, partition, reason: question.message };
     this.#ports.logger.error(
       "a tiered partition serves no clients until an operator decides",
       fields,
     );
-    check.hasAsked = true;
+    check.askedAt = choice;
   }
 
   #warn({ replica: { name } }: Check, { code, message }: OttlaError): void {

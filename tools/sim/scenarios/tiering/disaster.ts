@@ -183,7 +183,7 @@ export class Disaster {
     await this.admin((admin) => admin.alterConfigs([{ type: "topic", name, changes }]));
   }
 
-  async choose(value: "accept" | "ignore" | "wait"): Promise<void> {
+  async choose(value: "accept" | "replace" | "ignore" | "wait"): Promise<void> {
     const changes = [{ key: "remote.log.unknown.changes", operation: "set", value }] as const;
     await this.admin((admin) => admin.alterConfigs([{ type: "broker", name: "", changes }]));
   }

@@ -119,6 +119,8 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.recover();
         await it.expectUnavailable(TOPIC);
         await it.choose("accept");
+        await it.expectUnavailable(TOPIC);
+        await it.choose("replace");
         await it.write(TOPIC, 1);
         await it.expectLedger(TOPIC);
       }),
@@ -141,6 +143,31 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.expectLedger(TOPIC);
       }),
   },
+  ...[false, true].map((salvages) => ({
+    name: salvages ? "salvage-a-trimmed-batch" : "recover-a-trimmed-batch",
+    title:
+      "the lost history has trimmed a batch: its records return once, and backups are complete",
+    run: () =>
+      Disaster.play({}, async (it) => {
+        await it.create(TOPIC, {});
+        await it.copyDisks();
+        await it.configure(TOPIC, TIERED);
+        await it.writeBatch(TOPIC, 10);
+        await it.tier(TOPIC);
+        const written = [...it.ledger.get(TOPIC)!];
+        await it.admin((admin) => admin.createBackup());
+        await deleteBefore(it, 5);
+        await it.admin((admin) => admin.createBackup());
+        await it.rollBack(WHOLE_DISK);
+        await it.start(1);
+        await it.sweep();
+        if (salvages) return it.expect("the salvaged records", await it.salvage(), written);
+        it.kill(1);
+        await it.recover();
+        await it.write(TOPIC, 1);
+        await it.expectRestorable(TOPIC);
+      }),
+  })),
 ];
 
 export function randomDeletions(seed: number): Promise<SimulationResult> {

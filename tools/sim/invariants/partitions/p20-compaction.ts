@@ -248,7 +248,10 @@ export function compaction(context: RunContext): Invariant {
     }
     const horizonMs =
       before === undefined ? undefined : deleteHorizonOf(readBatchHeader(before.bytes));
-    const wallMs = WALL_EPOCH_MS + context.world.nowMs + (aheadMs.get(log.node) ?? 0);
+    // A cleaner goes by the cluster time, which advances as far as two clocks agree.
+    const [, agreedMs = 0] = [...aheadMs.values()].sort((a, b) => b - a);
+    const wallMs =
+      WALL_EPOCH_MS + context.world.nowMs + Math.max(aheadMs.get(log.node) ?? 0, agreedMs);
     // A mirror's batch may arrive with the horizon that the source gave it.
     const copiedMs = deleteHorizonOf(readBatchHeader(batch.bytes));
     if (copiedMs !== undefined && isMirrored(context, log.key, batch)) return copiedMs <= wallMs;

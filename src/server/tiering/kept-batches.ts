@@ -4,7 +4,6 @@ import type { Offset, TopicId, TopicPartition } from "../../core/model/ids.ts";
 import {
   type Batch,
   type BatchHeader,
-  isCompacted,
   isControl,
   isTransactional,
   lastOffset,
@@ -25,6 +24,8 @@ export interface KeptPartition extends TopicPartition {
 
 export interface KeptBatch extends Batch {
   readonly outcome: "committed" | "undecided";
+  /** Committed batches that came before and end at the same offset. This may be a trimmed copy of one. */
+  readonly earlier?: readonly Batch[];
 }
 
 /** `notes` are those of one topic. */
@@ -65,9 +66,11 @@ export async function* keptBatches(
   }
   const isListed = manifestSearch(bucket, at, folder);
   const decided = new Map<string, { baseOffset: Offset; isAborted: boolean }>();
+  const byLastOffset = new Map<Offset, Batch[]>();
   const undecided = new Map<string, Batch>();
   for (const { name, offset, sizeBytes } of logs.sort((a, b) => a.offset - b.offset)) {
     for (const [id, { baseOffset }] of decided) if (baseOffset < offset) decided.delete(id);
+    for (const last of byLastOffset.keys()) if (last < offset) byLastOffset.delete(last);
     const object = new StoredObject(bucket, at, { name, baseOffset: offset, sizeBytes });
     const { footer } = await object.describe();
     for (const blocks of footer === undefined ? [undefined] : inReads(footer.blocks)) {
@@ -77,9 +80,7 @@ export async function* keptBatches(
       for (const { damage } of chunks) if (damage !== undefined) onDamage(damage);
       for (const batch of chunks.flatMap(({ batches }) => batches)) {
         const { header } = batch;
-        // A copy that was trimmed at a log start has another checksum, and comes after its original.
-        const place = `${lastOffset(header)} ${header.leaderEpoch} ${header.maxTimestamp}`;
-        const id = isCompacted(header) ? place : `${place} ${header.crc}`;
+        const id = `${header.baseOffset} ${header.leaderEpoch} ${header.crc}`;
         if (isControl(header) || header.recordsCount === 0) continue;
         // Only a commit is final: one history may have aborted what another has committed.
         if (decided.get(id)?.isAborted === false) continue;
@@ -89,10 +90,12 @@ export async function* keptBatches(
           if (!decided.has(id)) undecided.set(id, batch);
           continue;
         }
-        for (const key of [id, place])
-          decided.set(key, { baseOffset: header.baseOffset, isAborted: state === "aborted" });
+        decided.set(id, { baseOffset: header.baseOffset, isAborted: state === "aborted" });
         undecided.delete(id);
-        if (state !== "aborted") yield { ...batch, outcome: "committed" };
+        if (state === "aborted") continue;
+        const earlier = byLastOffset.get(lastOffset(header)) ?? [];
+        byLastOffset.set(lastOffset(header), [...earlier, batch]);
+        yield { ...batch, outcome: "committed", earlier };
       }
     }
   }

@@ -309,8 +309,8 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "trimmed-batch-is-saved-twice",
     file: "src/server/tiering/kept-batches.ts",
-    find: "[id, place]",
-    replace: "[id]",
+    find: "[...earlier, batch]",
+    replace: "[]",
     scenario: "salvage-a-trimmed-batch",
     seeds: "cluster",
   },

@@ -1,9 +1,10 @@
 /** Finds the kept records of an object store that the cluster's consumers cannot read. */
+import { isDeepStrictEqual } from "node:util";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.ts";
 import type { Admin } from "../../../client/index.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { PartitionIndex, TopicId } from "../../../core/model/ids.ts";
-import { type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
+import { type Batch, type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
 import { decodeRecords } from "../../../core/record/records.ts";
 import { isSameBatch } from "../../../core/tier/rejoin-rules.ts";
 import type { RemovedRecords } from "../../../mirror/cuts/removed-records.ts";
@@ -43,6 +44,8 @@ export async function salvage(
   only?: string,
 ): Promise<SalvagedTopic[]> {
   const { codecs } = cluster.environment;
+  const recordsOf = async (batch: Batch) =>
+    decodeRecords(batch.header, await openBatch(batch, codecs));
   const { clusterId } = await admin.describeCluster();
   if (!(await store.folders("")).includes(clusterId)) {
     const message = `${store.url} has no folder of cluster ${clusterId}; give this cluster's remote.log.storage.url`;
@@ -73,7 +76,10 @@ export async function salvage(
         (await servedBatches(targetSide(cluster, { name: topic.name, topicId }), at.partition));
       for await (const batch of keptBatches(bucket, at, (message) => result.damage.push(message))) {
         if (await isServed?.(batch.header)) continue;
-        const records = decodeRecords(batch.header, await openBatch(batch, codecs));
+        const records = await recordsOf(batch);
+        const earlier = await Promise.all((batch.earlier ?? []).map(recordsOf));
+        if (earlier.some((each) => isDeepStrictEqual(each.slice(-records.length), records)))
+          continue;
         await write(result.savedAs, at.partition, batch.outcome, records);
         result[`${batch.outcome}Count`] += records.length;
       }

@@ -24,8 +24,8 @@ export interface KeptPartition extends TopicPartition {
 
 export interface KeptBatch extends Batch {
   readonly outcome: "committed" | "undecided";
-  /** Committed batches that came before and end at the same offset. This may be a trimmed copy of one. */
-  readonly earlier?: readonly Batch[];
+  /** Committed batches that came before and end at the same offset. This may be a copy of one, with fewer records. */
+  readonly earlier: readonly Batch[];
 }
 
 /** `notes` are those of one topic. */
@@ -67,7 +67,7 @@ export async function* keptBatches(
   const isListed = manifestSearch(bucket, at, folder);
   const decided = new Map<string, { baseOffset: Offset; isAborted: boolean }>();
   const byLastOffset = new Map<Offset, Batch[]>();
-  const undecided = new Map<string, Batch>();
+  const undecided = new Map<string, KeptBatch>();
   for (const { name, offset, sizeBytes } of logs.sort((a, b) => a.offset - b.offset)) {
     for (const [id, { baseOffset }] of decided) if (baseOffset < offset) decided.delete(id);
     for (const last of byLastOffset.keys()) if (last < offset) byLastOffset.delete(last);
@@ -84,22 +84,23 @@ export async function* keptBatches(
         if (isControl(header) || header.recordsCount === 0) continue;
         // Only a commit is final: one history may have aborted what another has committed.
         if (decided.get(id)?.isAborted === false) continue;
+        const earlier = byLastOffset.get(lastOffset(header)) ?? [];
+        byLastOffset.set(lastOffset(header), earlier);
         const state = stateOf(header, footer);
         // Only a restore point's tail, which no manifest lists, is uploaded before its transactions end.
         if (state === "unknown" || (state === "open" && !(await isListed(name)))) {
-          if (!decided.has(id)) undecided.set(id, batch);
+          if (!decided.has(id)) undecided.set(id, { ...batch, outcome: "undecided", earlier });
           continue;
         }
         decided.set(id, { baseOffset: header.baseOffset, isAborted: state === "aborted" });
         undecided.delete(id);
         if (state === "aborted") continue;
-        const earlier = byLastOffset.get(lastOffset(header)) ?? [];
-        byLastOffset.set(lastOffset(header), [...earlier, batch]);
-        yield { ...batch, outcome: "committed", earlier };
+        yield { ...batch, outcome: "committed", earlier: [...earlier] };
+        earlier.push(batch);
       }
     }
   }
-  for (const batch of undecided.values()) yield { ...batch, outcome: "undecided" };
+  yield* undecided.values();
 }
 
 /** `open`: the batch's transaction has no marker in the object. */

@@ -309,7 +309,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "trimmed-batch-is-saved-twice",
     file: "src/server/tiering/kept-batches.ts",
-    find: "[...earlier, batch]",
+    find: "[...earlier]",
     replace: "[]",
     scenario: "salvage-a-trimmed-batch",
     seeds: "cluster",

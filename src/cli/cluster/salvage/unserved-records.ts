@@ -3,13 +3,12 @@ import { isDeepStrictEqual } from "node:util";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.ts";
 import type { Admin } from "../../../client/index.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
-import type { PartitionIndex, TopicId } from "../../../core/model/ids.ts";
-import { type Batch, type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
+import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
+import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import { decodeRecords } from "../../../core/record/records.ts";
-import { isSameBatch } from "../../../core/tier/rejoin-rules.ts";
 import type { RemovedRecords } from "../../../mirror/cuts/removed-records.ts";
 import type { Page, Side } from "../../../mirror/verify/side.ts";
-import { openBatch } from "../../../ports/codecs.ts";
+import { type Codecs, openBatch } from "../../../ports/codecs.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { Bucket } from "../../../server/tiering/bucket.ts";
 import { keptBatches, keptPartitions } from "../../../server/tiering/kept-batches.ts";
@@ -44,8 +43,6 @@ export async function salvage(
   only?: string,
 ): Promise<SalvagedTopic[]> {
   const { codecs } = cluster.environment;
-  const recordsOf = async (batch: Batch) =>
-    decodeRecords(batch.header, await openBatch(batch, codecs));
   const { clusterId } = await admin.describeCluster();
   if (!(await store.folders("")).includes(clusterId)) {
     const message = `${store.url} has no folder of cluster ${clusterId}; give this cluster's remote.log.storage.url`;
@@ -71,15 +68,13 @@ export async function salvage(
     };
     results.push(result);
     for (const at of await keptPartitions(bucket, topicId, notes)) {
-      const isServed =
+      const servedAt =
         topic?.partitions[at.partition] &&
         (await servedBatches(targetSide(cluster, { name: topic.name, topicId }), at.partition));
       for await (const batch of keptBatches(bucket, at, (message) => result.damage.push(message))) {
-        if (await isServed?.(batch.header)) continue;
-        const records = await recordsOf(batch);
-        const earlier = await Promise.all((batch.earlier ?? []).map(recordsOf));
-        if (earlier.some((each) => isDeepStrictEqual(each.slice(-records.length), records)))
-          continue;
+        const served = (await servedAt?.(lastOffset(batch.header))) ?? [];
+        const records = await recordsOnlyIn(batch, [...served, ...batch.earlier], codecs);
+        if (records.length === 0) continue;
         await write(result.savedAs, at.partition, batch.outcome, records);
         result[`${batch.outcome}Count`] += records.length;
       }
@@ -93,22 +88,39 @@ export async function salvage(
   return results;
 }
 
-/** Whether a `read_committed` consumer gets the batch. */
+/** Headers prove nothing: two histories can share them, and a copy that has lost records has another checksum. */
+async function recordsOnlyIn(
+  batch: Batch,
+  others: readonly Batch[],
+  codecs: Codecs,
+): Promise<ReturnType<typeof decodeRecords>> {
+  // A Buffer never equals a plain Uint8Array.
+  const decode = async (one: Batch) =>
+    decodeRecords(one.header, new Uint8Array(await openBatch(one, codecs)));
+  let records = await decode(batch);
+  for (const other of others) {
+    const theirs = await decode(other);
+    const byOffset = new Map(theirs.map((record) => [record.offset, record]));
+    records = records.filter((record) => !isDeepStrictEqual(record, byOffset.get(record.offset)));
+  }
+  return records;
+}
+
+/** The batch that ends at an offset, if a `read_committed` consumer gets it. */
 async function servedBatches(
   side: Side,
   partition: PartitionIndex,
-): Promise<(header: BatchHeader) => Promise<boolean>> {
+): Promise<(offset: Offset) => Promise<Batch[]>> {
   const { start, stable } = (await side.bounds([partition]))[0]!;
   let page = { from: 0, next: 0, byLastOffset: new Map<number, Page["batches"][number]>() };
-  return async (header) => {
-    const offset = lastOffset(header);
-    if (offset < start || offset >= stable) return false;
+  return async (offset) => {
+    if (offset < start || offset >= stable) return [];
     if (offset < page.from || offset >= page.next) {
       const { batches, next } = await side.read(partition, offset);
       const byLastOffset = new Map(batches.map((one) => [lastOffset(one.header), one]));
       page = { from: offset, next, byLastOffset };
     }
     const served = page.byLastOffset.get(offset);
-    return served !== undefined && !served.isAborted && isSameBatch(served.header, header);
+    return served === undefined || served.isAborted ? [] : [served];
   };
 }

@@ -222,11 +222,13 @@ export class Disaster {
     });
   }
 
-  async writeBatch(topic: string, count: number): Promise<void> {
+  async writeBatch(topic: string, count: number, timestamp?: number): Promise<void> {
     const values = Array.from({ length: count }, () => `record ${this.#valuesCount++}`);
     await this.#asClient(async (options) => {
       const producer = new Producer(options);
-      const sent = await Promise.all(values.map((value) => producer.send({ topic, value })));
+      const sent = await Promise.all(
+        values.map((value) => producer.send({ topic, value, timestamp })),
+      );
       for (const [at, { offset }] of sent.entries())
         this.ledger.get(topic)!.set(offset, values[at]!);
     });

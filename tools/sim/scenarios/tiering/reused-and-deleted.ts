@@ -143,6 +143,27 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.expectLedger(TOPIC);
       }),
   },
+  {
+    name: "salvage-behind-a-like-batch",
+    title: "a new batch has the offsets, epoch and timestamp of a trimmed one: that is still saved",
+    run: () =>
+      Disaster.play({}, async (it) => {
+        await it.create(TOPIC, { "retention.ms": "-1" });
+        await it.copyDisks();
+        await it.writeBatch(TOPIC, 10, 1_000);
+        await deleteBefore(it, 5);
+        await it.configure(TOPIC, TIERED);
+        await it.tier(TOPIC);
+        await it.admin((admin) => admin.createBackup());
+        for (let left = 2; left > 0; left--) await it.sweep();
+        const lost = [...it.ledger.get(TOPIC)!];
+        await it.rollBack(WHOLE_DISK);
+        await it.start(1);
+        await it.writeBatch(TOPIC, 10, 1_000);
+        await it.sweep();
+        it.expect("the salvaged records", await it.salvage(), lost);
+      }),
+  },
   ...[false, true].map((salvages) => ({
     name: salvages ? "salvage-a-trimmed-batch" : "recover-a-trimmed-batch",
     title:

@@ -333,7 +333,7 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "salvage-saves-aborted-records",
     file: "src/server/tiering/kept-batches.ts",
-    find: 'if (state !== "aborted") ',
+    find: 'if (state === "aborted") continue;',
     replace: "",
     scenario: "salvage-with-transactions",
     seeds: "cluster",

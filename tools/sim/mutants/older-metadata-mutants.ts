@@ -341,9 +341,9 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   {
     name: "salvage-compares-only-offsets",
     file: "src/cli/cluster/salvage/unserved-records.ts",
-    find: " && isSameBatch(served.header, header)",
-    replace: "",
-    scenario: "salvage-with-transactions",
+    find: "isDeepStrictEqual(record, byOffset.get(record.offset))",
+    replace: "byOffset.has(record.offset)",
+    scenario: "salvage-behind-a-like-batch",
     seeds: "cluster",
   },
 ];

@@ -64,8 +64,12 @@ describe("the directory store", () => {
         ({ objects }) => objects.length,
         ({ code }) => code,
       );
-      await new Promise(setImmediate);
-      renameSync(away, mounted);
+      for (let flaps = left % 8; flaps >= 0; flaps--) {
+        await new Promise(setImmediate);
+        renameSync(away, mounted);
+        await new Promise(setImmediate);
+        if (flaps > 0) renameSync(mounted, away);
+      }
       expect([1, "INVALID_CONFIG"]).toContain(await outcome);
     }
   });

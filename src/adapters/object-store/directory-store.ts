@@ -6,7 +6,7 @@
 import { randomUUID } from "node:crypto";
 import type { Dirent } from "node:fs";
 import { mkdir, open, readdir, rm, rmdir, stat, unlink } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { OttlaError } from "../../core/model/errors.ts";
 import type {
   ByteRange,
@@ -36,7 +36,7 @@ const UPLOADING = ".uploading";
 const ABANDONED_MS = 86_400_000;
 /** A hung mount blocks one thread of Node's pool per call, and the logs need the others. */
 const CALLS_COUNT = 3;
-const RENAME_ATTEMPTS = 10;
+const ATTEMPTS = 10;
 
 export class DirectoryStore implements ObjectStore {
   readonly url: string;
@@ -80,7 +80,7 @@ export class DirectoryStore implements ObjectStore {
       `read ${key}`,
       range === undefined ? 0 : range.end - range.start,
       async () => {
-        const file = await this.#unlessMissing(() => open(this.#pathOf(key), "r"));
+        const file = await this.#unlessMissing(this.#pathOf(key), (path) => open(path, "r"));
         if (file === undefined) return undefined;
         try {
           const { size } = await file.stat();
@@ -105,12 +105,15 @@ export class DirectoryStore implements ObjectStore {
     return this.#call(listing(folder), 0, async () => {
       checkFolder(folder);
       const objects: ListedObject[] = [];
-      for await (const key of this.#keysBelow(folder, continuation ?? "")) {
+      let keys = this.#keysBelow(folder, continuation ?? "");
+      for (let next = await keys.next(); !next.done; next = await keys.next()) {
+        const key = next.value;
         if (objects.length === this.#pageCount)
           return { objects, continuation: objects.at(-1)?.key };
-        const found = await this.#unlessMissing(() => stat(join(this.#root, key)));
-        if (found === undefined) continue;
-        objects.push({ key, sizeBytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
+        const found = await this.#unlessMissing(join(this.#root, key), (path) => stat(path));
+        // A sweep deletes many objects at once, and each missing one would cost a listing.
+        if (found === undefined) keys = this.#keysBelow(folder, key);
+        else objects.push({ key, sizeBytes: found.size, modifiedMs: Math.floor(found.mtimeMs) });
       }
       return { objects, continuation: undefined };
     });
@@ -127,7 +130,7 @@ export class DirectoryStore implements ObjectStore {
   delete(key: string): Promise<void> {
     return this.#call(`delete ${key}`, 0, async () => {
       const path = this.#pathOf(key);
-      await this.#unlessMissing(() => unlink(path));
+      await this.#unlessMissing(path, unlink);
       // As in a bucket, a folder exists only while it holds an object.
       for (let parent = dirname(path); parent !== this.#root; parent = dirname(parent)) {
         try {
@@ -171,19 +174,23 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /**
-   * A missing object is an answer, but a missing store is an error. A mount can return between two
-   * calls, so the store must be there both before and after the operation that finds nothing.
+   * A missing object is an answer, but a missing store is an error. A mount can come and go between
+   * two calls, so a path counts as missing only if the listing of a parent lacks it.
    */
-  async #unlessMissing<Value>(operation: () => Promise<Value>): Promise<Value | undefined> {
-    for (let left = 2; left > 0; left--) {
+  async #unlessMissing<Value>(
+    path: string,
+    operation: (path: string) => Promise<Value>,
+  ): Promise<Value | undefined> {
+    for (let attempt = 1; ; attempt++) {
       try {
-        return await operation();
+        return await operation(path);
       } catch (thrown) {
-        if (!isMissing(thrown)) throw thrown;
-        await stat(this.#root);
+        if (!isMissing(thrown) || resolve(path) === resolve(this.#root) || attempt === ATTEMPTS)
+          throw thrown;
+        const names = await this.#unlessMissing(dirname(path), (parent) => readdir(parent));
+        if (!names?.includes(basename(path))) return undefined;
       }
     }
-    return undefined;
   }
 
   async #uploading(): Promise<string> {
@@ -192,7 +199,7 @@ export class DirectoryStore implements ObjectStore {
     if (this.#isSwept) return directory;
     this.#isSwept = true;
     for (const name of await readdir(directory)) {
-      const found = await this.#unlessMissing(() => stat(join(directory, name)));
+      const found = await this.#unlessMissing(join(directory, name), (path) => stat(path));
       if (found === undefined || Date.now() - found.mtimeMs < ABANDONED_MS) continue;
       await rm(join(directory, name), { force: true });
     }
@@ -211,17 +218,16 @@ export class DirectoryStore implements ObjectStore {
         break;
       } catch (thrown) {
         // A concurrent delete removes a folder that is still empty.
-        if (!isMissing(thrown) || attempt === RENAME_ATTEMPTS) throw thrown;
+        if (!isMissing(thrown) || attempt === ATTEMPTS) throw thrown;
       }
     }
     // Another process may have created a parent without having synced it yet.
-    for (const parent of [this.#root, ...parents])
-      await this.#unlessMissing(() => syncDirectory(parent));
+    for (const parent of [this.#root, ...parents]) await this.#unlessMissing(parent, syncDirectory);
   }
 
   async #entriesOf(folder: string): Promise<readonly Dirent[]> {
-    const entries = () => readdir(join(this.#root, folder), { withFileTypes: true });
-    return ((await this.#unlessMissing(entries)) ?? []).filter(
+    const entries = (path: string) => readdir(path, { withFileTypes: true });
+    return ((await this.#unlessMissing(join(this.#root, folder), entries)) ?? []).filter(
       ({ name }) => !name.startsWith(".") && name !== "lost+found",
     );
   }

@@ -10,7 +10,7 @@ test.each([1, 12, 49, 173])(
   },
 );
 
-test.each([1, 2, 3, 4, 341])("a deletion stays in its own history (%i)", async (seed) => {
+test.each([4, 26, 122, 168, 210, 341])("a deletion stays in its own history (%i)", async (seed) => {
   expect((await randomDeletions(seed)).failure?.message).toBeUndefined();
 });
 

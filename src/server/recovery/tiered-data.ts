@@ -72,7 +72,7 @@ export async function withFoundTopics(
   const bucket = bucketOf(ports, before);
   let error: string | null = null;
   try {
-    if (bucket !== undefined) return await readStore(bucket, config, before, replicas);
+    if (bucket !== undefined) return await readStore(ports, bucket, config, before, replicas);
   } catch (thrown) {
     if (!(thrown instanceof OttlaError) || thrown.code === "NEWER_RELEASE_REQUIRED") throw thrown;
     error = thrown.message;
@@ -102,6 +102,7 @@ function bucketOf({ objects, codecs }: Ports, { clusterId }: MetadataImage): Buc
 }
 
 async function readStore(
+  { codecs }: Ports,
   bucket: Bucket,
   config: BrokerConfig,
   before: MetadataImage,
@@ -132,6 +133,7 @@ async function readStore(
 
   const onDisk = new Map(replicas.map((one) => [partitionKey(one.topicId, one.partition), one]));
   const storedEpochs = new Map<string, LeaderEpoch>();
+  const overtaken: string[] = [];
   const all = tieredPartitions(image);
   await inParallel(all, PARTITIONS_AT_ONCE_COUNT, async (one) => {
     const { at, committed, row } = one;
@@ -139,7 +141,7 @@ async function readStore(
     const folder = await listPartition(bucket, at);
     storedEpochs.set(key, folder.at(-1)?.leaderEpoch ?? 0);
     const { isKept, keptFrom } = keptOf(notes, at);
-    const search = { bucket, at, folder, committed, isKept, keptFrom };
+    const search = { bucket, codecs, at, folder, committed, isKept, keptFrom };
     const { objects = [], ...log } = (await findStoredLog(search)) ?? NO_LOG;
     const knownStart = committed?.startOffset ?? 0;
     const startOffset = Math.max(log.startOffset, Math.min(knownStart, keptFrom ?? knownStart));
@@ -149,6 +151,25 @@ async function readStore(
     const hasMissingObjects =
       endOffset < Math.max(row.knownEndOffset, localStart) ||
       objects.some((object) => object.endOffset > startOffset && !names.has(object.name));
+    // This metadata has deleted offsets that it never uploaded. Stored records there may be another history's.
+    const own = before.remoteLogs.get(at.topicId)?.get(at.partition);
+    const covered = objects.filter(
+      ({ baseOffset, endOffset: end, trimmedOffset = baseOffset }) =>
+        own !== undefined &&
+        end > own.endOffset &&
+        trimmedOffset < own.startOffset &&
+        own.endOffset < own.startOffset,
+    );
+    if (covered[0] !== undefined) {
+      const reason = `objects from offset ${covered[0].baseOffset} on do not join the log of partition ${at.partition}`;
+      kept.push({ ...at, name: row.topic, objects: covered.map(({ name }) => name), reason });
+    }
+    const firstLocal = Math.max(
+      row.knownEndOffset,
+      own?.startOffset ?? 0,
+      onDisk.get(key)?.logStartOffset ?? 0,
+    );
+    if (before.topics.has(at.topicId) && startOffset > firstLocal) overtaken.push(row.topic);
     one.row = {
       ...row,
       ...(startOffset < endOffset && { startOffset, endOffset }),
@@ -156,7 +177,19 @@ async function readStore(
     };
   });
   const partitions = all.map(({ row }) => row);
-  const tiered = { url: bucket.store.url, error: null, partitions, changes, kept };
+  const warnings = [...new Set(overtaken)]
+    .sort()
+    .map(
+      (topic) =>
+        `Local records of ${topic} that the stored log has deleted may be deleted too. If these disks took writes after a rollback, save those first.`,
+    );
+  const tiered = {
+    url: bucket.store.url,
+    error: null,
+    partitions,
+    changes: [...changes, ...warnings],
+    kept,
+  };
   return { image, tiered, storedEpochs };
 }
 

@@ -323,6 +323,22 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "leader-compares-only-headers",
+    file: "src/server/tiering/rejoin/same-records.ts",
+    find: "a.header.crc === b.header.crc",
+    replace: "true",
+    scenario: "salvage-behind-a-like-batch",
+    seeds: "cluster",
+  },
+  {
+    name: "new-deletion-takes-stored-records",
+    file: "src/server/recovery/tiered-data.ts",
+    find: "covered[0] !== undefined",
+    replace: "false",
+    scenario: "new-deletion-covers-stored-records",
+    seeds: "cluster",
+  },
+  {
     name: "mixed-histories-are-swept",
     file: "src/server/tiering/rejoin/keep-the-rest.ts",
     find: "hasGap || isMixed",

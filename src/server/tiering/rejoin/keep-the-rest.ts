@@ -7,6 +7,7 @@ import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
 import type { FolderObject } from "../partition-folder.ts";
 import { StoredObject } from "../stored-object.ts";
 import { keepObjects } from "../sweep/kept.ts";
+import { hasSameRecords } from "./same-records.ts";
 import { type Search, storedBatchAt } from "./stored-log.ts";
 
 interface Leader {
@@ -26,7 +27,7 @@ export async function keepTheRest(
   { next, hasManifest, isRecovered, mayBeOfClone }: Outcome,
 ): Promise<void> {
   const { bucket, folder, committed, keptFrom } = search;
-  const { revision = 0, tiered = false, startOffset = 0 } = committed ?? {};
+  const { revision = 0, tiered = false, startOffset = 0, endOffset = 0 } = committed ?? {};
   const range = next ?? (tiered ? committed : undefined);
   const hasGap =
     range !== undefined && log.logStartOffset > Math.max(range.startOffset, range.endOffset);
@@ -34,6 +35,8 @@ export async function keepTheRest(
   const isMixed = (!tiered || keptFrom !== undefined) && (await hasOtherRecords(search, log, next));
   const isLeft = (one: FolderObject): boolean => {
     if (hasGap || isMixed || (next === undefined && tiered && !hasManifest)) return true;
+    // This cluster has deleted offsets that it never uploaded, so the object is another history's.
+    if (!isRecovered && tiered && endOffset <= one.offset && one.offset < startOffset) return true;
     const isUnknown = keptFrom !== undefined || one.revision > revision;
     if (next === undefined || next.hasRival || one.offset >= next.endOffset) return isUnknown;
     // Without a recovery, it may be a clone that has deleted the oldest records.
@@ -43,7 +46,9 @@ export async function keepTheRest(
       one.offset < next.startOffset
     );
   };
-  const left = folder.filter(isLeft);
+  // Where revisions prove nothing, one object of another history casts doubt on all.
+  const isInDoubt = !tiered && folder.some((one) => one.name.endsWith(".log") && isLeft(one));
+  const left = isInDoubt ? folder : folder.filter(isLeft);
   const offsets = left.filter((one) => one.name.endsWith(".log")).map(({ offset }) => offset);
   if (offsets.length === 0) return;
   const first = offsets.reduce((min, offset) => Math.min(min, offset));
@@ -67,7 +72,7 @@ async function hasOtherRecords(
   const taken = new Set(next?.objects.map(({ name }) => name));
   for (const { name, offset: baseOffset, sizeBytes } of folder) {
     if (!name.endsWith(".log") || taken.has(name)) continue;
-    const { lastBatch } = await new StoredObject(bucket, at, {
+    const { entry, lastBatch } = await new StoredObject(bucket, at, {
       name,
       baseOffset,
       sizeBytes,
@@ -77,8 +82,11 @@ async function hasOtherRecords(
     if (offset < (next?.startOffset ?? log.logStartOffset)) continue;
     let own = next && (await storedBatchAt(search, next, offset));
     if (own === undefined && log.logStartOffset <= offset && offset < log.logEndOffset)
-      own = (await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset }))[0]?.header;
-    if (own === undefined || !isSameBatch(own, lastBatch)) return true;
+      own = (await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset }))[0];
+    if (own === undefined || !isSameBatch(own.header, lastBatch)) return true;
+    if (own.header.crc === lastBatch.crc) continue;
+    const theirs = await storedBatchAt(search, { objects: [entry] }, offset);
+    if (theirs === undefined || !(await hasSameRecords(own, theirs, search.codecs))) return true;
   }
   return false;
 }

@@ -1,8 +1,9 @@
 /** Finds out whether a leader's log and a stored log belong to one history. */
 
 import type { Offset } from "../../../core/model/ids.ts";
-import { isSameBatch, type RejoinFacts, type StoredLog } from "../../../core/tier/rejoin-rules.ts";
+import type { RejoinFacts, StoredLog } from "../../../core/tier/rejoin-rules.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
+import { hasSameRecords } from "./same-records.ts";
 import { type Search, storedBatchAt } from "./stored-log.ts";
 
 /** `doubtful`: no record can be compared, and it is not clear whether the log took writes after a rollback. */
@@ -20,7 +21,7 @@ export async function overlapOf(
     const remote = await storedBatchAt(search, stored, offset);
     const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
     if (remote !== undefined)
-      return local && isSameBatch(local.header, remote) ? "same" : "different";
+      return local && (await hasSameRecords(local, remote, search.codecs)) ? "same" : "different";
     // A lost object must not replace records that the log has.
     if (offset >= stored.startOffset) return isTiered ? undefined : "different";
     // The stored log has deleted the offset. A note does not prove a write, and producers choose timestamps.

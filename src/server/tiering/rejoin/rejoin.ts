@@ -85,7 +85,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const storedEpoch = folder.at(-1)?.leaderEpoch ?? epoch;
   const canPass = storedEpoch - epoch < EPOCHS_BEHIND_MAX;
   const { isKept, keptFrom } = keptOf(isRecovered ? await keptNotes(bucket, at.topicId) : [], at);
-  const search = { bucket, at, folder, committed: before, isKept, keptFrom };
+  const search = { bucket, codecs: ports.codecs, at, folder, committed: before, isKept, keptFrom };
   const stored = canPass ? await findStoredLog(search) : undefined;
   if (!isStale && (stored?.endOffset ?? -1) < Math.min(before?.endOffset ?? 0, log.logStartOffset))
     return epoch;

@@ -1,25 +1,27 @@
 /** Finds the newest log in a partition's folder: the newest manifest, and the objects that continue it. */
 import type { RemoteLog } from "../../../core/metadata/remote-logs.ts";
 import { NONE, type Offset, type TopicPartition } from "../../../core/model/ids.ts";
-import { type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
+import { type Batch, lastOffset } from "../../../core/record/batch.ts";
 import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { compareOrigins, originOf } from "../../../core/tier/keys.ts";
 import {
   decidedCount,
-  isSameBatch,
   lastEpochOf,
   type StoredLog,
   withEarlier,
 } from "../../../core/tier/rejoin-rules.ts";
+import type { Codecs } from "../../../ports/codecs.ts";
 import type { Bucket } from "../bucket.ts";
 import { readListed } from "../manifest-reader.ts";
 import { type FolderObject, logsByPrecedence } from "../partition-folder.ts";
 import { StoredObject } from "../stored-object.ts";
 import type { Kept } from "../sweep/kept.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
+import { hasSameRecords } from "./same-records.ts";
 
 export interface Search extends Kept {
   readonly bucket: Bucket;
+  readonly codecs: Codecs;
   readonly at: TopicPartition;
   readonly folder: readonly FolderObject[];
   readonly committed: RemoteLog | undefined;
@@ -56,14 +58,14 @@ export async function listedLog(
 /** Undefined if the log lacks the offset, or its object is lost. */
 export async function storedBatchAt(
   { bucket, at }: Pick<Search, "at" | "bucket">,
-  { objects }: StoredLog,
+  { objects }: Pick<StoredLog, "objects">,
   offset: Offset,
-): Promise<BatchHeader | undefined> {
+): Promise<Batch | undefined> {
   const object = objects.find((one) => one.baseOffset <= offset && offset < one.endOffset);
   const footer = object && (await unlessDamaged(bucket.readFooter(at, object)));
   const block = footer?.blocks.findLast(({ baseOffset }) => baseOffset <= offset);
   const batches = object && block && (await unlessDamaged(bucket.readBlocks(at, object, [block])));
-  return batches?.find(({ header }) => lastOffset(header) >= offset)?.header;
+  return batches?.find(({ header }) => lastOffset(header) >= offset);
 }
 
 function isManifest({ name }: FolderObject): boolean {
@@ -110,7 +112,9 @@ async function isRival(
   const theirs = await storedBatchAt(search, other, endOffset - 1);
   if (theirs === undefined) return false;
   const ours = own && (await storedBatchAt(search, own, endOffset - 1));
-  return ours === undefined ? theirs.leaderEpoch !== lastEpoch : !isSameBatch(ours, theirs);
+  return ours === undefined
+    ? theirs.header.leaderEpoch !== lastEpoch
+    : !(await hasSameRecords(ours, theirs, search.codecs));
 }
 
 function emptyAt(offset: Offset): StoredLog {

@@ -26,7 +26,7 @@ interface Story {
   readonly isStoreLate?: boolean;
 }
 
-/** Each record that neither history has deleted is served, or salvaged if it is of the lost one. */
+/** Each record that its own history has not deleted is served, or salvaged if it is of the lost one. */
 function play(story: Story): Promise<SimulationResult> {
   const { backupsCount = 0, lostStart = 0, newRestartsCount = 0, newStart = 0, seed = 1 } = story;
   return Disaster.play({ seed }, async (it) => {
@@ -38,7 +38,7 @@ function play(story: Story): Promise<SimulationResult> {
     await it.configure(TOPIC, TIERED);
     while (it.tieredEnd(TOPIC) < LOST_END) await it.restart().then(() => it.tier(TOPIC));
     await deleteBefore(it, lostStart);
-    const lost = [...it.ledger.get(TOPIC)!].filter(([offset]) => offset >= newStart);
+    const lost = [...it.ledger.get(TOPIC)!].filter(([offset]) => offset >= COPIED_COUNT);
     await it.rollBack(WHOLE_DISK);
     it.forget(TOPIC, (offset) => offset >= COPIED_COUNT);
     it.bucket.faults = { failPercent: 100 };
@@ -95,6 +95,11 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
     run: () => play({ seed: 23, isTiered: true, lostStart: 6, newCount: 20, isStoreLate: true }),
   },
   {
+    name: "new-deletion-covers-stored-records",
+    title: "the new history has deleted all its records: the stored ones at their offsets are kept",
+    run: () => play({ isTiered: true, newCount: 6, newStart: 9 }),
+  },
+  {
     name: "log-starts-after-the-stored-end",
     title: "the new history has deleted the reused offsets: a recovery does not set it back",
     run: () => play({ newCount: 30, newStart: 25 }),
@@ -116,7 +121,8 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.start(1);
         await it.sweep();
         it.kill(1);
-        await it.recover();
+        const { changes } = (await it.recover()).tiered;
+        it.expect("the plan warns", changes.join().includes("save those first"), true);
         await it.expectUnavailable(TOPIC);
         await it.choose("accept");
         await it.expectUnavailable(TOPIC);
@@ -157,10 +163,16 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.admin((admin) => admin.createBackup());
         for (let left = 2; left > 0; left--) await it.sweep();
         const lost = [...it.ledger.get(TOPIC)!];
+        it.forget(TOPIC, () => true);
         await it.rollBack(WHOLE_DISK);
         await it.start(1);
         await it.writeBatch(TOPIC, 10, 1_000);
         await it.sweep();
+        it.kill(1);
+        await it.recover();
+        await it.write(TOPIC, 1);
+        for (let left = 2; left > 0; left--) await it.sweep();
+        await it.expectLedger(TOPIC);
         it.expect("the salvaged records", await it.salvage(), lost);
       }),
   },

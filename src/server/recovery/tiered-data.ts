@@ -79,7 +79,8 @@ export async function withFoundTopics(
   }
   const image = withUnknownReplicas(before, replicas, config);
   const partitions = tieredPartitions(image).map(({ row }) => row);
-  const tiered = { url: bucket?.store.url ?? null, error, partitions, changes: [], kept: [] };
+  const changes = deletionWarnings(error === null ? [] : partitions.map(({ topic }) => topic));
+  const tiered = { url: bucket?.store.url ?? null, error, partitions, changes, kept: [] };
   return { image, tiered, storedEpochs: new Map() };
 }
 
@@ -151,19 +152,7 @@ async function readStore(
     const hasMissingObjects =
       endOffset < Math.max(row.knownEndOffset, localStart) ||
       objects.some((object) => object.endOffset > startOffset && !names.has(object.name));
-    // This metadata has deleted offsets that it never uploaded. Stored records there may be another history's.
     const own = before.remoteLogs.get(at.topicId)?.get(at.partition);
-    const covered = objects.filter(
-      ({ baseOffset, endOffset: end, trimmedOffset = baseOffset }) =>
-        own !== undefined &&
-        end > own.endOffset &&
-        trimmedOffset < own.startOffset &&
-        own.endOffset < own.startOffset,
-    );
-    if (covered[0] !== undefined) {
-      const reason = `objects from offset ${covered[0].baseOffset} on do not join the log of partition ${at.partition}`;
-      kept.push({ ...at, name: row.topic, objects: covered.map(({ name }) => name), reason });
-    }
     const firstLocal = Math.max(
       row.knownEndOffset,
       own?.startOffset ?? 0,
@@ -177,20 +166,21 @@ async function readStore(
     };
   });
   const partitions = all.map(({ row }) => row);
-  const warnings = [...new Set(overtaken)]
-    .sort()
-    .map(
-      (topic) =>
-        `Local records of ${topic} that the stored log has deleted may be deleted too. If these disks took writes after a rollback, save those first.`,
-    );
   const tiered = {
     url: bucket.store.url,
     error: null,
     partitions,
-    changes: [...changes, ...warnings],
+    changes: [...changes, ...deletionWarnings(overtaken)],
     kept,
   };
   return { image, tiered, storedEpochs };
+}
+
+/** A leader cannot always tell new records from those that the stored log has deleted. */
+function deletionWarnings(topics: readonly string[]): string[] {
+  const names = [...new Set(topics)].sort().join(", ");
+  const warning = `Local records of ${names} may be deleted where the stored log starts after them. If these disks took writes after a rollback, save those first.`;
+  return names === "" ? [] : [warning];
 }
 
 const NO_LOG = { objects: undefined, startOffset: 0, endOffset: 0 };

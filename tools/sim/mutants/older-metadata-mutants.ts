@@ -332,8 +332,8 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "new-deletion-takes-stored-records",
-    file: "src/server/recovery/tiered-data.ts",
-    find: "covered[0] !== undefined",
+    file: "src/server/tiering/rejoin/keep-the-rest.ts",
+    find: "one.offset < deletedBelow",
     replace: "false",
     scenario: "new-deletion-covers-stored-records",
     seeds: "cluster",

@@ -33,10 +33,11 @@ export async function keepTheRest(
     range !== undefined && log.logStartOffset > Math.max(range.startOffset, range.endOffset);
   // A log that was not tiered throughout may share its revisions with another history.
   const isMixed = (!tiered || keptFrom !== undefined) && (await hasOtherRecords(search, log, next));
+  const deletedBelow = Math.min(startOffset, log.logStartOffset);
   const isLeft = (one: FolderObject): boolean => {
     if (hasGap || isMixed || (next === undefined && tiered && !hasManifest)) return true;
     // This cluster has deleted offsets that it never uploaded, so the object is another history's.
-    if (!isRecovered && tiered && endOffset <= one.offset && one.offset < startOffset) return true;
+    if (tiered && endOffset <= one.offset && one.offset < deletedBelow) return true;
     const isUnknown = keptFrom !== undefined || one.revision > revision;
     if (next === undefined || next.hasRival || one.offset >= next.endOffset) return isUnknown;
     // Without a recovery, it may be a clone that has deleted the oldest records.

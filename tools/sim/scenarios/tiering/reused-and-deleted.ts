@@ -24,6 +24,7 @@ interface Story {
   readonly backupsCount?: number;
   /** The store also fails for a while after the recovery. */
   readonly isStoreLate?: boolean;
+  readonly recoversInOutage?: boolean;
 }
 
 /** Each record that its own history has not deleted is served, or salvaged if it is of the lost one. */
@@ -52,7 +53,7 @@ function play(story: Story): Promise<SimulationResult> {
       await it.world.runFor(2_000);
     }
     it.kill(1);
-    it.bucket.heal();
+    if (!story.recoversInOutage) it.bucket.heal();
     await it.recover();
     if (story.isStoreLate) it.bucket.faults = { failPercent: 100 };
     await it.world.runFor(2_000);
@@ -97,7 +98,7 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
   {
     name: "new-deletion-covers-stored-records",
     title: "the new history has deleted all its records: the stored ones at their offsets are kept",
-    run: () => play({ isTiered: true, newCount: 6, newStart: 9 }),
+    run: () => play({ isTiered: true, newCount: 6, newStart: 9, recoversInOutage: true }),
   },
   {
     name: "log-starts-after-the-stored-end",
@@ -217,5 +218,6 @@ export function randomDeletions(seed: number): Promise<SimulationResult> {
     backupsCount: prng.pick([0, 1, 8]),
     isStoreLate: prng.pick([true, false]),
     hasOldBackup: prng.pick([true, false]),
+    recoversInOutage: prng.pick([true, false]),
   });
 }

@@ -152,7 +152,19 @@ async function readStore(
     const hasMissingObjects =
       endOffset < Math.max(row.knownEndOffset, localStart) ||
       objects.some((object) => object.endOffset > startOffset && !names.has(object.name));
+    // This metadata has deleted offsets that it never uploaded. Stored records there may be another history's.
     const own = before.remoteLogs.get(at.topicId)?.get(at.partition);
+    const covered = objects.filter(
+      ({ baseOffset, endOffset: end, trimmedOffset = baseOffset }) =>
+        own !== undefined &&
+        end > own.endOffset &&
+        trimmedOffset < own.startOffset &&
+        own.endOffset < own.startOffset,
+    );
+    if (covered[0] !== undefined) {
+      const reason = `objects from offset ${covered[0].baseOffset} on do not join the log of partition ${at.partition}`;
+      kept.push({ ...at, name: row.topic, objects: covered.map(({ name }) => name), reason });
+    }
     const firstLocal = Math.max(
       row.knownEndOffset,
       own?.startOffset ?? 0,

@@ -66,6 +66,8 @@ export interface Manifest {
   readonly cleanedOffset?: Offset | undefined;
   /** Only for a tiered log. With it, a recovery finds a topic that no catalog lists. */
   readonly tieredTopic?: TieredTopic | undefined;
+  /** Only for a tiered log, since release 0.5.0. A recovery takes a deletion only together with the log that made it. */
+  readonly startOffset?: Offset | undefined;
   /** As in `RemoteLog`, for a recovery that cannot read the last footer. */
   readonly markers?: readonly Marker[] | undefined;
 }

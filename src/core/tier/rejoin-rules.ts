@@ -1,7 +1,7 @@
 /** Decides how a partition goes on when the store is newer than the metadata. */
 
 import type { RemoteLog } from "../metadata/remote-logs.ts";
-import { NONE, type Offset } from "../model/ids.ts";
+import { type LeaderEpoch, NONE, type Offset } from "../model/ids.ts";
 import { type BatchHeader, isCompacted, lastOffset } from "../record/batch.ts";
 import type { Marker } from "../record/markers.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
@@ -16,6 +16,8 @@ export interface StoredLog {
   readonly epochs: readonly EpochStart[];
   readonly startOffset: Offset;
   readonly endOffset: Offset;
+  /** The start in its manifest, which may be inside the first object. */
+  readonly deletedBelow?: Offset | undefined;
   /** The folder also has a newer log with other records, such as a clone's. */
   readonly hasRival?: boolean;
   /** Those of the manifest, if that ends at `endOffset`. */
@@ -30,9 +32,11 @@ export interface RejoinFacts {
   readonly local: LocalRange;
   /**
    * How the logs compare at their last shared offset. Undefined if there is none. `uncommitted`: they
-   * differ only above the high watermark.
+   * differ only above the high watermark. `unknown`: the stored log has deleted or lost that offset.
    */
-  readonly overlap: "same" | "uncommitted" | "different" | undefined;
+  readonly overlap: "same" | "uncommitted" | "different" | "unknown" | undefined;
+  /** This cluster's record at that offset may have been written after a rollback. */
+  readonly mayBeNewRecord: boolean;
   /** The partition has waited for the store since `ottla cluster recover`. */
   readonly isRecovered: boolean;
   /** The replica has neither followed a leader nor taken a write since the broker started. */
@@ -44,6 +48,26 @@ export interface RejoinFacts {
 export function isSameBatch(a: BatchHeader, b: BatchHeader): boolean {
   if (a.leaderEpoch !== b.leaderEpoch || lastOffset(a) !== lastOffset(b)) return false;
   return isCompacted(a) || isCompacted(b) ? a.maxTimestamp === b.maxTimestamp : a.crc === b.crc;
+}
+
+/** The notes that a cluster writes when it runs on metadata that is older than the store. */
+export interface Kept {
+  /** A note keeps objects that a leader has set aside, and that are no clone's. */
+  readonly isKept: boolean;
+  /** A note of the whole topic keeps the objects from this offset on, even those that the log has dropped since. */
+  readonly keptFrom: Offset | undefined;
+}
+
+/**
+ * Whether a leader epoch is known to precede any rollback. Old disks write in a new epoch, and a leader
+ * tiers nothing before it has set the newer objects aside with a note.
+ */
+export function precedesRollback(
+  epoch: LeaderEpoch,
+  { committed, isKept, keptFrom }: Kept & Pick<RejoinFacts, "committed">,
+): boolean {
+  if (isKept || keptFrom !== undefined) return false;
+  return committed?.tiered === true && epoch <= committed.lastEpoch;
 }
 
 /** Puts the objects of `older` before `log`. Undefined if none of them ends where it starts. */
@@ -70,6 +94,7 @@ const CASES: readonly (readonly [name: string, Take, applies: (it: RejoinFacts) 
   ["written-by-clone", "needed", (it) => !it.isRecovered && it.mayBeOfClone],
   ["same-records", "all", (it) => it.overlap === "same"],
   ["other-records", "needed", (it) => it.overlap === "different"],
+  ["maybe-new-records", "needed", (it) => it.overlap !== undefined && it.mayBeNewRecord],
   ["deposed-survivor", "all", (it) => it.overlap === "uncommitted" && isDeposed(it)],
   ["other-tail", "needed", (it) => it.overlap === "uncommitted"],
   ["epochs-agree", "all", epochsAgree],
@@ -104,17 +129,17 @@ export function planRejoin(facts: RejoinFacts): { reason: string; next: StoredLo
 }
 
 /**
- * A clone that ran while this cluster was down leaves the same objects as a history that was rolled back.
- * Only the operator knows which it was, and must say so if clients would see a difference.
+ * Only the operator knows whether a clone has used the store, and whether old disks have taken writes.
+ * They must say so if clients would see a difference under the `other` answer.
  */
-export function needsChoice(facts: RejoinFacts): boolean {
+export function needsChoice(facts: RejoinFacts, other: Partial<RejoinFacts>): boolean {
   const { committed, local } = facts;
   const own = committed?.tiered ? committed : { startOffset: local.logStartOffset, endOffset: 0 };
   const served = (assumed: RejoinFacts): string => {
     const { startOffset, endOffset } = planRejoin(assumed).next ?? own;
     return `${startOffset} to ${Math.max(endOffset, local.logEndOffset)}`;
   };
-  return served(facts) !== served({ ...facts, mayBeOfClone: true });
+  return served(facts) !== served({ ...facts, ...other });
 }
 
 function partToTake(facts: RejoinFacts, take: Take): StoredLog | undefined {
@@ -123,7 +148,8 @@ function partToTake(facts: RejoinFacts, take: Take): StoredLog | undefined {
   // Until the store is part of the log, records below the local start are deleted ones.
   const deletedBelow = isTiered || isRecovered ? 0 : local.logStartOffset;
   const startOffset = Math.max(stored.startOffset, committed?.startOffset ?? 0, deletedBelow);
-  if (take === "all") return { ...stored, startOffset };
+  if (take === "all")
+    return { ...stored, startOffset: Math.max(startOffset, stored.deletedBelow ?? 0) };
   if (!isTiered || (hasManifest && local.logStartOffset <= committed.endOffset)) return undefined;
   const neededEnd = Math.max(committed.endOffset, local.logStartOffset);
   const objects = stored.objects.filter(({ baseOffset }) => baseOffset < neededEnd);

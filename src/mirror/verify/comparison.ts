@@ -3,9 +3,10 @@
  * times, so a record that only one side has is a *suspect*. It is cleared by a later record of its key.
  * A tombstone is also cleared if the other side has no value for its key.
  */
-import { equalBytes } from "../../core/base/bytes.ts";
+
 import { SipHash } from "../../core/base/sip-hash.ts";
 import type { Offset, PartitionIndex } from "../../core/model/ids.ts";
+import { differingField } from "../../core/record/compare-records.ts";
 import type { StoredRecord } from "../../core/record/records.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { type Side, SideCursor } from "./side.ts";
@@ -197,21 +198,4 @@ export class Comparison {
 function hashOf(key: Uint8Array): number {
   HASH.hash(key, 0, key.length);
   return (HASH.words[0] as number) * 2 ** 21 + ((HASH.words[1] as number) >>> 11);
-}
-
-function differingField(left: StoredRecord, right: StoredRecord): string | undefined {
-  if (!isSame(left.key, right.key)) return "keys";
-  if (!isSame(left.value, right.value)) return "values";
-  if (left.timestamp !== right.timestamp) return "timestamps";
-  const hasSameHeaders =
-    left.headers.length === right.headers.length &&
-    left.headers.every(
-      ({ key, value }, at) =>
-        key === right.headers[at]?.key && isSame(value, right.headers[at].value),
-    );
-  return hasSameHeaders ? undefined : "headers";
-}
-
-function isSame(left: Uint8Array | null, right: Uint8Array | null): boolean {
-  return left === null || right === null ? left === right : equalBytes(left, right);
 }

@@ -3,9 +3,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { DORMANT_TIERING } from "../../core/config/values.ts";
 import { MetadataDelta } from "../../core/metadata/delta.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
-import { NO_REMOTE_LOG } from "../../core/metadata/remote-logs.ts";
 import { isTieredTopic } from "../../core/metadata/remote-settings.ts";
-import type { TopicId } from "../../core/model/ids.ts";
 import { REMOTE_STORAGE_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { type CatalogTopic, longerRetention } from "../../core/tier/catalog.ts";
 import type { ReplicaName } from "../storage/log-api.ts";
@@ -16,15 +14,13 @@ interface Sources {
   readonly topics: readonly CatalogTopic[];
   /** The tokens in the store. The recovered cluster takes them as its own. */
   readonly tokens: readonly string[];
-  /** A cluster that has run since a topic's description may have reused the offsets that it shows as deleted. */
-  readonly hasRunSince: (topicId: TopicId) => boolean;
   readonly replicas: readonly ReplicaName[];
   readonly config: BrokerConfig;
 }
 
 export function withCatalogTopics(
   before: MetadataImage,
-  { topics, tokens, hasRunSince, replicas, config }: Sources,
+  { topics, tokens, replicas, config }: Sources,
 ): { readonly image: MetadataImage; readonly changes: readonly string[] } {
   if (before.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) {
     return { image: withUnknownReplicas(before, replicas, config), changes: [] };
@@ -59,7 +55,7 @@ export function withCatalogTopics(
   );
   const delta = new MetadataDelta(image);
   for (const topic of listed.values()) {
-    const { topicId, name, startOffsets } = topic;
+    const { name } = topic;
     const settings = isTieredTopic(image, name)
       ? longerRetention(image, topic, config.properties)
       : { "cleanup.policy": "delete", ...topic.configs };
@@ -68,18 +64,6 @@ export function withCatalogTopics(
     }
     const text = Object.entries(settings).map((pair) => pair.join("="));
     if (text.length > 0) changes.push(`Topic ${name} gets its newer settings: ${text.join(", ")}.`);
-    for (const [partition, startOffset] of startOffsets.entries()) {
-      const log = image.remoteLogs.get(topicId)?.get(partition) ?? {
-        ...NO_REMOTE_LOG,
-        revision: 0,
-      };
-      if (startOffset <= log.startOffset) continue;
-      if (hasRunSince(topicId) && before.topics.get(topicId)?.partitions[partition] !== undefined)
-        changes.push(
-          `Deleted records of ${name}-${partition} before offset ${startOffset} may return, because the cluster may have reused their offsets.`,
-        );
-      else delta.replay({ type: "remote-log", topicId, partition, ...log, startOffset });
-    }
   }
   delta.replay({
     type: "remote-tokens",

@@ -3,18 +3,21 @@
  * its partition's newest objects by itself, and the plan shows what it will find.
  */
 
+import { compareText } from "../../core/base/text.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { recoveriesOf } from "../../core/metadata/recoveries.ts";
 import { isTieredTopic } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { type LeaderEpoch, type Offset, partitionKey, type TopicId } from "../../core/model/ids.ts";
-import { dataFolder, timeOfToken } from "../../core/tier/keys.ts";
+import { type LeaderEpoch, type Offset, partitionKey } from "../../core/model/ids.ts";
+import { dataFolder } from "../../core/tier/keys.ts";
+import { precedesRollback } from "../../core/tier/rejoin-rules.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { StoredReplica } from "../storage/directory/inventory.ts";
 import { inParallel } from "../storage/in-parallel.ts";
 import { Bucket } from "../tiering/bucket.ts";
 import { listPartition } from "../tiering/partition-folder.ts";
+import { WRITTEN_OR_NOT } from "../tiering/rejoin/decide.ts";
 import { findStoredLog } from "../tiering/rejoin/stored-log.ts";
 import {
   type KeptNote,
@@ -79,8 +82,7 @@ export async function withFoundTopics(
   }
   const image = withUnknownReplicas(before, replicas, config);
   const partitions = tieredPartitions(image).map(({ row }) => row);
-  const changes = deletionWarnings(error === null ? [] : partitions.map(({ topic }) => topic));
-  const tiered = { url: bucket?.store.url ?? null, error, partitions, changes, kept: [] };
+  const tiered = { url: bucket?.store.url ?? null, error, partitions, changes: [], kept: [] };
   return { image, tiered, storedEpochs: new Map() };
 }
 
@@ -114,18 +116,9 @@ async function readStore(
   const notes = await keptNotes(bucket);
   const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
   const topics = [...notes.flatMap(({ topic }) => topic ?? []), ...foreign.topics];
-  const ranUntilMs = Math.max(...before.remoteTokens.map(timeOfToken));
-  const hasRunSince = (id: TopicId): boolean =>
-    ranUntilMs > foreign.createdMs || !foreign.topics.some(({ topicId }) => topicId === id);
   const others = topicIds.filter((id) => !topics.some(({ topicId }) => topicId === id));
   topics.push(...(await uncatalogedTopics(bucket, before, others, foreign)));
-  const { image, changes } = withCatalogTopics(before, {
-    topics,
-    tokens,
-    hasRunSince,
-    replicas,
-    config,
-  });
+  const { image, changes } = withCatalogTopics(before, { topics, tokens, replicas, config });
   // A topic that only the disk knows may have been tiered after the last catalog.
   const isKnown = ([id, { name }]: [string, { name: string }]): boolean =>
     before.topics.has(id) || isTieredTopic(image, name);
@@ -134,7 +127,9 @@ async function readStore(
 
   const onDisk = new Map(replicas.map((one) => [partitionKey(one.topicId, one.partition), one]));
   const storedEpochs = new Map<string, LeaderEpoch>();
-  const overtaken: string[] = [];
+  const listed = new Map(topics.map((topic) => [topic.topicId, topic]));
+  const returning: string[] = [];
+  const waiting: string[] = [];
   const all = tieredPartitions(image);
   await inParallel(all, PARTITIONS_AT_ONCE_COUNT, async (one) => {
     const { at, committed, row } = one;
@@ -145,32 +140,27 @@ async function readStore(
     const search = { bucket, codecs, at, folder, committed, isKept, keptFrom };
     const { objects = [], ...log } = (await findStoredLog(search)) ?? NO_LOG;
     const knownStart = committed?.startOffset ?? 0;
-    const startOffset = Math.max(log.startOffset, Math.min(knownStart, keptFrom ?? knownStart));
+    const startOffset = Math.max(
+      log.startOffset,
+      log.deletedBelow ?? 0,
+      Math.min(knownStart, keptFrom ?? knownStart),
+    );
     const endOffset = Math.max(startOffset, log.endOffset);
     const names = new Set(folder.map(({ name }) => name));
     const localStart = committed?.tiered === true ? (onDisk.get(key)?.logStartOffset ?? 0) : 0;
     const hasMissingObjects =
       endOffset < Math.max(row.knownEndOffset, localStart) ||
       objects.some((object) => object.endOffset > startOffset && !names.has(object.name));
-    // This metadata has deleted offsets that it never uploaded. Stored records there may be another history's.
-    const own = before.remoteLogs.get(at.topicId)?.get(at.partition);
-    const covered = objects.filter(
-      ({ baseOffset, endOffset: end, trimmedOffset = baseOffset }) =>
-        own !== undefined &&
-        end > own.endOffset &&
-        trimmedOffset < own.startOffset &&
-        own.endOffset < own.startOffset,
-    );
-    if (covered[0] !== undefined) {
-      const reason = `objects from offset ${covered[0].baseOffset} on do not join the log of partition ${at.partition}`;
-      kept.push({ ...at, name: row.topic, objects: covered.map(({ name }) => name), reason });
+    const name = `${row.topic}-${at.partition}`;
+    const listedStart = listed.get(at.topicId)?.startOffsets[at.partition] ?? 0;
+    if (listedStart > startOffset)
+      returning.push(`Deleted records of ${name} before offset ${listedStart} may return.`);
+    const local = onDisk.get(key);
+    if (local !== undefined && !precedesRollback(local.leaderEpoch, search)) {
+      const lastShared = Math.min(local.logEndOffset, log.endOffset) - 1;
+      const firstUntiered = Math.max(local.logStartOffset, knownStart, row.knownEndOffset);
+      if (firstUntiered <= lastShared && lastShared < log.startOffset) waiting.push(name);
     }
-    const firstLocal = Math.max(
-      row.knownEndOffset,
-      own?.startOffset ?? 0,
-      onDisk.get(key)?.logStartOffset ?? 0,
-    );
-    if (before.topics.has(at.topicId) && startOffset > firstLocal) overtaken.push(row.topic);
     one.row = {
       ...row,
       ...(startOffset < endOffset && { startOffset, endOffset }),
@@ -182,20 +172,23 @@ async function readStore(
     url: bucket.store.url,
     error: null,
     partitions,
-    changes: [...changes, ...deletionWarnings(overtaken)],
+    changes: [
+      ...changes,
+      ...returning.sort(compareText),
+      ...choiceWarning(waiting.sort(compareText)),
+    ],
     kept,
   };
   return { image, tiered, storedEpochs };
 }
 
-/** A leader cannot always tell new records from those that the stored log has deleted. */
-function deletionWarnings(topics: readonly string[]): string[] {
-  const names = [...new Set(topics)].sort().join(", ");
-  const warning = `Local records of ${names} may be deleted where the stored log starts after them. If these disks took writes after a rollback, save those first.`;
-  return names === "" ? [] : [warning];
+/** Only for the survivor's own replicas. A leader logs the same question. */
+function choiceWarning(partitions: readonly string[]): string[] {
+  const warning = `These partitions may serve no clients until you decide: ${partitions.join(", ")}. ${WRITTEN_OR_NOT}.`;
+  return partitions.length === 0 ? [] : [warning];
 }
 
-const NO_LOG = { objects: undefined, startOffset: 0, endOffset: 0 };
+const NO_LOG = { objects: undefined, startOffset: 0, deletedBelow: 0, endOffset: 0 };
 
 function tieredPartitions(image: MetadataImage) {
   const topics = [...image.topics.values()].filter(({ name }) => isTieredTopic(image, name));

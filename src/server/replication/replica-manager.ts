@@ -10,11 +10,7 @@ import type { ControllerRequestName, ControllerRequests } from "../../core/metad
 import { EMPTY_IMAGE, type MetadataImage, type TopicImage } from "../../core/metadata/image.ts";
 import { predatesRewind } from "../../core/metadata/mirror-cuts.ts";
 import { suspendedLimits } from "../../core/metadata/mirrors.ts";
-import {
-  awaitsStore,
-  isRecoveryBetween,
-  isRecoveryBetweenEpochs,
-} from "../../core/metadata/recoveries.ts";
+import { isRecoveryBetween, isRecoveryBetweenEpochs } from "../../core/metadata/recoveries.ts";
 import type { RemoteLog } from "../../core/metadata/remote-logs.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import {
@@ -298,10 +294,6 @@ export class ReplicaManager implements ReplicaOwner {
   tieredLogOf({ topicId, partition }: TopicPartition): RemoteLog | undefined {
     const log = this.#image?.remoteLogs.get(topicId)?.get(partition);
     return log?.tiered === true ? log : undefined;
-  }
-
-  awaitsStore(at: TopicPartition): boolean {
-    return this.#image !== undefined && awaitsStore(this.#image, at);
   }
 
   follow(replica: FollowerReplica): void {

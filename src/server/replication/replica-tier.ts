@@ -15,8 +15,6 @@ export interface TierOwner {
   readonly tier: RemoteTier;
   /** The partition's remote log, if it is tiered. */
   tieredLogOf(name: ReplicaName): RemoteLog | undefined;
-  /** After a recovery, the remote log's start is in doubt until the leader has searched the store. */
-  awaitsStore(name: ReplicaName): boolean;
 }
 
 interface TieredReplica {
@@ -158,12 +156,10 @@ export class ReplicaTier implements TieredRecords {
     if (tiering === undefined && committed === undefined) {
       return log.applyRetention(nowMs, deletableEnd);
     }
-    const isStartSure = !this.#owner.awaitsStore(this.#replica.name);
     this.#retentions ??= new Serial();
     return this.#retentions.run(async () => {
       const isJoined = committed !== undefined && continuesRemote(log, committed);
-      if (isJoined && isStartSure)
-        await log.raiseLogStart(Math.min(committed.startOffset, highWatermark));
+      if (isJoined) await log.raiseLogStart(Math.min(committed.startOffset, highWatermark));
       if (tiering === undefined || tiering.copyDisabled) {
         return log.applyRetention(nowMs, deletableEnd);
       }

@@ -1,17 +1,15 @@
 /** Finds the kept records of an object store that the cluster's consumers cannot read. */
-import { isDeepStrictEqual } from "node:util";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.ts";
 import type { Admin } from "../../../client/index.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../core/record/batch.ts";
-import { decodeRecords } from "../../../core/record/records.ts";
 import type { RemovedRecords } from "../../../mirror/cuts/removed-records.ts";
 import type { Page, Side } from "../../../mirror/verify/side.ts";
-import { type Codecs, openBatch } from "../../../ports/codecs.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { Bucket } from "../../../server/tiering/bucket.ts";
 import { keptBatches, keptPartitions } from "../../../server/tiering/kept-batches.ts";
+import { recordsOnlyIn } from "../../../server/tiering/rejoin/same-records.ts";
 import { keptNotes } from "../../../server/tiering/sweep/kept.ts";
 import { targetSide } from "../../mirror/verify-target.ts";
 
@@ -86,24 +84,6 @@ export async function salvage(
       `no note in ${store.url} names topic ${only}`,
     );
   return results;
-}
-
-/** Headers prove nothing: two histories can share them, and a copy that has lost records has another checksum. */
-async function recordsOnlyIn(
-  batch: Batch,
-  others: readonly Batch[],
-  codecs: Codecs,
-): Promise<ReturnType<typeof decodeRecords>> {
-  // A Buffer never equals a plain Uint8Array.
-  const decode = async (one: Batch) =>
-    decodeRecords(one.header, new Uint8Array(await openBatch(one, codecs)));
-  let records = await decode(batch);
-  for (const other of others) {
-    const theirs = await decode(other);
-    const byOffset = new Map(theirs.map((record) => [record.offset, record]));
-    records = records.filter((record) => !isDeepStrictEqual(record, byOffset.get(record.offset)));
-  }
-  return records;
 }
 
 /** The batch that ends at an offset, if a `read_committed` consumer gets it. */

@@ -33,19 +33,16 @@ export async function keepTheRest(
     range !== undefined && log.logStartOffset > Math.max(range.startOffset, range.endOffset);
   // A log that was not tiered throughout may share its revisions with another history.
   const isMixed = (!tiered || keptFrom !== undefined) && (await hasOtherRecords(search, log, next));
-  const deletedBelow = Math.min(startOffset, log.logStartOffset);
+  const deletedUntiered = startOffset > (tiered ? endOffset : 0);
   const isLeft = (one: FolderObject): boolean => {
     if (hasGap || isMixed || (next === undefined && tiered && !hasManifest)) return true;
-    // This cluster has deleted offsets that it never uploaded, so the object is another history's.
-    if (tiered && endOffset <= one.offset && one.offset < deletedBelow) return true;
     const isUnknown = keptFrom !== undefined || one.revision > revision;
     if (next === undefined || next.hasRival || one.offset >= next.endOffset) return isUnknown;
+    // This cluster's deletion may have been of other records at the same offsets.
+    if (one.offset < startOffset) return deletedUntiered && isUnknown;
     // Without a recovery, it may be a clone that has deleted the oldest records.
-    return (
-      (!isRecovered || keptFrom !== undefined) &&
-      one.offset >= startOffset &&
-      one.offset < next.startOffset
-    );
+    const isDropped = one.offset < (next.objects[0]?.baseOffset ?? next.startOffset);
+    return isDropped && (!isRecovered || keptFrom !== undefined);
   };
   // Where revisions prove nothing, one object of another history casts doubt on all.
   const isInDoubt = !tiered && folder.some((one) => one.name.endsWith(".log") && isLeft(one));

@@ -6,40 +6,27 @@ import type { PartitionLog } from "../../storage/log-api.ts";
 import { hasSameRecords } from "./same-records.ts";
 import { type Search, storedBatchAt } from "./stored-log.ts";
 
-/** `doubtful`: no record can be compared, and it is not clear whether the log took writes after a rollback. */
-type Overlap = RejoinFacts["overlap"] | "doubtful";
+type Overlap = RejoinFacts["overlap"];
 
 export async function overlapOf(
   { log, highWatermark }: { readonly log: PartitionLog; readonly highWatermark: Offset },
   search: Search,
   stored: StoredLog,
 ): Promise<Overlap> {
-  const isTiered = search.committed?.tiered === true;
+  const tiered = search.committed?.tiered ? search.committed : undefined;
   const below = async (end: Offset): Promise<Overlap> => {
-    const offset = Math.min(end, stored.endOffset, log.logEndOffset) - 1;
-    if (offset < log.logStartOffset) return undefined;
+    const offset = Math.min(end, stored.endOffset) - 1;
+    if (offset < (tiered?.startOffset ?? log.logStartOffset)) return undefined;
     const remote = await storedBatchAt(search, stored, offset);
+    if (remote === undefined) return "unknown";
+    // `findStoredLog` has compared the tiered records.
+    if (offset < log.logStartOffset || offset >= log.logEndOffset) return undefined;
     const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
-    if (remote !== undefined)
-      return local && (await hasSameRecords(local, remote, search.codecs)) ? "same" : "different";
-    // A lost object must not replace records that the log has.
-    if (offset >= stored.startOffset) return isTiered ? undefined : "different";
-    // The stored log has deleted the offset. A note does not prove a write, and producers choose timestamps.
-    const hasServed = search.isKept || (search.keptFrom !== undefined && !isTiered);
-    const isNewer = (local?.header.maxTimestamp ?? 0) > lastUploadMs(search, stored);
-    if (hasServed !== isNewer) return "doubtful";
-    return isNewer ? "different" : undefined;
+    return local && (await hasSameRecords(local, remote, search.codecs)) ? "same" : "different";
   };
-  const overlap = await below(log.logEndOffset);
+  const overlap = await below(Math.max(log.logEndOffset, tiered?.endOffset ?? 0));
   if (overlap !== "different") return overlap;
-  const committed = await below(highWatermark);
-  return committed === "same" || committed === undefined ? "uncommitted" : "different";
-}
-
-/** By the store's clock. Infinity if the log has neither a manifest nor an object. */
-function lastUploadMs({ folder }: Search, { endOffset, objects }: StoredLog): number {
-  const last =
-    folder.findLast(({ name, offset }) => name.endsWith(".manifest") && offset === endOffset) ??
-    folder.find(({ name }) => name === objects.at(-1)?.name);
-  return last?.modifiedMs ?? Number.POSITIVE_INFINITY;
+  return (await below(Math.min(highWatermark, log.logEndOffset))) === "different"
+    ? "different"
+    : "uncommitted";
 }

@@ -7,18 +7,12 @@ import {
   type RemoteLog,
 } from "../../../core/metadata/remote-logs.ts";
 import type { UnknownChanges } from "../../../core/metadata/remote-settings.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
 import { hasClone } from "../../../core/tier/clones.ts";
 import { lostMarkers, markersToCommit } from "../../../core/tier/joining.ts";
 import { type Origin, objectName } from "../../../core/tier/keys.ts";
-import {
-  lastEpochOf,
-  needsChoice,
-  planRejoin,
-  type StoredLog,
-} from "../../../core/tier/rejoin-rules.ts";
+import { lastEpochOf, type StoredLog } from "../../../core/tier/rejoin-rules.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
 import type { Bucket } from "../bucket.ts";
@@ -28,8 +22,8 @@ import { keptNotes, keptOf, markFork } from "../sweep/kept.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import { ManifestDraft } from "../upload/manifest-draft.ts";
+import { decide } from "./decide.ts";
 import { keepTheRest } from "./keep-the-rest.ts";
-import { overlapOf } from "./overlap.ts";
 import { findStoredLog, listedLog } from "./stored-log.ts";
 
 export interface RejoinContext {
@@ -50,20 +44,6 @@ export interface RejoinContext {
   readonly hasAsked: boolean;
   /** Whether the objects of the current leader epoch can be this leader's own. */
   readonly mayHaveUploaded: boolean;
-}
-
-const ROLLBACK_OR_CLONE =
-  "If the disks were rolled back, stop the cluster and run `ottla cluster recover`. If a clone has used the store, stop it and run `ottla config alter --cluster --set remote.log.unknown.changes=ignore`";
-const WRITTEN_OR_NOT =
-  "The two have no record to compare. If the waiting partitions took no writes since the disks were rolled back, run `ottla config alter --cluster --set remote.log.unknown.changes=replace`. Otherwise set it to ignore, which keeps this cluster's records, and salvage the stored ones";
-
-export class ChoiceNeeded extends OttlaError {
-  constructor(stored: StoredLog, startOffset: Offset, endOffset: Offset, advice: string) {
-    super(
-      "LEADER_NOT_AVAILABLE",
-      `the log in the object store starts at ${stored.startOffset} and ends at ${stored.endOffset}, but this cluster's starts at ${startOffset} and ends at ${endOffset}. ${advice}`,
-    );
-  }
 }
 
 /** Each epoch costs a metadata record. Only a recovery that this cluster lacks explains a longer way. */
@@ -94,32 +74,13 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   context.hold();
   // This ends the writes, and proves that the folder has no objects of a later leader of this cluster.
   const leaderEpoch = await raiseEpoch(context, epoch, canPass ? storedEpoch : epoch);
-  let committed = committedNow();
-  const history = { isRecovered, isIdle: context.isIdleSinceStart(), mayBeOfClone };
-  let overlap = stored && (await overlapOf(context, { ...search, committed }, stored));
-  if (overlap === "doubtful") {
-    const canTake = isRecovered || (isStale && history.isIdle && !mayBeOfClone);
-    // `accept` may have been set for another partition, and does not agree to a loss of records.
-    if (canTake && choice !== "replace" && choice !== "ignore")
-      throw new ChoiceNeeded(stored!, log.logStartOffset, log.logEndOffset, WRITTEN_OR_NOT);
-    overlap = choice === "replace" ? undefined : "different";
-  }
-  // The recovery may have taken the start from the other history, which deleted other records.
-  if (isRecovered && overlap === "different") committed = fromAtMost(committed, log.logStartOffset);
-  const known = fromAtMost(committed, keptFrom);
-  const facts = { committed: known, hasManifest, local: log, overlap, ...history };
-  const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
-  if (choice === "wait" && stored && needsChoice({ ...facts, stored }))
-    throw new ChoiceNeeded(
-      stored,
-      knownStart,
-      Math.max(knownEnd, log.logEndOffset),
-      ROLLBACK_OR_CLONE,
-    );
-  const { next, reason } = stored ? planRejoin({ ...facts, stored }) : {};
+  const committed = committedNow();
+  const known = { ...search, committed: fromAtMost(committed, keptFrom) };
+  const state = { hasManifest, isRecovered, isIdle: context.isIdleSinceStart(), mayBeOfClone };
+  const { next, reason } = stored ? await decide(context, known, { ...state, stored }) : {};
 
   await markFork(ports, bucket);
-  await keepTheRest(context, { ...search, committed: known }, { next, hasManifest, ...history });
+  await keepTheRest(context, known, { ...state, next });
   const revision =
     1 + folder.reduce((max, one) => Math.max(max, one.revision), committed?.revision ?? 0);
   const saved = next && (await save(context, next, { leaderEpoch, revision }));
@@ -130,6 +91,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const fields = { topic: name.topic, partition: name.partition, startOffset, endOffset, reason };
   if (saved === undefined) ports.logger.info("took no records from the object store", fields);
   else {
+    const { startOffset: knownStart, endOffset: knownEnd } = committed ?? NO_REMOTE_LOG;
     const level = isRecovered ? "info" : "warn";
     const message = "found the tiered records in the object store";
     ports.logger[level](message, { ...fields, knownStart, knownEnd });
@@ -191,6 +153,7 @@ async function save(
       : { ...one, hasForeignProducers: true },
   );
   const draft = new ManifestDraft(bucket, name, { pages: [], objects, epochs });
+  draft.startOffset = startOffset;
   draft.tieredTopic = tieredTopicOf(watch.image(), name.topicId, ports.clock.wallMs());
   const last = objects.at(-1);
   const footer = last && (await unlessDamaged(bucket.readFooter(name, last)));

@@ -19,7 +19,8 @@ import { Bucket } from "../bucket.ts";
 import { isSoleOwner } from "../sweep/tokens.ts";
 import { assertLeads } from "../upload/partition-commits.ts";
 import { StoreTurns } from "../upload/store-turns.ts";
-import { ChoiceNeeded, type RejoinContext, rejoin } from "./rejoin.ts";
+import { ChoiceNeeded } from "./decide.ts";
+import { type RejoinContext, rejoin } from "./rejoin.ts";
 
 export interface RejoinerOptions extends Pick<RejoinContext, "send" | "watch"> {
   readonly bucket: () => Bucket;

@@ -1,21 +1,37 @@
-/** Compares two batches that may be of different histories. */
+/** Compares batches that may be of different histories. */
 
+import type { Offset } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
-import { decodeRecords } from "../../../core/record/records.ts";
+import { differingField } from "../../../core/record/compare-records.ts";
+import { decodeRecords, type StoredRecord } from "../../../core/record/records.ts";
 import { isSameBatch } from "../../../core/tier/rejoin-rules.ts";
 import { type Codecs, openBatch } from "../../../ports/codecs.ts";
 
-/** A batch that lost records has a new checksum, so the keys and values that both still have decide. */
+/** A batch that lost records has a new checksum, so the records that both still have decide. */
 export async function hasSameRecords(a: Batch, b: Batch, codecs: Codecs): Promise<boolean> {
   if (!isSameBatch(a.header, b.header)) return false;
   if (a.header.crc === b.header.crc) return true;
-  const checksumsOf = async (batch: Batch): Promise<Map<number, string>> =>
-    new Map(
-      decodeRecords(batch.header, await openBatch(batch, codecs)).map(({ key, offset, value }) => [
-        offset,
-        [key, value].map((bytes) => bytes && codecs.crc32c(bytes)).join(),
-      ]),
-    );
-  const [ours, theirs] = [await checksumsOf(a), await checksumsOf(b)];
-  return [...ours].every(([offset, sum]) => (theirs.get(offset) ?? sum) === sum);
+  const [ours, theirs] = [await recordsOf(a, codecs), await recordsOf(b, codecs)];
+  return [...ours].every(([offset, one]) => !differingField(one, theirs.get(offset) ?? one));
+}
+
+/** Headers prove nothing: two histories can share them. */
+export async function recordsOnlyIn(
+  batch: Batch,
+  others: readonly Batch[],
+  codecs: Codecs,
+): Promise<StoredRecord[]> {
+  const records = await recordsOf(batch, codecs);
+  for (const other of others) {
+    for (const [offset, theirs] of await recordsOf(other, codecs)) {
+      const ours = records.get(offset);
+      if (ours !== undefined && !differingField(ours, theirs)) records.delete(offset);
+    }
+  }
+  return [...records.values()];
+}
+
+async function recordsOf(batch: Batch, codecs: Codecs): Promise<Map<Offset, StoredRecord>> {
+  const records = decodeRecords(batch.header, await openBatch(batch, codecs));
+  return new Map(records.map((record) => [record.offset, record]));
 }

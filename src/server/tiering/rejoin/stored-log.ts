@@ -6,6 +6,7 @@ import { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { compareOrigins, originOf } from "../../../core/tier/keys.ts";
 import {
   decidedCount,
+  type Kept,
   lastEpochOf,
   type StoredLog,
   withEarlier,
@@ -15,7 +16,6 @@ import type { Bucket } from "../bucket.ts";
 import { readListed } from "../manifest-reader.ts";
 import { type FolderObject, logsByPrecedence } from "../partition-folder.ts";
 import { StoredObject } from "../stored-object.ts";
-import type { Kept } from "../sweep/kept.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
 import { hasSameRecords } from "./same-records.ts";
 
@@ -40,7 +40,7 @@ export async function findStoredLog(search: Search): Promise<StoredLog | undefin
     // A copy for backups can give way, because the local log has its records.
     log = withEarlier(older, log) ?? (committed?.tiered === true ? log : older);
   }
-  return log;
+  return log && { ...log, deletedBelow: Math.min(log.deletedBelow ?? 0, keptFrom) };
 }
 
 /** Undefined if the manifest or one of its pages is lost. */
@@ -50,9 +50,10 @@ export async function listedLog(
 ): Promise<StoredLog | undefined> {
   const { lost, manifest, objects } = await readListed(bucket, at, name);
   if (name === null || manifest === undefined || lost.length > 0) return undefined;
-  const { epochs, markers } = manifest;
+  const { epochs, markers, startOffset: deletedBelow } = manifest;
   const endOffset = Number.parseInt(name, 10);
-  return { objects, epochs, markers, startOffset: objects[0]?.baseOffset ?? endOffset, endOffset };
+  const startOffset = objects[0]?.baseOffset ?? endOffset;
+  return { objects, epochs, markers, startOffset, deletedBelow, endOffset };
 }
 
 /** Undefined if the log lacks the offset, or its object is lost. */
@@ -165,6 +166,7 @@ async function extend(
     epochs: epochs.starts,
     markers: added.length === 0 ? base.markers : undefined,
     startOffset: base.startOffset,
+    deletedBelow: base.deletedBelow,
     endOffset: added.at(-1)?.entry.endOffset ?? base.endOffset,
   };
 }

@@ -7,7 +7,6 @@ import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { isRejoined, recoveriesOf } from "../../../core/metadata/recoveries.ts";
 import { isTieredTopic } from "../../../core/metadata/remote-settings.ts";
 import {
-  type Offset,
   type PartitionIndex,
   type TopicId,
   type TopicPartition,
@@ -15,6 +14,7 @@ import {
 } from "../../../core/model/ids.ts";
 import { type CatalogTopic, shortfallOf } from "../../../core/tier/catalog.ts";
 import { dayOf, forksFolder, keptFolder, timeOfPointId } from "../../../core/tier/keys.ts";
+import type { Kept } from "../../../core/tier/rejoin-rules.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Bucket } from "../bucket.ts";
 import { unlessDamaged } from "../unless-damaged.ts";
@@ -56,13 +56,6 @@ export async function keptNotes(bucket: Bucket, ofTopic: TopicId = ""): Promise<
 }
 
 /** What a recovery may take back from a partition's folder, although its revisions are used. */
-export interface Kept {
-  /** A note keeps objects that a leader has set aside, and that are no clone's. */
-  readonly isKept: boolean;
-  /** A note of the whole topic keeps the objects from this offset on, even those that the log has dropped since. */
-  readonly keptFrom: Offset | undefined;
-}
-
 export function keptOf(notes: readonly KeptNote[], at: TopicPartition): Kept {
   const own = notes.filter(({ topicId }) => topicId === at.topicId);
   const whole = own.find(({ objects }) => objects === undefined);

@@ -17,6 +17,7 @@ export class ManifestDraft {
   /** See `Manifest`. */
   cleanedOffset: Offset | undefined;
   tieredTopic: TieredTopic | undefined;
+  startOffset: Offset | undefined;
   markers: Manifest["markers"];
   readonly #bucket: Bucket;
   readonly #at: TopicPartition;
@@ -32,6 +33,7 @@ export class ManifestDraft {
     this.#objects = [...manifest.objects];
     this.epochs = new LeaderEpochs(manifest.epochs);
     this.cleanedOffset = manifest.cleanedOffset;
+    this.startOffset = manifest.startOffset;
   }
 
   get dataBytes(): number {
@@ -97,6 +99,7 @@ export class ManifestDraft {
       epochs: this.epochs.starts,
       cleanedOffset: this.cleanedOffset,
       tieredTopic: this.tieredTopic,
+      startOffset: this.startOffset,
       markers: this.markers,
     });
     return name;

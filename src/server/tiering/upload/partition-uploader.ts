@@ -50,6 +50,8 @@ export class PartitionUploader {
   /** The backup whose latest attempt has all that it needs of this partition. */
   #capturedFor: string | undefined;
   #intervalsCount = 0;
+  /** The start that a tiered log's manifest should have. */
+  #startGoal: Offset = 0;
 
   constructor(shared: UploadResources, leader: LeaderReplica) {
     this.leader = leader;
@@ -87,9 +89,10 @@ export class PartitionUploader {
   /** Uploads what is due, applies retention, and follows the topic's settings. */
   async maintain(): Promise<void> {
     this.lag();
-    // Later records wait for the next call, so that a backup gets its turn on a busy partition.
+    // Later records and deletions wait for the next call, so that a backup gets its turn on a busy partition.
     const { highWatermark } = this.leader;
     await this.#work.run(async () => {
+      this.#startGoal = this.commits.remote?.startOffset ?? 0;
       const round = await this.#rounds(undefined, highWatermark);
       const isDue = ++this.#intervalsCount % ERASURE_INTERVALS === 0;
       if (isDue && this.#mayHoldErased(round)) await this.#repairedRounds(undefined, highWatermark);
@@ -286,7 +289,7 @@ export class PartitionUploader {
         ? remote?.tiered === true && remote.sizeBytes > 0
         : summary?.first !== undefined &&
           this.#writer.isDropped(round, summary.first, kept.sizeBytes);
-    if (uploads || drops) {
+    if (uploads || drops || this.#lacksStart(round, summary)) {
       await this.#writer.rewrite(round, uploads);
     } else if (kept === undefined && remote?.tiered === false) {
       await this.commits.commit(origin, NO_REMOTE_LOG);
@@ -296,6 +299,14 @@ export class PartitionUploader {
       await this.commits.commit(origin, remote ?? NO_REMOTE_LOG);
     } else return false;
     return true;
+  }
+
+  #lacksStart({ cut, remote, startOffset }: Round, summary: Summary | undefined): boolean {
+    if (remote?.tiered !== true || cut !== undefined) return false;
+    // A manifest without objects has its start in its name.
+    const storedStart =
+      summary?.startOffset ?? summary?.first?.baseOffset ?? Number.parseInt(remote.manifest, 10);
+    return storedStart < Math.min(this.#startGoal, startOffset);
   }
 
   #isUnusable(round: Round, { cleanedOffset }: Summary): boolean {

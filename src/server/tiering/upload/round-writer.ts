@@ -59,6 +59,7 @@ export interface Summary {
   readonly manifest: string;
   readonly first: ObjectEntry | undefined;
   readonly cleanedOffset: Offset | undefined;
+  readonly startOffset: Offset | undefined;
 }
 
 interface PartitionParts {
@@ -136,15 +137,17 @@ export class RoundWriter {
         this.#leader.name.topicId,
         ports.clock.wallMs(),
       );
+      const startOffset = Math.max(round.startOffset, droppedEnd, clientsStart);
+      draft.startOffset = tiered ? startOffset : undefined;
       const manifest = await draft.save(
         (kind, offset) => this.nameOf(kind, offset, origin),
         Math.max(round.startOffset, droppedEnd),
       );
-      this.summary = { manifest, first: await draft.first(), cleanedOffset: draft.cleanedOffset };
+      this.summary = await summarize(manifest, draft);
       return {
         manifest,
         tiered,
-        startOffset: Math.max(round.startOffset, droppedEnd, clientsStart),
+        startOffset,
         endOffset: uploads ? draft.last!.endOffset : remote!.endOffset,
         lastEpoch: uploads ? draft.lastEpoch : remote!.lastEpoch,
         sizeBytes: draft.dataBytes,
@@ -254,10 +257,9 @@ export class RoundWriter {
   async summaryOf(kept: StoredRemoteLog): Promise<Summary> {
     const { manifest } = kept;
     if (this.summary?.manifest === manifest) return this.summary;
-    this.summary = await this.#shared.withStore(async () => {
-      const draft = await this.#draftOf(kept);
-      return { manifest, first: await draft.first(), cleanedOffset: draft.cleanedOffset };
-    });
+    this.summary = await this.#shared.withStore(async () =>
+      summarize(manifest, await this.#draftOf(kept)),
+    );
     return this.summary;
   }
 
@@ -265,6 +267,11 @@ export class RoundWriter {
     this.writtenRevision = origin.revision;
     return objectName(kind, offset, origin, this.#shared.ports.random.bytes(8));
   }
+}
+
+async function summarize(manifest: string, draft: ManifestDraft): Promise<Summary> {
+  const { cleanedOffset, startOffset } = draft;
+  return { manifest, first: await draft.first(), cleanedOffset, startOffset };
 }
 
 /** A remote log without objects can end inside a batch, at an offset that DeleteRecords chose. */

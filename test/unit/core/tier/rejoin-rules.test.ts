@@ -18,10 +18,12 @@ const FACTS = {
   },
   local: localLog(10, 15),
   overlap: "same",
+  mayBeNewRecord: false,
   isRecovered: true,
   isIdle: true,
   mayBeOfClone: false,
 };
+const DELETED = { stored: { ...FACTS.stored, deletedBelow: 5 } };
 const STARTED = { isRecovered: false };
 const SERVING = { isRecovered: false, isIdle: false };
 
@@ -37,6 +39,15 @@ test.each([
     { overlap: "uncommitted", local: localLog(10, 15, 3) },
     undefined,
   ],
+  [
+    "a tail that may be new",
+    { overlap: "uncommitted", mayBeNewRecord: true, local: localLog(10, 15, 1) },
+    undefined,
+  ],
+  ["old records that cannot be compared", { overlap: "unknown" }, [0, 30]],
+  ["new records that cannot be compared", { overlap: "unknown", mayBeNewRecord: true }, undefined],
+  ["a deletion in the first object", DELETED, [5, 30]],
+  ["another history's deletion", { ...DELETED, ...SERVING, hasManifest: false }, [0, 10]],
   ["other committed records", { overlap: "different", local: localLog(10, 15, 1) }, undefined],
   ["a leader that has taken writes", SERVING, undefined],
   ["one whose manifest is gone", { ...SERVING, hasManifest: false }, [0, 10]],

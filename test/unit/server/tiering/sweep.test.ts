@@ -3,6 +3,7 @@ import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { objectName, pointId } from "../../../../src/core/tier/keys.ts";
 import { Bucket } from "../../../../src/server/tiering/bucket.ts";
+import { listedLog } from "../../../../src/server/tiering/rejoin/stored-log.ts";
 import {
   hasForkSince,
   keptNotes,
@@ -61,6 +62,20 @@ test("a wiped cluster keeps each topic that its predecessor's catalog does not r
   };
   expect(await keptWith("new")).toEqual(["orders", "newer"]);
   expect(await keptWith("of-0.3.0")).toEqual(["t", "deleted", "newer"]);
+});
+
+test.each([
+  ["0.4.0", "", undefined],
+  ["0.5.0", `,"startOffset":5`, 5],
+])("a manifest of release %s opens with its start", async (_, field, deletedBelow) => {
+  const name = objectName("manifest", 9, { leaderEpoch: 0, revision: 1 }, Uint8Array.of(0));
+  const json = `{"pages":[],"objects":[{"name":"${named(1)}","baseOffset":0,"endOffset":9}],"epochs":[]${field}}`;
+  await store(bucket.keyOf(AT, name), "manifest", json);
+  expect(await listedLog({ bucket, at: AT }, name)).toMatchObject({
+    startOffset: 0,
+    deletedBelow,
+    endOffset: 9,
+  });
 });
 
 test("a note keeps its objects, and a damaged note keeps the whole topic", async () => {

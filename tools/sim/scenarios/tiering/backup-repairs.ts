@@ -219,6 +219,8 @@ const slowUploads = scenario(
     const users = await BackedUpTopic.create(script, "users", COMPACTED);
     await tiered.send({ key: LARGE.repeat(4) });
     const id = await startBackup(script);
+    // A record before the cut would wait for its turn behind the large upload.
+    await script.wait(500);
     await users.send({ a: "secret" });
     await users.send({ a: null });
     await script.wait(3 * CLEANED_MS);

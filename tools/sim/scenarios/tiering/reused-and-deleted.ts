@@ -1,6 +1,8 @@
 /** Old disks take writes before a recovery, and deletions leave the two histories few offsets to compare. */
 
 import { Prng } from "../../../../src/core/base/prng.ts";
+import { decodeDocument, encodeDocument } from "../../../../src/core/tier/document.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import type { SimulationResult } from "../../simulations/cluster-simulation.ts";
 import type { Scenario } from "../scenario.ts";
 import { Disaster, TIERED, WHOLE_DISK } from "./disaster.ts";
@@ -11,62 +13,112 @@ const LOST_END = 19;
 
 interface Story {
   readonly seed?: number;
+  /** With three brokers, what is left of the partition for the recovery on broker 1. */
+  readonly survivor?: "every-replica" | "one-replica" | "no-replica" | null;
   /** Otherwise only the lost history tiers the topic. */
   readonly isTiered?: boolean;
+  readonly keepsLocalRecords?: boolean;
+  /** The lost history raises the retention, so the whole topic gets a note. */
+  readonly raisesRetention?: boolean;
   /** A restore point keeps the manifest that the copy of the disks names. */
   readonly hasOldBackup?: boolean;
+  /** The lost history writes in the epoch that the new one gets too. */
+  readonly repeatsEpoch?: boolean;
+  readonly isSwept?: boolean;
   /** Where each history's log starts after its deletion. */
   readonly lostStart?: number;
   readonly newStart?: number;
   readonly newCount: number;
+  readonly hasOldTimestamps?: boolean;
   readonly newRestartsCount?: number;
   /** Without a backup, the store is down until the recovery. */
   readonly backupsCount?: number;
+  readonly tiersAgain?: boolean;
   /** The store also fails for a while after the recovery. */
   readonly isStoreLate?: boolean;
   readonly recoversInOutage?: boolean;
 }
 
 /** Each record that its own history has not deleted is served, or salvaged if it is of the lost one. */
-function play(story: Story): Promise<SimulationResult> {
-  const { backupsCount = 0, lostStart = 0, newRestartsCount = 0, newStart = 0, seed = 1 } = story;
-  return Disaster.play({ seed }, async (it) => {
-    await it.create(TOPIC, story.isTiered ? TIERED : {});
+export function play(story: Story): Promise<SimulationResult> {
+  const { seed = 1, survivor } = story;
+  return Disaster.play({ seed, brokers: survivor ? 3 : 1 }, async (it) => {
+    const tiered = {
+      ...TIERED,
+      ...(story.keepsLocalRecords && { "local.retention.ms": "-2" }),
+      ...(story.raisesRetention && { "retention.bytes": "1000000" }),
+    };
+    const replicas = survivor === "no-replica" ? [2, 3] : undefined;
+    await it.create(TOPIC, story.isTiered ? tiered : { "retention.ms": "-1" }, replicas);
     await it.write(TOPIC, COPIED_COUNT);
     await it.world.runFor(1_000);
     if (story.hasOldBackup) await it.admin((admin) => admin.createBackup());
     await it.copyDisks();
-    await it.configure(TOPIC, TIERED);
-    while (it.tieredEnd(TOPIC) < LOST_END) await it.restart().then(() => it.tier(TOPIC));
-    await deleteBefore(it, lostStart);
+    await writeLostHistory(it, story);
     const lost = [...it.ledger.get(TOPIC)!].filter(([offset]) => offset >= COPIED_COUNT);
     await it.rollBack(WHOLE_DISK);
     it.forget(TOPIC, (offset) => offset >= COPIED_COUNT);
-    it.bucket.faults = { failPercent: 100 };
-    for (let left = newRestartsCount; left >= 0; left--) await it.restart();
-    await it.write(TOPIC, story.newCount);
-    await deleteBefore(it, newStart);
-    for (let left = backupsCount; left > 0; left--) {
-      it.bucket.heal();
-      await it.write(TOPIC, 1);
-      await it.admin((admin) => admin.createBackup());
-      await it.world.runFor(2_000);
-    }
-    it.kill(1);
-    if (!story.recoversInOutage) it.bucket.heal();
-    await it.recover();
-    if (story.isStoreLate) it.bucket.faults = { failPercent: 100 };
-    await it.world.runFor(2_000);
-    it.bucket.heal();
-    await it.world.runFor(3_000);
+    await writeNewHistory(it, story);
+    await recover(it, story);
     // A partition that has guessed by now has lost its records.
     await it.choose("ignore");
     await it.write(TOPIC, 1);
+    await it.configure(TOPIC, TIERED);
     for (let left = 2; left > 0; left--) await it.sweep();
+    it.expect(
+      "tiering goes on",
+      it.tieredEnd(TOPIC) > Math.max(...it.ledger.get(TOPIC)!.keys()),
+      true,
+    );
     const served = await it.read(TOPIC);
     it.expect("the records that are not served", without([...it.ledger.get(TOPIC)!], served), []);
     it.expect("the records that are lost", without(without(lost, served), await it.salvage()), []);
   });
+}
+
+async function writeLostHistory(it: Disaster, story: Story): Promise<void> {
+  await it.configure(TOPIC, { ...TIERED, "retention.bytes": "-1" });
+  while (it.tieredEnd(TOPIC) < LOST_END) {
+    if (!story.repeatsEpoch) await it.restart();
+    await it.tier(TOPIC);
+  }
+  await deleteBefore(it, story.lostStart ?? 0);
+  if (story.isSwept) await it.sweep();
+}
+
+async function writeNewHistory(it: Disaster, story: Story): Promise<void> {
+  const { backupsCount = 0, newCount, newRestartsCount = 0, newStart } = story;
+  it.bucket.faults = { failPercent: 100 };
+  for (let left = newRestartsCount; left >= 0; left--) await it.restart();
+  await (story.hasOldTimestamps ? it.writeBatch(TOPIC, newCount, 1) : it.write(TOPIC, newCount));
+  if (newStart) await deleteBefore(it, newStart);
+  for (let left = backupsCount; left > 0; left--) {
+    it.bucket.heal();
+    await it.write(TOPIC, 1);
+    await it.admin((admin) => admin.createBackup());
+    await it.world.runFor(2_000);
+  }
+  if (!story.tiersAgain) return;
+  await it.configure(TOPIC, TIERED);
+  await it.world.runFor(2_000);
+}
+
+async function recover(it: Disaster, story: Story): Promise<void> {
+  const others = it.ids.slice(1);
+  it.kill(...it.ids);
+  if (story.survivor !== "every-replica") it.lose(...others);
+  if (story.recoversInOutage) it.bucket.faults = { failPercent: 100 };
+  else it.bucket.heal();
+  await it.recover();
+  if (story.isStoreLate) it.bucket.faults = { failPercent: 100 };
+  await it.start(...others);
+  if (story.survivor === "no-replica") {
+    await it.admin((admin) => admin.electLeaders({ type: "unclean" }));
+    it.forget(TOPIC, () => true);
+  }
+  await it.world.runFor(2_000);
+  it.bucket.heal();
+  await it.world.runFor(3_000);
 }
 
 async function deleteBefore(it: Disaster, beforeOffset: number): Promise<void> {
@@ -75,31 +127,98 @@ async function deleteBefore(it: Disaster, beforeOffset: number): Promise<void> {
   await it.world.runFor(1_000);
 }
 
+/** As release 0.4.0 wrote them. */
+function removeManifestStarts(it: Disaster): void {
+  for (const key of it.keys(".manifest")) {
+    const { bytes, modifiedMs } = it.bucket.objects.get(key)!;
+    const old = {
+      ...decodeDocument<object>("manifest", key, bytes, crc32c),
+      startOffset: undefined,
+    };
+    it.bucket.objects.set(key, { bytes: encodeDocument("manifest", old, crc32c), modifiedMs });
+  }
+}
+
 function without<Item>(items: readonly Item[], others: readonly Item[]): Item[] {
   return items.filter((item) => !others.some((other) => `${other}` === `${item}`));
 }
 
 export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
   {
-    name: "writes-below-the-stored-start",
-    title: "the lost history has deleted the reused offsets: a recovery keeps the new records",
-    run: () => play({ isTiered: true, hasOldBackup: true, lostStart: 11, newCount: 2 }),
+    name: "new-records-tiered-from-a-backup",
+    title: "the new records are only in the store: the lost history's deletion does not take them",
+    run: () =>
+      play({ lostStart: 19, isSwept: true, newCount: 8, backupsCount: 8, tiersAgain: true }),
   },
   {
-    name: "uploads-below-the-stored-start",
-    title: "the new records are tiered by then: a recovery does not repeat the lost deletion",
-    run: () => play({ isTiered: true, lostStart: 11, newCount: 2, backupsCount: 1 }),
+    name: "deletion-only-in-the-catalog",
+    title: "manifests of release 0.4.0 have no start: the plan names the records that return",
+    run: () =>
+      Disaster.play({}, async (it) => {
+        await it.create(TOPIC);
+        await it.copyDisks();
+        await it.writeBatch(TOPIC, 10);
+        await it.tier(TOPIC);
+        const written = new Map(it.ledger.get(TOPIC));
+        await deleteBefore(it, 5);
+        await it.rollBack(WHOLE_DISK);
+        removeManifestStarts(it);
+        const warning = "Deleted records of orders-0 before offset 5 may return.";
+        it.expect("the plan's warnings", (await it.recover()).tiered.changes, [warning]);
+        it.expect("the records", await it.read(TOPIC), [...written]);
+      }),
   },
   {
-    name: "lost-deletion-and-a-late-store",
-    title: "retention does not repeat the lost deletion while the leader waits for the store",
-    run: () => play({ seed: 23, isTiered: true, lostStart: 6, newCount: 20, isStoreLate: true }),
+    name: "new-deletion-and-no-replica",
+    title: "the new history has deleted records and lost its replicas: the stored ones are kept",
+    run: () =>
+      play({
+        survivor: "no-replica",
+        isTiered: true,
+        newCount: 6,
+        newStart: 9,
+        recoversInOutage: true,
+      }),
   },
   {
-    name: "new-deletion-covers-stored-records",
-    title: "the new history has deleted all its records: the stored ones at their offsets are kept",
-    run: () => play({ isTiered: true, newCount: 6, newStart: 9, recoversInOutage: true }),
+    name: "old-timestamps-below-the-stored-start",
+    title: "the new records look as old as those that the lost history has deleted: they stay",
+    run: () => play({ isTiered: true, lostStart: 11, newCount: 2, hasOldTimestamps: true }),
   },
+  {
+    name: "new-start-inside-a-stored-object",
+    title: "both histories wrote in one epoch: a stored object does not replace the new records",
+    run: () =>
+      play({ isTiered: true, repeatsEpoch: true, isSwept: true, newCount: 9, newStart: 4 }),
+  },
+  {
+    name: "new-records-above-the-saved-watermark",
+    title: "the survivor does not know that the new records were acknowledged: they stay",
+    run: () => play({ survivor: "one-replica", isTiered: true, newCount: 1 }),
+  },
+  ...[10, 14].map((start) => ({
+    name: start === 10 ? "survivor-behind-a-deletion" : "survivor-behind-an-empty-log",
+    title:
+      "the survivor's last epoch has tiered records: it takes the stored deletion without asking",
+    run: () =>
+      Disaster.play({ brokers: 3 }, async (it) => {
+        await it.create(TOPIC);
+        await it.tier(TOPIC);
+        it.bucket.faults = { failPercent: 100 };
+        await it.write(TOPIC, 2);
+        it.kill(1);
+        it.bucket.heal();
+        await it.tier(TOPIC, 6);
+        await it.configure(TOPIC, { "local.retention.ms": "-2" });
+        await it.write(TOPIC, 2);
+        for (const offset of [start - 1, start]) await deleteBefore(it, offset);
+        it.forget(TOPIC, (offset) => offset >= it.tieredEnd(TOPIC));
+        it.lose(2, 3);
+        it.expect("the plan's warnings", (await it.recover()).tiered.changes, []);
+        await it.write(TOPIC, 1);
+        await it.expectLedger(TOPIC);
+      }),
+  })),
   {
     name: "log-starts-after-the-stored-end",
     title: "the new history has deleted the reused offsets: a recovery does not set it back",
@@ -123,7 +242,7 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.sweep();
         it.kill(1);
         const { changes } = (await it.recover()).tiered;
-        it.expect("the plan warns", changes.join().includes("save those first"), true);
+        it.expect("the plan warns", changes.join().includes("until you decide"), true);
         await it.expectUnavailable(TOPIC);
         await it.choose("accept");
         await it.expectUnavailable(TOPIC);
@@ -197,6 +316,7 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.sweep();
         if (salvages) return it.expect("the salvaged records", await it.salvage(), written);
         it.kill(1);
+        removeManifestStarts(it);
         await it.recover();
         await it.write(TOPIC, 1);
         await it.expectRestorable(TOPIC);
@@ -208,16 +328,24 @@ export function randomDeletions(seed: number): Promise<SimulationResult> {
   const prng = new Prng(seed);
   const newCount = prng.between(1, 30);
   const newEnd = COPIED_COUNT + newCount;
+  const maybe = (): boolean => prng.pick([true, false]);
   return play({
     seed,
-    isTiered: prng.pick([true, false]),
+    survivor: prng.pick([null, null, "every-replica", "one-replica", "no-replica"]),
+    keepsLocalRecords: maybe(),
+    raisesRetention: maybe(),
+    repeatsEpoch: maybe(),
+    isSwept: maybe(),
+    hasOldTimestamps: maybe(),
+    tiersAgain: maybe(),
+    isTiered: maybe(),
     lostStart: prng.pick([0, prng.between(1, 7), prng.between(1, LOST_END), LOST_END]),
     newStart: prng.pick([0, 0, prng.between(1, newEnd), newEnd]),
     newCount,
-    newRestartsCount: prng.pick([0, 0, 4, 7]),
-    backupsCount: prng.pick([0, 1, 8]),
-    isStoreLate: prng.pick([true, false]),
-    hasOldBackup: prng.pick([true, false]),
-    recoversInOutage: prng.pick([true, false]),
+    newRestartsCount: prng.pick([0, 0, 0, 1, 2, 4, 7]),
+    backupsCount: prng.pick([0, 0, 1, 8]),
+    isStoreLate: maybe(),
+    hasOldBackup: maybe(),
+    recoversInOutage: maybe(),
   });
 }

@@ -71,6 +71,9 @@ function play({
     for (let left = 2; left > 0; left--) await it.sweep();
     await afterSalvage(it);
     await it.restart();
+    // A partition that has guessed by now has lost its records.
+    await it.world.runFor(3_000);
+    await it.choose("ignore");
     await it.write(TOPIC, 1);
     await it.expectLedger(TOPIC);
   });

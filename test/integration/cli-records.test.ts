@@ -2,8 +2,10 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Admin, Producer } from "../../src/client/index.ts";
+import { Command } from "commander";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { registerProduce } from "../../src/cli/records/produce.ts";
+import { Admin, OttlaError, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { jsonLines, ottla, spawnCommand } from "../support/cli.ts";
@@ -34,6 +36,7 @@ beforeAll(async () => {
   await admin.createTopics([
     ...["hours", "source", "copy"].map((name) => ({ name, partitions: 3 })),
     { name: "files", partitions: 1 },
+    { name: "events", partitions: 1 },
     { name: "large", partitions: 1, configs: { "max.message.bytes": "3000000" } },
     { name: "tail", partitions: 1, configs: { "segment.ms": "1000" } },
   ]);
@@ -170,4 +173,29 @@ describe("consume", () => {
     await eventually("the keyless record is removed", async () => (await run(words)) === "kept\n");
     expect(await run(`${words} -g tail`)).toBe("kept\n");
   });
+});
+
+// The command runs in this process, because a real metadata refresh gives no sign when it fails.
+it.each([
+  ["connect", 0],
+  ["produce", 5],
+])("produce --acks 0 exits after a %s error event with %i", async (operation, code) => {
+  const error = new OttlaError("NETWORK_EXCEPTION", "no broker answered");
+  const on = vi.spyOn(Producer.prototype, "on").mockImplementation((name, listener) => {
+    if (name === "error") listener({ operation, error } as never);
+    return undefined as never;
+  });
+  const signals = vi.spyOn(process, "on").mockReturnValue(process);
+  onTestFinished(() => {
+    signals.mockRestore();
+    on.mockRestore();
+    process.exitCode = undefined;
+  });
+  const file = join(directory, "one-line");
+  await writeFile(file, "a\n");
+  const program = new Command();
+  registerProduce(program);
+  const line = `produce events --acks 0 --bootstrap-server ${cluster.bootstrapServers}`;
+  await program.parseAsync([...line.split(" "), file], { from: "user" });
+  expect(process.exitCode).toBe(code);
 });

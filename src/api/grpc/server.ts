@@ -162,7 +162,9 @@ class GrpcServices {
     });
     startCallsInTurns(this.server, ports.turns);
     this.#bidi("Log/Produce", v1.ProduceRequest, (stream, broker, call) => {
-      this.#announceLifetime(call);
+      stream.givesFeedback = call.metadata.get("ottla-produce-feedback").length > 0;
+      // The headers tell the producer that its login was accepted.
+      if (stream.givesFeedback) call.sendMetadata(new Metadata());
       serveProduce({ broker, ports, stream });
     });
     this.#bidi("Log/Fetch", v1.FetchRequest, (stream, broker, call) => {
@@ -216,16 +218,6 @@ class GrpcServices {
     return this.#options.broker.as(this.#callers.of(call));
   }
 
-  /** Lets a producer replace its stream before the token's expiry breaks it. */
-  #announceLifetime(call: ServerDuplexStream<unknown, Buffer>): void {
-    const { expiresAtMs = Number.POSITIVE_INFINITY } = this.#callers.of(call).session ?? {};
-    if (!Number.isFinite(expiresAtMs)) return;
-    const lifetimeMs = Math.max(0, Math.floor(expiresAtMs - this.#options.ports.clock.wallMs()));
-    const metadata = new Metadata();
-    metadata.set("ottla-session-lifetime-ms", String(lifetimeMs));
-    call.sendMetadata(metadata);
-  }
-
   #open<Request>(call: ServerDuplexStream<unknown, Buffer>): BidiStream<Request> {
     readOneAhead(call);
     const stream = new BidiStream<Request>(call, this.#options.ports, {
@@ -235,7 +227,7 @@ class GrpcServices {
     this.#streams.add(stream);
     const unwatch = this.#callers
       .of(call)
-      .session?.onEnd(({ code, message }) => stream.fail(new OttlaError(code, message)));
+      .session?.onEnd(({ code, message }) => stream.onLogout(new OttlaError(code, message)));
     call.on("close", () => {
       this.#streams.delete(stream);
       unwatch?.();

@@ -52,6 +52,8 @@ export class BidiStream<Request> implements AnswerReader {
   unreadSinceMs = 0;
   /** Whether `fail` has ended the stream. */
   hasFailed = false;
+  /** Whether the client has sent `ottla-produce-feedback`. See `Produce` in ottla.proto. */
+  givesFeedback = false;
   /** How long the client may leave a full queue unread. */
   slowReaderMs: number = LIMITS.slowReaderMs;
   /** Sends all messages without copying them. Default: they go through the call. */
@@ -75,6 +77,7 @@ export class BidiStream<Request> implements AnswerReader {
   #queuedBytes = 0;
   #slow: Timer | undefined;
   #sendStatus: (() => void) | undefined;
+  #isLoggedOut = false;
   #ended: boolean = false;
 
   constructor(call: ServerDuplexStream<unknown, Buffer>, ports: Ports, accounts?: StreamAccounts) {
@@ -141,7 +144,7 @@ export class BidiStream<Request> implements AnswerReader {
   }
 
   #readOn(): void {
-    if (this.#ended || this.#paused) return;
+    if (this.#ended || this.#paused || this.#isLoggedOut) return;
     for (; this.#untakenCount > 0; this.#untakenCount--) this.#accounts?.onTaken();
     if (this.#admitting === undefined) this.#call.resume();
   }
@@ -205,6 +208,16 @@ export class BidiStream<Request> implements AnswerReader {
     this.#finish(() => this.#call.emit("error", serviceError(status)));
   }
 
+  /** No further request reaches the handler. With feedback, the earlier ones are still answered. */
+  onLogout(error: OttlaError): void {
+    this.#isLoggedOut = true;
+    if (this.givesFeedback) {
+      this.#call.pause();
+      // The status is OK, because a gRPC client may discard the responses that precede an error.
+      this.#onClientEnd();
+    } else this.fail(error);
+  }
+
   #onData(received: Received<Request>): void {
     if (this.#ended) return;
     const start = () => admit(this.#ports, received, this.#sender);
@@ -238,7 +251,8 @@ export class BidiStream<Request> implements AnswerReader {
       else this.#accounts?.onTaken();
     };
     try {
-      const handling = this.#ended ? undefined : this.#handlers?.onMessage(request);
+      const handling =
+        this.#ended || this.#isLoggedOut ? undefined : this.#handlers?.onMessage(request);
       if (handling instanceof Promise) return handling.finally(done);
     } catch (thrown) {
       release();

@@ -86,6 +86,10 @@ class ProduceStream implements ProduceSender {
   #checkQuota(): void {
     this.#throttle?.cancel();
     const waitMs = Math.min(this.#broker.throttleMs("producer_byte_rate"), THROTTLE_CHECK_MS);
+    if (waitMs > 0 && this.#stream.givesFeedback && !this.#stream.full)
+      this.#stream.write(
+        encodeMessage(v1.ProduceResponse, new v1.ProduceResponse({ throttled: true })),
+      );
     this.#throttle =
       waitMs === 0 ? undefined : this.#ports.timers.after(waitMs, () => this.#checkQuota());
     this.#adjustReading();

@@ -13,10 +13,8 @@ let admin: Admin;
 beforeAll(async () => {
   tokens = await startTokenCluster(1, { "sasl.oauthbearer.clock.skew.seconds": "0" });
   admin = new Admin(await tokens.optionsOf(["operators"]));
-  const names = ["acks-0", "acks-1", "closed", "read-only"];
+  const names = ["acks-0", "acks-1", "throttled-0", "throttled-1", "closed", "read-only"];
   await admin.createTopics(names.map((name) => ({ name, assignment: [[1]] })));
-  // A send with acks 0 does not wait for a leader.
-  await admin.listOffsets(names.map((topic) => ({ topic, partition: 0, offset: "end" })));
 });
 
 afterAll(async () => {
@@ -55,13 +53,58 @@ test.concurrent.for([0, 1] as const)(
   },
 );
 
+/** Sends a record that keeps the broker from reading further ones until the quota is raised. */
+async function exceedQuota(producer: Producer, topic: string): Promise<void> {
+  await setQuota(topic, 1);
+  await producer.send({ topic, value: "x".repeat(100_000) });
+  await producer.flush();
+}
+
+function setQuota(clientId: string, rate: number): Promise<unknown> {
+  return admin.alterClientQuotas([{ entity: { clientId }, values: { producer_byte_rate: rate } }]);
+}
+
+test.concurrent.for([0, 1] as const)(
+  "acks %i stores each record once if a quota outlasts the request timeout and a cached token",
+  async (acks, { expect }) => {
+    const topic = `throttled-${acks}`;
+    let tokensCount = 0;
+    let exp = 0;
+    const token = () => {
+      if (Date.now() >= exp * 1_000) {
+        tokensCount++;
+        exp = Math.floor(Date.now() / 1_000) + 20;
+      }
+      return tokens.token(["operators"], { exp });
+    };
+    const options = { acks, auth: { token }, clientId: topic, requestTimeoutMs: 10_000 };
+    const producer = new Producer({ ...tokens.cluster.clientOptions, ...options });
+    const errors: string[] = [];
+    producer.on("error", ({ error }) => errors.push(error.message));
+    await exceedQuota(producer, topic);
+    const sends: Promise<unknown>[] = [];
+    // More than the stream's flow control window.
+    for (let count = 0; count < 10; count++)
+      sends.push(producer.send({ topic, value: "x".repeat(900_000) }));
+    await expect.poll(() => tokensCount).toBeGreaterThan(1);
+    // A new stream is read once before its quota is checked.
+    const ends = () => admin.listOffsets([{ topic, partition: 0, offset: "end" }]);
+    await expect.poll(async () => (await ends())[0]?.offset).toBeGreaterThan(1);
+    await setQuota(topic, 1e9);
+    await Promise.all(sends);
+    await producer.close();
+    expect(errors).toEqual([]);
+    expect(await ends()).toMatchObject([{ offset: 11 }]);
+  },
+);
+
 test("a close that does not wait reports what acks 0 may have lost", async () => {
-  const producer = new Producer({ ...(await tokens.optionsOf(["operators"])), acks: 0 });
+  const options = await tokens.optionsOf(["operators"]);
+  const producer = new Producer({ ...options, acks: 0, clientId: "closed" });
   const errors: string[] = [];
   producer.on("error", ({ error }) => errors.push(error.message));
+  await exceedQuota(producer, "closed");
   await producer.send({ topic: "closed", value: "x" });
-  // This send waits for metadata, so the stream is still open at the timeout.
-  producer.send({ topic: "unknown", partition: 99, value: "x" }).catch(() => undefined);
   await producer.close({ timeoutMs: 0 });
   expect(errors.join()).toContain("may be lost");
 });

@@ -317,7 +317,7 @@ class ProduceRun {
       await this.#producer.flush().catch(() => undefined);
       await pause(0);
     }
-    // With acks 0, the last refusals arrive while the producer closes.
+    // With acks 0, the last answers can arrive while the producer closes.
     await this.#producer.close();
     this.#progress?.end();
     const seconds = Math.round(performance.now() - this.#began) / 1000;

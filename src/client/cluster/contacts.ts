@@ -62,7 +62,6 @@ export class Contacts {
         answered();
         events.onMessage(response);
       },
-      onExpiring: events.onExpiring,
       onEnd: (error, isClean) => {
         if (isClean !== true) failed(error);
         events.onEnd(error, isClean);

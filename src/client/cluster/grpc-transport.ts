@@ -35,9 +35,6 @@ import { deserializer, methodPath, serializer } from "./wire.ts";
 
 const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
 const LOGIN_CHECK_MS = 2_000;
-/** Kafka's clients also log in again after this share of a session (KIP-368). */
-const RENEW_AT_SHARE = 0.85;
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 
 /** Node's ERR_HTTP2_OUT_OF_STREAMS, of which grpc-js passes on only the message. */
@@ -72,7 +69,8 @@ const SHARE_CHANNEL_OPTIONS = { ...CHANNEL_OPTIONS, "grpc.keepalive_time_ms": -1
 
 /** Binary, because other gRPC metadata must be ASCII. */
 const CLIENT_ID_KEY = "ottla-client-id-bin";
-const LIFETIME_KEY = "ottla-session-lifetime-ms";
+/** See `Produce` in ottla.proto. */
+const FEEDBACK_KEY = "ottla-produce-feedback";
 const identity = (bytes: Buffer): Buffer => bytes;
 
 export class GrpcTransport implements Transport {
@@ -176,7 +174,9 @@ class GrpcConnection implements Connection {
   }
 
   openProduce(events: StreamEvents<ProduceResponse>): ProduceStream<ProduceRequest> {
-    return this.#open("Produce", events);
+    const metadata = this.#metadata.clone();
+    metadata.set(FEEDBACK_KEY, "1");
+    return this.#open("Produce", events, metadata);
   }
 
   openFetch(events: StreamEvents<FetchResponse>): ClientStream<FetchRequest> {
@@ -265,6 +265,7 @@ class GrpcConnection implements Connection {
   #open<Name extends StreamName>(
     name: Name,
     events: StreamEvents<Calls[Name]["response"]>,
+    metadata: Metadata = this.#metadata,
   ): ProduceStream<Calls[Name]["request"]> {
     const serialize = serializer(name);
     // Requests are serialized in `send`, because the caller reuses its buffers before the stream
@@ -273,18 +274,18 @@ class GrpcConnection implements Connection {
       methodPath(name),
       identity,
       deserializer(name),
-      this.#metadata,
+      metadata,
       {},
     );
     const { login } = this.#security;
     const generation = login?.generation ?? 0;
     let ended = false;
     let closed = false;
-    let renewal: NodeJS.Timeout | undefined;
     const end = (error: OttlaError, isClean = false) => {
       if (ended) return;
       ended = true;
-      clearTimeout(renewal);
+      // A broker ends a Produce stream cleanly when its login ends.
+      if (isClean && name === "Produce") login?.refuse(generation);
       if (error.code !== "SASL_AUTHENTICATION_FAILED") events.onEnd(error, isClean);
       else {
         login?.refuse(generation);
@@ -293,16 +294,6 @@ class GrpcConnection implements Connection {
     };
     let loggedIn: Promise<void> | undefined;
     const headers = new Promise<Metadata>((resolve) => call.once("metadata", resolve));
-    void headers.then((metadata) => {
-      const lifetimeMs = Number(metadata.get(LIFETIME_KEY)[0]);
-      const { onExpiring } = events;
-      if (ended || !onExpiring || !login?.isRenewable || Number.isNaN(lifetimeMs)) return;
-      const renew = (): void => {
-        login.refuse(generation);
-        onExpiring();
-      };
-      renewal = setTimeout(renew, Math.min(lifetimeMs * RENEW_AT_SHARE, LONGEST_TIMER_MS)).unref();
-    });
     call.on("data", (response: Calls[Name]["response"]) => {
       if (!ended) events.onMessage(response);
     });
@@ -330,7 +321,6 @@ class GrpcConnection implements Connection {
       close: () => {
         ended = true;
         closed = true;
-        clearTimeout(renewal);
         call.cancel();
       },
     };

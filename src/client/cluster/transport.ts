@@ -18,11 +18,9 @@ export interface StreamEvents<Response> {
   onMessage(response: Response): void;
   /**
    * Called once, as the last event. It is not called after the client's own `close`. `isClean` means
-   * that the broker ended the stream with the status OK.
+   * that the broker ended the stream with the status OK, after it answered every request that it read.
    */
   onEnd(error: OttlaError, isClean?: boolean): void;
-  /** The stream's token will soon expire, and a new stream would get a new one. */
-  readonly onExpiring?: (() => void) | undefined;
 }
 
 export interface ClientStream<Request> {
@@ -31,7 +29,7 @@ export interface ClientStream<Request> {
   close(): void;
 }
 
-/** A stream whose requests may get no response, as with acks 0. */
+/** A stream that reports when a request has left, for acks 0. */
 export interface ProduceStream<Request = ProduceRequest> extends ClientStream<Request> {
   /**
    * `handedOver` is called once the request is written to the network, unless the stream ends

@@ -104,9 +104,12 @@ export class ProducerDriver {
     this.#flushing++;
     this.touch();
     try {
-      const batches = this.core.unsettled();
+      const outcomes = (): Promise<unknown> =>
+        Promise.all(this.core.unsettled().map((batch) => settlementOf(batch).final()));
+      const earlier = outcomes();
       await Promise.allSettled(this.jobs.jobs().map(({ done }) => done));
-      await Promise.all(batches.map((batch) => settlementOf(batch).promise));
+      // With acks 0, a job is done before its batches are.
+      await (this.#options.acks === 0 ? outcomes() : earlier);
     } finally {
       this.#flushing--;
     }
@@ -130,22 +133,6 @@ export class ProducerDriver {
     this.touch();
   }
 
-  /**
-   * With acks 0, resolves once brokers have read all requests, or after the request timeout. Call
-   * it before `close`, because cancelling a stream discards the requests that its broker has not
-   * read.
-   */
-  async taken(): Promise<void> {
-    const { acks, core } = this.#options;
-    if (acks !== 0) return;
-    const { timers } = this.#cluster.environment;
-    const late = timers.sleep(core.requestTimeoutMs, this.#closing.signal).catch(() => undefined);
-    await Promise.race([
-      late,
-      Promise.all([...this.#streams.values()].map((stream) => stream.taken())),
-    ]);
-  }
-
   status(options?: StatusOptions): ProducerStatus {
     const nowMs = this.#cluster.nowMs();
     let pendingRecords = 0;
@@ -161,8 +148,6 @@ export class ProducerDriver {
 
   /** Fails all pending sends with CLOSED. */
   close(): void {
-    if ([...this.#streams.values()].some(({ hasHandedOver }) => hasHandedOver))
-      this.#reportUnread("a broker did not confirm them before the producer was closed");
     this.#closed = true;
     this.#closing.abort();
     this.#ageTimer.cancel();
@@ -207,8 +192,10 @@ export class ProducerDriver {
     const { partition, topic } = queue;
     // The transaction's event reports an abort once, for all of its batches.
     if (error?.code === "TRANSACTION_ABORTED") return;
-    if (error !== undefined)
-      observer.emit("error", { operation: "produce", error, topic, partition });
+    if (error !== undefined) {
+      const reported = batch.handedOverAttempt > 0 ? lossError(error) : error;
+      observer.emit("error", { operation: "produce", error: reported, topic, partition });
+    }
     // A batch that was split has neither an error nor an offset. Its halves are counted.
     else if (written !== undefined) {
       observer.metrics?.onProduced(
@@ -276,28 +263,22 @@ export class ProducerDriver {
       connection,
       { acks, timeoutMs: core.requestTimeoutMs, transactionalId: transaction?.transactionalId },
       {
-        onAnswer: ({ error, leader, partition, topic }) => {
+        onAnswer: ({ leader, partition, topic }) => {
           if (this.#cluster.takeHint(topic, partition, leader)) this.#publish(topic);
-          // With acks 0, no batch is retried, so nothing else would trigger a refresh.
-          else if (acks === 0 && error?.retriable === true) this.#wantMetadata();
-          if (acks !== 0 || error === null) return;
-          // The sends have resolved, so only an event can report the refusal.
-          this.#cluster.observer.emit("error", {
-            operation: "produce",
-            error: errorFrom(error),
-            topic,
-            partition,
-          });
         },
+        onHandedOver: (batch, attempt) => {
+          this.core.onHandedOver(batch, attempt);
+          if (batch.handedOverAttempt > 0) batch.attachment?.release();
+        },
+        onThrottled: () => this.core.onThrottled(brokerId, this.#cluster.nowMs()),
         onResult: (batch, attempt, outcome) => {
           this.core.onResult(batch, attempt, outcome, this.#cluster.nowMs());
         },
         onResponse: () => {
           this.touch();
         },
-        onExpiring: core.idempotent ? undefined : () => void this.#replaceStream(brokerId, stream),
-        onEnd: (error) => {
-          if (this.#streams.get(brokerId) === stream) this.#dropStream(brokerId, error);
+        onEnd: (error, isClean) => {
+          if (this.#streams.get(brokerId) === stream) this.#dropStream(brokerId, error, isClean);
         },
       },
     );
@@ -305,36 +286,17 @@ export class ProducerDriver {
     return stream;
   }
 
-  /** Without idempotence, a stream that breaks would lose or repeat the batches in flight. */
-  async #replaceStream(brokerId: BrokerId, stream: BatchStream<Settlement>): Promise<void> {
-    this.core.pauseBroker(brokerId);
-    await stream.taken();
-    if (this.#streams.get(brokerId) !== stream) return;
+  #dropStream(brokerId: BrokerId, error: OttlaError, isClean = false): void {
+    this.#streams.get(brokerId)?.close();
     this.#streams.delete(brokerId);
-    this.#onBrokerLost(brokerId, new OttlaError("NETWORK_EXCEPTION", "the token was renewed"));
+    this.#onBrokerLost(brokerId, error, isClean);
   }
 
-  #dropStream(brokerId: BrokerId, error: OttlaError): void {
-    const stream = this.#streams.get(brokerId);
-    stream?.close();
-    this.#streams.delete(brokerId);
-    if (stream?.hasHandedOver === true) this.#reportUnread(error.message);
-    this.#onBrokerLost(brokerId, error);
-  }
-
-  /** With acks 0 the sends have resolved, so only an event can report what a stream discards. */
-  #reportUnread(reason: string): void {
-    if (this.#closed) return;
-    const message = `records that were sent with acks 0 may be lost: ${reason}`;
-    const error = new OttlaError("NETWORK_EXCEPTION", message);
-    this.#cluster.observer.emit("error", { operation: "produce", error });
-  }
-
-  #onBrokerLost(brokerId: BrokerId, error: OttlaError): void {
+  #onBrokerLost(brokerId: BrokerId, error: OttlaError, isClean = false): void {
     if (this.#closed) return;
     if (isDenied(error)) this.discard(error);
     const lost = new OttlaError("NETWORK_EXCEPTION", error.message, { cause: error });
-    this.core.onBrokerLost(brokerId, lost, this.#cluster.nowMs());
+    this.core.onBrokerLost(brokerId, lost, this.#cluster.nowMs(), isClean);
     this.touch();
     this.#reconnector.start(brokerId);
   }
@@ -474,6 +436,11 @@ export class ProducerDriver {
       await timers.sleep(waitMs, signal);
     }
   }
+}
+
+function lossError(cause: OttlaError): OttlaError {
+  const message = `records that were sent with acks 0 may be lost: ${cause.message}`;
+  return new OttlaError(cause.code, message, { cause });
 }
 
 export function noPartition(topic: string, partition: number, count: number): OttlaError {

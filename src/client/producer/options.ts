@@ -80,7 +80,7 @@ interface ProducerSettings<Key, Value> extends ClientOptions {
   readonly deliveryTimeoutMs?: number | undefined;
   /** Maximum size of a record and of a request, in bytes. Default 1,048,576. */
   readonly maxRequestSize?: number | undefined;
-  /** Maximum in-flight batches per partition, 1 to 5. Default 5. */
+  /** Maximum in-flight batches per partition whose sends have not resolved, 1 to 5. Default 5. */
   readonly maxInFlightRequests?: number | undefined;
   /** Interval of the metadata refresh that discovers new partitions. Default 300,000. */
   readonly metadataMaxAgeMs?: number | undefined;
@@ -199,6 +199,7 @@ export function producerOptions<Key, Value>(
     transaction,
     core: {
       idempotent,
+      atMostOnce: acks === 0,
       transactional: transaction !== undefined,
       lingerMs,
       sendWhenIdle: options.lingerMs === undefined,

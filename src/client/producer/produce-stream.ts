@@ -20,8 +20,10 @@ export interface BatchStreamEvents<Attachment> {
   onResult(batch: ProducerBatch<Attachment>, attempt: number, outcome: ProduceOutcome): void;
   /** Called after all results of one response. */
   onResponse(): void;
-  onEnd(error: OttlaError): void;
-  readonly onExpiring: (() => void) | undefined;
+  /** Only with acks 0. It comes before the batch's result, and may be repeated. */
+  onHandedOver(batch: ProducerBatch<Attachment>, attempt: number): void;
+  onThrottled(): void;
+  onEnd(error: OttlaError, isClean?: boolean): void;
 }
 
 export interface BatchStreamOptions {
@@ -30,11 +32,7 @@ export interface BatchStreamOptions {
   readonly transactionalId?: string | undefined;
 }
 
-const HANDED_OVER: ProduceOutcome = { error: undefined, baseOffset: -1, logAppendTimeMs: -1 };
-
 export class BatchStream<Attachment> {
-  /** Whether a send with acks 0 has resolved, and the stream can still lose its records. */
-  hasHandedOver = false;
   readonly #events: BatchStreamEvents<Attachment>;
   readonly #stream: ProduceStream;
   readonly #acks: -1 | 0 | 1;
@@ -42,9 +40,6 @@ export class BatchStream<Attachment> {
   readonly #transaction: Pick<ProduceRequest, "transactionalId">;
   readonly #sent = new Map<number, readonly Sent<Attachment>[]>();
   #nextCorrelationId = 1;
-  #taken: Promise<void> | undefined;
-  /** Set while the driver waits for the broker to read all requests. */
-  #onTaken: (() => void) | undefined;
 
   constructor(
     connection: Connection,
@@ -58,12 +53,7 @@ export class BatchStream<Attachment> {
     this.#transaction = transactionalId === undefined ? {} : { transactionalId };
     this.#stream = connection.openProduce({
       onMessage: (response) => this.#onResponse(response),
-      onExpiring: events.onExpiring,
-      onEnd: (error, isClean) => {
-        if (this.#onTaken === undefined || isClean !== true) events.onEnd(error);
-        this.hasHandedOver = false;
-        this.#onTaken?.();
-      },
+      onEnd: (error, isClean) => events.onEnd(error, isClean),
     });
   }
 
@@ -72,7 +62,8 @@ export class BatchStream<Attachment> {
     const sent = batches.map((batch) => ({ batch, attempt: batch.attempt }));
     const request: ProduceRequest = {
       correlationId,
-      acks: this.#acks,
+      // With acks 0 on the wire, the producer could not tell which batches the broker has taken.
+      acks: this.#acks === 0 ? 1 : this.#acks,
       timeoutMs: this.#timeoutMs,
       partitions: batches.map(({ bytes, queue }) => ({
         topic: queue.topic,
@@ -81,21 +72,10 @@ export class BatchStream<Attachment> {
       })),
       ...this.#transaction,
     };
+    this.#sent.set(correlationId, sent);
     if (this.#acks === 0) {
       this.#stream.send(request, () => this.#onHandedOver(sent));
-      return;
-    }
-    this.#sent.set(correlationId, sent);
-    this.#stream.send(request);
-  }
-
-  /** Ends the stream, and resolves once the broker has read and answered all requests. */
-  taken(): Promise<void> {
-    this.#taken ??= new Promise((resolve) => {
-      this.#onTaken = resolve;
-      this.#stream.finish();
-    });
-    return this.#taken;
+    } else this.#stream.send(request);
   }
 
   close(): void {
@@ -103,16 +83,16 @@ export class BatchStream<Attachment> {
   }
 
   #onHandedOver(sent: readonly Sent<Attachment>[]): void {
-    this.hasHandedOver = true;
-    for (const { attempt, batch } of sent) this.#events.onResult(batch, attempt, HANDED_OVER);
+    for (const { attempt, batch } of sent) this.#events.onHandedOver(batch, attempt);
     this.#events.onResponse();
   }
 
   #onResponse(response: ProduceResponse): void {
-    // With acks 0, a response is always an error. Report it too, so that the next batch avoids it.
+    if (response.throttled === true) this.#events.onThrottled();
     for (const result of response.partitions) this.#events.onAnswer(result);
     const sent = this.#sent.get(response.correlationId);
     if (sent === undefined) return;
+    if (this.#acks === 0) this.#onHandedOver(sent);
     let rest = sent;
     for (const result of response.partitions) {
       const found = rest.find(
@@ -135,5 +115,6 @@ function outcomeOf(result: ProducePartitionResultMessage): ProduceOutcome {
   const { duplicates, error } = result;
   if (error === null) return { error: undefined, baseOffset, logAppendTimeMs, duplicates };
   const code = isErrorCode(error.code) ? error.code : "UNKNOWN_SERVER_ERROR";
-  return { error: { code, message: error.message }, baseOffset: -1, logAppendTimeMs: -1 };
+  const hadNoLog = result.logStartOffset === -1;
+  return { error: { code, message: error.message }, baseOffset: -1, logAppendTimeMs: -1, hadNoLog };
 }

@@ -357,7 +357,7 @@ export class Producer<Key = Bytes, Value = Bytes> implements AsyncDisposable {
     const settled = this.#transactions?.finish() ?? this.#settleAll();
     await new Promise<void>((resolve, reject) => {
       this.#stopWaiting = resolve;
-      settled.then(() => this.#driver.taken()).then(resolve, reject);
+      settled.then(resolve, reject);
     });
     this.#transactions?.close();
     this.#serializing.close(closedError("producer"));

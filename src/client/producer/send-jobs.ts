@@ -23,15 +23,28 @@ export interface RecordMetadata {
   readonly duplicate?: boolean;
 }
 
-/** Resolves when its batch has succeeded or failed. The batch holds the outcome. */
+/** What waits for a batch. The batch holds the outcome. */
 export class Settlement {
+  /** For sends. Resolves when the batch has succeeded or failed, or with acks 0 is handed over. */
   readonly promise: Promise<void>;
-  settle: () => void = () => undefined;
+  release: () => void = () => undefined;
+  #final: Settlement | undefined;
 
   constructor() {
     this.promise = new Promise((resolve) => {
-      this.settle = resolve;
+      this.release = resolve;
     });
+  }
+
+  /** Resolves when the batch has succeeded or failed. The batch must not be settled yet. */
+  final(): Promise<void> {
+    this.#final ??= new Settlement();
+    return this.#final.promise;
+  }
+
+  settle(): void {
+    this.release();
+    this.#final?.release();
   }
 }
 

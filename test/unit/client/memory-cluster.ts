@@ -69,6 +69,8 @@ export class MemoryCluster implements Transport {
   readonly dead = new Set<number>();
   /** Keeps connections and answers nothing. */
   readonly frozen = new Set<number>();
+  /** The network takes Produce requests for these brokers, which never answer them. */
+  readonly unanswering = new Set<number>();
   /** Of brokers that the others do not reach, and clients do: what they know of leaders. */
   readonly #cutOff = new Map<number, ReadonlyMap<string, readonly MemoryPartition[]>>();
   /** The next batches are refused with these, before they are appended. */
@@ -277,6 +279,7 @@ export class MemoryCluster implements Transport {
           // Who does not read has full windows soon.
           if (!this.#produces.has(stream) || this.#silent(brokerId)) return;
           handedOver?.();
+          if (this.unanswering.has(brokerId)) return;
           const partitions = copy.map((each) => this.#append(brokerId, each));
           this.#serve();
           if (request.acks !== 0 || partitions.some(({ error }) => error !== null)) {
@@ -301,7 +304,7 @@ export class MemoryCluster implements Transport {
     }
     if (partition.leader !== brokerId) {
       const error = message("NOT_LEADER_OR_FOLLOWER", "elsewhere");
-      return { ...base, error, leader: this.#hint(partition) };
+      return { ...base, error, logStartOffset: -1, leader: this.#hint(partition) };
     }
     const refusal = this.refusals.shift();
     if (refusal !== undefined) return { ...base, error: message(refusal, "refused") };

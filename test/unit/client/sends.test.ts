@@ -1,7 +1,6 @@
 /** What a producer owes to whoever called `send`, whatever the send has to wait for. */
 import { describe, expect, it } from "vitest";
 import { Consumer, OttlaError, Producer, type ProducerOptions } from "../../../src/client/index.ts";
-import { eventually } from "../../../tools/support/eventually.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
 
 function producerOf(cluster: MemoryCluster, options: Partial<ProducerOptions> = {}): Producer {
@@ -131,14 +130,13 @@ describe("with acks 0", () => {
     const messages: string[] = [];
     producer.on("error", ({ error }) => void messages.push(error.message));
     await producer.send({ topic: "t", value: "warm" });
-    for (const id of cluster.brokerIds) cluster.frozen.add(id);
-    const stuck = errorOf(producer.send({ topic: "t", value: "stuck" }));
+    cluster.unanswering.add(1);
+    await producer.send({ topic: "t", value: "stuck" });
     await expect.poll(() => messages.join()).toMatch(/acks 0 may be lost: broker . did not answer/);
     await producer.close({ timeoutMs: 0 });
-    await stuck;
   });
 
-  it.each(["NOT_LEADER_OR_FOLLOWER", "NETWORK_EXCEPTION"])(
+  it.each(["NOT_LEADER_OR_FOLLOWER", "NETWORK_EXCEPTION", "CLOSED"])(
     "reports %s for sends that have resolved, also during close",
     async (code) => {
       const cluster = new MemoryCluster();
@@ -147,11 +145,16 @@ describe("with acks 0", () => {
       const codes: string[] = [];
       producer.on("error", ({ error }) => void codes.push(error.code));
       await producer.send({ topic: "t", value: "warm" });
-      if (code === "NOT_LEADER_OR_FOLLOWER") cluster.moveLeaders(1);
+      // A leader that gives this answer may have replicated the batch.
+      if (code === "NOT_LEADER_OR_FOLLOWER") cluster.refusals.push(code);
+      else cluster.unanswering.add(1);
       await producer.send({ topic: "t", value: "lost" });
-      if (code === "NETWORK_EXCEPTION") cluster.dead.add(1);
-      await producer.close();
+      cluster.unanswering.clear();
+      const closed = producer.close(code === "CLOSED" ? { timeoutMs: 0 } : {});
+      if (code === "NETWORK_EXCEPTION") cluster.breakConnections(1);
+      await closed;
       expect(codes).toEqual([code]);
+      expect(cluster.partition("t", 0).log).toHaveLength(1);
     },
   );
 
@@ -161,10 +164,44 @@ describe("with acks 0", () => {
     await using producer = producerOf(cluster, { acks: 0 });
     await producer.send({ topic: "t", value: "0" });
     cluster.moveLeaders(1);
-    // The first ones are lost, which acks 0 allows.
-    await eventually("a record arrives at the new leader", async () => {
-      await producer.send({ topic: "t", value: "1" });
-      return cluster.partition("t", 0).log.length > 1;
-    });
+    await producer.send({ topic: "t", value: "1" });
+    await producer.flush();
+    expect(cluster.partition("t", 0).log).toHaveLength(2);
+  });
+
+  it.each([
+    ["sends its first records again, in order, if the leader is not ready", false, "abc", []],
+    [
+      "reports a refused batch that a later one has overtaken",
+      true,
+      "wbc",
+      ["LEADER_NOT_AVAILABLE"],
+    ],
+  ])("%s", async (_, isWarm, stored, errors) => {
+    const cluster = new MemoryCluster();
+    cluster.createTopic("t", 1);
+    await using producer = producerOf(cluster, { acks: 0, batchSize: 1_024 });
+    const codes: string[] = [];
+    producer.on("error", ({ error }) => void codes.push(error.code));
+    const send = (key: string) => producer.send({ topic: "t", key, value: "x".repeat(900) });
+    if (isWarm) await send("w");
+    cluster.refusals.push("LEADER_NOT_AVAILABLE");
+    const sends = Promise.all([..."abc"].map(send));
+    await producer.flush();
+    expect(codes).toEqual(errors);
+    expect(cluster.partition("t", 0).log).toHaveLength(3);
+    expect((await written(cluster, 3)).map((line) => line[0]).join("")).toBe(stored);
+    expect((await sends).map(({ offset }) => offset)).toEqual([-1, -1, -1]);
+  });
+
+  it("resolves more sends than maxInFlightRequests without an answer, and keeps their records", async () => {
+    const cluster = new MemoryCluster();
+    cluster.createTopic("t", 1);
+    const producer = producerOf(cluster, { acks: 0 });
+    await producer.send({ topic: "t", value: "warm" });
+    cluster.unanswering.add(1);
+    for (let count = 0; count < 20; count++) await producer.send({ topic: "t", value: "x" });
+    expect(producer.status().pendingRecords).toBe(20);
+    await producer.close({ timeoutMs: 0 });
   });
 });

@@ -14,6 +14,7 @@ import type { ProducerIdentity } from "./producer-identity.ts";
 /** The part of a batch that the queue uses. */
 export interface QueuedBatch {
   readonly place: { readonly order: number };
+  readonly handedOverAttempt: number;
   state: string;
 }
 
@@ -27,6 +28,10 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   leaderEpoch: LeaderEpoch = NONE;
   /** Set when an error or a stalled request suggests that the leader has changed. */
   leaderSuspect = false;
+  /** Whether the present leader has accepted a batch since the last retriable failure. */
+  isAccepting = false;
+  /** Order of the latest batch that is or may be in the log. */
+  writtenOrder = -1;
 
   open: Batch | undefined;
   readonly sealed: Batch[] = [];
@@ -73,9 +78,15 @@ export class PartitionQueue<Batch extends QueuedBatch> {
     );
   }
 
-  /** No batch is in flight or queued, so a new batch need not linger. */
+  /** No batch is awaited or queued, so a new batch need not linger. */
   get isIdle(): boolean {
-    return this.sealed.length === 0 && this.inFlight.length === 0 && this.retry.length === 0;
+    return this.sealed.length === 0 && this.#awaitedCount === 0 && this.retry.length === 0;
+  }
+
+  /** The batches in flight whose sends have not resolved. Batches are handed over in order. */
+  get #awaitedCount(): number {
+    const last = this.inFlight.findLastIndex(({ handedOverAttempt }) => handedOverAttempt > 0);
+    return this.inFlight.length - 1 - last;
   }
 
   /**
@@ -84,7 +95,7 @@ export class PartitionQueue<Batch extends QueuedBatch> {
    * oldest one, the broker could not recognise its retry.
    */
   get windowCount(): number {
-    return this.inFlight.length + this.#ahead.length;
+    return this.#awaitedCount + this.#ahead.length;
   }
 
   /** The batch that may be sent next, whatever the state of its leader. */

@@ -24,7 +24,7 @@ export type BatchQueue<Attachment> = PartitionQueue<ProducerBatch<Attachment>>;
 
 export interface Written {
   /**
-   * Offset of the batch's first record; -1 with acks 0 or for a duplicate of a much earlier write.
+   * Offset of the batch's first record; -1 for a duplicate of a much earlier write.
    */
   readonly baseOffset: Offset;
   /** -1 unless the topic stamps LogAppendTime. */
@@ -65,12 +65,16 @@ export class ProducerBatch<Attachment = unknown> {
   baseSequence = -1;
   /** Incremented by each send. A result of an earlier attempt is stale. */
   attempt = 0;
+  /** With acks 0, the last attempt that the network took, or 0. The first one resolves the sends. */
+  handedOverAttempt = 0;
   sentMs = 0;
   sentTo: BrokerId = -1;
   /** An earlier attempt may have been appended without an acknowledgement. */
   ambiguous = false;
   /** An earlier attempt was rejected by a leader that may already have replicated it. */
   maybePassedOn = false;
+  /** Why the batch has to be sent again. */
+  lastError: OttlaError | undefined;
   written: Written | undefined;
   /** The indexes of the records that were not stored because of their deduplication id. */
   duplicates: ReadonlySet<number> | undefined;
@@ -96,9 +100,10 @@ export class ProducerBatch<Attachment = unknown> {
 
   /**
    * Returns a record's offset, or -1 if the broker gave none. Throws the batch's error. The batch
-   * must be settled.
+   * must be settled or handed over.
    */
   offsetOf(index: number): Offset {
+    if (this.handedOverAttempt > 0) return -1;
     const part = this.#partOf(index);
     if (part !== undefined) return part.batch.offsetOf(index - part.fromIndex);
     if (this.error !== undefined) throw this.error;
@@ -109,6 +114,7 @@ export class ProducerBatch<Attachment = unknown> {
 
   /** The record's timestamp in the log, which is its own unless the topic stamps LogAppendTime. */
   timestampOf(index: number, own: number): number {
+    if (this.handedOverAttempt > 0) return own;
     const part = this.#partOf(index);
     if (part !== undefined) return part.batch.timestampOf(index - part.fromIndex, own);
     const stamped = this.written?.logAppendTimeMs ?? -1;

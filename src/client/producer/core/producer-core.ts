@@ -5,6 +5,9 @@
  *
  * With idempotence, a partition's acknowledged records are in its log exactly once and in `append`
  * order, whatever fails or is retried.
+ *
+ * With acks 0, sends resolve early, but their batch is kept until the broker has answered. It is sent
+ * again only if that can neither repeat nor reorder records, and otherwise fails.
  */
 
 import { assert } from "../../../core/base/assert.ts";
@@ -25,6 +28,8 @@ import { OVERLOAD_ENDS, SendLimits } from "./send-limits.ts";
 
 export interface ProducerCoreOptions {
   readonly idempotent: boolean;
+  /** For acks 0. Default false. */
+  readonly atMostOnce?: boolean;
   /**
    * Requires `idempotent`. The identity then comes from the transaction coordinator, and changes
    * only between transactions. Default false.
@@ -73,6 +78,8 @@ export interface ProduceOutcome {
   readonly baseOffset: Offset;
   readonly logAppendTimeMs: number;
   readonly duplicates?: readonly number[] | undefined;
+  /** The broker refused the batch without having a leader's log to append it to. */
+  readonly hadNoLog?: boolean;
 }
 
 export interface SendEffect<Attachment> {
@@ -265,6 +272,7 @@ export class ProducerCore<Attachment> {
       queue.leader = leader;
       queue.leaderEpoch = leaderEpoch;
       queue.leaderSuspect = false;
+      queue.isAccepting = false;
       // A new leader ends the backoff.
       queue.retryAtMs = nowMs;
     }
@@ -344,22 +352,36 @@ export class ProducerCore<Attachment> {
     if (batch.state !== "done") this.#fail(batch, error);
   }
 
-  /** The broker's stream broke, so its unanswered batches are retried. */
-  onBrokerLost(brokerId: BrokerId, error: OttlaError, nowMs: number): void {
+  /**
+   * The broker's stream ended, so its unanswered batches are retried. After a clean end, the broker
+   * has read none of them.
+   */
+  onBrokerLost(brokerId: BrokerId, error: OttlaError, nowMs: number, isClean = false): void {
     this.#down.add(brokerId);
     if (error.cause instanceof OttlaError && OVERLOAD_ENDS.has(error.cause.code)) {
       this.#limits.onOverloaded(brokerId, nowMs);
     }
     for (const queue of this.#active) {
       for (const batch of [...queue.inFlight]) {
-        if (batch.sentTo === brokerId) this.#retryLater(batch, error, true, nowMs);
+        if (batch.sentTo !== brokerId) continue;
+        const hasLeft = !this.#options.atMostOnce || batch.handedOverAttempt === batch.attempt;
+        this.#retryLater(batch, error, hasLeft && !isClean, nowMs);
       }
     }
   }
 
-  /** Holds back the broker's next batches until `onBrokerUp`. */
-  pauseBroker(brokerId: BrokerId): void {
-    this.#down.add(brokerId);
+  /** The broker is alive, but a quota keeps it from reading. Its request timeouts start again. */
+  onThrottled(brokerId: BrokerId, nowMs: number): void {
+    // Sends that resolve early would otherwise fill the network's buffers.
+    if (this.#options.atMostOnce) this.#limits.onOverloaded(brokerId, nowMs);
+    for (const { inFlight } of this.#active) {
+      for (const batch of inFlight) if (batch.sentTo === brokerId) batch.sentMs = nowMs;
+    }
+  }
+
+  /** With acks 0, the network has taken the batch. */
+  onHandedOver(batch: ProducerBatch<Attachment>, attempt: number): void {
+    if (batch.state !== "done" && batch.attempt === attempt) batch.handedOverAttempt = attempt;
   }
 
   /** The broker can be reached (again). */
@@ -381,6 +403,8 @@ export class ProducerCore<Attachment> {
       queue.failingSinceMs = undefined;
       queue.lastError = undefined;
       queue.leaderSuspect = false;
+      queue.isAccepting = batch.sentTo === queue.leader;
+      queue.writtenOrder = Math.max(queue.writtenOrder, batch.place.order);
       if (batch.place.order > queue.uncertainOrder) queue.uncertainOrder = -1;
       this.#limits.onAcknowledged(batch.sentTo, batch.bytes?.length ?? 0);
       const { baseOffset, logAppendTimeMs } = outcome;
@@ -409,13 +433,15 @@ export class ProducerCore<Attachment> {
         queue.batchSizeBytes = Math.max(SMALLEST_BATCH_BYTES, batch.builder.sizeBytes >> 1);
         queue.capacityHintBytes = Math.min(queue.capacityHintBytes, queue.batchSizeBytes);
       }
-      this.#split(batch);
+      this.#split(batch, refusal);
     } else if (batch.recordsCount > 1 && concernsOneRecord(queue.topic, refusal)) {
-      this.#split(batch);
+      this.#split(batch, refusal);
     } else if (refusal.retriable) {
       if (error.code === "THROTTLING_QUOTA_EXCEEDED")
         this.#limits.onOverloaded(batch.sentTo, nowMs);
-      this.#retryLater(batch, refusal, AMBIGUOUS.has(error.code), nowMs);
+      const mayRepeat =
+        this.#options.atMostOnce === true && MAYBE_PASSED_ON.has(error.code) && !outcome.hadNoLog;
+      this.#retryLater(batch, refusal, AMBIGUOUS.has(error.code) || mayRepeat, nowMs);
     } else {
       this.#fail(batch, refusal, true);
     }
@@ -443,6 +469,7 @@ export class ProducerCore<Attachment> {
       const expiresMs = this.#expire(queue, nowMs);
       const stalledAtMs = this.#checkInFlight(queue, nowMs, hung);
       if (queue.reset !== undefined && queue.inFlight.length === 0) this.#applyReset(queue);
+      if (this.#options.atMostOnce) this.#failUnrepeatable(queue);
       if (queue.isEmpty) {
         this.#active.delete(queue);
         continue;
@@ -524,7 +551,8 @@ export class ProducerCore<Attachment> {
     // While the in-flight window is full, the batch cannot be sent anyway, so let it fill.
     const waiting = queue.windowCount + queue.retry.length + queue.sealed.length;
     const isCrowded = this.#unsettled.size > CROWDED_BATCHES_COUNT;
-    if (waiting >= (isCrowded ? 1 : this.#options.maxInFlightBatches))
+    const isAlone = waiting + queue.inFlight.length === 0;
+    if (isCrowded ? !isAlone : waiting >= this.#options.maxInFlightBatches)
       return Number.POSITIVE_INFINITY;
     const dueMs = batch.place.createdMs + this.#options.lingerMs;
     const due = nowMs >= dueMs || pressed || (this.#options.sendWhenIdle && queue.isIdle);
@@ -596,6 +624,9 @@ export class ProducerCore<Attachment> {
     const isFull = queue.windowCount >= this.#options.maxInFlightBatches;
     // With nothing in flight, the oldest batch is retried even if the window is full.
     if (isFull && queue.inFlight.length > 0) return undefined;
+    // A leader that is just starting could refuse one batch and accept the next.
+    if (this.#options.atMostOnce && !queue.isAccepting && queue.inFlight.length > 0)
+      return undefined;
     const batch = queue.nextToSend();
     if (batch === undefined) return undefined;
     const { compression, crc32c, idempotent, transactional } = this.#options;
@@ -668,13 +699,29 @@ export class ProducerCore<Attachment> {
   ): void {
     const { queue } = batch;
     queue.remove(batch);
-    if (ambiguous) batch.ambiguous = true;
+    if (ambiguous) {
+      batch.ambiguous = true;
+      queue.writtenOrder = Math.max(queue.writtenOrder, batch.place.order);
+    }
+    batch.lastError = error;
     if (MAYBE_PASSED_ON.has(error.code)) batch.maybePassedOn = true;
+    queue.isAccepting = false;
     queue.failingSinceMs ??= nowMs;
     queue.lastError = error;
     if (LEADER_SUSPECT.has(error.code) && batch.sentTo === queue.leader) queue.leaderSuspect = true;
     queue.retryAtMs = nowMs + retryDelayMs(nowMs - queue.failingSinceMs, this.#options.retry);
     queue.addToRetry(batch);
+  }
+
+  /** Fails the batches whose retry could repeat their records, or put them after later ones. */
+  #failUnrepeatable(queue: BatchQueue<Attachment>): void {
+    for (const batch of queue.retry.filter(({ place }) => place.order <= queue.writtenOrder)) {
+      const { lastError: cause } = batch;
+      assert(cause !== undefined, "a retry has a reason");
+      // A stalled stream may still deliver the batch, so its sends resolve like any others.
+      this.onHandedOver(batch, batch.attempt);
+      this.#fail(batch, cause);
+    }
   }
 
   #isSequenceRefusal(batch: ProducerBatch<Attachment>, code: ErrorCode): boolean {
@@ -722,7 +769,7 @@ export class ProducerCore<Attachment> {
   }
 
   /** Replaces a refused batch with two halves, which take its sequences. */
-  #split(batch: ProducerBatch<Attachment>): void {
+  #split(batch: ProducerBatch<Attachment>, refusal: OttlaError): void {
     const { queue } = batch;
     queue.remove(batch);
     let sequence = batch.baseSequence;
@@ -734,6 +781,7 @@ export class ProducerCore<Attachment> {
         half.baseSequence = sequence;
         sequence = (sequence + half.recordsCount) % SEQUENCE_MODULUS;
       }
+      half.lastError = refusal;
       this.#unsettled.add(half);
       queue.addToRetry(half);
       this.#requestCompression(half);

@@ -102,6 +102,18 @@ export class Partitions {
     return { brokerId: state.leader, leaderEpoch: state.leaderEpoch };
   }
 
+  /**
+   * Resolves once a new partition has had its chance to start here. A client can learn of it before
+   * this broker has the metadata, or has opened the log.
+   */
+  async opened(topic: string, partition: PartitionIndex): Promise<void> {
+    const { barrier, image, replicas, self } = this.#options;
+    if (this.hint(topic, partition) === undefined) await barrier.pass();
+    const topicId = image().topicIds.get(topic);
+    if (topicId !== undefined && this.hint(topic, partition)?.brokerId === self)
+      await replicas.get(topicId, partition)?.firstOpened;
+  }
+
   /** The reason why `leader` returned undefined. */
   refusal(topic: string, partition: PartitionIndex): Refusal {
     const { self, image: imageOf, isCurrent, replicas } = this.#options;

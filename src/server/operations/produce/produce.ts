@@ -101,6 +101,8 @@ export class ProduceService {
   readonly #gate: CommitGate;
   readonly #waiting = new WaitingBatches();
   readonly #inFlight = new InFlightLimit(this.#waiting);
+  /** The batches that wait for each partition to open, in order of arrival. */
+  readonly #early = new Map<string, (() => void)[]>();
 
   /** Bytes of batches that wait for acknowledgement, for validation or for the disk. */
   get inFlightBytes(): number {
@@ -124,6 +126,41 @@ export class ProduceService {
 
   /** Never rejects. */
   produce(one: ProduceOne): Promise<ProduceResult> {
+    if (!this.#isEarly(one)) return this.#produce(one);
+    const early = this.#early.get(keyOf(one)) ?? this.#awaitOpening(one);
+    this.#inFlight.count(one, one.batch.length);
+    return new Promise((resolve) => {
+      early.push(() => {
+        this.#inFlight.count(one, -one.batch.length);
+        resolve(this.#produce(one));
+      });
+    });
+  }
+
+  /** A batch with acks=0 is not retried, so it waits for a new partition. No batch may overtake it. */
+  #isEarly(one: ProduceOne): boolean {
+    if (one.acks !== 0 && this.#early.size === 0) return false;
+    const hasLeader = this.#partitions.leader(one.topic, one.partition) !== undefined;
+    const waits = hasLeader ? this.#early.has(keyOf(one)) : one.acks === 0;
+    return waits && one.batch.length >= BATCH_HEADER_BYTES && this.#inFlight.fits(one);
+  }
+
+  #awaitOpening(one: ProduceOne): (() => void)[] {
+    const key = keyOf(one);
+    const early: (() => void)[] = [];
+    this.#early.set(key, early);
+    const release = (): void => {
+      if (this.#early.get(key) !== early) return;
+      this.#early.delete(key);
+      timer.cancel();
+      for (const proceed of early.splice(0)) proceed();
+    };
+    const timer = this.#ports.timers.after(DISK_MOVES_MS, release);
+    this.#partitions.opened(one.topic, one.partition).then(release, release);
+    return early;
+  }
+
+  #produce(one: ProduceOne): Promise<ProduceResult> {
     const startedMs = this.#ports.clock.monotonicMs();
     const internal = internalTopic(one.topic, this.#partitions.metadataVersion);
     if (internal !== undefined && one.admit === undefined) {
@@ -480,6 +517,10 @@ function refused(
 ): ProduceResult {
   const baseOffset = NONE;
   return { error, baseOffset, logAppendTimeMs: NONE, logStartOffset, leader };
+}
+
+function keyOf({ partition, topic }: ProduceOne): string {
+  return `${topic}/${partition}`;
 }
 
 function timeoutOf({ timeoutMs }: ProduceOne): number {

@@ -169,6 +169,8 @@ async function trace(call: TraceCall): Promise<Trace> {
     after = await ask({ stepsOf: offset }).catch(() => undefined);
   } while (after !== undefined && !isComplete(after) && clock.monotonicMs() < deadlineMs);
   const isKnown = acks !== "0" || after?.logEndOffset === offset + 1;
+  // The leader also answers the SDK with acks=0, but the send does not wait for that.
+  const steps = (after?.steps ?? []).filter(({ type }) => acks !== "0" || type !== "acknowledged");
   return {
     key,
     acks,
@@ -177,7 +179,7 @@ async function trace(call: TraceCall): Promise<Trace> {
     offset: isKnown ? offset : null,
     leader,
     producerMs: sent.producerMs,
-    steps: isKnown ? [...(after?.steps ?? [])] : [],
+    steps: isKnown ? steps : [],
   };
 }
 

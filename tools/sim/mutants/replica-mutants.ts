@@ -366,8 +366,8 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "fallen-leader-sure-of-its-end",
     file: "src/server/operations/partitions.ts",
-    find: "await barrier.pass();",
-    replace: "true;",
+    find: "isCurrent = await barrier.pass();",
+    replace: "isCurrent = true;",
     scenario: "fallen-leader",
     seeds: "cluster",
   },

@@ -307,12 +307,14 @@ class GrpcConnection implements Connection {
         const bytes = serialize(request);
         if (handedOver === undefined) call.write(bytes);
         else {
-          // A broker reads nothing from a stream whose token it refuses, so the caller can resend.
-          if (login?.isRenewable) loggedIn ??= this.#loggedIn(headers, () => ended);
           const report = () => setImmediate(() => (ended ? undefined : handedOver()));
           // The callback also runs after a failed write. In that case the stream ends in the same
           // turn.
-          call.write(bytes, () => (loggedIn === undefined ? report() : loggedIn.then(report)));
+          const write = () => void (ended || call.write(bytes, report));
+          // A request waits for the login, so that the caller can resend it if the token is refused.
+          if (login?.isRenewable) loggedIn ??= this.#loggedIn(headers, () => ended);
+          if (loggedIn === undefined) write();
+          else void loggedIn.then(write);
         }
       },
       finish: () => {

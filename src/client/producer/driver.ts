@@ -193,7 +193,7 @@ export class ProducerDriver {
     // The transaction's event reports an abort once, for all of its batches.
     if (error?.code === "TRANSACTION_ABORTED") return;
     if (error !== undefined) {
-      const reported = batch.handedOverAttempt > 0 ? lossError(error) : error;
+      const reported = batch.isHandedOver ? lossError(error) : error;
       observer.emit("error", { operation: "produce", error: reported, topic, partition });
     }
     // A batch that was split has neither an error nor an offset. Its halves are counted.
@@ -268,7 +268,7 @@ export class ProducerDriver {
         },
         onHandedOver: (batch, attempt) => {
           this.core.onHandedOver(batch, attempt);
-          if (batch.handedOverAttempt > 0) batch.attachment?.release();
+          if (batch.isHandedOver) batch.attachment?.release();
         },
         onThrottled: () => this.core.onThrottled(brokerId, this.#cluster.nowMs()),
         onResult: (batch, attempt, outcome) => {

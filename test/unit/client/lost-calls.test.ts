@@ -79,3 +79,31 @@ test("a call on a connection that was closed meanwhile is retriable", async () =
   connection.close();
   await expect(initTransactions(connection)).rejects.toMatchObject({ code: "NETWORK_EXCEPTION" });
 });
+
+// The producer sends such a request again, so the broker would store it twice.
+test("a stalled broker gets no request that was not reported as handed over", async () => {
+  const seen = { bytes: 0, loginChecksCount: 0, isHandedOver: false };
+  const server = createServer().on("stream", (stream: ServerHttp2Stream, headers) => {
+    stream.on("error", () => undefined);
+    if (headers[":path"]?.endsWith("/Produce"))
+      stream.on("data", (chunk) => {
+        seen.bytes += chunk.length;
+      });
+    else seen.loginChecksCount++;
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const transport = new GrpcTransport(systemClock, "", { auth: { token: () => "t" } });
+  const connection = transport.connect({
+    host: "127.0.0.1",
+    port: (server.address() as AddressInfo).port,
+  });
+  onTestFinished(() => connection.close());
+  const stream = connection.openProduce({ onMessage: () => undefined, onEnd: () => undefined });
+  onTestFinished(() => stream.close());
+  stream.send({ correlationId: 1, acks: 1, timeoutMs: 1_000, partitions: [] }, () => {
+    seen.isHandedOver = true;
+  });
+  await expect.poll(() => seen.loginChecksCount).toBeGreaterThan(1);
+  expect(seen).toMatchObject({ bytes: 0, isHandedOver: false });
+});

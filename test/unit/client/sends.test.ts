@@ -194,6 +194,21 @@ describe("with acks 0", () => {
     expect((await sends).map(({ offset }) => offset)).toEqual([-1, -1, -1]);
   });
 
+  it("loses only the record that is above the topic's limit, and keeps the order", async () => {
+    const cluster = new MemoryCluster();
+    cluster.createTopic("t", 1);
+    cluster.maxMessageBytes = 1_500;
+    await using producer = producerOf(cluster, { acks: 0, batchSize: 4_096 });
+    const messages: string[] = [];
+    producer.on("error", ({ error }) => void messages.push(error.message));
+    const send = (key: string) =>
+      producer.send({ topic: "t", key, value: "x".repeat(key === "X" ? 1_800 : 900) });
+    await send("w");
+    await Promise.all([...[..."aXbc"].map(send), producer.flush()]);
+    expect(messages).toEqual([expect.stringContaining("may be lost")]);
+    expect((await written(cluster, 4)).map((line) => line[0]).join("")).toBe("wabc");
+  });
+
   it("resolves more sends than maxInFlightRequests without an answer, and keeps their records", async () => {
     const cluster = new MemoryCluster();
     cluster.createTopic("t", 1);

@@ -88,8 +88,8 @@ export class Gateway {
     work: (producer: Producer) => Promise<Result>,
     compressionType: Compression = "none",
   ): Promise<Result> {
-    const create = () =>
-      new Producer({
+    const create = (): Producer => {
+      const producer = new Producer({
         ...this.#clientOptions(caller),
         acks,
         compressionType,
@@ -99,6 +99,14 @@ export class Gateway {
         metadataMaxAgeMs: 5_000,
         allowAutoTopicCreation: false,
       });
+      if (acks !== 0) return producer;
+      // The response has left by now.
+      producer.on("error", ({ error, operation, partition, topic }) => {
+        const fields = { clientId: caller.clientId, topic, partition, reason: String(error) };
+        if (operation === "produce") this.ports.logger.warn("a write with acks=0 failed", fields);
+      });
+      return producer;
+    };
     return this.#pool.use(keyOf(`producer ${acks} ${compressionType}`, caller), create, work);
   }
 

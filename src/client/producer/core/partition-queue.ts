@@ -28,8 +28,8 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   leaderEpoch: LeaderEpoch = NONE;
   /** Set when an error or a stalled request suggests that the leader has changed. */
   leaderSuspect = false;
-  /** Whether the present leader has accepted a batch since the last retriable failure. */
-  isAccepting = false;
+  /** The largest batch that the present leader has accepted since it last refused one. */
+  acceptedBytes = 0;
   /** Order of the latest batch that is or may be in the log. */
   writtenOrder = -1;
 

@@ -93,6 +93,11 @@ export class ProducerBatch<Attachment = unknown> {
     return this.builder.recordsCount;
   }
 
+  /** Whether its sends have resolved without an answer, as they do with acks 0. */
+  get isHandedOver(): boolean {
+    return this.handedOverAttempt > 0 || this.parent?.isHandedOver === true;
+  }
+
   /** Whether an earlier attempt may be in a replica's log, or may still get there. */
   get mayBeWritten(): boolean {
     return this.ambiguous || this.maybePassedOn;
@@ -103,7 +108,7 @@ export class ProducerBatch<Attachment = unknown> {
    * must be settled or handed over.
    */
   offsetOf(index: number): Offset {
-    if (this.handedOverAttempt > 0) return -1;
+    if (this.isHandedOver) return -1;
     const part = this.#partOf(index);
     if (part !== undefined) return part.batch.offsetOf(index - part.fromIndex);
     if (this.error !== undefined) throw this.error;
@@ -114,7 +119,7 @@ export class ProducerBatch<Attachment = unknown> {
 
   /** The record's timestamp in the log, which is its own unless the topic stamps LogAppendTime. */
   timestampOf(index: number, own: number): number {
-    if (this.handedOverAttempt > 0) return own;
+    if (this.isHandedOver) return own;
     const part = this.#partOf(index);
     if (part !== undefined) return part.batch.timestampOf(index - part.fromIndex, own);
     const stamped = this.written?.logAppendTimeMs ?? -1;

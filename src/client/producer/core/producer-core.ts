@@ -272,7 +272,7 @@ export class ProducerCore<Attachment> {
       queue.leader = leader;
       queue.leaderEpoch = leaderEpoch;
       queue.leaderSuspect = false;
-      queue.isAccepting = false;
+      queue.acceptedBytes = 0;
       // A new leader ends the backoff.
       queue.retryAtMs = nowMs;
     }
@@ -403,7 +403,8 @@ export class ProducerCore<Attachment> {
       queue.failingSinceMs = undefined;
       queue.lastError = undefined;
       queue.leaderSuspect = false;
-      queue.isAccepting = batch.sentTo === queue.leader;
+      if (batch.sentTo === queue.leader)
+        queue.acceptedBytes = Math.max(queue.acceptedBytes, batch.bytes?.length ?? 0);
       queue.writtenOrder = Math.max(queue.writtenOrder, batch.place.order);
       if (batch.place.order > queue.uncertainOrder) queue.uncertainOrder = -1;
       this.#limits.onAcknowledged(batch.sentTo, batch.bytes?.length ?? 0);
@@ -624,8 +625,11 @@ export class ProducerCore<Attachment> {
     const isFull = queue.windowCount >= this.#options.maxInFlightBatches;
     // With nothing in flight, the oldest batch is retried even if the window is full.
     if (isFull && queue.inFlight.length > 0) return undefined;
-    // A leader that is just starting could refuse one batch and accept the next.
-    if (this.#options.atMostOnce && !queue.isAccepting && queue.inFlight.length > 0)
+    // A leader could refuse one batch and accept the next, if it is just starting or has a size limit.
+    if (
+      this.#options.atMostOnce &&
+      (queue.inFlight.at(-1)?.bytes?.length ?? 0) > queue.acceptedBytes
+    )
       return undefined;
     const batch = queue.nextToSend();
     if (batch === undefined) return undefined;
@@ -705,7 +709,7 @@ export class ProducerCore<Attachment> {
     }
     batch.lastError = error;
     if (MAYBE_PASSED_ON.has(error.code)) batch.maybePassedOn = true;
-    queue.isAccepting = false;
+    queue.acceptedBytes = 0;
     queue.failingSinceMs ??= nowMs;
     queue.lastError = error;
     if (LEADER_SUSPECT.has(error.code) && batch.sentTo === queue.leader) queue.leaderSuspect = true;
@@ -772,6 +776,7 @@ export class ProducerCore<Attachment> {
   #split(batch: ProducerBatch<Attachment>, refusal: OttlaError): void {
     const { queue } = batch;
     queue.remove(batch);
+    queue.acceptedBytes = 0;
     let sequence = batch.baseSequence;
     for (const half of batch.split()) {
       if (sequence >= 0) {

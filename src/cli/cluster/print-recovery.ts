@@ -153,7 +153,7 @@ function losses(report: Report, atRisk: readonly Partition[]): readonly string[]
   const butTiered = tieredTopics.size > 0 ? ", except what was tiered" : "";
   const unassignedNames = unassigned.map(({ topic, partition }) => `${topic}-${partition}`);
   return [
-    `Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs${butTiered}.`,
+    `Everything that the cluster did after this node lost contact with it: records, offsets, topics, settings and ACLs${butTiered}. Records that it deleted may return.`,
     inSync > 0 &&
       `Records of ${count(inSync, "partition")} (InSync or Elsewhere), if this node was down or cut off before the others were lost. These states show only the last ISR that it heard of.`,
     metadata.missingCount > 0 &&

@@ -54,5 +54,8 @@ function notesOf({ url, error, partitions, changes, kept }: Report): string[] {
     ({ topic, topicId, reason }) =>
       `The objects of topic ${topic ?? topicId} stay in the store and are never deleted: ${reason}.`,
   );
-  return [...lines.filter((line) => line !== false), ...changes, ...keptLines];
+  const question =
+    topics !== "" &&
+    'If the stored log would replace local records that may be newer, a partition serves no clients. Its leader then logs "until an operator decides", with the choices.';
+  return [...lines, ...changes, ...keptLines, question].filter((line) => line !== false);
 }

@@ -11,13 +11,11 @@ import { isTieredTopic } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type LeaderEpoch, type Offset, partitionKey } from "../../core/model/ids.ts";
 import { dataFolder } from "../../core/tier/keys.ts";
-import { precedesRollback } from "../../core/tier/rejoin-rules.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { StoredReplica } from "../storage/directory/inventory.ts";
 import { inParallel } from "../storage/in-parallel.ts";
 import { Bucket } from "../tiering/bucket.ts";
 import { listPartition } from "../tiering/partition-folder.ts";
-import { WRITTEN_OR_NOT } from "../tiering/rejoin/decide.ts";
 import { findStoredLog } from "../tiering/rejoin/stored-log.ts";
 import {
   type KeptNote,
@@ -129,14 +127,13 @@ async function readStore(
   const storedEpochs = new Map<string, LeaderEpoch>();
   const listed = new Map(topics.map((topic) => [topic.topicId, topic]));
   const returning: string[] = [];
-  const waiting: string[] = [];
   const all = tieredPartitions(image);
   await inParallel(all, PARTITIONS_AT_ONCE_COUNT, async (one) => {
     const { at, committed, row } = one;
     const key = partitionKey(at.topicId, at.partition);
     const folder = await listPartition(bucket, at);
     storedEpochs.set(key, folder.at(-1)?.leaderEpoch ?? 0);
-    const { isKept, keptFrom } = keptOf(notes, at);
+    const { isKept, keptFrom } = keptOf(notes, at, recoveriesOf(before).at(-1));
     const search = { bucket, codecs, at, folder, committed, isKept, keptFrom };
     const { objects = [], ...log } = (await findStoredLog(search)) ?? NO_LOG;
     const knownStart = committed?.startOffset ?? 0;
@@ -155,12 +152,6 @@ async function readStore(
     const listedStart = listed.get(at.topicId)?.startOffsets[at.partition] ?? 0;
     if (listedStart > startOffset)
       returning.push(`Deleted records of ${name} before offset ${listedStart} may return.`);
-    const local = onDisk.get(key);
-    if (local !== undefined && !precedesRollback(local.leaderEpoch, search)) {
-      const lastShared = Math.min(local.logEndOffset, log.endOffset) - 1;
-      const firstUntiered = Math.max(local.logStartOffset, knownStart, row.knownEndOffset);
-      if (firstUntiered <= lastShared && lastShared < log.startOffset) waiting.push(name);
-    }
     one.row = {
       ...row,
       ...(startOffset < endOffset && { startOffset, endOffset }),
@@ -172,20 +163,10 @@ async function readStore(
     url: bucket.store.url,
     error: null,
     partitions,
-    changes: [
-      ...changes,
-      ...returning.sort(compareText),
-      ...choiceWarning(waiting.sort(compareText)),
-    ],
+    changes: [...changes, ...returning.sort(compareText)],
     kept,
   };
   return { image, tiered, storedEpochs };
-}
-
-/** Only for the survivor's own replicas. A leader logs the same question. */
-function choiceWarning(partitions: readonly string[]): string[] {
-  const warning = `These partitions may serve no clients until you decide: ${partitions.join(", ")}. ${WRITTEN_OR_NOT}.`;
-  return partitions.length === 0 ? [] : [warning];
 }
 
 const NO_LOG = { objects: undefined, startOffset: 0, deletedBelow: 0, endOffset: 0 };

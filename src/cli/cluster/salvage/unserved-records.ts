@@ -3,13 +3,13 @@ import type { ClusterClient } from "../../../client/cluster/cluster-client.ts";
 import type { Admin } from "../../../client/index.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
-import { type Batch, lastOffset } from "../../../core/record/batch.ts";
+import { lastOffset } from "../../../core/record/batch.ts";
 import type { RemovedRecords } from "../../../mirror/cuts/removed-records.ts";
 import type { Page, Side } from "../../../mirror/verify/side.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { Bucket } from "../../../server/tiering/bucket.ts";
 import { keptBatches, keptPartitions } from "../../../server/tiering/kept-batches.ts";
-import { recordsOnlyIn } from "../../../server/tiering/rejoin/same-records.ts";
+import { type LogBatch, recordsOnlyIn } from "../../../server/tiering/rejoin/same-records.ts";
 import { keptNotes } from "../../../server/tiering/sweep/kept.ts";
 import { targetSide } from "../../mirror/verify-target.ts";
 
@@ -90,7 +90,7 @@ export async function salvage(
 async function servedBatches(
   side: Side,
   partition: PartitionIndex,
-): Promise<(offset: Offset) => Promise<Batch[]>> {
+): Promise<(offset: Offset) => Promise<LogBatch[]>> {
   const { start, stable } = (await side.bounds([partition]))[0]!;
   let page = { from: 0, next: 0, byLastOffset: new Map<number, Page["batches"][number]>() };
   return async (offset) => {
@@ -101,6 +101,6 @@ async function servedBatches(
       page = { from: offset, next, byLastOffset };
     }
     const served = page.byLastOffset.get(offset);
-    return served === undefined || served.isAborted ? [] : [served];
+    return served === undefined || served.isAborted ? [] : [{ ...served, logStart: start }];
   };
 }

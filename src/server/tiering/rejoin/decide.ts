@@ -4,16 +4,14 @@ import { NO_REMOTE_LOG } from "../../../core/metadata/remote-logs.ts";
 import type { UnknownChanges } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { continuesRemote } from "../../../core/tier/joining.ts";
 import {
-  lastEpochOf,
   needsChoice,
   planRejoin,
   precedesRollback,
   type RejoinFacts,
 } from "../../../core/tier/rejoin-rules.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
-import { overlapOf } from "./overlap.ts";
+import { joinsOtherRecords, overlapOf } from "./overlap.ts";
 import type { Search } from "./stored-log.ts";
 
 interface Leader {
@@ -24,8 +22,8 @@ interface Leader {
 
 const ROLLBACK_OR_CLONE =
   "If the disks were rolled back, stop the cluster and run `ottla cluster recover`. If a clone has used the store, stop it and run `ottla config alter --cluster --set remote.log.unknown.changes=ignore`";
-export const WRITTEN_OR_NOT =
-  "The stored log would replace local records. If clients may have written to the waiting partitions since a rollback of the disks, run `ottla config alter --cluster --set remote.log.unknown.changes=ignore`, and salvage the stored records. Otherwise run `ottla config alter --cluster --set remote.log.unknown.changes=replace`";
+const WRITTEN_OR_NOT =
+  "The stored log would replace local records. If clients may have written to the waiting partitions since any rollback of the disks, run `ottla config alter --cluster --set remote.log.unknown.changes=ignore`, and salvage the stored records. Otherwise run `ottla config alter --cluster --set remote.log.unknown.changes=replace`";
 
 export class ChoiceNeeded extends OttlaError {
   constructor({ committed, local, stored }: RejoinFacts, advice: string) {
@@ -58,10 +56,6 @@ export async function decide(
   if (choice !== "ignore" && needsChoice(facts, { mayBeNewRecord: false }))
     throw new ChoiceNeeded(facts, WRITTEN_OR_NOT);
   const plan = planRejoin(facts);
-  const { next } = plan;
-  if (next === undefined || !continuesRemote(log, { ...next, lastEpoch: lastEpochOf(next) }))
-    return plan;
-  // Two histories can use one epoch. Local retention would then swap the records for the other's.
-  const seam = await overlapOf({ log, highWatermark: log.logEndOffset }, search, next);
-  return seam === "different" ? { reason: "other-records", next: undefined } : plan;
+  const isMixed = plan.next !== undefined && (await joinsOtherRecords(log, search, plan.next));
+  return isMixed ? { reason: "other-records", next: undefined } : plan;
 }

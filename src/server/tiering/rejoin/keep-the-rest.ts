@@ -18,13 +18,14 @@ interface Leader {
 
 interface Outcome extends Pick<RejoinFacts, "hasManifest" | "isRecovered" | "mayBeOfClone"> {
   readonly next: StoredLog | undefined;
+  readonly recovery: string | undefined;
 }
 
 /** Keeps the objects whose records clients will not see, unless they are known to be deleted. */
 export async function keepTheRest(
   { log, name, ports }: Leader,
   search: Search,
-  { next, hasManifest, isRecovered, mayBeOfClone }: Outcome,
+  { next, hasManifest, isRecovered, mayBeOfClone, recovery }: Outcome,
 ): Promise<void> {
   const { bucket, folder, committed, keptFrom } = search;
   const { revision = 0, tiered = false, startOffset = 0, endOffset = 0 } = committed ?? {};
@@ -56,6 +57,7 @@ export async function keepTheRest(
     partition: name.partition,
     objects: left.map((one) => one.name),
     ...(mayBeOfClone && { mayBeOfClone }),
+    recovery,
     reason: `objects from offset ${first} on do not join the log of partition ${name.partition}`,
   });
 }

@@ -1,7 +1,9 @@
 /** Finds out whether a leader's log and a stored log belong to one history. */
 
 import type { Offset } from "../../../core/model/ids.ts";
-import type { RejoinFacts, StoredLog } from "../../../core/tier/rejoin-rules.ts";
+import { isCompacted } from "../../../core/record/batch.ts";
+import { continuesRemote } from "../../../core/tier/joining.ts";
+import { lastEpochOf, type RejoinFacts, type StoredLog } from "../../../core/tier/rejoin-rules.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
 import { hasSameRecords } from "./same-records.ts";
 import { type Search, storedBatchAt } from "./stored-log.ts";
@@ -29,4 +31,20 @@ export async function overlapOf(
   return (await below(Math.min(highWatermark, log.logEndOffset))) === "different"
     ? "different"
     : "uncommitted";
+}
+
+/** Whether the log continues these objects by its epochs, which two histories can share, but not by its batches. */
+export async function joinsOtherRecords(
+  log: PartitionLog,
+  search: Search,
+  part: StoredLog,
+): Promise<boolean> {
+  const { logStartOffset, logEndOffset: upTo } = log;
+  const { endOffset, objects } = part;
+  if (objects.length === 0 || !continuesRemote(log, { ...part, lastEpoch: lastEpochOf(part) }))
+    return false;
+  const isLocal = logStartOffset <= endOffset && endOffset < upTo;
+  const [next] = isLocal ? await log.read(endOffset, { maxBytes: 1, upTo }) : [];
+  if (next && next.header.baseOffset < endOffset && !isCompacted(next.header)) return true;
+  return (await overlapOf({ log, highWatermark: upTo }, search, part)) === "different";
 }

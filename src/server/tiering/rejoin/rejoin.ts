@@ -1,6 +1,6 @@
 /** Compares a tiered partition's folder with the metadata, and takes over what only the folder has. */
 
-import { awaitsStore } from "../../../core/metadata/recoveries.ts";
+import { awaitsStore, recoveriesOf } from "../../../core/metadata/recoveries.ts";
 import {
   NO_REMOTE_LOG,
   type RejoinStep,
@@ -64,7 +64,9 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
 
   const storedEpoch = folder.at(-1)?.leaderEpoch ?? epoch;
   const canPass = storedEpoch - epoch < EPOCHS_BEHIND_MAX;
-  const { isKept, keptFrom } = keptOf(isRecovered ? await keptNotes(bucket, at.topicId) : [], at);
+  const recoveries = recoveriesOf(watch.image());
+  const notes = isRecovered ? await keptNotes(bucket, at.topicId) : [];
+  const { isKept, keptFrom } = keptOf(notes, at, recoveries.at(-2));
   const search = { bucket, codecs: ports.codecs, at, folder, committed: before, isKept, keptFrom };
   const stored = canPass ? await findStoredLog(search) : undefined;
   if (!isStale && (stored?.endOffset ?? -1) < Math.min(before?.endOffset ?? 0, log.logStartOffset))
@@ -80,7 +82,7 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const { next, reason } = stored ? await decide(context, known, { ...state, stored }) : {};
 
   await markFork(ports, bucket);
-  await keepTheRest(context, known, { ...state, next });
+  await keepTheRest(context, known, { ...state, next, recovery: recoveries.at(-1) });
   const revision =
     1 + folder.reduce((max, one) => Math.max(max, one.revision), committed?.revision ?? 0);
   const saved = next && (await save(context, next, { leaderEpoch, revision }));

@@ -15,16 +15,19 @@ export async function hasSameRecords(a: Batch, b: Batch, codecs: Codecs): Promis
   return [...ours].every(([offset, one]) => !differingField(one, theirs.get(offset) ?? one));
 }
 
+/** A log's first batch can have deleted records, below `logStart`. */
+export type LogBatch = Batch & { readonly logStart?: Offset };
+
 /** Headers prove nothing: two histories can share them. */
 export async function recordsOnlyIn(
   batch: Batch,
-  others: readonly Batch[],
+  others: readonly LogBatch[],
   codecs: Codecs,
 ): Promise<StoredRecord[]> {
   const records = await recordsOf(batch, codecs);
   for (const other of others) {
     for (const [offset, theirs] of await recordsOf(other, codecs)) {
-      const ours = records.get(offset);
+      const ours = offset < (other.logStart ?? 0) ? undefined : records.get(offset);
       if (ours !== undefined && !differingField(ours, theirs)) records.delete(offset);
     }
   }

@@ -55,12 +55,22 @@ export async function keptNotes(bucket: Bucket, ofTopic: TopicId = ""): Promise<
   return notes;
 }
 
-/** What a recovery may take back from a partition's folder, although its revisions are used. */
-export function keptOf(notes: readonly KeptNote[], at: TopicPartition): Kept {
+/**
+ * What a recovery may take back from a partition's folder, although its revisions are used. A
+ * partition's note counts only if it was written since the `previous` recovery, which has settled the older ones.
+ */
+export function keptOf(
+  notes: readonly KeptNote[],
+  at: TopicPartition,
+  previous: string | undefined,
+): Kept {
   const own = notes.filter(({ topicId }) => topicId === at.topicId);
   const whole = own.find(({ objects }) => objects === undefined);
   return {
-    isKept: own.some(({ mayBeOfClone, partition }) => partition === at.partition && !mayBeOfClone),
+    isKept: own.some(
+      ({ mayBeOfClone, partition, recovery }) =>
+        partition === at.partition && !mayBeOfClone && recovery === previous,
+    ),
     keptFrom: whole && (whole.topic?.startOffsets[at.partition] ?? 0),
   };
 }

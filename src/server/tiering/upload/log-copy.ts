@@ -180,6 +180,10 @@ export class LogCopy {
     if (isCompacted(header)) this.#options.onCompacted();
     // Compaction may have extended a batch across the end of the previous object, which has its records.
     const isExtended = this.#isAtBoundary && header.baseOffset < this.#offset;
+    if (isExtended && !isCompacted(header)) {
+      const message = `the objects end at offset ${this.#offset}, inside a batch of the log`;
+      throw new OttlaError("REMOTE_OBJECT_DAMAGED", message);
+    }
     const { crc32c } = this.#shared.ports.codecs;
     const batch = isExtended ? restOfBatch(header, this.#offset, crc32c) : read;
     builder.add(batch);

@@ -24,6 +24,7 @@ interface Story {
   readonly hasOldBackup?: boolean;
   /** The lost history writes in the epoch that the new one gets too. */
   readonly repeatsEpoch?: boolean;
+  readonly hasLongBatches?: boolean;
   readonly isSwept?: boolean;
   /** Where each history's log starts after its deletion. */
   readonly lostStart?: number;
@@ -64,6 +65,8 @@ export function play(story: Story): Promise<SimulationResult> {
     await it.choose("ignore");
     await it.write(TOPIC, 1);
     await it.configure(TOPIC, TIERED);
+    await it.world.runFor(1_000);
+    const savedAtOnce = await it.salvage();
     for (let left = 2; left > 0; left--) await it.sweep();
     it.expect(
       "tiering goes on",
@@ -72,7 +75,8 @@ export function play(story: Story): Promise<SimulationResult> {
     );
     const served = await it.read(TOPIC);
     it.expect("the records that are not served", without([...it.ledger.get(TOPIC)!], served), []);
-    it.expect("the records that are lost", without(without(lost, served), await it.salvage()), []);
+    for (const saved of [savedAtOnce, await it.salvage()])
+      it.expect("the records that are lost", without(without(lost, served), saved), []);
   });
 }
 
@@ -80,7 +84,8 @@ async function writeLostHistory(it: Disaster, story: Story): Promise<void> {
   await it.configure(TOPIC, { ...TIERED, "retention.bytes": "-1" });
   while (it.tieredEnd(TOPIC) < LOST_END) {
     if (!story.repeatsEpoch) await it.restart();
-    await it.tier(TOPIC);
+    if (story.hasLongBatches) await it.writeBatch(TOPIC, 3);
+    await it.tier(TOPIC, story.hasLongBatches ? 1 : 4);
   }
   await deleteBefore(it, story.lostStart ?? 0);
   if (story.isSwept) await it.sweep();
@@ -169,6 +174,53 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
       }),
   },
   {
+    name: "new-start-inside-a-stored-batch",
+    title: "the new history's deletion hides a part of a stored batch: that part is salvaged",
+    run: () => play({ isTiered: true, hasLongBatches: true, newCount: 1, newStart: 4 }),
+  },
+  {
+    name: "second-recovery-after-a-choice",
+    title: "the operator has kept the new records: a later recovery does not ask again",
+    run: () =>
+      Disaster.play({}, async (it) => {
+        await it.create(TOPIC);
+        await it.tier(TOPIC, COPIED_COUNT);
+        await it.configure(TOPIC, { "local.retention.ms": "-2" });
+        await it.admin((admin) => admin.createBackup());
+        await it.copyDisks();
+        await writeLostHistory(it, { lostStart: LOST_END, newCount: 1 });
+        await it.rollBack(WHOLE_DISK);
+        await writeNewHistory(it, { newCount: 1 });
+        it.bucket.heal();
+        await it.sweep();
+        for (const choice of ["ignore", "wait"] as const) {
+          it.kill(1);
+          await it.recover();
+          if (choice === "ignore") await it.expectUnavailable(TOPIC);
+          await it.choose(choice);
+          await it.admin((admin) =>
+            admin.listOffsets([{ topic: TOPIC, partition: 0, offset: "end" }]),
+          );
+          await it.choose("wait");
+        }
+        it.expect("the new record", (await it.read(TOPIC)).slice(COPIED_COUNT), [
+          ...it.ledger.get(TOPIC)!,
+        ]);
+      }),
+  },
+  {
+    name: "stored-object-ends-inside-a-new-batch",
+    title: "the new log starts where a stored object ends: the rest of its first batch is uploaded",
+    run: () =>
+      play({
+        isTiered: true,
+        repeatsEpoch: true,
+        hasOldTimestamps: true,
+        newCount: 22,
+        newStart: 11,
+      }),
+  },
+  {
     name: "new-deletion-and-no-replica",
     title: "the new history has deleted records and lost its replicas: the stored ones are kept",
     run: () =>
@@ -241,8 +293,7 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
         await it.start(1);
         await it.sweep();
         it.kill(1);
-        const { changes } = (await it.recover()).tiered;
-        it.expect("the plan warns", changes.join().includes("until you decide"), true);
+        await it.recover();
         await it.expectUnavailable(TOPIC);
         await it.choose("accept");
         await it.expectUnavailable(TOPIC);
@@ -335,12 +386,13 @@ export function randomDeletions(seed: number): Promise<SimulationResult> {
     keepsLocalRecords: maybe(),
     raisesRetention: maybe(),
     repeatsEpoch: maybe(),
+    hasLongBatches: maybe(),
     isSwept: maybe(),
     hasOldTimestamps: maybe(),
     tiersAgain: maybe(),
     isTiered: maybe(),
     lostStart: prng.pick([0, prng.between(1, 7), prng.between(1, LOST_END), LOST_END]),
-    newStart: prng.pick([0, 0, prng.between(1, newEnd), newEnd]),
+    newStart: prng.pick([0, prng.between(1, newEnd), prng.between(1, newEnd), newEnd]),
     newCount,
     newRestartsCount: prng.pick([0, 0, 0, 1, 2, 4, 7]),
     backupsCount: prng.pick([0, 0, 1, 8]),

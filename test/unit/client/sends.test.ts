@@ -209,6 +209,22 @@ describe("with acks 0", () => {
     expect((await written(cluster, 4)).map((line) => line[0]).join("")).toBe("wabc");
   });
 
+  it("lets nothing overtake a batch that is too large only without its compression", async () => {
+    const cluster = new MemoryCluster();
+    cluster.createTopic("t", 1);
+    await using producer = producerOf(cluster, {
+      acks: 0,
+      batchSize: 2_048,
+      compressionType: "lz4",
+    });
+    const send = (key: string, value = "x".repeat(900)) =>
+      producer.send({ topic: "t", key, value });
+    await send("w", [...Array(100).keys()].join());
+    cluster.refusals.push("MESSAGE_TOO_LARGE");
+    await Promise.all([send("a"), send("b"), send("c"), producer.flush()]);
+    expect(cluster.partition("t", 0).log).toHaveLength(4);
+  });
+
   it("resolves more sends than maxInFlightRequests without an answer, and keeps their records", async () => {
     const cluster = new MemoryCluster();
     cluster.createTopic("t", 1);

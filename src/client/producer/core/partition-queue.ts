@@ -9,6 +9,7 @@
 import type { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId, LeaderEpoch, PartitionIndex } from "../../../core/model/ids.ts";
 import { NONE } from "../../../core/model/ids.ts";
+import { AcceptedSizes } from "./accepted-sizes.ts";
 import type { ProducerIdentity } from "./producer-identity.ts";
 
 /** The part of a batch that the queue uses. */
@@ -28,8 +29,8 @@ export class PartitionQueue<Batch extends QueuedBatch> {
   leaderEpoch: LeaderEpoch = NONE;
   /** Set when an error or a stalled request suggests that the leader has changed. */
   leaderSuspect = false;
-  /** The largest batch that the present leader has accepted since it last refused one. */
-  acceptedBytes = 0;
+  /** What the present leader has accepted since it last refused a batch. */
+  readonly accepted = new AcceptedSizes();
   /** Order of the latest batch that is or may be in the log. */
   writtenOrder = -1;
 

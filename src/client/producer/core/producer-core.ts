@@ -272,7 +272,7 @@ export class ProducerCore<Attachment> {
       queue.leader = leader;
       queue.leaderEpoch = leaderEpoch;
       queue.leaderSuspect = false;
-      queue.acceptedBytes = 0;
+      queue.accepted.clear();
       // A new leader ends the backoff.
       queue.retryAtMs = nowMs;
     }
@@ -403,8 +403,7 @@ export class ProducerCore<Attachment> {
       queue.failingSinceMs = undefined;
       queue.lastError = undefined;
       queue.leaderSuspect = false;
-      if (batch.sentTo === queue.leader)
-        queue.acceptedBytes = Math.max(queue.acceptedBytes, batch.bytes?.length ?? 0);
+      if (batch.sentTo === queue.leader) queue.accepted.add(batch);
       queue.writtenOrder = Math.max(queue.writtenOrder, batch.place.order);
       if (batch.place.order > queue.uncertainOrder) queue.uncertainOrder = -1;
       this.#limits.onAcknowledged(batch.sentTo, batch.bytes?.length ?? 0);
@@ -626,11 +625,8 @@ export class ProducerCore<Attachment> {
     // With nothing in flight, the oldest batch is retried even if the window is full.
     if (isFull && queue.inFlight.length > 0) return undefined;
     // A leader could refuse one batch and accept the next, if it is just starting or has a size limit.
-    if (
-      this.#options.atMostOnce &&
-      (queue.inFlight.at(-1)?.bytes?.length ?? 0) > queue.acceptedBytes
-    )
-      return undefined;
+    const last = this.#options.atMostOnce ? queue.inFlight.at(-1) : undefined;
+    if (last !== undefined && !queue.accepted.covers(last)) return undefined;
     const batch = queue.nextToSend();
     if (batch === undefined) return undefined;
     const { compression, crc32c, idempotent, transactional } = this.#options;
@@ -709,7 +705,7 @@ export class ProducerCore<Attachment> {
     }
     batch.lastError = error;
     if (MAYBE_PASSED_ON.has(error.code)) batch.maybePassedOn = true;
-    queue.acceptedBytes = 0;
+    queue.accepted.clear();
     queue.failingSinceMs ??= nowMs;
     queue.lastError = error;
     if (LEADER_SUSPECT.has(error.code) && batch.sentTo === queue.leader) queue.leaderSuspect = true;
@@ -776,7 +772,7 @@ export class ProducerCore<Attachment> {
   #split(batch: ProducerBatch<Attachment>, refusal: OttlaError): void {
     const { queue } = batch;
     queue.remove(batch);
-    queue.acceptedBytes = 0;
+    queue.accepted.clear();
     let sequence = batch.baseSequence;
     for (const half of batch.split()) {
       if (sequence >= 0) {

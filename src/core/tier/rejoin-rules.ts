@@ -32,7 +32,7 @@ export interface RejoinFacts {
   readonly local: LocalRange;
   /**
    * How the logs compare at their last shared offset. Undefined if there is none. `uncommitted`: they
-   * differ only above the high watermark. `unknown`: the stored log has deleted or lost that offset.
+   * differ only above the high watermark. `unknown`: one of them has deleted, compacted or lost the record.
    */
   readonly overlap: "same" | "uncommitted" | "different" | "unknown" | undefined;
   /** This cluster's record at that offset may have been written after a rollback. */

@@ -387,6 +387,14 @@ export const OLDER_METADATA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "compacted-record-counts-as-another",
+    file: "src/server/tiering/rejoin/same-records.ts",
+    find: "[...ours.keys()].some((offset) => theirs.has(offset))",
+    replace: "true",
+    scenario: "compacted-before-it-was-tiered",
+    seeds: "cluster",
+  },
+  {
     name: "notes-cast-no-doubt",
     file: "src/core/tier/rejoin-rules.ts",
     find: "isKept || keptFrom !== undefined",

@@ -5,7 +5,7 @@ import { isCompacted } from "../../../core/record/batch.ts";
 import { continuesRemote } from "../../../core/tier/joining.ts";
 import { lastEpochOf, type RejoinFacts, type StoredLog } from "../../../core/tier/rejoin-rules.ts";
 import type { PartitionLog } from "../../storage/log-api.ts";
-import { hasSameRecords } from "./same-records.ts";
+import { hasSameRecords, sharesOffsets } from "./same-records.ts";
 import { type Search, storedBatchAt } from "./stored-log.ts";
 
 type Overlap = RejoinFacts["overlap"];
@@ -24,7 +24,9 @@ export async function overlapOf(
     // `findStoredLog` has compared the tiered records.
     if (offset < log.logStartOffset || offset >= log.logEndOffset) return undefined;
     const [local] = await log.read(offset, { maxBytes: 1, upTo: log.logEndOffset });
-    return local && (await hasSameRecords(local, remote, search.codecs)) ? "same" : "different";
+    if (local === undefined) return "different";
+    if (await hasSameRecords(local, remote, search.codecs)) return "same";
+    return (await sharesOffsets(local, remote, search.codecs)) ? "different" : "unknown";
   };
   const overlap = await below(Math.max(log.logEndOffset, tiered?.endOffset ?? 0));
   if (overlap !== "different") return overlap;

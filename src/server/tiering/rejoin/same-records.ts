@@ -15,6 +15,12 @@ export async function hasSameRecords(a: Batch, b: Batch, codecs: Codecs): Promis
   return [...ours].every(([offset, one]) => !differingField(one, theirs.get(offset) ?? one));
 }
 
+/** False if compaction has left the batches no record to compare. */
+export async function sharesOffsets(a: Batch, b: Batch, codecs: Codecs): Promise<boolean> {
+  const [ours, theirs] = [await recordsOf(a, codecs), await recordsOf(b, codecs)];
+  return [...ours.keys()].some((offset) => theirs.has(offset));
+}
+
 /** A log's first batch can have deleted records, below `logStart`. */
 export type LogBatch = Batch & { readonly logStart?: Offset };
 

@@ -234,6 +234,15 @@ export class Disaster {
     });
   }
 
+  /** Writes a record that replaces all earlier ones of a compacted topic. */
+  async overwrite(topic: string): Promise<void> {
+    const value = `record ${this.#valuesCount++}`;
+    const { offset } = await this.#asClient((options) =>
+      new Producer({ ...options, acks: 1 }).send({ topic, key: "key", value }),
+    );
+    this.ledger.set(topic, new Map([[offset, value]]));
+  }
+
   /** Writes three records in a transaction and one outside it. The transaction aborts after `meanwhile`. */
   async abortAfter(topic: string, meanwhile: () => void): Promise<void> {
     const aborted = new Error("aborted on purpose");

@@ -221,6 +221,27 @@ export const REUSED_AND_DELETED_SCENARIOS: readonly Scenario[] = [
       }),
   },
   {
+    name: "compacted-before-it-was-tiered",
+    title: "compaction has removed the survivor's last record: it asks, and serves the stored log",
+    run: () =>
+      Disaster.play({ brokers: 3 }, async (it) => {
+        await it.create(TOPIC, { "cleanup.policy": "compact", "max.compaction.lag.ms": "500" });
+        await it.overwrite(TOPIC);
+        await it.world.runFor(2_000);
+        it.kill(1);
+        for (let left = 3; left > 0; left--) await it.overwrite(TOPIC);
+        await it.world.runFor(30_000);
+        await it.configure(TOPIC, { ...TIERED, "cleanup.policy": "delete" });
+        await it.tier(TOPIC);
+        it.lose(2, 3);
+        await it.recover();
+        await it.expectUnavailable(TOPIC);
+        await it.choose("replace");
+        await it.write(TOPIC, 1);
+        await it.expectLedger(TOPIC);
+      }),
+  },
+  {
     name: "new-deletion-and-no-replica",
     title: "the new history has deleted records and lost its replicas: the stored ones are kept",
     run: () =>

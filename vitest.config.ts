@@ -143,7 +143,7 @@ const standard = [
     name: "quick-isolated",
     include: [
       "test/unit/api/grpc/{produce-stream,server}.test.ts",
-      "test/unit/client/{observability,send-queue,transactions}.test.ts",
+      "test/unit/client/{new-address,observability,send-queue,transactions}.test.ts",
     ],
   },
   {

@@ -2,7 +2,7 @@
  * L13: clients make progress while a partial fault lasts. For each broker, one SDK client repeats a
  * write, one a transaction over all partitions, and one an offset commit.
  */
-import { Admin, Producer } from "../../../../src/client/index.ts";
+import { Admin, OttlaError, Producer } from "../../../../src/client/index.ts";
 import { partitionHosts } from "../../../../src/core/metadata/node-roles.ts";
 import { bootstrapServers } from "../../../../src/simulation/cluster/broker-settings.ts";
 import { HistoryWriter } from "../../../history/format.ts";
@@ -103,7 +103,7 @@ export class Canaries {
   }
 
   async #repeat(canary: Canary, instance: ClientInstance): Promise<void> {
-    const { client, run } = this.#clientOf(canary, instance);
+    let { client, run } = this.#clientOf(canary, instance);
     for (let count = 0; !instance.ending; count++) {
       canary.sinceMs ??= this.#cluster.world.nowMs;
       try {
@@ -112,10 +112,24 @@ export class Canaries {
         this.acknowledgedCount++;
       } catch (thrown) {
         canary.lastError = errorCode(thrown);
+        if (this.#isIdForgotten(thrown)) {
+          await client.close();
+          ({ client, run } = this.#clientOf(canary, instance));
+        }
       }
       await instance.sleep(PAUSE_MS[canary.kind]);
     }
     await client.close();
+  }
+
+  /** Some runs forget an id after little more than a canary's pause. Its application then needs a new producer. */
+  #isIdForgotten(thrown: unknown): boolean {
+    const cause = thrown instanceof OttlaError ? thrown.cause : undefined;
+    const isUnknown = cause instanceof OttlaError && cause.code === "INVALID_PRODUCER_ID_MAPPING";
+    return (
+      isUnknown &&
+      this.#cluster.shape.properties?.has("transactional.id.max.expired.count") === true
+    );
   }
 
   #clientOf(

@@ -103,6 +103,18 @@ test("reading needs Read, and a revocation ends an event stream", async () => {
   expect(await text(stream)).toMatch(/event: failure\n.*TOPIC_AUTHORIZATION_FAILED/);
 });
 
+test("a write without Write is refused with acks=0 too, and learns no rule of the topic", async () => {
+  await admin.createUser("dan", PASSWORD);
+  await grant("dan", "describe topic t", "GET /api/v1/topics/t");
+  for (const timestamp of [Date.now(), 2 * Date.now()]) {
+    const { status, text } = await call("dan", "POST /api/v1/topics/t/records?acks=0", {
+      value: "v",
+      timestamp,
+    });
+    expect([status, JSON.parse(text).error.code]).toEqual([403, "TOPIC_AUTHORIZATION_FAILED"]);
+  }
+});
+
 test("the REST Proxy's routes need Write and Read", async () => {
   const json = "application/vnd.kafka.json.v2+json";
   const produce = (user?: string) =>

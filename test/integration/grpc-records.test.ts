@@ -96,6 +96,19 @@ const startOf = (topic: string, more = {}) => ({
   start: { groupId: topic, topics: [topic], fromBeginning: true, ...more },
 });
 
+test("a record that the topic refuses fails its own request of a stream, and no other", async () => {
+  const topic = await newTopic("refusing", 1);
+  const invalid = { headers: Array(65_537).fill({}) };
+  const requests = [numbered(0, 2), [...numbered(2, 3), invalid], numbered(3, 5)];
+  const { responses } = await call(
+    "SendStream",
+    ...requests.map((records) => ({ topic, records })),
+  );
+  expect(responses.map(({ failed }) => failed)).toEqual([0, 2, 0]);
+  expect(responses[1].results[0].error.message).toMatch(/^record 1 has 65537 headers/);
+  expect(valuesOf((await call("Read", { topic })).records)).toEqual([0, 1, 3, 4]);
+});
+
 test("deduplication ids are shared with the SDK, HTTP, the command and kafkajs", async () => {
   const topic = await newTopic("once", 1);
   const record = (n: number) => ({

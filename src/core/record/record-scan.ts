@@ -8,27 +8,27 @@ import { DEDUPLICATION_PREFIX } from "../model/deduplication.ts";
 import { OttlaError } from "../model/errors.ts";
 import { LIMITS } from "../model/limits.ts";
 import { type Batch, compressionOf } from "./batch.ts";
+import {
+  NO_KEY,
+  outOfRange,
+  RECORD_HEADERS_COUNT,
+  type TopicRules,
+  tooManyHeaders,
+} from "./record-rules.ts";
 
 /** The timestamp of a record that has none. No limit applies to it. */
 export const NO_TIMESTAMP = -1;
 /** Errors after this many share one message, so that a large batch of bad records costs little. */
 const DETAILED_ERRORS_COUNT = 100;
-const NO_KEY = "the record has no key, which a topic with cleanup.policy=compact requires";
 const STRAY_HEADER = `the headers ${DEDUPLICATION_PREFIX}* have no effect in this topic; write the record to __scheduled, with the header ottla.schedule.topic`;
-/** A header may have two bytes, and every reader makes an object for each. */
-export const RECORD_HEADERS_COUNT = 65_536;
 const BASE_TIMESTAMP_AT = 27;
 
-export interface RecordRules {
-  /** The topic is compacted: a record without a key could never be superseded. */
-  readonly keysRequired?: boolean;
+/** A missing rule allows everything. */
+export interface RecordRules extends Partial<TopicRules> {
   /** The topic would store a record that asks for deduplication without checking its id. */
   readonly refusesDeduplication?: boolean;
-  /** Of one record, if the batch is compressed. Default: unlimited. */
+  /** Of one record, if the batch is compressed. */
   readonly maxDecompressedBytes?: number | undefined;
-  /** Inclusive range of allowed timestamps, in ms. Default: unlimited. */
-  readonly minTimestamp?: number;
-  readonly maxTimestamp?: number;
 }
 
 export interface RecordError {
@@ -142,12 +142,7 @@ export class RecordScan {
       this.#refuse(batchIndex, "the record's timestamp is out of range");
       return;
     }
-    const { minTimestamp = -Infinity, maxTimestamp } = this.#rules;
-    const [field, bound] =
-      timestamp < minTimestamp
-        ? ["message.timestamp.before.max.ms", `at least ${minTimestamp}`]
-        : ["message.timestamp.after.max.ms", `at most ${maxTimestamp}`];
-    const message = `timestamp ${timestamp} is out of range: ${field} allows ${bound}`;
+    const { field, message } = outOfRange(this.#rules, timestamp);
     this.#badTimestamp ??= { batchIndex, message, field };
     this.#refuse(batchIndex, message);
   }
@@ -175,11 +170,6 @@ function tooLarge(index: number, size: number, maxBytes: number): OttlaError {
   const field = "max.decompressed.message.bytes";
   const message = `record ${index} has ${size} bytes after decompression; ${field} allows ${maxBytes}`;
   return new OttlaError("INVALID_RECORD", message, { field });
-}
-
-function tooManyHeaders(index: number, count: number): OttlaError {
-  const message = `record ${index} has ${count} headers; the limit is ${RECORD_HEADERS_COUNT}`;
-  return new OttlaError("INVALID_RECORD", message);
 }
 
 /** Returns whether one of them asks for deduplication. */

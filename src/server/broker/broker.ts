@@ -18,8 +18,13 @@ import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import { RESTORE_PRODUCER_ID_STEP } from "../../core/metadata/restores.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../core/model/ids.ts";
-import { isScheduledTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
+import {
+  isInternalTopic,
+  isScheduledTopic,
+  SCHEDULED_TOPIC,
+} from "../../core/model/internal-topics.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { TopicRules } from "../../core/record/record-rules.ts";
 import type { MirrorAppend, MirrorAppended } from "../../core/replica/mirror-messages.ts";
 import { newScheduledTopic } from "../../core/schedule/scheduled-topic.ts";
 import type { TrafficTotals } from "../../ports/gateway-messages.ts";
@@ -403,6 +408,13 @@ export class Broker implements ListenerApi, BrokerAccess {
     if (isScheduledTopic(one.topic, this.#partitions.metadataVersion))
       return this.#schedules.produce(one);
     return this.#produceService.produce(one);
+  }
+
+  /** Undefined for an internal topic, whose owner decides what it accepts. */
+  topicRules(topic: string): TopicRules | undefined {
+    const image = this.image();
+    if (isInternalTopic(topic, image.metadataVersion)) return undefined;
+    return this.#produceService.topicRules(this.#lifecycle.configs.topic(image, topic));
   }
 
   listSchedules(request: ListSchedules): Promise<ScheduleList> {

@@ -16,6 +16,7 @@ import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
+import type { TopicRules } from "../../../core/record/record-rules.ts";
 import { identityKey } from "../../../core/security/identity.ts";
 import type { GatewayDown, GatewayUp, TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { PeerAddress, PeerStream } from "../../../ports/peer-network.ts";
@@ -36,7 +37,7 @@ import { FETCH_SIZES, type SourceOptions } from "./read/source-options.ts";
 export type Acks = "all" | 1 | 0;
 
 export interface GatewayOptions {
-  readonly broker: BrokerAccess;
+  readonly broker: BrokerAccess & { topicRules(topic: string): TopicRules | undefined };
   readonly ports: Ports;
   readonly interBrokerListenerName: string;
   /** Serves a call on this broker. */
@@ -92,6 +93,8 @@ export class Gateway {
       const producer = new Producer({
         ...this.#clientOptions(caller),
         acks,
+        // Only with acks=1 could a batch overtake an earlier one that is retried or split.
+        maxInFlightRequests: acks === 1 ? 1 : undefined,
         compressionType,
         maxRequestSize: LIMITS.batchBytes,
         maxBlockMs: REQUEST_TIMEOUT_MS,
@@ -163,6 +166,17 @@ export class Gateway {
       }
       await timers.sleep(POLL_MS);
     }
+  }
+
+  /** Returns the rules that the topic's leaders apply, or why the caller may not write to it. */
+  writeRules(caller: Caller, topic: string): TopicRules | OttlaError | undefined {
+    const { broker } = this.#options;
+    const api = broker.as(caller);
+    // In audit mode the write goes on, and its leader logs the denial.
+    const denied = api.allows("write", "topic", topic)
+      ? undefined
+      : api.refusal("Produce", "write", "topic", topic);
+    return denied ? new OttlaError(denied.code, denied.message) : broker.topicRules(topic);
   }
 
   /** Returns undefined if the broker does not answer in time. */

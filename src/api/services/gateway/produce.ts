@@ -7,7 +7,8 @@ import type {
   ScheduleFields,
 } from "../../../client/index.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
-import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { recordRefusal } from "../../../core/record/record-rules.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
 import type { Acks, Gateway } from "./gateway.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
@@ -38,11 +39,17 @@ export interface ProduceRequest {
  */
 export async function produceRecords(
   gateway: Gateway,
-  { acks, caller, onQueued, records, schedule, topic }: ProduceRequest,
+  request: ProduceRequest,
 ): Promise<readonly (RecordMetadata | OttlaError)[]> {
+  const { acks, caller, onQueued, records, schedule, topic } = request;
   const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
+  const refusal = refusalOf(gateway, request);
+  if (refusal !== undefined) {
+    onQueued?.();
+    return records.map(() => refusal);
+  }
   const { turns } = gateway.ports;
   return await gateway.withProducer(caller, acks, async (producer) => {
     const sends: Promise<RecordMetadata | OttlaError>[] = [];
@@ -60,4 +67,20 @@ export async function produceRecords(
     onQueued?.();
     return await Promise.all(sends);
   });
+}
+
+/** A caller's requests share batches, so a record that the leader refused would fail other requests too. */
+function refusalOf(
+  gateway: Gateway,
+  { caller, records, schedule, topic }: ProduceRequest,
+): OttlaError | undefined {
+  const rules = gateway.writeRules(caller, topic);
+  if (rules === undefined || rules instanceof OttlaError) return rules;
+  for (const [index, record] of records.entries()) {
+    // These go to the scheduler, where a refusal fails only the record at fault.
+    if (schedule !== undefined || record.deduplication !== undefined) continue;
+    const refusal = recordRefusal(rules, record, index);
+    if (refusal !== undefined) return refusal;
+  }
+  return undefined;
 }

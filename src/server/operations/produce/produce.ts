@@ -1,5 +1,6 @@
 /** Produce: one batch for one partition, from validation to the acknowledgement. */
 
+import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
@@ -12,6 +13,7 @@ import {
   readBatchHeader,
   stampLogAppendTime,
 } from "../../../core/record/batch.ts";
+import { type TopicRules, topicRules } from "../../../core/record/record-rules.ts";
 import { RecordsRefused } from "../../../core/record/record-scan.ts";
 import { type ProduceRules, validateBatchHeader } from "../../../core/record/validate.ts";
 import type { DuplicateBatch } from "../../../core/replica/producer-states.ts";
@@ -30,7 +32,7 @@ import { WaitingBatches } from "./waiting-batches.ts";
 
 export interface ProduceServiceOptions {
   readonly partitions: Partitions;
-  /** A jump of the clock that is not confirmed yet. Timestamps may follow either side of it. */
+  /** A jump of the clock that is not confirmed yet. */
   readonly clockJumpMs?: () => number;
   readonly traffic: Traffic;
   /** Without it, transactional batches are refused. */
@@ -122,6 +124,10 @@ export class ProduceService {
     this.#permits = options.permits;
     this.#validator = new BatchValidator(ports);
     this.#gate = new CommitGate(ports);
+  }
+
+  topicRules(config: TopicConfig): TopicRules {
+    return topicRules(config, this.#ports.clock.wallMs(), this.#clockJumpMs?.() ?? 0);
   }
 
   /** Never rejects. */
@@ -283,23 +289,19 @@ export class ProduceService {
     // because `max.message.bytes` is lower now, the producer would split it, and the halves would
     // be written as duplicates.
     const allowedBytes = Math.max(config.maxMessageBytes, writtenBytes(leader, one));
-    const nowMs = this.#ports.clock.wallMs();
-    const jumpMs = this.#clockJumpMs?.() ?? 0;
-    const limit = (ms: number): number =>
-      // The configuration caps a long at 2^53 - 1, which stands for "no limit".
-      config.messageTimestampType === "CreateTime" && ms < Number.MAX_SAFE_INTEGER ? ms : Infinity;
+    const { keysRequired, maxTimestamp, minTimestamp } = this.topicRules(config);
     return {
       crc32c: this.#ports.codecs.crc32c,
       allowsTransaction: one.transaction !== undefined && this.#permits !== undefined,
-      keysRequired: config.cleanupPolicy.includes("compact") && one.admit === undefined,
+      keysRequired: keysRequired && one.admit === undefined,
       maxMessageBytes: one.isLetters
         ? LIMITS.letterBatchBytes
         : Math.min(allowedBytes, LIMITS.batchBytes),
       maxDecompressedBytes:
         one.isLetters || one.admit !== undefined ? undefined : config.maxDecompressedMessageBytes,
       refusesDeduplication: one.caller !== undefined && one.admit === undefined,
-      minTimestamp: nowMs + Math.min(0, jumpMs) - limit(config.messageTimestampBeforeMaxMs),
-      maxTimestamp: nowMs + Math.max(0, jumpMs) + limit(config.messageTimestampAfterMaxMs),
+      minTimestamp,
+      maxTimestamp,
     };
   }
 

@@ -1,0 +1,68 @@
+/** What a topic demands of each record. A leader refuses the whole batch if one record breaks a rule. */
+
+import type { TopicConfig } from "../config/topic-config.ts";
+import { OttlaError } from "../model/errors.ts";
+
+export interface TopicRules {
+  /** The topic is compacted: a record without a key could never be superseded. */
+  readonly keysRequired: boolean;
+  /** Inclusive range of allowed timestamps, in ms. */
+  readonly minTimestamp: number;
+  readonly maxTimestamp: number;
+}
+
+interface UnbatchedRecord {
+  readonly key: unknown;
+  readonly headers?: readonly unknown[] | undefined;
+  /** Default: now. */
+  readonly timestamp?: number | undefined;
+}
+
+/** A header may have two bytes, and every reader makes an object for each. */
+export const RECORD_HEADERS_COUNT = 65_536;
+export const NO_KEY = "the record has no key, which a topic with cleanup.policy=compact requires";
+
+/** `jumpMs` is a jump of the clock that is not confirmed yet. Timestamps may follow either side of it. */
+export function topicRules(config: TopicConfig, nowMs: number, jumpMs: number): TopicRules {
+  const limit = (ms: number): number =>
+    // The configuration caps a long at 2^53 - 1, which stands for "no limit".
+    config.messageTimestampType === "CreateTime" && ms < Number.MAX_SAFE_INTEGER ? ms : Infinity;
+  return {
+    keysRequired: config.cleanupPolicy.includes("compact"),
+    minTimestamp: nowMs + Math.min(0, jumpMs) - limit(config.messageTimestampBeforeMaxMs),
+    maxTimestamp: nowMs + Math.max(0, jumpMs) + limit(config.messageTimestampAfterMaxMs),
+  };
+}
+
+/** Checks a record before it joins a batch, as `RecordScan` does afterwards. */
+export function recordRefusal(
+  rules: TopicRules,
+  { headers, key, timestamp }: UnbatchedRecord,
+  index: number,
+): OttlaError | undefined {
+  if (key === null && rules.keysRequired)
+    return new OttlaError("INVALID_RECORD", `record ${index}: ${NO_KEY}`);
+  if (headers !== undefined && headers.length > RECORD_HEADERS_COUNT)
+    return tooManyHeaders(index, headers.length);
+  if (timestamp === undefined) return undefined;
+  if (timestamp >= rules.minTimestamp && timestamp <= rules.maxTimestamp) return undefined;
+  const { field, message } = outOfRange(rules, timestamp);
+  return new OttlaError("INVALID_TIMESTAMP", `record ${index}: ${message}`, { field });
+}
+
+/** `field` is the setting that the timestamp breaks. */
+export function outOfRange(
+  { minTimestamp = -Infinity, maxTimestamp }: Partial<TopicRules>,
+  timestamp: number,
+): { readonly field: string; readonly message: string } {
+  const [field, bound] =
+    timestamp < minTimestamp
+      ? ["message.timestamp.before.max.ms", `at least ${minTimestamp}`]
+      : ["message.timestamp.after.max.ms", `at most ${maxTimestamp}`];
+  return { field, message: `timestamp ${timestamp} is out of range: ${field} allows ${bound}` };
+}
+
+export function tooManyHeaders(index: number, count: number): OttlaError {
+  const message = `record ${index} has ${count} headers; the limit is ${RECORD_HEADERS_COUNT}`;
+  return new OttlaError("INVALID_RECORD", message);
+}

@@ -1,6 +1,7 @@
 /** The options of a queue consumer, and of its `run`. */
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { WORKER_SETTINGS } from "../../core/model/worker-settings.ts";
 import { checkObject, checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
 import { checkOptions, type KnownKeys, warnOnce } from "../check-options.ts";
 import { LONGEST_DELAY_MS } from "../consumer/backoff.ts";
@@ -140,7 +141,7 @@ export interface ResolvedQueueRun<Key, Value> {
   readonly groupConfigs: ReadonlyMap<string, string>;
 }
 
-export const DEAD_LETTER_KEY = "errors.deadletterqueue.topic.name";
+export const DEAD_LETTER_KEY = WORKER_SETTINGS.deadLetterTopic;
 const RECORDS_COUNT = 10_000;
 
 const KNOWN: KnownKeys<QueueSettings<unknown, unknown>> = {
@@ -203,21 +204,18 @@ function groupConfigsOf(
   topics: readonly string[],
 ): Map<string, string> {
   const configs = new Map<string, string>();
-  const choice = (name: "autoOffsetReset" | "isolationLevel", key: string, all: string[]): void => {
-    if (options[name] !== undefined) configs.set(key, choiceOption(name, options[name], "", all));
+  const choice = (name: "autoOffsetReset" | "isolationLevel", all: string[]): void => {
+    if (options[name] !== undefined)
+      configs.set(WORKER_SETTINGS[name], choiceOption(name, options[name], "", all));
   };
-  const integer = (
-    name: "deliveryCountLimit" | "lockDurationMs",
-    key: string,
-    min: number,
-  ): void => {
+  const integer = (name: "deliveryCountLimit" | "lockDurationMs", min: number): void => {
     if (options[name] === undefined) return;
-    configs.set(key, String(integerOption(name, options[name], min, { min })));
+    configs.set(WORKER_SETTINGS[name], String(integerOption(name, options[name], min, { min })));
   };
-  choice("autoOffsetReset", "share.auto.offset.reset", ["earliest", "latest"]);
-  choice("isolationLevel", "share.isolation.level", ["read_committed", "read_uncommitted"]);
-  integer("deliveryCountLimit", "share.delivery.count.limit", 1);
-  integer("lockDurationMs", "share.record.lock.duration.ms", 1_000);
+  choice("autoOffsetReset", ["earliest", "latest"]);
+  choice("isolationLevel", ["read_committed", "read_uncommitted"]);
+  integer("deliveryCountLimit", 1);
+  integer("lockDurationMs", 1_000);
   const { deadLetterTopic } = options;
   if (deadLetterTopic === undefined) return configs;
   if (typeof deadLetterTopic !== "string" || !TOPIC_NAME.test(deadLetterTopic)) {

@@ -6,6 +6,7 @@ import {
   RETENTION_HOLD,
   retentionHoldOf,
 } from "../../core/config/group-config.ts";
+import { WORKER_SETTINGS } from "../../core/model/worker-settings.ts";
 import { changesOf, formatChanges } from "./changes.ts";
 import type { Configured, CurrentSettings, Policy, Scope, Settings, Step } from "./model.ts";
 import { withUnit } from "./quantities.ts";
@@ -73,8 +74,17 @@ export function settingsSteps(
   const changes = changesOf(own, after);
   if (changes === undefined) return [];
   const holdsLess = holdMsOf(after) < holdMsOf(own);
+  // A running worker is not told, and would go on with fewer attempts or with aborted jobs.
+  const ofWorkers = Object.values(WORKER_SETTINGS).filter(
+    (key) => changes[key] === null && own[key] !== defaults[key],
+  );
+  const workers =
+    ofWorkers.length === 0
+      ? ""
+      : ` (if its workers set ${ofWorkers.join(" or ")}, list that in the file)`;
   const shortens =
     holdsLess ||
+    ofWorkers.length > 0 ||
     Object.keys(changes).some((key) =>
       LOSSES[key]?.(own[key] ?? defaults[key], after[key] ?? defaults[key]),
     );
@@ -87,7 +97,7 @@ export function settingsSteps(
       action: `configure-${scope}`,
       entry,
       item: { name: entry.name, changes },
-      text: `change ${entry.id}: ${formatChanges(changes, own, defaults)}${hold}`,
+      text: `change ${entry.id}: ${formatChanges(changes, own, defaults)}${hold}${workers}`,
       needs: shortens ? "shorten" : undefined,
     },
   ];

@@ -33,6 +33,7 @@ export function clientEnvironment(
   overrides: Partial<ClientEnvironment> = {},
   clientId = "",
   security: SecurityOptions = {},
+  headers: Readonly<Record<string, string>> = {},
 ): ClientEnvironment {
   const clock = overrides.clock ?? systemClock;
   return {
@@ -40,7 +41,7 @@ export function clientEnvironment(
     timers: overrides.timers ?? systemTimers,
     random: overrides.random ?? systemRandom,
     codecs: overrides.codecs ?? nativeCodecs,
-    transport: overrides.transport ?? new GrpcTransport(clock, clientId, security),
+    transport: overrides.transport ?? new GrpcTransport(clock, clientId, security, headers),
     diagnostics: overrides.diagnostics,
     disk: overrides.disk,
     slicer: overrides.slicer,

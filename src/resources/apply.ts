@@ -2,6 +2,7 @@
 import type { ClientOptions } from "../client/options.ts";
 import { SchemaRegistry } from "../client/schema/registry.ts";
 import { count } from "../core/base/text.ts";
+import { CONFIRMING_HEADERS } from "../core/model/confirmed-metadata.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { refuseIfAny } from "./core/mistakes.ts";
 import type { Consent, Plan, Policy, Resources, Step } from "./core/model.ts";
@@ -9,6 +10,7 @@ import { planOf, unconfirmed } from "./core/plan.ts";
 import { tieringWarnings } from "./core/plan-topics.ts";
 import { readCurrent } from "./read-current.ts";
 import { batchesOf, type Context, send } from "./requests.ts";
+import { groupWarnings } from "./rights.ts";
 import { Subjects } from "./subjects.ts";
 import { Target } from "./target.ts";
 import { limitWarnings, type Refusal, refusalsOf } from "./validate.ts";
@@ -39,6 +41,7 @@ export async function compare(
     warnings: [
       ...plan.warnings,
       ...tieringWarnings(wanted.topics, current),
+      ...(await groupWarnings(target.admin, wanted)),
       ...(await limitWarnings(target, plan.steps, wanted, current)),
     ],
     refusals,
@@ -88,7 +91,8 @@ export async function applyAtStart(
   options: ClientOptions,
   registryUrl: string,
 ): Promise<Plan> {
-  const registry = new SchemaRegistry({ url: registryUrl, tls: options.tls, auth: options.auth });
+  const { auth, tls } = options;
+  const registry = new SchemaRegistry({ url: registryUrl, tls, auth, headers: CONFIRMING_HEADERS });
   await using target = new Target(options, registry);
   const plan = await compare(target, wanted);
   refuseIfAny("INVALID_REQUEST", plan.conflicts);

@@ -10,7 +10,6 @@ import { type AclBinding, aclKey, WILDCARD } from "../core/security/acl/binding.
 import type { Values } from "./core/changes.ts";
 import type { CurrentSettings, Resources, Scope } from "./core/model.ts";
 import { rulesOf } from "./core/plan-access.ts";
-import { replicationFactorOf } from "./core/plan-topics.ts";
 import { withUnit } from "./core/quantities.ts";
 import { TEMPORARY_KEYS } from "./core/settings.ts";
 import { DEFAULT_ENTITY } from "./files/format.ts";
@@ -83,8 +82,8 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
       }
       return {
         name,
-        partitions: topic.partitions.length,
-        replicationFactor: replicationFactorOf(topic),
+        partitions: topic.partitionsCount,
+        replicationFactor: topic.replicationFactor,
         configs: written(own),
       };
     });

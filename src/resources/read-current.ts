@@ -28,8 +28,8 @@ export async function readCurrent(
   for (const entry of wanted.topics) {
     if (!settings.topic.has(entry.name) || topics.has(entry.name)) continue;
     // The topic exists but is not listed, because the caller may not describe it or it is very new.
-    const [found] = await forEntry(entry, () => admin.describeTopics([entry.name]));
-    topics.set(entry.name, { partitions: found!.partitions, isMirror: false });
+    const found = await forEntry(entry, () => target.topics([entry.name]));
+    topics.set(entry.name, found.get(entry.name)!);
   }
   const users = await ifNamed(wanted.users, () => admin.listUsers());
   return {

@@ -1,23 +1,24 @@
-/** Asks for the caller's right to a change that has no dry run. */
+/** Asks a broker how it applies ACLs. */
 import type { Admin } from "../client/admin/admin.ts";
+import type { CallerDescription } from "../client/index.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { GROUP_PREFIX, GROUPS_DISABLED } from "../core/model/principals.ts";
 import type { AclOperation } from "../core/security/acl/binding.ts";
+import { about, type Resources } from "./core/model.ts";
 
 const DENIALS = {
   topic: "TOPIC_AUTHORIZATION_FAILED",
   subject: "SUBJECT_AUTHORIZATION_FAILED",
 } as const;
 
+/** For a change that has no dry run. */
 export async function requireRight(
   admin: Admin,
   operation: AclOperation,
   resourceType: keyof typeof DENIALS,
   items: readonly { readonly name: string }[],
 ): Promise<void> {
-  const caller = await admin.whoAmI().catch((thrown: unknown) => {
-    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return undefined;
-    throw thrown;
-  });
+  const caller = await callerOf(admin);
   if (!caller?.aclsEnforced || caller.isSuperUser) return;
   const { host, principal } = caller;
   for (const { name: resourceName } of items) {
@@ -26,4 +27,20 @@ export async function requireRight(
     const message = `${principal} lacks the right to ${operation} on ${resourceType} ${resourceName}`;
     throw new OttlaError(DENIALS[resourceType], message);
   }
+}
+
+export async function groupWarnings(admin: Admin, wanted: Resources): Promise<string[]> {
+  const entry = wanted.acls.find(
+    ({ acls, principal }) => acls.length > 0 && principal.startsWith(GROUP_PREFIX),
+  );
+  if (entry === undefined || (await callerOf(admin))?.groupsEnabled) return [];
+  return [about(entry, GROUPS_DISABLED)];
+}
+
+/** Brokers up to 0.4.0 lack the call. */
+function callerOf(admin: Admin): Promise<CallerDescription | undefined> {
+  return admin.whoAmI().catch((thrown: unknown) => {
+    if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return undefined;
+    throw thrown;
+  });
 }

@@ -1,12 +1,17 @@
 /** The cluster that files are compared with. */
+
 import { Admin } from "../client/admin/admin.ts";
 import { CONFIG_RESOURCE_TYPE } from "../client/admin/enums.ts";
+import { throwFirst } from "../client/admin/item-errors.ts";
 import { ClusterClient } from "../client/cluster/cluster-client.ts";
 import type { ConfigEntryMessage, UnaryCalls, UnaryName } from "../client/cluster/messages.ts";
+import { clientEnvironment } from "../client/environment.ts";
 import { errorFrom } from "../client/errors.ts";
 import type { ClientOptions } from "../client/options.ts";
 import { SchemaRegistryError } from "../client/schema/errors.ts";
 import type { SchemaRegistry } from "../client/schema/registry.ts";
+import { compareText } from "../core/base/text.ts";
+import { CONFIRMING_HEADERS } from "../core/model/confirmed-metadata.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import type { TopicLimitDescription } from "../core/model/topic-limits.ts";
 import { Mistakes } from "./core/mistakes.ts";
@@ -28,7 +33,18 @@ export class Target implements AsyncDisposable {
   readonly #cluster: ClusterClient;
   readonly #registry: SchemaRegistry | undefined;
 
-  constructor(options: ClientOptions, registry?: SchemaRegistry) {
+  /**
+   * A plan from old metadata could shorten a retention or keep a revoked right, so every call has
+   * `CONFIRMING_HEADERS`. The registry needs them too.
+   */
+  constructor(given: ClientOptions, registry?: SchemaRegistry) {
+    const environment = clientEnvironment(
+      given.environment,
+      given.clientId,
+      given,
+      CONFIRMING_HEADERS,
+    );
+    const options = { ...given, environment };
     this.admin = new Admin(options);
     this.#cluster = new ClusterClient(options);
     this.#registry = registry;
@@ -42,9 +58,11 @@ export class Target implements AsyncDisposable {
     );
   }
 
-  /** The topics that the caller may describe, sorted by name. */
-  async topics(): Promise<Map<string, CurrentTopic>> {
-    const topics = await this.admin.listTopics();
+  /** The topics that the caller may describe, sorted by name. With `names`, it must be able to describe those. */
+  async topics(names: readonly string[] = []): Promise<Map<string, CurrentTopic>> {
+    const request = { topics: names, noTopics: false, allowAutoTopicCreation: false };
+    const { topics } = await this.#read("Metadata", request);
+    throwFirst(topics);
     const { mirrors } = await this.#read("DescribeMirrors", { statesOnly: true }).catch(
       (thrown: unknown) => {
         if (toOttlaError(thrown).code === "UNSUPPORTED_VERSION") return { mirrors: [] };
@@ -55,7 +73,18 @@ export class Target implements AsyncDisposable {
       mirrors.filter(({ state }) => state !== "promoted").map(({ name }) => name),
     );
     return new Map(
-      topics.map(({ name, partitions }) => [name, { partitions, isMirror: mirrored.has(name) }]),
+      topics
+        .toSorted((left, right) => compareText(left.name, right.name))
+        .map(({ name, partitions, replicationFactor }) => [
+          name,
+          {
+            partitionsCount: partitions.length,
+            // Brokers up to 0.4.0 send only the replicas, of which a moving partition has more.
+            replicationFactor:
+              replicationFactor || Math.min(...partitions.map(({ replicas }) => replicas.length)),
+            isMirror: mirrored.has(name),
+          },
+        ]),
     );
   }
 

@@ -510,3 +510,50 @@ it("lets a team start the tiering that it asked for before the cluster had a sto
     topics: [{ configs: { "remote.storage.enable": true } }],
   });
 });
+
+it("warns of a group's ACLs if the brokers read no groups", async () => {
+  const acls = [{ principal: "Group:a", rules: [{ operation: "all", resourceType: "cluster" }] }];
+  expect((await plan(root, { acls })).warnings).toEqual([
+    expect.stringContaining("applies no ACLs of groups"),
+  ]);
+});
+
+it("tells a moving replica from one that is out of sync", async () => {
+  const topics = [{ name: "lagging", replicationFactor: 2 }];
+  await using two = await startCluster({ brokers: 2, voters: 1, topics });
+  await using target = new Target(two.clientOptions);
+  const { admin } = target;
+  await admin.createTopics([{ name: "moving", assignment: [[1]] }]);
+  await two.stopBroker(2);
+  await admin.alterPartitionReassignments([{ topic: "moving", partition: 0, replicas: [2] }]);
+  for (const { partitions } of await admin.describeTopics(["lagging", "moving"]))
+    expect(partitions[0]?.replicas).toHaveLength(2);
+  const { content } = await exportResources(target, ["topics"]);
+  expect(content.topics).toMatchObject([...topics, { name: "moving", replicationFactor: 1 }]);
+  expect(await apply(target, content)).toEqual([]);
+  expect(
+    (await plan(target, "topics: [{ name: lagging, replicationFactor: 1 }]")).conflicts,
+  ).toHaveLength(1);
+});
+
+it("neither checks nor exports with a broker that cannot reach the controller", async () => {
+  await using two = await startCluster({ brokers: 2, voters: 1, topics: ["t"] });
+  await two.killBroker(1);
+  const environment = {
+    OTTLA_BOOTSTRAP_SERVERS: two.bootstrapServers[1],
+    OTTLA_REGISTRY_URL: two.httpUrlOf(2),
+  };
+  for (const [words, input] of [
+    ["apply - --check", "topics: [{ name: t }]"],
+    ["apply - --check", "subjects: [{ name: s, absent: true }]"],
+    ["export --only quotas", ""],
+    ["export --only subjects", ""],
+  ]) {
+    const { code, stderr } = await ottla([...words.split(" "), "--timeout-ms", "3000"], {
+      environment,
+      input,
+    });
+    expect(stderr).toContain("broker 2 cannot confirm");
+    expect([0, 6]).not.toContain(code);
+  }
+});

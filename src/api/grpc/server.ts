@@ -15,6 +15,7 @@ import { RequestMemory, readOneAhead } from "../../adapters/grpc/request-memory.
 import { systemClock } from "../../adapters/system/system-clock.ts";
 import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
 import { configNumber } from "../../core/config/values.ts";
+import { CONFIRM_METADATA } from "../../core/model/confirmed-metadata.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { ottla } from "../../gen/ottla.js";
@@ -273,6 +274,7 @@ class GrpcServices {
         method,
         request: call.request,
         leftMs,
+        confirmsMetadata: call.metadata.get(CONFIRM_METADATA).length > 0,
         signal: aborter.signal,
         check: () => this.#responses.check(call),
       })

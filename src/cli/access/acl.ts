@@ -3,7 +3,12 @@ import { createReadStream } from "node:fs";
 import type { Command } from "commander";
 import { ruleOf } from "../../api/services/inspect/acl-rule.ts";
 import type { AclExplanation, AclQuestion, Admin, CallerDescription } from "../../client/index.ts";
-import { GROUP_PREFIX } from "../../core/model/principals.ts";
+import {
+  GROUP_PREFIX,
+  GROUPS_DISABLED,
+  principalProblem,
+  principalWarnings,
+} from "../../core/model/principals.ts";
 import type { AclBinding, AclFilter } from "../../core/security/acl/binding.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { collect } from "../arguments.ts";
@@ -20,7 +25,6 @@ import {
 } from "./acl-selection.ts";
 import { AclSuggestions, addCommand } from "./acl-suggestions.ts";
 import { type AccessOptions, accessCommand, offlineCommand, reportAll } from "./command.ts";
-import { GROUPS_DISABLED } from "./whoami.ts";
 
 interface Options extends AccessOptions, AclSelection {
   readonly memberOf?: readonly string[];
@@ -112,9 +116,10 @@ function callerOf(admin: Admin): Promise<CallerDescription | undefined> {
 
 async function add(options: Options): Promise<void> {
   const acls = bindingsOf(options);
-  const odd = options.principal?.find((each) => !/^(?:User|Group):/.test(each));
-  if (odd !== undefined)
-    throw new UsageError(`--principal ${odd} matches no client; expected User:NAME or Group:NAME`);
+  const problem = options.principal?.map(principalProblem).find(Boolean);
+  if (problem !== undefined) throw new UsageError(`--principal ${problem}`);
+  for (const warning of new Set(acls.flatMap(({ principal }) => principalWarnings(principal))))
+    note(`warning: ${warning}`);
   if (!options.dryRun) {
     await withAdmin(options, async (admin) => {
       await admin.createAcls(acls);

@@ -71,7 +71,7 @@ function labelOf(key: string): string {
 }
 
 function warnOfUnenforced(quotas: readonly ClientQuota[]): void {
-  const warnings = new Set(quotas.flatMap(({ values }) => quotaWarnings(values)));
+  const warnings = new Set(quotas.flatMap(({ entity, values }) => quotaWarnings(entity, values)));
   for (const warning of warnings) note(`warning: ${warning}`);
 }
 

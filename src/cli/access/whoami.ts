@@ -1,11 +1,9 @@
 /** `ottla whoami`: the identity that the brokers give this command's login. */
 import { type Command, Option } from "commander";
+import { GROUPS_DISABLED } from "../../core/model/principals.ts";
 import { withAdmin, withCluster, withOutput } from "../common.ts";
 import { formatTable, note } from "../output.ts";
 import { type AccessOptions, report } from "./command.ts";
-
-export const GROUPS_DISABLED =
-  "the broker applies no ACLs of groups; that needs an authorizer, sasl.oauthbearer.groups.claim.name and metadata.version 12";
 
 export function registerWhoAmI(program: Command): void {
   withCluster(withOutput(program.command("whoami").description("show your principal and groups")))

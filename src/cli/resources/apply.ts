@@ -1,5 +1,6 @@
 /** `ottla apply`: makes a cluster match resource files. */
 import { type Command, Option } from "commander";
+import { CONFIRMING_HEADERS } from "../../core/model/confirmed-metadata.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import { refuseIfAny } from "../../resources/core/mistakes.ts";
 import type { Consent, Step } from "../../resources/core/model.ts";
@@ -60,7 +61,7 @@ async function apply(files: readonly string[], options: Options, command: Comman
   const wanted = await readResources(files);
   await using target = await openTarget(
     options,
-    wanted.subjects.length > 0 ? await registryOf(command) : undefined,
+    wanted.subjects.length > 0 ? await registryOf(command, CONFIRMING_HEADERS) : undefined,
   );
   const plan = await compare(target, wanted, options);
   const { steps, warnings } = plan;

@@ -1,6 +1,7 @@
 /** `ottla export`: prints a cluster's resources as a file for `ottla apply`. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { SchemaRegistry } from "../../client/schema/registry.ts";
+import { CONFIRMING_HEADERS } from "../../core/model/confirmed-metadata.ts";
 import type { List } from "../../resources/export.ts";
 import { type ClusterOptions, withCluster } from "../common.ts";
 import { note, UsageError, write } from "../output.ts";
@@ -69,7 +70,7 @@ async function run(options: Options, command: Command): Promise<void> {
   let registry: SchemaRegistry | undefined;
   const skipped: string[] = [];
   try {
-    if (lists.includes("subjects")) registry = await registryOf(command);
+    if (lists.includes("subjects")) registry = await registryOf(command, CONFIRMING_HEADERS);
   } catch (thrown) {
     if (!(thrown instanceof UsageError) || options.only !== undefined) throw thrown;
     skipped.push(`not exported: subjects, because ${thrown.message}`);

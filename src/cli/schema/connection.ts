@@ -2,6 +2,7 @@
 import { type Command, Option } from "commander";
 import type { SecurityOptions } from "../../client/index.ts";
 import type { SchemaRegistry } from "../../client/schema/index.ts";
+import type { SchemaRegistryOptions } from "../../client/schema/options.ts";
 import { registryUrls } from "../arguments.ts";
 import { securityOf } from "../credentials.ts";
 import { UsageError } from "../output.ts";
@@ -65,18 +66,21 @@ async function registryChoiceOf(command: Command): Promise<RegistryChoice> {
 export async function openRegistry(
   url: readonly string[],
   timeoutMs: number,
-  security: SecurityOptions = {},
+  options: Omit<SchemaRegistryOptions, "url"> = {},
 ): Promise<SchemaRegistry> {
   const { SchemaRegistry } = await import("../../client/schema/registry.ts");
   return new SchemaRegistry({
     url,
-    ...security,
+    ...options,
     requestTimeoutMs: Math.min(timeoutMs, REQUEST_TIMEOUT_MS),
     retryTimeoutMs: Math.min(timeoutMs, RETRY_TIMEOUT_MS),
   });
 }
 
-export async function registryOf(command: Command): Promise<SchemaRegistry> {
+export async function registryOf(
+  command: Command,
+  headers?: SchemaRegistryOptions["headers"],
+): Promise<SchemaRegistry> {
   const { profile, url } = await registryChoiceOf(command);
   // `produce` and `consume` have asked for the password already.
   const ofCluster = command.getOptionValue("security") as SecurityOptions | undefined;
@@ -92,6 +96,6 @@ export async function registryOf(command: Command): Promise<SchemaRegistry> {
     .every(
       (each) => each.username === "" && (each.protocol === "https:" || isLoopback(each.hostname)),
     );
-  const security = { tls, auth: mayLogIn ? auth : undefined };
-  return await openRegistry(urls, command.getOptionValue("timeoutMs"), security);
+  const options = { tls, auth: mayLogIn ? auth : undefined, headers };
+  return await openRegistry(urls, command.getOptionValue("timeoutMs"), options);
 }

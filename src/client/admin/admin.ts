@@ -625,7 +625,8 @@ export class Admin implements AsyncDisposable {
     const { validateOnly = false, ...call } = parse.changeOptions(options);
     const { results } = await this.#change("AlterClientQuotas", { changes, validateOnly }, call);
     for (const { entity, values } of alterations) {
-      for (const warning of quotaWarnings(values)) this.#options.logger?.warn({ entity }, warning);
+      for (const warning of quotaWarnings(entity, values))
+        this.#options.logger?.warn({ entity }, warning);
     }
     security.throwFirstResult(results, "alterations");
   }

@@ -78,9 +78,15 @@ export class GrpcTransport implements Transport {
   readonly #metadata = new Metadata();
   readonly #security: SharedSecurity;
 
-  constructor(clock: Clock, clientId = "", security: SecurityOptions = {}) {
+  constructor(
+    clock: Clock,
+    clientId = "",
+    security: SecurityOptions = {},
+    headers: Readonly<Record<string, string>> = {},
+  ) {
     this.#security = { ...clientSecurity(security, () => clock.monotonicMs()), hasWorked: false };
     this.#clock = clock;
+    for (const [key, value] of Object.entries(headers)) this.#metadata.set(key, value);
     if (clientId !== "") this.#metadata.set(CLIENT_ID_KEY, Buffer.from(clientId));
   }
 

@@ -9,7 +9,6 @@ import {
   violationsOf,
 } from "../../core/model/topic-limits.ts";
 import { about, type Changes, type Current, type Entry, type Step, type Topic } from "./model.ts";
-import { replicationFactorOf } from "./plan-topics.ts";
 
 export interface Brokers {
   readonly brokersCount: number;
@@ -26,7 +25,7 @@ export function brokenLimits(
   limits: readonly (TopicLimit & TopicFacts)[],
   brokers: Brokers | undefined,
 ): string[] {
-  const sizeOf = (name: string): number => current.topics.get(name)?.partitions.length ?? 0;
+  const sizeOf = (name: string): number => current.topics.get(name)?.partitionsCount ?? 0;
   const totals = new Map<TopicLimit, number>();
   const test = (
     entry: Entry,
@@ -75,7 +74,7 @@ export function toleratedViolations(
   brokers: Brokers,
 ): string[] {
   const sizes = new Map(
-    [...current.topics].map(([name, { partitions }]) => [name, partitions.length]),
+    [...current.topics].map(([name, { partitionsCount }]) => [name, partitionsCount]),
   );
   const covers = ({ prefix }: TopicLimit, name: string): boolean =>
     name.startsWith(prefix) && name !== SCHEMAS_TOPIC && !isInternalTopic(name, Infinity);
@@ -103,9 +102,9 @@ function factsOf(topic: Topic, current: Current, brokers: Brokers): TopicFacts &
   const found = current.topics.get(topic.name);
   const usual = (key: string): number => configNumber("broker", key, brokers);
   return {
-    size: topic.partitions ?? found?.partitions.length ?? usual("num.partitions"),
+    size: topic.partitions ?? found?.partitionsCount ?? usual("num.partitions"),
     replicationFactor: found
-      ? replicationFactorOf(found)
+      ? found.replicationFactor
       : (topic.replicationFactor ??
         Math.min(usual("default.replication.factor"), brokers.brokersCount)),
     ...retention(brokers, topic.name, topic.configs),

@@ -77,10 +77,8 @@ export interface CurrentSettings {
 }
 
 export interface CurrentTopic {
-  readonly partitions: readonly {
-    readonly replicas: readonly number[];
-    readonly isr: readonly number[];
-  }[];
+  readonly partitionsCount: number;
+  readonly replicationFactor: number;
   readonly isMirror: boolean;
 }
 

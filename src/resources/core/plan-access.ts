@@ -1,4 +1,6 @@
 /** The steps for users, ACLs, quotas and limits. */
+
+import { principalProblem, principalWarnings } from "../../core/model/principals.ts";
 import type { TopicLimit } from "../../core/model/topic-limits.ts";
 import { type AclBinding, aclKey, formatAcl } from "../../core/security/acl/binding.ts";
 import { quotaEntityKey, quotaWarnings } from "../../core/security/quota/entity.ts";
@@ -27,6 +29,16 @@ export function planAcls(plan: Plan, wanted: Resources, current: Current, { keep
     wanted.acls.flatMap(({ acls }) => acls.map((acl) => [aclKey(acl), acl] as const)),
   );
   const existing = new Set(current.acls.map(aclKey));
+  for (const entry of wanted.acls) {
+    const { acls, principal } = entry;
+    if (acls.length === 0) continue;
+    plan.warnings.push(...principalWarnings(principal).map((text) => about(entry, text)));
+    const problem = principalProblem(principal);
+    // An export may hold such ACLs from Kafka's tools, and must still apply to its cluster.
+    const isStored = acls.every((acl) => existing.has(aclKey(acl)));
+    if (problem !== undefined)
+      plan[isStored ? "warnings" : "conflicts"].push(about(entry, problem));
+  }
   // In this order, no Allow is ever in force without the Deny that belongs to it.
   for (const item of startingWith("deny", [...listed.values()])) {
     const entry = owners.get(item.principal);
@@ -68,7 +80,7 @@ export function planQuotas(plan: Plan, wanted: Resources, current: Current): voi
   );
   for (const entry of wanted.quotas) {
     const { entity, id, values } = entry;
-    plan.warnings.push(...quotaWarnings(values).map((text) => about(entry, text)));
+    plan.warnings.push(...quotaWarnings(entity, values).map((text) => about(entry, text)));
     const before = existing.get(quotaEntityKey(entity)) ?? {};
     const changes = changesOf<number>(before, values);
     if (changes === undefined) continue;

@@ -1,12 +1,5 @@
 import { count } from "../../core/base/text.ts";
-import {
-  about,
-  type Current,
-  type CurrentTopic,
-  type Plan,
-  type Policy,
-  type Topic,
-} from "./model.ts";
+import { about, type Current, type Plan, type Policy, type Topic } from "./model.ts";
 import { withUnit } from "./quantities.ts";
 import { settingsSteps } from "./settings.ts";
 
@@ -23,8 +16,8 @@ export function planTopic(plan: Plan, entry: Topic, current: Current, policy: Po
     const text = `delete ${id} and its records`;
     plan.steps.push({ action: "delete-topic", entry, item: entry, text, needs: "delete" });
   } else {
-    planPartitions(plan, entry, found.partitions.length);
-    compareReplicas(plan, entry, found);
+    planPartitions(plan, entry, found.partitionsCount);
+    compareReplicas(plan, entry, found.replicationFactor);
     plan.steps.push(...settingsSteps("topic", entry, settings, policy));
   }
 }
@@ -60,22 +53,9 @@ function planPartitions(plan: Plan, entry: Topic, now: number): void {
   }
 }
 
-/** A partition that is being moved has extra replicas. */
-export function replicationFactorOf({ partitions }: CurrentTopic): number {
-  return Math.min(...partitions.map(({ replicas }) => replicas.length));
-}
-
-function compareReplicas(plan: Plan, entry: Topic, found: CurrentTopic): void {
-  const now = replicationFactorOf(found);
+function compareReplicas(plan: Plan, entry: Topic, now: number): void {
   const { replicationFactor = now } = entry;
   if (replicationFactor === now) return;
-  // Listing reassignments needs a right on the cluster, but every move has a replica outside the ISR.
-  const mayBeMoving = found.partitions.every(({ isr, replicas }) => isr.length < replicas.length);
-  const fact = `replicationFactor is ${replicationFactor}, but the topic has ${count(now, "replica")}`;
-  if (mayBeMoving && replicationFactor < now) {
-    plan.warnings.push(about(entry, `${fact}, which may be moving`, "replicationFactor"));
-  } else {
-    const advice = `write ${now}, or change them with: ottla partition reassign`;
-    plan.conflicts.push(about(entry, `${fact}; ${advice}`, "replicationFactor"));
-  }
+  const message = `replicationFactor is ${replicationFactor}, but the topic has ${count(now, "replica")}; write ${now}, or change them with: ottla partition reassign`;
+  plan.conflicts.push(about(entry, message, "replicationFactor"));
 }

@@ -77,6 +77,8 @@ export interface BrokerApi {
   readonly brokerId: BrokerId;
   /** The metadata that this broker has applied. */
   image(): MetadataImage;
+  /** Resolves once `image` has all changes from before the call, or rejects with BROKER_NOT_AVAILABLE. */
+  confirmMetadata(): Promise<void>;
   /** -1 unknown. */
   controllerId(): BrokerId;
   liveBrokers(): readonly BrokerRegistration[];

@@ -242,6 +242,10 @@ export class CallerApi implements Operations {
     return this.#broker.image();
   }
 
+  confirmMetadata(): Result<"confirmMetadata"> {
+    return this.#broker.confirmMetadata();
+  }
+
   controllerId(): Result<"controllerId"> {
     return this.#broker.controllerId();
   }

@@ -380,6 +380,12 @@ export class Broker implements ListenerApi, BrokerAccess {
     return this.#lifecycle.loader.image;
   }
 
+  async confirmMetadata(): Promise<void> {
+    if (await this.#barrier.pass()) return;
+    const message = `broker ${this.brokerId} cannot confirm with the controller that its metadata is current`;
+    throw new OttlaError("BROKER_NOT_AVAILABLE", message);
+  }
+
   controllerId(): BrokerId {
     return this.#lifecycle.session.activeId;
   }

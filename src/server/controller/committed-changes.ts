@@ -49,7 +49,7 @@ function warnIfUnenforced(
   { logger }: Pick<Ports, "logger">,
   { entity, key, value }: ClientQuotaRecord,
 ): void {
-  for (const reason of quotaWarnings({ [key]: value }))
+  for (const reason of quotaWarnings(entity, { [key]: value }))
     logger.warn("a quota has no effect", { entity: quotaEntityKey(entity), reason });
 }
 

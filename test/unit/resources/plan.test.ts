@@ -7,9 +7,14 @@ import { parseResources } from "../../../src/resources/files/resources.ts";
 const DEAD = "errors.deadletterqueue.topic.name";
 const HOLD = { "share.retention.hold.ms": "9" };
 const read = (text: string) => parseResources([{ name: "f", text }]);
-const defaults = { "retention.ms": "50", "retention.bytes": "-1", "cleanup.policy": "delete" };
-const clusterWith = (replicas: number[], isr: number[], isMirror = false): Current => ({
-  topics: new Map([["a", { partitions: [{ replicas, isr }], isMirror }]]),
+const defaults = {
+  "retention.ms": "50",
+  "retention.bytes": "-1",
+  "cleanup.policy": "delete",
+  "share.auto.offset.reset": "latest",
+};
+const clusterWith = (replicationFactor: number, isMirror = false): Current => ({
+  topics: new Map([["a", { partitionsCount: 1, replicationFactor, isMirror }]]),
   settings: { topic: new Map([["a", { own: {}, defaults }]]), group: new Map() },
   users: new Set(),
   acls: [],
@@ -41,6 +46,11 @@ it.each([
   ["group", { ...HOLD, [DEAD]: "dead" }, HOLD, ["shorten"]],
   ["group", { [DEAD]: "dead" }, { [DEAD]: "other" }, [undefined]],
   ["group", {}, { "errors.deadletterqueue.copy.record.enable": "false" }, ["shorten"]],
+  ["group", { "share.delivery.count.limit": "20" }, {}, ["shorten"]],
+  ["group", { "share.isolation.level": "read_committed" }, {}, ["shorten"]],
+  ["group", { "share.auto.offset.reset": "earliest" }, {}, ["shorten"]],
+  ["group", { "share.auto.offset.reset": "latest" }, {}, [undefined]],
+  ["group", {}, { "share.delivery.count.limit": "2" }, [undefined]],
   ["group", { "share.paused": "true" }, {}, []],
 ] as const)("a %s from %j to %j needs %j", (scope, own, configs, needs) => {
   const entry = { id: "a", name: "a", at: () => "", configs };
@@ -49,12 +59,11 @@ it.each([
   );
 });
 
-it("refuses another replication factor, but leaves moving replicas and mirrors alone", () => {
+it("refuses another replication factor, but leaves mirrors alone", () => {
   const wanted = read("topics: [{ name: a, replicationFactor: 1 }]");
-  expect(planOf(wanted, clusterWith([1, 2], [1, 2])).conflicts).toHaveLength(1);
+  expect(planOf(wanted, clusterWith(2)).conflicts).toHaveLength(1);
   const skipped = { steps: [], conflicts: [], drift: [], warnings: [expect.any(String)] };
-  expect(planOf(wanted, clusterWith([1, 2], [1]))).toEqual(skipped);
-  expect(planOf(read("topics: [{ name: a, absent: true }]"), clusterWith([1], [1], true))).toEqual(
+  expect(planOf(read("topics: [{ name: a, absent: true }]"), clusterWith(1, true))).toEqual(
     skipped,
   );
 });
@@ -69,7 +78,7 @@ it("adds Denies first and removes them last", () => {
     return read(JSON.stringify({ acls: [{ principal: "User:a", rules }] }));
   };
   const acls = file("alter", ["deny", "allow"]).acls[0]!.acls;
-  const { steps } = planOf(file("Describe", ["allow", "deny"]), { ...clusterWith([], []), acls });
+  const { steps } = planOf(file("Describe", ["allow", "deny"]), { ...clusterWith(1), acls });
   expect(steps.map(({ text }) => text.split(" User")[0])).toEqual([
     "add ACL: deny",
     "add ACL: allow",
@@ -81,9 +90,7 @@ it("adds Denies first and removes them last", () => {
 it("warns about a quota and a wildcard that have no effect", () => {
   const wanted = read(`quotas: [{ user: a, request_percentage: 5 }]
 acls: [{ principal: User:a, rules: [{ operation: read, resourceType: topic, resourceName: a.* }] }]`);
-  expect(planOf(wanted, clusterWith([], [])).warnings.join()).toMatch(
-    /not a wildcard.*not enforced/,
-  );
+  expect(planOf(wanted, clusterWith(1)).warnings.join()).toMatch(/not a wildcard.*not enforced/);
 });
 
 it("loosens a limit before the topics, and tightens it before it lets a team in", () => {
@@ -96,7 +103,7 @@ acls:
   - { operation: all, resourceType: cluster }
   - { operation: alter, resourceType: cluster, permission: deny }`);
   const limits = [{ prefix: "b", maxPartitions: 1, minReplicationFactor: 2, maxRetentionMs: 1 }];
-  expect(planOf(wanted, { ...clusterWith([], []), limits }).steps).toMatchObject([
+  expect(planOf(wanted, { ...clusterWith(1), limits }).steps).toMatchObject([
     { action: "set-limit", item: { changes: { maxPartitions: 9, maxRetentionMs: null } } },
     { item: { permission: "deny" } },
     { action: "create-topic" },
@@ -108,9 +115,39 @@ acls:
 
 it.each(["topics", "users", "subjects"])("deletes %s only with an entry and the flag", (list) => {
   const subjects = new Map([["a", { latestVersion: 1, version: undefined, config: {} }]]);
-  const current = { ...clusterWith([1], [1]), users: new Set(["a"]), subjects };
+  const current = { ...clusterWith(1), users: new Set(["a"]), subjects };
   expect(planOf(read(`${list}: []`), current).steps).toEqual([]);
   const { steps } = planOf(read(`${list}: [{ name: a, absent: true }]`), current);
   expect(unconfirmed(steps, ["shorten", "more-partitions"]).join()).toContain("--allow-delete");
   expect(unconfirmed(steps, ["delete"])).toEqual([]);
+});
+
+const denying = (principal: string) =>
+  `acls: [{ principal: "${principal}", rules: [{ operation: all, resourceType: cluster, permission: deny }] }]`;
+
+it("refuses a principal that no client can have, unless its ACLs are stored already", () => {
+  const wanted = read(denying("group:guests"));
+  const named = [expect.stringMatching(/^f:1: .*group:guests matches no client/)];
+  expect(planOf(wanted, clusterWith(1)).conflicts).toEqual(named);
+  expect(planOf(wanted, { ...clusterWith(1), acls: wanted.acls[0]!.acls })).toMatchObject({
+    steps: [],
+    conflicts: [],
+    warnings: named,
+  });
+});
+
+it.each([
+  [denying("Group: guests"), 1],
+  [denying("Group:guest*"), 1],
+  [denying("Group:*"), 0],
+  [denying("User:CN=a b"), 0],
+  ["quotas: [{ user: User:a, producer_byte_rate: 1 }]", 1],
+  ["quotas: [{ user: Group:a, producer_byte_rate: 1 }]", 1],
+  ['quotas: [{ clientId: "*", producer_byte_rate: 1 }]', 1],
+  ["quotas: [{ user: <default>, producer_byte_rate: 1 }]", 0],
+  ["quotas: [{ user: User:a }]", 0],
+])("%s gets %i warnings about its name", (text, count) => {
+  expect(planOf(read(text), clusterWith(1)).warnings).toEqual(
+    Array(count).fill(expect.stringContaining("exact name")),
+  );
 });

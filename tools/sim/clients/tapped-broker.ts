@@ -95,6 +95,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     deleteShareGroupOffsets: (request) => api.deleteShareGroupOffsets(request),
     brokerId: api.brokerId,
     image: () => api.image(),
+    confirmMetadata: () => api.confirmMetadata(),
     controllerId: () => api.controllerId(),
     liveBrokers: () => api.liveBrokers(),
     justLostLeaders: () => api.justLostLeaders(),

@@ -24,6 +24,8 @@ export interface UnaryRequest {
   readonly signal?: AbortSignal | undefined;
   /** Called when the call has its turn. It throws to refuse the call. */
   readonly check?: () => void;
+  /** The call has the header `CONFIRM_METADATA`. */
+  readonly confirmsMetadata?: boolean;
   /** The time until the client's deadline; Infinity without one. */
   readonly leftMs: number;
 }
@@ -35,6 +37,7 @@ export async function answerUnary(context: UnaryContext, call: UnaryRequest): Pr
   let admitted: Admitted<object> | undefined;
   const startedMs = ports.clock.monotonicMs();
   try {
+    if (call.confirmsMetadata) await broker.confirmMetadata();
     const sender = { client: broker.caller.clientAddress, isUrgent: false, signal };
     const admitting = admit(ports, call.request, sender);
     admitted = admitting instanceof Promise ? await admitting : admitting;

@@ -51,6 +51,9 @@ export function topicMessage(
   return {
     name: topic.name,
     id: topic.id,
+    replicationFactor: Math.min(
+      ...topic.partitions.map(({ removing, replicas }) => replicas.length - removing.length),
+    ),
     ...(topic.rewind && { rewindEpoch: topic.rewind.epoch }),
     partitions: topic.partitions.map((partition, index) =>
       partitionMessage(index, partition, live),

@@ -1,4 +1,6 @@
 /** Confluent's Schema Registry API, at the root of the listener. */
+
+import { CONFIRM_METADATA } from "../../../core/model/confirmed-metadata.ts";
 import { DEFAULT_CONTEXT, qualify } from "../../../core/registry/subjects.ts";
 import { asRegistryError } from "../../services/registry/schema-checks.ts";
 import { HttpError, invalid, shown } from "../errors.ts";
@@ -36,6 +38,7 @@ export async function serve(exchange: Exchange): Promise<void> {
   const context = `.${unescaped(prefix).replace(/^:?\.?|:$/g, "")}`;
   const inQuery = path.startsWith("/schemas/") ? exchange.query.get("subject") : null;
   const subject = qualify(inPath === undefined ? (inQuery ?? "") : unescaped(inPath), context);
+  if (CONFIRM_METADATA in exchange.request.headers) await exchange.broker.confirmMetadata();
   const registry = await exchange.context.registry();
   const { caller } = exchange;
   const session = registry.open({

@@ -93,6 +93,7 @@ export function observedApi(
     cancelSchedule: (request) => api.cancelSchedule(request),
     brokerId: api.brokerId,
     image: () => api.image(),
+    confirmMetadata: () => api.confirmMetadata(),
     controllerId: () => api.controllerId(),
     liveBrokers: () => api.liveBrokers(),
     justLostLeaders: () => api.justLostLeaders(),

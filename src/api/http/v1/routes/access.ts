@@ -188,8 +188,8 @@ export const ACCESS_ROUTES: readonly Route[] = [
     body: QuotaChange,
     handle: async (call) => {
       await withAdmin(call, (admin) => admin.alterClientQuotas([call.body]));
-      for (const warning of quotaWarnings(call.body.values))
-        call.exchange.response.setHeader("warning", `299 - "${warning}"`);
+      for (const warning of quotaWarnings(call.body.entity, call.body.values))
+        call.exchange.response.appendHeader("warning", `299 - "${warning}"`);
     },
   }),
   route({

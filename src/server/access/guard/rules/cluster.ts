@@ -133,7 +133,8 @@ export const ADMIN_RULES: {
 export const CLUSTER_RULES = {
   image: ({ broker, rights }) => rights.view() ?? broker.image(),
 
-  // Every client needs these three to find its brokers.
+  // Every client needs these to find its brokers.
+  confirmMetadata: ({ broker }) => broker.confirmMetadata(),
   controllerId: ({ broker }) => broker.controllerId(),
   liveBrokers: ({ broker }) => broker.liveBrokers(),
   justLostLeaders: ({ broker }) => broker.justLostLeaders(),

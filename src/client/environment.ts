@@ -26,6 +26,8 @@ export interface ClientEnvironment {
   readonly disk?: { readonly files: Files; readonly stores: KeyValueStores } | undefined;
   /** Only for the consumers that run inside a broker. */
   readonly slicer?: BatchSlicer | undefined;
+  /** Only for the producers that run inside a broker, whose batches mix unrelated requests. */
+  readonly failsRecordsAlone?: boolean | undefined;
 }
 
 /** Returns the real environment, with the given parts replaced. */
@@ -45,5 +47,6 @@ export function clientEnvironment(
     diagnostics: overrides.diagnostics,
     disk: overrides.disk,
     slicer: overrides.slicer,
+    failsRecordsAlone: overrides.failsRecordsAlone,
   };
 }

@@ -96,7 +96,7 @@ const startOf = (topic: string, more = {}) => ({
   start: { groupId: topic, topics: [topic], fromBeginning: true, ...more },
 });
 
-test("a record that the topic refuses fails its own request of a stream, and no other", async () => {
+test("a record that the topic refuses fails alone in a stream", async () => {
   const topic = await newTopic("refusing", 1);
   const invalid = { headers: Array(65_537).fill({}) };
   const requests = [numbered(0, 2), [...numbered(2, 3), invalid], numbered(3, 5)];
@@ -104,9 +104,9 @@ test("a record that the topic refuses fails its own request of a stream, and no 
     "SendStream",
     ...requests.map((records) => ({ topic, records })),
   );
-  expect(responses.map(({ failed }) => failed)).toEqual([0, 2, 0]);
-  expect(responses[1].results[0].error.message).toMatch(/^record 1 has 65537 headers/);
-  expect(valuesOf((await call("Read", { topic })).records)).toEqual([0, 1, 3, 4]);
+  expect(responses.map(({ failed }) => failed)).toEqual([0, 1, 0]);
+  expect(responses[1].results[1].error.message).toMatch(/^record 1 has 65537 headers/);
+  expect(valuesOf((await call("Read", { topic })).records)).toEqual(numbers(0, 5));
 });
 
 test("deduplication ids are shared with the SDK, HTTP, the command and kafkajs", async () => {

@@ -1,7 +1,8 @@
 /** HTTP writes that a topic refuses, and what becomes of the writes around them. */
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Admin } from "../../src/client/index.ts";
+import { errorOfAll, statusOf } from "../../src/api/http/errors.ts";
+import { Admin, OttlaError, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 
 let cluster: Cluster;
@@ -19,6 +20,7 @@ async function topicWith(configs: Record<string, string>) {
   const url = `${cluster.httpUrl}/api/v1/topics/${name}/records`;
   return {
     name,
+    url,
     async write(acks: string, records: unknown) {
       const response = await fetch(`${url}?acks=${acks}`, {
         method: "POST",
@@ -38,7 +40,8 @@ const keysUpTo = (length: number) => Array.from({ length }, (_, at) => `k${1_000
 
 test("the broker logs an HTTP write with acks=0 that fails after its response", async () => {
   const { name, write } = await topicWith({ "max.message.bytes": "1000" });
-  expect(await write("0", { value: "x".repeat(2_000) })).toMatchObject({ status: 200 });
+  // Only the batch around it makes the record too large.
+  expect(await write("0", { value: "x".repeat(1_000) })).toMatchObject({ status: 200 });
   await expect
     .poll(() => cluster.logOf(1))
     .toMatch(new RegExp(`${name}.*max.message.bytes.*acks=0 failed`));
@@ -47,9 +50,10 @@ test("the broker logs an HTTP write with acks=0 that fails after its response", 
 describe.each(["all", "1", "0"])("with acks=%s", (acks) => {
   test.each([
     ["no key", { key: null }, "INVALID_RECORD"],
+    ["too many bytes", { value: "x".repeat(1_100_000) }, "MESSAGE_TOO_LARGE"],
     ["an old timestamp", { timestamp: 1 }, "INVALID_TIMESTAMP"],
     ["a future timestamp", { timestamp: 2 * Date.now() }, "INVALID_TIMESTAMP"],
-  ])("a record with %s fails its own request and no other", async (_, fault, code) => {
+  ])("a record with %s fails alone", async (_, fault, code) => {
     const { keys, write } = await topicWith({
       "cleanup.policy": "compact",
       "message.timestamp.before.max.ms": "3600000",
@@ -63,9 +67,33 @@ describe.each(["all", "1", "0"])("with acks=%s", (acks) => {
     ]);
     const others = await Promise.all([...before, ...valid.slice(10).map(writeOne)]);
     const message = expect.stringMatching(/^record 1\b/);
-    expect(await refused).toMatchObject({ status: 400, error: { code, message } });
+    expect(await refused).toMatchObject({
+      status: 207,
+      failed: 1,
+      results: [{}, { error: { code, message } }],
+    });
     expect(others.filter(({ status }) => status !== 200)).toEqual([]);
-    await expect.poll(async () => (await keys()).sort()).toEqual(valid);
+    await expect.poll(async () => (await keys()).sort()).toEqual(["a", ...valid]);
+  });
+
+  test("a delayed record without a key is refused at once", async () => {
+    const { write } = await topicWith({ "cleanup.policy": "compact" });
+    expect(await write(`${acks}&delayMs=1`, { value: "v" })).toMatchObject({ status: 400 });
+  });
+
+  test("a record that only the leader refuses fails alone, and the others keep their order", async () => {
+    const { keys, name } = await topicWith({ "cleanup.policy": "compact" });
+    await using producer = new Producer({
+      ...cluster.clientOptions,
+      acks: acks === "all" ? acks : Number(acks),
+      batchSize: 1_024,
+      environment: { failsRecordsAlone: true },
+    });
+    const records = keysUpTo(100).map((key) => ({ key, value: "v".repeat(50) }));
+    records.splice(70, 0, { key: "future", value: "v", timestamp: 2 * Date.now() });
+    records.splice(30, 0, { value: "v" });
+    await Promise.allSettled(records.map((record) => producer.send({ topic: name, ...record })));
+    await expect.poll(keys).toEqual(keysUpTo(100));
   });
 
   test("a request keeps its order if its batches must be split", async () => {
@@ -83,3 +111,24 @@ test("a topic with LogAppendTime accepts any timestamp", async () => {
     status: 200,
   });
 });
+
+test("a key keeps its order between plain and deduplicated records", async () => {
+  const { url, write } = await topicWith({});
+  const values = keysUpTo(7);
+  const sent = values.map((value, at) => ({
+    key: "same",
+    value,
+    deduplication: at % 3 === 0 ? { id: value, ttlMs: 60_000 } : undefined,
+  }));
+  expect(await write("all", sent)).toMatchObject({ status: 200 });
+  const { records } = await (await fetch(url)).json();
+  expect(records.map(({ value }) => value)).toEqual(values);
+});
+
+test.each(["DELIVERY_TIMED_OUT", "OUT_OF_ORDER_SEQUENCE_NUMBER"] as const)(
+  "a refused record does not hide that one with %s may have been written",
+  (code) => {
+    const errors = [new OttlaError("INVALID_RECORD", ""), new OttlaError(code, "")];
+    expect(statusOf(errorOfAll(errors)!)).toBe(504);
+  },
+);

@@ -37,12 +37,20 @@ const BY_CODE: Partial<Record<ErrorCode, number>> = {
   RECORD_LIST_TOO_LARGE: 413,
   // The gateway's clients close only when the broker shuts down.
   CLOSED: 503,
+  // A producer fails with these only if it cannot tell whether its batch was written.
+  OUT_OF_ORDER_SEQUENCE_NUMBER: 504,
+  UNKNOWN_PRODUCER_ID: 504,
   DISK_FULL: 507,
 };
 
 export function statusOf(error: OttlaError): number {
   if (error instanceof HttpError) return error.status;
   return BY_CODE[error.code] ?? BY_GRPC_STATUS[ERRORS[error.code].grpc] ?? 500;
+}
+
+/** The error for a write whose records all failed. A status below 500 promises that none was written. */
+export function errorOfAll(errors: readonly OttlaError[]): OttlaError | undefined {
+  return errors.find((error) => statusOf(error) >= 500) ?? errors[0];
 }
 
 /** The client gets no details of an unexpected error. */

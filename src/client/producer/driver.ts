@@ -53,9 +53,14 @@ export class ProducerDriver {
       this.core.onBrokerUp(brokerId);
       this.touch();
     });
-    const { codecs, random, timers } = cluster.environment;
+    const { codecs, failsRecordsAlone, random, timers } = cluster.environment;
     const { crc32c } = codecs;
-    this.core = new ProducerCore({ ...options.core, crc32c, seed: random.below(0x1_0000_0000) });
+    this.core = new ProducerCore({
+      ...options.core,
+      crc32c,
+      failsRecordsAlone,
+      seed: random.below(0x1_0000_0000),
+    });
     cluster.keepTopics((name) => this.core.topic(name) !== undefined);
     this.#ageTimer = timers.every(options.metadataMaxAgeMs, () => {
       if (this.#topics.size > 0) this.#wantMetadata();

@@ -2,17 +2,21 @@
 
 import type { TopicConfig } from "../config/topic-config.ts";
 import { OttlaError } from "../model/errors.ts";
+import type { FieldValue } from "./records.ts";
 
 export interface TopicRules {
   /** The topic is compacted: a record without a key could never be superseded. */
   readonly keysRequired: boolean;
+  /** Of a whole batch. */
+  readonly maxMessageBytes: number;
   /** Inclusive range of allowed timestamps, in ms. */
   readonly minTimestamp: number;
   readonly maxTimestamp: number;
 }
 
-interface UnbatchedRecord {
-  readonly key: unknown;
+export interface UnbatchedRecord {
+  readonly key: FieldValue;
+  readonly value: FieldValue;
   readonly headers?: readonly unknown[] | undefined;
   /** Default: now. */
   readonly timestamp?: number | undefined;
@@ -29,21 +33,28 @@ export function topicRules(config: TopicConfig, nowMs: number, jumpMs: number): 
     config.messageTimestampType === "CreateTime" && ms < Number.MAX_SAFE_INTEGER ? ms : Infinity;
   return {
     keysRequired: config.cleanupPolicy.includes("compact"),
+    maxMessageBytes: config.maxMessageBytes,
     minTimestamp: nowMs + Math.min(0, jumpMs) - limit(config.messageTimestampBeforeMaxMs),
     maxTimestamp: nowMs + Math.max(0, jumpMs) + limit(config.messageTimestampAfterMaxMs),
   };
 }
 
-/** Checks a record before it joins a batch, as `RecordScan` does afterwards. */
+/** Checks a record before it joins an uncompressed batch. One that passes can still be too large. */
 export function recordRefusal(
   rules: TopicRules,
-  { headers, key, timestamp }: UnbatchedRecord,
+  { headers, key, timestamp, value }: UnbatchedRecord,
   index: number,
 ): OttlaError | undefined {
   if (key === null && rules.keysRequired)
     return new OttlaError("INVALID_RECORD", `record ${index}: ${NO_KEY}`);
   if (headers !== undefined && headers.length > RECORD_HEADERS_COUNT)
     return tooManyHeaders(index, headers.length);
+  const leastBytes = (key?.length ?? 0) + (value?.length ?? 0);
+  if (leastBytes > rules.maxMessageBytes) {
+    const field = "max.message.bytes";
+    const message = `record ${index} has at least ${leastBytes} bytes; ${field} allows ${rules.maxMessageBytes}`;
+    return new OttlaError("MESSAGE_TOO_LARGE", message, { field });
+  }
   if (timestamp === undefined) return undefined;
   if (timestamp >= rules.minTimestamp && timestamp <= rules.maxTimestamp) return undefined;
   const { field, message } = outOfRange(rules, timestamp);

@@ -332,7 +332,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "write-after-a-suspend-is-refused",
-    file: "src/server/operations/produce/produce.ts",
+    file: "src/core/record/record-rules.ts",
     find: "Math.max(0, jumpMs)",
     replace: "0",
     scenario: "all-clocks-jump",

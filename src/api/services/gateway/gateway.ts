@@ -16,7 +16,11 @@ import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import type { TopicRules } from "../../../core/record/record-rules.ts";
+import {
+  recordRefusal,
+  type TopicRules,
+  type UnbatchedRecord,
+} from "../../../core/record/record-rules.ts";
 import { identityKey } from "../../../core/security/identity.ts";
 import type { GatewayDown, GatewayUp, TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { PeerAddress, PeerStream } from "../../../ports/peer-network.ts";
@@ -90,11 +94,11 @@ export class Gateway {
     compressionType: Compression = "none",
   ): Promise<Result> {
     const create = (): Producer => {
+      const { environment, ...common } = this.#clientOptions(caller);
       const producer = new Producer({
-        ...this.#clientOptions(caller),
+        ...common,
+        environment: { ...environment, failsRecordsAlone: true },
         acks,
-        // Only with acks=1 could a batch overtake an earlier one that is retried or split.
-        maxInFlightRequests: acks === 1 ? 1 : undefined,
         compressionType,
         maxRequestSize: LIMITS.batchBytes,
         maxBlockMs: REQUEST_TIMEOUT_MS,
@@ -168,15 +172,20 @@ export class Gateway {
     }
   }
 
-  /** Returns the rules that the topic's leaders apply, or why the caller may not write to it. */
-  writeRules(caller: Caller, topic: string): TopicRules | OttlaError | undefined {
+  /** Predicts the leaders' refusals. Those would come too late for acks=0, and would split a shared batch. */
+  recordCheck(
+    caller: Caller,
+    topic: string,
+  ): (record: UnbatchedRecord, index: number) => OttlaError | undefined {
     const { broker } = this.#options;
     const api = broker.as(caller);
     // In audit mode the write goes on, and its leader logs the denial.
     const denied = api.allows("write", "topic", topic)
       ? undefined
       : api.refusal("Produce", "write", "topic", topic);
-    return denied ? new OttlaError(denied.code, denied.message) : broker.topicRules(topic);
+    const denial = denied && new OttlaError(denied.code, denied.message);
+    const rules = broker.topicRules(topic);
+    return (record, index) => denial ?? (rules && recordRefusal(rules, record, index));
   }
 
   /** Returns undefined if the broker does not answer in time. */

@@ -3,12 +3,12 @@
 import type {
   Bytes,
   Deduplication,
+  Producer,
   RecordMetadata,
   ScheduleFields,
 } from "../../../client/index.ts";
 import { partitionOfKey } from "../../../core/base/murmur2.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { recordRefusal } from "../../../core/record/record-rules.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
 import type { Acks, Gateway } from "./gateway.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
@@ -33,35 +33,52 @@ export interface ProduceRequest {
   readonly onQueued?: () => void;
 }
 
+type Result = RecordMetadata | OttlaError;
+
 /**
- * Returns each record's place or error, in the order of the request. Records of one partition are
- * written in that order. If it rejects, as for an unknown topic or partition, nothing was written.
+ * Returns each record's place or error, in the order of the request. A record that its topic refuses
+ * fails alone. If it rejects, as for an unknown topic or partition, nothing was written.
  */
 export async function produceRecords(
   gateway: Gateway,
-  request: ProduceRequest,
-): Promise<readonly (RecordMetadata | OttlaError)[]> {
-  const { acks, caller, onQueued, records, schedule, topic } = request;
+  { acks, caller, onQueued, records, schedule, topic }: ProduceRequest,
+): Promise<readonly Result[]> {
   const { length: count } = (await gateway.topic(caller, topic, true)).partitions;
   const stray = records.find(({ partition = 0 }) => partition >= count);
   if (stray !== undefined) throw noSuchPartition(topic, stray.partition ?? 0, count);
-  const refusal = refusalOf(gateway, request);
-  if (refusal !== undefined) {
-    onQueued?.();
-    return records.map(() => refusal);
-  }
+  const refusalOf = gateway.recordCheck(caller, topic);
+  const send = (
+    producer: Producer,
+    plain: PlainRecord,
+    index: number,
+  ): Result | Promise<Result> => {
+    const { deduplication, headers, key, partition: given, timestamp, value } = plain;
+    const isScheduled = schedule !== undefined || deduplication !== undefined;
+    // A scheduled record gets the time of its delivery.
+    const refusal = refusalOf(isScheduled ? { headers, key, value } : plain, index);
+    if (refusal !== undefined) return refusal;
+    // The shared producer may not know yet of partitions that were just added. The scheduler
+    // chooses for its own records, so that they follow their keys.
+    const partition =
+      given ?? (key === null || isScheduled ? undefined : partitionOfKey(key, count));
+    const record = { topic, key, value, headers, timestamp, partition };
+    return producer
+      .send(isScheduled ? { deduplication, ...record, ...schedule } : record)
+      .catch(toOttlaError);
+  };
   const { turns } = gateway.ports;
   return await gateway.withProducer(caller, acks, async (producer) => {
-    const sends: Promise<RecordMetadata | OttlaError>[] = [];
-    for (const { deduplication, headers, key, partition: given, timestamp, value } of records) {
-      // The shared producer may not know yet of partitions that were just added. The scheduler
-      // chooses for its own records, so that they follow their keys.
-      const isScheduled = schedule !== undefined || deduplication !== undefined;
-      const partition =
-        given ?? (key === null || isScheduled ? undefined : partitionOfKey(key, count));
-      const record = { topic, key, value, headers, timestamp, partition };
-      const sent = producer.send(isScheduled ? { deduplication, ...record, ...schedule } : record);
-      sends.push(sent.catch(toOttlaError));
+    const sends: (Result | Promise<Result>)[] = [];
+    const couldOvertake = overtakingCheck(records);
+    let settledCount = 0;
+    let timeout: Result | undefined;
+    for (const record of records) {
+      if (timeout === undefined && couldOvertake(record)) {
+        // A record that timed out may still arrive, so the rest is not sent.
+        timeout = (await Promise.all(sends.slice(settledCount))).find(isTimeout);
+        settledCount = sends.length;
+      }
+      sends.push(timeout ?? send(producer, record, sends.length));
       if (turns.isSpent) await turns.next("large");
     }
     onQueued?.();
@@ -69,18 +86,24 @@ export async function produceRecords(
   });
 }
 
-/** A caller's requests share batches, so a record that the leader refused would fail other requests too. */
-function refusalOf(
-  gateway: Gateway,
-  { caller, records, schedule, topic }: ProduceRequest,
-): OttlaError | undefined {
-  const rules = gateway.writeRules(caller, topic);
-  if (rules === undefined || rules instanceof OttlaError) return rules;
-  for (const [index, record] of records.entries()) {
-    // These go to the scheduler, where a refusal fails only the record at fault.
-    if (schedule !== undefined || record.deduplication !== undefined) continue;
-    const refusal = recordRefusal(rules, record, index);
-    if (refusal !== undefined) return refusal;
-  }
-  return undefined;
+function isTimeout(result: Result): boolean {
+  return result instanceof OttlaError && result.code === "DELIVERY_TIMED_OUT";
+}
+
+/**
+ * Deduplicated records take another path than plain ones. The check is called for each record in turn, and
+ * is true if the record must wait for all earlier ones, because one with its key is on the other path.
+ */
+function overtakingCheck(records: readonly PlainRecord[]): (record: PlainRecord) => boolean {
+  const isPlain = ({ deduplication }: PlainRecord): boolean => deduplication === undefined;
+  if (records.every(isPlain)) return () => false;
+  const wasPlain = new Map<number, boolean>();
+  return (record) => {
+    if (record.key === null) return false;
+    const hash = partitionOfKey(record.key, 2 ** 31);
+    const mustWait = wasPlain.get(hash) === !isPlain(record);
+    if (mustWait) wasPlain.clear();
+    wasPlain.set(hash, isPlain(record));
+    return mustWait;
+  };
 }

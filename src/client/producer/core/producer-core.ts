@@ -35,6 +35,11 @@ export interface ProducerCoreOptions {
    * only between transactions. Default false.
    */
   readonly transactional?: boolean;
+  /**
+   * An invalid record splits its batch instead of failing it. Without idempotence, a partition then has
+   * one batch in flight, so that none overtakes the halves. Default false.
+   */
+  readonly failsRecordsAlone?: boolean | undefined;
   /** How long a batch waits for more records. */
   readonly lingerMs: number;
   /** Whether a batch skips `lingerMs` when its partition has nothing in flight. */
@@ -171,13 +176,19 @@ const OF_ONE_SCHEDULE: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether only the send at fault may fail, and not the others that share its batch. */
-function concernsOneRecord(topic: string, { code, message }: OttlaError): boolean {
+function concernsOneRecord(
+  topic: string,
+  { code, message }: OttlaError,
+  { failsRecordsAlone }: ProducerCoreOptions,
+): boolean {
   if (topic === SCHEDULED_TOPIC) return OF_ONE_SCHEDULE.has(code);
+  if (failsRecordsAlone) return code === "INVALID_RECORD" || code === "INVALID_TIMESTAMP";
   return code === "INVALID_RECORD" && message.includes("max.decompressed.message.bytes allows");
 }
 
 export class ProducerCore<Attachment> {
   readonly #options: ProducerCoreOptions;
+  readonly #sendsOneBatch: boolean;
   readonly #prng: Prng;
   readonly #pool: BufferPool;
   readonly #topics = new Map<string, TopicQueues<Attachment>>();
@@ -196,6 +207,7 @@ export class ProducerCore<Attachment> {
   constructor(options: ProducerCoreOptions) {
     assert(options.maxInFlightBatches >= 1, "at least one batch must be allowed in flight");
     this.#options = options;
+    this.#sendsOneBatch = options.failsRecordsAlone === true && !options.idempotent;
     this.#prng = new Prng(options.seed);
     this.#pool = new BufferPool(options.batchSizeBytes, options.bufferBytes);
   }
@@ -434,7 +446,7 @@ export class ProducerCore<Attachment> {
         queue.capacityHintBytes = Math.min(queue.capacityHintBytes, queue.batchSizeBytes);
       }
       this.#split(batch, refusal);
-    } else if (batch.recordsCount > 1 && concernsOneRecord(queue.topic, refusal)) {
+    } else if (batch.recordsCount > 1 && concernsOneRecord(queue.topic, refusal, this.#options)) {
       this.#split(batch, refusal);
     } else if (refusal.retriable) {
       if (error.code === "THROTTLING_QUOTA_EXCEEDED")
@@ -552,7 +564,7 @@ export class ProducerCore<Attachment> {
     const waiting = queue.windowCount + queue.retry.length + queue.sealed.length;
     const isCrowded = this.#unsettled.size > CROWDED_BATCHES_COUNT;
     const isAlone = waiting + queue.inFlight.length === 0;
-    if (isCrowded ? !isAlone : waiting >= this.#options.maxInFlightBatches)
+    if (isCrowded || this.#sendsOneBatch ? !isAlone : waiting >= this.#options.maxInFlightBatches)
       return Number.POSITIVE_INFINITY;
     const dueMs = batch.place.createdMs + this.#options.lingerMs;
     const due = nowMs >= dueMs || pressed || (this.#options.sendWhenIdle && queue.isIdle);
@@ -621,7 +633,7 @@ export class ProducerCore<Attachment> {
     queue: BatchQueue<Attachment>,
     nowMs: number,
   ): ProducerBatch<Attachment> | undefined {
-    const isFull = queue.windowCount >= this.#options.maxInFlightBatches;
+    const isFull = this.#sendsOneBatch || queue.windowCount >= this.#options.maxInFlightBatches;
     // With nothing in flight, the oldest batch is retried even if the window is full.
     if (isFull && queue.inFlight.length > 0) return undefined;
     // A leader could refuse one batch and accept the next, if it is just starting or has a size limit.

@@ -20,7 +20,7 @@ test("at the memory limit Send is refused and SendStream waits, and every share 
   const gateway = {
     ports: { turns: { isSpent: false } },
     topic: async () => ({ partitions: [{}] }),
-    writeRules: () => undefined,
+    recordCheck: () => () => undefined,
     withProducer: (_caller: unknown, _acks: unknown, work: (each: object) => unknown) =>
       work(producer),
   };

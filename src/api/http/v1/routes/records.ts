@@ -12,7 +12,7 @@ import { readPage } from "../../../services/gateway/read/read.ts";
 import type { ReadShare } from "../../../services/gateway/read/read-memory.ts";
 import type { ReadRequest, ReadStart } from "../../../services/gateway/read/read-start.ts";
 import { tailRecords } from "../../../services/gateway/read/tail.ts";
-import { errorBody, invalid } from "../../errors.ts";
+import { errorBody, errorOfAll, invalid } from "../../errors.ts";
 import { type ServerEvent, sendEvents } from "../../event-stream.ts";
 import { type Exchange, JSON_HEADERS } from "../../exchange.ts";
 import { bodyText, JSON_TYPE } from "../../json-body.ts";
@@ -71,7 +71,7 @@ export const RECORD_ROUTES: readonly Route[] = [
       const request = { caller: exchange.caller, topic, records, schedule, acks: ACKS[query.acks] };
       const sent = await produceRecords(gateway, request);
       const errors = sent.filter((each) => each instanceof OttlaError);
-      if (errors.length > 0 && errors.length === sent.length) throw errors[0];
+      if (errors.length > 0 && errors.length === sent.length) throw errorOfAll(errors);
       const results = sent.map((each) => {
         if (each instanceof OttlaError) return errorBody(each);
         const { duplicate, offset, partition, timestamp } = each;

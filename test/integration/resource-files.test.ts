@@ -540,7 +540,7 @@ it("neither checks nor exports with a broker that cannot reach the controller", 
   await using two = await startCluster({ brokers: 2, voters: 1, topics: ["t"] });
   await two.killBroker(1);
   const environment = {
-    OTTLA_BOOTSTRAP_SERVERS: two.bootstrapServers[1],
+    OTTLA_BOOTSTRAP_SERVERS: two.bootstrapServers.join(),
     OTTLA_REGISTRY_URL: two.httpUrlOf(2),
   };
   for (const [words, input] of [

@@ -152,6 +152,8 @@ export class ClusterClient {
     if (options.hedge) this.#contacts.onAsked();
     // Collected over all rounds, because the deadline may cut the last round short.
     const tried = new Set<string>();
+    // It says more than a later timeout, or another broker that is down.
+    let refusal: OttlaError | undefined;
     let patienceMs = Math.min(options.timeoutMs, connectTimeoutMs);
     for (;;) {
       let triedCount = 0;
@@ -168,6 +170,7 @@ export class ClusterClient {
           return await this.#attempt(address, name, request, options, Math.max(restMs, 1));
         } catch (thrown) {
           lastError = toOttlaError(thrown);
+          if (lastError.code === "BROKER_NOT_AVAILABLE") refusal = lastError;
           // A change that timed out may have been applied, and a retry would apply it twice.
           const isUnknown = lastError.code === "REQUEST_TIMED_OUT" && !options.hedge;
           if (isUnknown || !isUnreachable(lastError)) throw lastError;
@@ -177,7 +180,7 @@ export class ClusterClient {
       }
       const waitMs = retryDelayMs(spentMs, RETRY_LIMITS);
       if (patienceMs - (this.nowMs() - startMs) <= waitMs) {
-        const error = this.#unreachable(name, [...tried], patienceMs, lastError);
+        const error = this.#unreachable(name, [...tried], patienceMs, refusal ?? lastError);
         this.observer.emit("error", { operation: "connect", error });
         throw error;
       }

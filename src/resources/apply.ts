@@ -4,6 +4,7 @@ import { SchemaRegistry } from "../client/schema/registry.ts";
 import { count } from "../core/base/text.ts";
 import { CONFIRMING_HEADERS } from "../core/model/confirmed-metadata.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
+import { WORKER_SETTINGS } from "../core/model/worker-settings.ts";
 import { refuseIfAny } from "./core/mistakes.ts";
 import type { Consent, Plan, Policy, Resources, Step } from "./core/model.ts";
 import { planOf, unconfirmed } from "./core/plan.ts";
@@ -94,8 +95,17 @@ export async function applyAtStart(
   const { auth, tls } = options;
   const registry = new SchemaRegistry({ url: registryUrl, tls, auth, headers: CONFIRMING_HEADERS });
   await using target = new Target(options, registry);
-  const plan = await compare(target, wanted);
+  const kept: string[] = [];
+  const keeps: Policy["keeps"] = (entry, key, text) => {
+    const isOfWorkers = Object.values<string>(WORKER_SETTINGS).includes(key);
+    if (isOfWorkers)
+      kept.push(
+        `${entry.at()}: ${text} stays, because workers may have set it; list it in the file`,
+      );
+    return isOfWorkers;
+  };
+  const plan = await compare(target, wanted, { keeps });
   refuseIfAny("INVALID_REQUEST", plan.conflicts);
   await plan.apply(plan.steps, []);
-  return plan;
+  return { ...plan, warnings: [...plan.warnings, ...kept] };
 }

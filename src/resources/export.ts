@@ -10,6 +10,7 @@ import { type AclBinding, aclKey, WILDCARD } from "../core/security/acl/binding.
 import type { Values } from "./core/changes.ts";
 import type { CurrentSettings, Resources, Scope } from "./core/model.ts";
 import { rulesOf } from "./core/plan-access.ts";
+import { UNKNOWN_FACTOR } from "./core/plan-topics.ts";
 import { withUnit } from "./core/quantities.ts";
 import { TEMPORARY_KEYS } from "./core/settings.ts";
 import { DEFAULT_ENTITY } from "./files/format.ts";
@@ -74,6 +75,8 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
         context.omit(`topic ${name}`, "it is a mirror");
         return [];
       }
+      if (topic.replicationFactor === undefined)
+        context.omit(`replicationFactor of topic ${name}`, UNKNOWN_FACTOR);
       if (isDormant && !("remote.storage.enable" in own)) {
         context.omit(
           `remote.storage.enable of topic ${name}`,

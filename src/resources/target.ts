@@ -79,9 +79,7 @@ export class Target implements AsyncDisposable {
           name,
           {
             partitionsCount: partitions.length,
-            // Brokers up to 0.4.0 send only the replicas, of which a moving partition has more.
-            replicationFactor:
-              replicationFactor || Math.min(...partitions.map(({ replicas }) => replicas.length)),
+            replicationFactor: replicationFactor || factorOfReplicas(partitions),
             isMirror: mirrored.has(name),
           },
         ]),
@@ -144,6 +142,14 @@ export class Target implements AsyncDisposable {
       hedge: true,
     });
   }
+}
+
+/** For brokers up to 0.4.0, which send no factor. A moving partition has extra replicas outside its ISR. */
+function factorOfReplicas(
+  partitions: readonly Record<"isr" | "replicas", readonly number[]>[],
+): number | undefined {
+  if (partitions.every(({ isr, replicas }) => isr.length < replicas.length)) return undefined;
+  return Math.min(...partitions.map(({ replicas }) => replicas.length));
 }
 
 function settingsOf(scope: Scope, entries: readonly ConfigEntryMessage[]): CurrentSettings {

@@ -78,7 +78,8 @@ export interface CurrentSettings {
 
 export interface CurrentTopic {
   readonly partitionsCount: number;
-  readonly replicationFactor: number;
+  /** Undefined if a broker is too old to tell it. */
+  readonly replicationFactor: number | undefined;
   readonly isMirror: boolean;
 }
 

@@ -53,9 +53,17 @@ function planPartitions(plan: Plan, entry: Topic, now: number): void {
   }
 }
 
-function compareReplicas(plan: Plan, entry: Topic, now: number): void {
+export const UNKNOWN_FACTOR = "its replicas may be moving, which brokers before 0.5.0 do not tell";
+
+function compareReplicas(plan: Plan, entry: Topic, now: number | undefined): void {
   const { replicationFactor = now } = entry;
   if (replicationFactor === now) return;
+  if (now === undefined) {
+    plan.warnings.push(
+      about(entry, `replicationFactor is not compared, because ${UNKNOWN_FACTOR}`),
+    );
+    return;
+  }
   const message = `replicationFactor is ${replicationFactor}, but the topic has ${count(now, "replica")}; write ${now}, or change them with: ottla partition reassign`;
   plan.conflicts.push(about(entry, message, "replicationFactor"));
 }

@@ -13,7 +13,7 @@ const defaults = {
   "cleanup.policy": "delete",
   "share.auto.offset.reset": "latest",
 };
-const clusterWith = (replicationFactor: number, isMirror = false): Current => ({
+const clusterWith = (replicationFactor?: number, isMirror = false): Current => ({
   topics: new Map([["a", { partitionsCount: 1, replicationFactor, isMirror }]]),
   settings: { topic: new Map([["a", { own: {}, defaults }]]), group: new Map() },
   users: new Set(),
@@ -59,10 +59,11 @@ it.each([
   );
 });
 
-it("refuses another replication factor, but leaves mirrors alone", () => {
+it("refuses another replication factor, but leaves an unknown one and mirrors alone", () => {
   const wanted = read("topics: [{ name: a, replicationFactor: 1 }]");
   expect(planOf(wanted, clusterWith(2)).conflicts).toHaveLength(1);
   const skipped = { steps: [], conflicts: [], drift: [], warnings: [expect.any(String)] };
+  expect(planOf(wanted, clusterWith(undefined))).toEqual(skipped);
   expect(planOf(read("topics: [{ name: a, absent: true }]"), clusterWith(1, true))).toEqual(
     skipped,
   );

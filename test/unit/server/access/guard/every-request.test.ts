@@ -152,6 +152,16 @@ test.each(["cluster-action", "alter"])("a cut, with %s", (operation) =>
   ),
 );
 
+test("confirming the metadata needs no right", () =>
+  check("confirm", [], (user) =>
+    broker.settle(
+      broker
+        .as(user)
+        .confirmMetadata()
+        .then(() => "confirmed"),
+    ),
+  ));
+
 test("the cases have passed through every rule", () => {
   const names = [...Object.keys(RULES), ...Object.keys(ADMIN_RULES)];
   expect(names.filter((name) => !reached.has(name)).sort((a, b) => a.localeCompare(b))).toEqual(

@@ -27,7 +27,7 @@ export interface ClientEnvironment {
   /** Only for the consumers that run inside a broker. */
   readonly slicer?: BatchSlicer | undefined;
   /** Only for the producers that run inside a broker, whose batches mix unrelated requests. */
-  readonly failsRecordsAlone?: boolean | undefined;
+  readonly isGateway?: boolean | undefined;
 }
 
 /** Returns the real environment, with the given parts replaced. */
@@ -47,6 +47,6 @@ export function clientEnvironment(
     diagnostics: overrides.diagnostics,
     disk: overrides.disk,
     slicer: overrides.slicer,
-    failsRecordsAlone: overrides.failsRecordsAlone,
+    isGateway: overrides.isGateway,
   };
 }

@@ -40,11 +40,11 @@ const keysUpTo = (length: number) => Array.from({ length }, (_, at) => `k${1_000
 
 test("the broker logs an HTTP write with acks=0 that fails after its response", async () => {
   const { name, write } = await topicWith({ "max.message.bytes": "1000" });
-  // Only the batch around it makes the record too large.
-  expect(await write("0", { value: "x".repeat(1_000) })).toMatchObject({ status: 200 });
+  // Only the scheduler's headers make the record too large.
+  expect(await write("0&delayMs=1", { value: "x".repeat(920) })).toMatchObject({ status: 200 });
   await expect
     .poll(() => cluster.logOf(1))
-    .toMatch(new RegExp(`${name}.*max.message.bytes.*acks=0 failed`));
+    .toMatch(new RegExp(`max.message.bytes of topic ${name}.*acks=0 failed`));
 });
 
 describe.each(["all", "1", "0"])("with acks=%s", (acks) => {
@@ -87,7 +87,7 @@ describe.each(["all", "1", "0"])("with acks=%s", (acks) => {
       ...cluster.clientOptions,
       acks: acks === "all" ? acks : Number(acks),
       batchSize: 1_024,
-      environment: { failsRecordsAlone: true },
+      environment: { isGateway: true },
     });
     const records = keysUpTo(100).map((key) => ({ key, value: "v".repeat(50) }));
     records.splice(70, 0, { key: "future", value: "v", timestamp: 2 * Date.now() });
@@ -125,10 +125,7 @@ test("a key keeps its order between plain and deduplicated records", async () =>
   expect(records.map(({ value }) => value)).toEqual(values);
 });
 
-test.each(["DELIVERY_TIMED_OUT", "OUT_OF_ORDER_SEQUENCE_NUMBER"] as const)(
-  "a refused record does not hide that one with %s may have been written",
-  (code) => {
-    const errors = [new OttlaError("INVALID_RECORD", ""), new OttlaError(code, "")];
-    expect(statusOf(errorOfAll(errors)!)).toBe(504);
-  },
-);
+test("a refused record does not hide that another one may have been written", () => {
+  const errors = [new OttlaError("INVALID_RECORD", ""), new OttlaError("DELIVERY_TIMED_OUT", "")];
+  expect(statusOf(errorOfAll(errors)!)).toBe(504);
+});

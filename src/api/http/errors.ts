@@ -37,9 +37,6 @@ const BY_CODE: Partial<Record<ErrorCode, number>> = {
   RECORD_LIST_TOO_LARGE: 413,
   // The gateway's clients close only when the broker shuts down.
   CLOSED: 503,
-  // A producer fails with these only if it cannot tell whether its batch was written.
-  OUT_OF_ORDER_SEQUENCE_NUMBER: 504,
-  UNKNOWN_PRODUCER_ID: 504,
   DISK_FULL: 507,
 };
 

@@ -53,12 +53,12 @@ export class ProducerDriver {
       this.core.onBrokerUp(brokerId);
       this.touch();
     });
-    const { codecs, failsRecordsAlone, random, timers } = cluster.environment;
+    const { codecs, isGateway, random, timers } = cluster.environment;
     const { crc32c } = codecs;
     this.core = new ProducerCore({
       ...options.core,
       crc32c,
-      failsRecordsAlone,
+      isGateway,
       seed: random.below(0x1_0000_0000),
     });
     cluster.keepTopics((name) => this.core.topic(name) !== undefined);

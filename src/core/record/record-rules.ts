@@ -2,7 +2,6 @@
 
 import type { TopicConfig } from "../config/topic-config.ts";
 import { OttlaError } from "../model/errors.ts";
-import type { FieldValue } from "./records.ts";
 
 export interface TopicRules {
   /** The topic is compacted: a record without a key could never be superseded. */
@@ -12,14 +11,6 @@ export interface TopicRules {
   /** Inclusive range of allowed timestamps, in ms. */
   readonly minTimestamp: number;
   readonly maxTimestamp: number;
-}
-
-export interface UnbatchedRecord {
-  readonly key: FieldValue;
-  readonly value: FieldValue;
-  readonly headers?: readonly unknown[] | undefined;
-  /** Default: now. */
-  readonly timestamp?: number | undefined;
 }
 
 /** A header may have two bytes, and every reader makes an object for each. */
@@ -37,28 +28,6 @@ export function topicRules(config: TopicConfig, nowMs: number, jumpMs: number): 
     minTimestamp: nowMs + Math.min(0, jumpMs) - limit(config.messageTimestampBeforeMaxMs),
     maxTimestamp: nowMs + Math.max(0, jumpMs) + limit(config.messageTimestampAfterMaxMs),
   };
-}
-
-/** Checks a record before it joins an uncompressed batch. One that passes can still be too large. */
-export function recordRefusal(
-  rules: TopicRules,
-  { headers, key, timestamp, value }: UnbatchedRecord,
-  index: number,
-): OttlaError | undefined {
-  if (key === null && rules.keysRequired)
-    return new OttlaError("INVALID_RECORD", `record ${index}: ${NO_KEY}`);
-  if (headers !== undefined && headers.length > RECORD_HEADERS_COUNT)
-    return tooManyHeaders(index, headers.length);
-  const leastBytes = (key?.length ?? 0) + (value?.length ?? 0);
-  if (leastBytes > rules.maxMessageBytes) {
-    const field = "max.message.bytes";
-    const message = `record ${index} has at least ${leastBytes} bytes; ${field} allows ${rules.maxMessageBytes}`;
-    return new OttlaError("MESSAGE_TOO_LARGE", message, { field });
-  }
-  if (timestamp === undefined) return undefined;
-  if (timestamp >= rules.minTimestamp && timestamp <= rules.maxTimestamp) return undefined;
-  const { field, message } = outOfRange(rules, timestamp);
-  return new OttlaError("INVALID_TIMESTAMP", `record ${index}: ${message}`, { field });
 }
 
 /** `field` is the setting that the timestamp breaks. */

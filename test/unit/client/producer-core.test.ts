@@ -627,3 +627,19 @@ it("does not count a split batch towards the limit for an overloaded broker", ()
   bench.drain(1_000);
   expect(bench.sent.map(({ batch }) => batch.recordsCount)).toEqual([1]);
 });
+
+it.each([
+  [true, "REQUEST_TIMED_OUT", "DELIVERY_TIMED_OUT"],
+  [true, "NOT_ENOUGH_REPLICAS", "TOPIC_AUTHORIZATION_FAILED"],
+  [false, "REQUEST_TIMED_OUT", "TOPIC_AUTHORIZATION_FAILED"],
+] as const)(
+  "with isGateway %s, a retry that is denied after %s fails with %s",
+  (isGateway, first, code) => {
+    const bench = new Bench({ isGateway });
+    const batch = bench.send("v");
+    bench.answer(batch, first);
+    bench.drain(250);
+    bench.answer(batch, "TOPIC_AUTHORIZATION_FAILED");
+    expect(batch.error?.code).toBe(code);
+  },
+);

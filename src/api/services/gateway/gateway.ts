@@ -16,11 +16,7 @@ import type { Compression } from "../../../core/model/compression.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import {
-  recordRefusal,
-  type TopicRules,
-  type UnbatchedRecord,
-} from "../../../core/record/record-rules.ts";
+import type { TopicRules } from "../../../core/record/record-rules.ts";
 import { identityKey } from "../../../core/security/identity.ts";
 import type { GatewayDown, GatewayUp, TrafficTotals } from "../../../ports/gateway-messages.ts";
 import type { PeerAddress, PeerStream } from "../../../ports/peer-network.ts";
@@ -37,6 +33,7 @@ import { batchSlicer } from "./read/batch-slices.ts";
 import { LastInflated } from "./read/last-inflated.ts";
 import { ReadMemory } from "./read/read-memory.ts";
 import { FETCH_SIZES, type SourceOptions } from "./read/source-options.ts";
+import { recordRefusal, type UnbatchedRecord } from "./record-refusal.ts";
 
 export type Acks = "all" | 1 | 0;
 
@@ -97,7 +94,7 @@ export class Gateway {
       const { environment, ...common } = this.#clientOptions(caller);
       const producer = new Producer({
         ...common,
-        environment: { ...environment, failsRecordsAlone: true },
+        environment: { ...environment, isGateway: true },
         acks,
         compressionType,
         maxRequestSize: LIMITS.batchBytes,

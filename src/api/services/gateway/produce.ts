@@ -1,7 +1,6 @@
 /** Writes plain records through the gateway, independent of the client's protocol. */
 
 import type {
-  Bytes,
   Deduplication,
   Producer,
   RecordMetadata,
@@ -12,13 +11,10 @@ import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { Caller } from "../../../server/operations/caller.ts";
 import type { Acks, Gateway } from "./gateway.ts";
 import { noSuchPartition } from "./no-such-partition.ts";
+import type { UnbatchedRecord } from "./record-refusal.ts";
 
-export interface PlainRecord {
-  readonly key: Bytes;
-  readonly value: Bytes;
-  readonly headers?: readonly { readonly key: string; readonly value: Bytes }[] | undefined;
+export interface PlainRecord extends UnbatchedRecord {
   readonly partition?: number | undefined;
-  readonly timestamp?: number | undefined;
   readonly deduplication?: Deduplication | undefined;
 }
 

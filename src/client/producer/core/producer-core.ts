@@ -37,9 +37,10 @@ export interface ProducerCoreOptions {
   readonly transactional?: boolean;
   /**
    * An invalid record splits its batch instead of failing it. Without idempotence, a partition then has
-   * one batch in flight, so that none overtakes the halves. Default false.
+   * one batch in flight, so that none overtakes the halves. A batch that is refused after an attempt
+   * that may have written it fails with DELIVERY_TIMED_OUT. Default false.
    */
-  readonly failsRecordsAlone?: boolean | undefined;
+  readonly isGateway?: boolean | undefined;
   /** How long a batch waits for more records. */
   readonly lingerMs: number;
   /** Whether a batch skips `lingerMs` when its partition has nothing in flight. */
@@ -179,10 +180,10 @@ const OF_ONE_SCHEDULE: ReadonlySet<string> = new Set([
 function concernsOneRecord(
   topic: string,
   { code, message }: OttlaError,
-  { failsRecordsAlone }: ProducerCoreOptions,
+  { isGateway }: ProducerCoreOptions,
 ): boolean {
   if (topic === SCHEDULED_TOPIC) return OF_ONE_SCHEDULE.has(code);
-  if (failsRecordsAlone) return code === "INVALID_RECORD" || code === "INVALID_TIMESTAMP";
+  if (isGateway) return code === "INVALID_RECORD" || code === "INVALID_TIMESTAMP";
   return code === "INVALID_RECORD" && message.includes("max.decompressed.message.bytes allows");
 }
 
@@ -207,7 +208,7 @@ export class ProducerCore<Attachment> {
   constructor(options: ProducerCoreOptions) {
     assert(options.maxInFlightBatches >= 1, "at least one batch must be allowed in flight");
     this.#options = options;
-    this.#sendsOneBatch = options.failsRecordsAlone === true && !options.idempotent;
+    this.#sendsOneBatch = options.isGateway === true && !options.idempotent;
     this.#prng = new Prng(options.seed);
     this.#pool = new BufferPool(options.batchSizeBytes, options.bufferBytes);
   }
@@ -812,7 +813,8 @@ export class ProducerCore<Attachment> {
     if (mayArrive && batch.identity !== undefined && batch.identity === batch.queue.identity) {
       batch.queue.uncertainOrder = Math.max(batch.queue.uncertainOrder, batch.place.order);
     }
-    batch.error = error;
+    batch.error =
+      answered && this.#options.isGateway && isInDoubt(batch) ? outcomeUnknown(error) : error;
     this.#finish(batch);
   }
 
@@ -828,6 +830,15 @@ export class ProducerCore<Attachment> {
     const { parent } = batch;
     if (parent?.parts?.every((part) => part.batch.state === "done") === true) this.#finish(parent);
   }
+}
+
+function isInDoubt<Attachment>({ mayBeWritten, parent }: ProducerBatch<Attachment>): boolean {
+  return mayBeWritten || (parent !== undefined && isInDoubt(parent));
+}
+
+function outcomeUnknown(cause: OttlaError): OttlaError {
+  const message = `an earlier attempt may have written the record, and its retry was refused: ${cause.message}`;
+  return new OttlaError("DELIVERY_TIMED_OUT", message, { cause });
 }
 
 function oldestOf<Attachment>(

@@ -41,6 +41,12 @@ export const RELEASES: readonly Release[] = [
     formatVersion: 11,
     hasStreams: true,
   },
+  {
+    version: "0.5.0",
+    commit: "22994d2f5b83d2b491a559ce43d758cb210c657b",
+    formatVersion: 12,
+    hasStreams: true,
+  },
 ];
 
 /** Each format after the first has data from the build that introduced it, released or not. */

@@ -1,6 +1,5 @@
-// A file of its own, so that it runs at the same time as the upgrades from the latest releases.
-import { describe } from "vitest";
+// A file of its own, so that it runs at the same time as the upgrades from the recent releases.
 import { RELEASES } from "../builds.ts";
-import { testRollingUpgrade } from "./rolling-upgrade.ts";
+import { testUpgrades } from "./upgrades.ts";
 
-describe.each(RELEASES.slice(0, -2))("a cluster of release $version", testRollingUpgrade);
+testUpgrades(RELEASES.slice(0, -3));

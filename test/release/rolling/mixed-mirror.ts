@@ -1,16 +1,17 @@
 /** A standby whose copier and cluster are upgraded at different times. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { expect, it, onTestFinished } from "vitest";
-import { buildRelease, loadBuild, RELEASES, REPOSITORY } from "../builds.ts";
+import { expect, onTestFinished } from "vitest";
+import { buildRelease, loadBuild, REPOSITORY, type Release } from "../builds.ts";
+import { hasCuts } from "../data/mirrors.ts";
 import { newCluster } from "../data/streams.ts";
 import { readPartition } from "../read-partition.ts";
 import { runCommand } from "./clients.ts";
 
 const PLACE = { topic: "orders", partition: 0 };
 
-it("a mirror continues with either build as its copier and as its target", async () => {
-  const [old, current] = await Promise.all([buildRelease(RELEASES.at(-1)!), loadBuild(REPOSITORY)]);
+export async function expectMirrorContinues(release: Release): Promise<void> {
+  const [old, current] = await Promise.all([buildRelease(release), loadBuild(REPOSITORY)]);
   await using source = await newCluster();
   await using target = await newCluster();
   await Promise.all([source.start(1, old), target.start(1, old)]);
@@ -35,7 +36,8 @@ it("a mirror continues with either build as its copier and as its target", async
   await copyWith(current, 1);
   await runCommand(current, ["mirror", "verify", ...flags]);
   const cuts = runCommand(current, ["mirror", "run", ...flags, "--consistent", "--dry-run"]);
-  await expect(cuts).rejects.toMatchObject({ stderr: expect.stringMatching(/needs.*Ottla/) });
+  if (hasCuts(release)) await cuts;
+  else await expect(cuts).rejects.toMatchObject({ stderr: expect.stringMatching(/needs.*Ottla/) });
   await target.stop(1);
   await target.start(1, current);
   await runCommand(current, ["cluster", "upgrade", ...here]);
@@ -45,4 +47,4 @@ it("a mirror continues with either build as its copier and as its target", async
   expect(await to.describeMirrors()).toMatchObject([{ state: "promoted" }]);
   const records = await readPartition(current, target.bootstrapServers, PLACE);
   expect(records.map(({ value }) => String(value))).toEqual(["1", "2", "3"]);
-});
+}

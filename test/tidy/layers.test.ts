@@ -23,7 +23,7 @@ const BROKER = `${NODE} ${server("controller queues schedules backup recovery ac
 const PROCESS = `${BROKER} adapters/system adapters api/kafka ${services("gateway registry")} api/grpc api/http`;
 const API = `${COMMON} ${core("record metadata group transaction share-partition")} ports ${server("operations queues schedules backup access")}`;
 /** The SDK is also a package of its own, which must not contain a broker's adapters. */
-const CLIENT_ADAPTERS = "adapters/codecs adapters/system adapters/tls";
+const CLIENT_ADAPTERS = "adapters/codecs adapters/system adapters/http2 adapters/tls";
 const GRPC = "node: @grpc/grpc-js protobufjs";
 const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
 
@@ -71,9 +71,10 @@ const LAYERS = {
   "server/access": layer(`${DATA} ${server("coordinator operations queues schedules backup")}`),
   "server/broker": layer(`${NODE} ${server("controller queues schedules backup access")}`),
   "adapters/system": layer(`${COMMON} ports`, "node:"),
-  "adapters/grpc": layer(`${COMMON} adapters/system`, GRPC),
+  "adapters/http2": layer(`${COMMON} adapters/system`, GRPC),
+  "adapters/grpc": layer(`${COMMON} adapters/system adapters/http2`, GRPC),
   adapters: layer(
-    `${COMMON} ${core("record raft metadata replica queue")} ports server/concurrency adapters/system adapters/grpc gen`,
+    `${COMMON} ${core("record raft metadata replica queue")} ports server/concurrency adapters/system adapters/http2 adapters/grpc gen`,
     `${GRPC} ${CODECS} level classic-level aws4fetch http-proxy-agent https-proxy-agent pino prom-client re2js jose openid-client`,
   ),
   schema: layer(
@@ -98,7 +99,7 @@ const LAYERS = {
   ),
   "api/services/registry": layer(`${API} core/registry schema api/services/gateway`, "node:crypto"),
   "api/grpc": layer(
-    `${API} server/concurrency adapters/system adapters/grpc gen client ${services("inspect gateway")}`,
+    `${API} server/concurrency adapters/system adapters/http2 adapters/grpc gen client ${services("inspect gateway")}`,
     `${GRPC} @grpc/reflection grpc-health-check`,
   ),
   "api/http": layer(

@@ -32,7 +32,7 @@ export function textOf(path: string): string {
 
 /** The folders whose subfolders are modules, and the subfolders that are modules of their own. */
 const MODULE =
-  /^src\/((?:core|server|api\/services|api)\/[^/]+|adapters\/(?:grpc|system)|client\/schema|[^/]+)/;
+  /^src\/((?:core|server|api\/services|api)\/[^/]+|adapters\/(?:grpc|http2|system)|client\/schema|[^/]+)/;
 
 /** The module of a source file or folder, as a path below `src`. */
 export function moduleOf(path: string): string {

@@ -33,7 +33,7 @@ export class DataFrames extends Duplex {
   /** Gets the stream's bytes, which are valid only during the call. */
   onPayload: (bytes: Buffer) => void = () => undefined;
   readonly #socket: Socket;
-  readonly #windowBytes: number;
+  #windowBytes: number;
   /** The current frame's header, followed by the payload of a window update. */
   readonly #header = Buffer.alloc(HEADER_BYTES + UPDATE_BYTES);
   #headerBytes = 0;
@@ -46,19 +46,22 @@ export class DataFrames extends Duplex {
   #streamCredit = 0;
   #initialWindowBytes = 0;
 
-  /** `windowBytes` is the window that the session announces, for the connection and the stream. */
+  /** `windowBytes` is the stream's window, as the session announces it. */
   constructor(socket: Socket, windowBytes: number) {
     super();
     this.#socket = socket;
     this.#windowBytes = windowBytes;
-    const readInPlace = (): boolean =>
-      useReadBuffers(socket, {
-        buffer: () => SHARED_BUFFER,
-        callback: (bytesCount) => this.#receive(SHARED_BUFFER, bytesCount),
-      });
     socket.on("data", (chunk: Buffer) => this.#receive(chunk, chunk.length));
-    if (socket.connecting) socket.once("connect", readInPlace);
-    else readInPlace();
+    useReadBuffers(socket, {
+      buffer: () => SHARED_BUFFER,
+      callback: (bytesCount) => this.#receive(SHARED_BUFFER, bytesCount),
+    });
+  }
+
+  /** The peer has confirmed another window. A smaller one may already be used up. */
+  resize(windowBytes: number): void {
+    this.#windowBytes = windowBytes;
+    this.#renewWindow();
   }
 
   /** Sets the peer's initial window. Nothing is sent before the first call. */
@@ -147,12 +150,15 @@ export class DataFrames extends Duplex {
       this.#flush();
     } else if (this.#header[3] === DATA && this.#hasFlag(END_STREAM)) {
       this.push(newFrame(DATA, STREAM, 0, END_STREAM));
-    } else if (2 * this.#receivedBytes >= this.#windowBytes) {
-      const updates = [CONNECTION, STREAM].map((id) => newFrame(WINDOW_UPDATE, id, UPDATE_BYTES));
-      for (const update of updates) update.writeUInt32BE(this.#receivedBytes, HEADER_BYTES);
-      this.#receivedBytes = 0;
-      this.#toSocket(Buffer.concat(updates));
-    }
+    } else this.#renewWindow();
+  }
+
+  #renewWindow(): void {
+    if (2 * this.#receivedBytes < this.#windowBytes) return;
+    const updates = [CONNECTION, STREAM].map((id) => newFrame(WINDOW_UPDATE, id, UPDATE_BYTES));
+    for (const update of updates) update.writeUInt32BE(this.#receivedBytes, HEADER_BYTES);
+    this.#receivedBytes = 0;
+    this.#toSocket(Buffer.concat(updates));
   }
 
   #numberAt(at: number): number {

@@ -7,17 +7,17 @@
  */
 import { Buffer } from "node:buffer";
 import { connect, type IncomingHttpHeaders } from "node:http2";
-import { connect as connectSocket, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { type ServerDuplexStream, status } from "@grpc/grpc-js";
 import { formatAddress } from "../../core/base/text.ts";
+import { type KeepaliveTiming, keepAlive } from "../http2/keepalive.ts";
+import { ReceiveWindow, WINDOW_BYTES, windowOf } from "../http2/receive-window.ts";
+import { dial, type HostPort } from "../system/dial.ts";
 import { DataFrames } from "./data-frames.ts";
 import { type OutgoingMessage, streamBelow } from "./direct-writer.ts";
-import type { HostPort } from "./listener.ts";
 import { MessageSplitter, prefixed } from "./message-framing.ts";
 import { useReadBuffers } from "./read-buffers.ts";
 
-/** A connection is given up after this many checks without data or a ping from the server. */
-const SILENT_CHECKS_COUNT = 3;
 /** All served calls read into this buffer. */
 const SHARED_BUFFER = Buffer.alloc(16 * 1024);
 
@@ -29,12 +29,10 @@ export interface ReadOptions<In> {
 }
 
 export interface ConnectOptions<In> extends ReadOptions<In> {
-  /** A connection that is being made. Default: a new one without TLS. */
-  readonly socket?: Socket | undefined;
+  /** Starts TLS on a connected socket. Default: no TLS. */
+  readonly secure?: ((socket: Socket) => Promise<Socket>) | undefined;
   readonly path: string;
-  readonly windowBytes: number;
-  /** The server sends data or a ping at least this often. */
-  readonly pingPeriodMs: number;
+  readonly keepalive: KeepaliveTiming;
   /** The call has ended or failed. May be called more than once, and never synchronously. */
   readonly onEnd: (reason: string) => void;
 }
@@ -53,25 +51,49 @@ export interface Call {
 
 /** Starts a call on a connection of its own, which closes with the call. */
 export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call {
-  const { path, windowBytes, onEnd } = options;
-  const socket = options.socket ?? connectSocket({ host: to.host, port: to.port, noDelay: true });
-  const frames = new DataFrames(socket, windowBytes);
-  const session = connect("http://peer", {
-    createConnection: () => frames,
-    settings: { initialWindowSize: windowBytes },
-  });
+  const cancelling = new AbortController();
+  const early: ((call: Call) => void)[] = [];
+  let started: Call | undefined;
+  const once = (action: (call: Call) => void): void =>
+    started === undefined ? void early.push(action) : action(started);
+  const greet = async (socket: Socket): Promise<Call> =>
+    startCall(to, (await options.secure?.(socket)) ?? socket, options);
+  const closed = dial(to, greet, { signal: cancelling.signal }).then(
+    (call) => {
+      started = call;
+      for (const action of early.splice(0)) action(call);
+      return call.closed;
+    },
+    (error: Error) => options.onEnd(`UNAVAILABLE: ${error.message}`),
+  );
+  return {
+    write: (message, onWritten) => once((call) => call.write(message, onWritten)),
+    end: () => once((call) => call.end()),
+    cancel() {
+      cancelling.abort();
+      once((call) => call.cancel());
+    },
+    closed,
+  };
+}
+
+/** Resolves once the server has answered on the connected socket. A failure before that rejects. */
+export function startCall<In>(
+  to: HostPort,
+  socket: Socket,
+  options: ConnectOptions<In>,
+): Promise<Call> {
+  const frames = new DataFrames(socket, WINDOW_BYTES.least);
+  const session = connect("http://peer", { createConnection: () => frames });
   const stream = session.request({
     ":method": "POST",
     ":authority": formatAddress(to),
-    ":path": path,
+    ":path": options.path,
     "content-type": "application/grpc",
     te: "trailers",
   });
+  let { onEnd } = options;
   let reason = "the connection broke";
-  let silentCount = 0;
-  const onHeard = (): void => {
-    silentCount = 0;
-  };
   const onHeaders = (headers: IncomingHttpHeaders): void => {
     reason = reasonOf(headers) ?? reason;
   };
@@ -81,39 +103,26 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
     frames.destroy();
     socket.destroy();
   };
-  const checks = setInterval(() => {
-    if (++silentCount < SILENT_CHECKS_COUNT) return;
-    onEnd("UNAVAILABLE: the peer is unresponsive");
-    cancel();
-  }, options.pingPeriodMs).unref();
-  session.on("connect", () => {
-    if (!session.destroyed) session.setLocalWindowSize(windowBytes);
-  });
-  // By the time the server confirms the settings, the request's headers have left.
-  session.once("localSettings", () => {
-    const allow = (): void => frames.allow(session.remoteSettings.initialWindowSize ?? 0);
-    session.on("remoteSettings", allow);
-    allow();
-  });
   socket.on("error", onError).on("close", cancel);
-  session.on("ping", onHeard).on("error", onError);
+  session.on("error", onError);
+  session.on("localSettings", ({ initialWindowSize = 0 }) => frames.resize(initialWindowSize));
   stream.on("response", onHeaders).on("trailers", onHeaders);
   stream.on("error", onError).on("end", () => onEnd(reason));
   stream.resume();
   const closed = new Promise<void>((resolve) => {
     stream.on("close", () => {
-      clearInterval(checks);
       cancel();
       onEnd(reason);
       resolve();
     });
   });
-  const read = messageReader(options, (details) => onEnd(`INTERNAL: ${details}`));
+  const window = new ReceiveWindow(session);
+  const read = messageReader(options, (details) => options.onEnd(`INTERNAL: ${details}`));
   frames.onPayload = (bytes) => {
-    onHeard();
+    window.count(bytes.length);
     read(bytes);
   };
-  return {
+  const call: Call = {
     write(message, onWritten) {
       if (stream.writable) frames.send(prefixed(message), onWritten);
     },
@@ -123,6 +132,18 @@ export function connectCall<In>(to: HostPort, options: ConnectOptions<In>): Call
     cancel,
     closed,
   };
+  return new Promise((resolve, reject) => {
+    onEnd = (why) => reject(new Error(why.replace("UNAVAILABLE: ", "")));
+    // By the time the server confirms the settings, the request's headers have left.
+    session.once("localSettings", () => {
+      const allow = (): void => frames.allow(session.remoteSettings.initialWindowSize ?? 0);
+      session.on("remoteSettings", allow);
+      allow();
+      keepAlive(session, socket, options.keepalive);
+      ({ onEnd } = options);
+      resolve(call);
+    });
+  });
 }
 
 /**
@@ -143,9 +164,11 @@ export function readServedCall<In>(
     call.emit("error", { code: status.INTERNAL, details, message: details }),
   );
   stream.on("data", read);
+  const window = windowOf(stream);
   useReadBuffers(stream, {
     buffer: () => SHARED_BUFFER,
     callback(bytesCount) {
+      window?.count(bytesCount);
       read(SHARED_BUFFER.subarray(0, bytesCount));
       return true;
     },

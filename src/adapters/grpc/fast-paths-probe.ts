@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
-import { connectCall, readServedCall } from "./direct-call.ts";
+import { readServedCall, startCall } from "./direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "./direct-writer.ts";
 import { fastPaths } from "./fast-paths.ts";
 import { useReadBuffers } from "./read-buffers.ts";
@@ -88,19 +88,13 @@ async function echoOnCall(probe: Probe): Promise<void> {
   probe.defer(() => server.forceShutdown());
   server.register(PATH, echo, (message) => message as Buffer, decode, "bidi");
   server.createConnectionInjector(ServerCredentials.createInsecure()).injectConnection(far);
-  const echoed = await new Promise<Buffer>((onMessage) => {
-    const timing = { windowBytes: 4 * MESSAGE_BYTES, pingPeriodMs: 60_000 };
-    const options = {
-      ...reading,
-      ...timing,
-      socket: near,
-      path: PATH,
-      onMessage,
-      onEnd: probe.fail,
-    };
-    const call = connectCall({ host: HOST, port: 0 }, options);
-    probe.defer(call.cancel);
-    call.write(probe.message, () => undefined);
+  const echoed = await new Promise<Buffer>((onMessage, reject) => {
+    const keepalive = { checkMs: 60_000, idleMs: 60_000, timeoutMs: 60_000 };
+    const options = { ...reading, keepalive, path: PATH, onMessage, onEnd: probe.fail };
+    startCall({ host: HOST, port: 0 }, near, options).then((call) => {
+      probe.defer(call.cancel);
+      call.write(probe.message, () => undefined);
+    }, reject);
   });
   compare(probe, echoed);
 }

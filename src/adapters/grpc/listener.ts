@@ -6,12 +6,12 @@ import { type Server, ServerCredentials } from "@grpc/grpc-js";
 import { formatAddress } from "../../core/base/text.ts";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { type KeepaliveTiming, keepAlive } from "../http2/keepalive.ts";
+import { ReceiveWindow, type WindowBudget } from "../http2/receive-window.ts";
+import type { HostPort } from "../system/dial.ts";
 import { findStream } from "./cut-off.ts";
 
-export interface HostPort {
-  readonly host: string;
-  readonly port: number;
-}
+export type { HostPort };
 
 /** Opens a port and hands over each connection after its TLS handshake. */
 export interface Acceptor {
@@ -19,6 +19,14 @@ export interface Acceptor {
     address: HostPort,
     onAccepted: (socket: Socket) => void,
   ): Promise<{ readonly port: number; close(): void }>;
+}
+
+export interface ListenOptions {
+  readonly tls?: Acceptor | undefined;
+  /** Default: a silent connection stays open. */
+  readonly keepalive?: KeepaliveTiming;
+  /** Needed if the server may stop reading a stream. */
+  readonly windows?: WindowBudget;
 }
 
 /** The ports that grpc-js does not own. */
@@ -37,25 +45,26 @@ const CLOSE_GRACE_MS = 1_000;
 export async function listenOn(
   server: Server,
   { host, port }: HostPort,
-  tls?: Acceptor,
+  options: ListenOptions = {},
 ): Promise<number> {
+  const { tls } = options;
   if (tls !== undefined) {
     // The TLS of grpc-js cannot reload its files without refusing connections.
     const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-    trackSockets(server);
+    watchConnections(server, options);
     const listener = await tls.listen({ host, port }, (socket) =>
       injector.injectConnection(socket),
     );
     acceptorPorts.set(server, listener);
     return listener.port;
   }
-  if (host !== "") return bind(server, { host: await resolved(host), port });
+  if (host !== "") return bind(server, { host: await resolved(host), port }, options);
   try {
-    return await bind(server, { host: "::", port });
+    return await bind(server, { host: "::", port }, options);
   } catch (thrown) {
     // A machine without IPv6.
     if (thrown instanceof OttlaError && thrown.code === "PORT_IN_USE") throw thrown;
-    return bind(server, { host: "0.0.0.0", port });
+    return bind(server, { host: "0.0.0.0", port }, options);
   }
 }
 
@@ -71,12 +80,12 @@ async function resolved(host: string): Promise<string> {
   }
 }
 
-function bind(server: Server, address: HostPort): Promise<number> {
+function bind(server: Server, address: HostPort, options: ListenOptions): Promise<number> {
   const target = formatAddress(address);
   return new Promise((resolve, reject) => {
     server.bindAsync(target, ServerCredentials.createInsecure(), (error, port) => {
       if (error === null) {
-        trackSockets(server);
+        watchConnections(server, options);
         resolve(port);
         return;
       }
@@ -99,17 +108,20 @@ interface Below {
   readonly http2Servers: ReadonlyMap<Http2Server, { readonly sessions: Set<Http2Session> }>;
 }
 
-export function* sessionsOf(server: Server): Iterable<Http2Session> {
-  for (const { sessions } of (server as unknown as Below).http2Servers.values()) yield* sessions;
-}
-
-function trackSockets(server: Server): void {
+/** grpc-js's server ignores its option for the window, and its pings time out behind bulk data. */
+function watchConnections(server: Server, { keepalive, windows }: ListenOptions): void {
   const sockets = new Set<Socket>();
   openSockets.set(server, sockets);
   for (const http2Server of (server as unknown as Below).http2Servers.keys()) {
-    http2Server.on("connection", (socket: Socket) => {
+    // Node's own listener runs next, and emits the socket's session.
+    http2Server.prependListener("connection", (socket: Socket) => {
       sockets.add(socket);
       socket.once("close", () => sockets.delete(socket));
+      http2Server.once("session", (session) => {
+        if (keepalive !== undefined) keepAlive(session, socket, keepalive);
+        const window = new ReceiveWindow(session, windows);
+        session.on("stream", (stream) => window.watch(stream));
+      });
     });
   }
 }

@@ -79,6 +79,10 @@ export class RequestMemory {
     this.#onCutOff = onCutOff;
   }
 
+  get freeBytes(): number {
+    return Math.max(0, this.#limitBytes() - this.#heldBytes);
+  }
+
   /**
    * From now on a complete message of the call counts too. The returned function ends that for the
    * oldest one.

@@ -2,18 +2,17 @@
  * Streams between brokers over gRPC, with one bidirectional call for each stream. The calls to a peer
  * share an HTTP/2 connection, but replication has its own. The timeouts are chosen for fast failure
  * detection. A refused or broken connection ends its streams at once, and an unresponsive peer is
- * detected up to two seconds after the keepalive timeout.
+ * detected up to a second after the keepalive timeout.
  */
 import {
   type ChannelOptions,
-  Client,
+  type Client,
   credentials,
   Server,
   type ServerDuplexStream,
   type ServiceError,
   status,
 } from "@grpc/grpc-js";
-import { formatAddress } from "../../core/base/text.ts";
 import type { VerifiedCertificate } from "../../core/model/certificate.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -30,15 +29,16 @@ import type {
 import { cutOff } from "../grpc/cut-off.ts";
 import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
 import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
-import { certificateOfCall, closeServer, listenOn, sessionsOf } from "../grpc/listener.ts";
+import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
+import { DialingClient } from "../http2/dialing-client.ts";
+import type { KeepaliveTiming } from "../http2/keepalive.ts";
 import type { PeerTls } from "../tls/peer-tls.ts";
-import { keepAlive, PING_PERIOD_MS } from "./keepalive.ts";
 import { PeerConnections } from "./peer-connections.ts";
 import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
 
 /** `send` returns false above this many queued bytes. `onDrain` is called at half of it. */
-const WINDOW_BYTES = 4 * 1024 * 1024;
+const QUEUE_BYTES = 4 * 1024 * 1024;
 /** The stream is ended above this many queued bytes. The protocols' own windows are far smaller. */
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 /** How long a peer may take to end its side of a stream that was closed. */
@@ -46,33 +46,14 @@ const CLOSE_GRACE_MS = 1_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 const MESSAGE_BYTES_MAX = LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES;
 const KEEPALIVE_TIMEOUT_MIN_MS = 2_000;
-
-const COMMON_OPTIONS = {
-  "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
-  "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
-  "grpc-node.flow_control_window": WINDOW_BYTES,
-} as const satisfies ChannelOptions;
-
-const CLIENT_OPTIONS = {
-  ...COMMON_OPTIONS,
-  "grpc.keepalive_time_ms": PING_PERIOD_MS,
-  "grpc.keepalive_permit_without_calls": 1,
-  // gRPC's default backoff of one second is longer than a whole failover may take.
-  "grpc.initial_reconnect_backoff_ms": 50,
-  "grpc.min_reconnect_backoff_ms": 50,
-  "grpc.max_reconnect_backoff_ms": 200,
-  // A broker that moves to another machine keeps its name but not its address.
-  "grpc.dns_min_time_between_resolutions_ms": 1_000,
-  "grpc.use_local_subchannel_pool": 1,
-  // Transparent retries keep a copy of every message.
-  "grpc.enable_retries": 0,
-  "grpc.service_config_disable_resolution": 1,
-  "grpc.enable_http_proxy": 0,
-  "grpc.enable_channelz": 0,
-} as const satisfies ChannelOptions;
+/** An idle connection is pinged at every second check. Followers of 0.5.0 need a ping each second. */
+const KEEPALIVE_CHECK_MS = 500;
+/** gRPC's default of one second is longer than a whole failover may take. */
+const RECONNECT_BACKOFF = { minMs: 50, maxMs: 200 };
 
 const SERVER_OPTIONS = {
-  ...COMMON_OPTIONS,
+  "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
+  "grpc.max_send_message_length": MESSAGE_BYTES_MAX,
   "grpc.max_concurrent_streams": LIMITS.streamsPerConnectionCount,
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
@@ -84,7 +65,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #logger: Logger;
   readonly #meter: Pick<Meter, "count">;
   readonly #connections = new PeerConnections((to, onConnected) => this.#connect(to, onConnected));
-  readonly #keepaliveTimeoutMs: number;
+  readonly #keepalive: KeepaliveTiming;
   readonly #replicationCalls = new Set<Call>();
   #closed = false;
   #tls: PeerTls | undefined;
@@ -94,7 +75,8 @@ export class GrpcPeerNetwork implements PeerNetwork {
    * pause that `broker.session.timeout.ms` allows.
    */
   constructor(logger: Logger, meter: Pick<Meter, "count">, sessionTimeoutMs = 0) {
-    this.#keepaliveTimeoutMs = Math.max(KEEPALIVE_TIMEOUT_MIN_MS, sessionTimeoutMs);
+    const timeoutMs = Math.max(KEEPALIVE_TIMEOUT_MIN_MS, sessionTimeoutMs);
+    this.#keepalive = { checkMs: KEEPALIVE_CHECK_MS, idleMs: KEEPALIVE_CHECK_MS, timeoutMs };
     this.#logger = logger;
     this.#meter = meter;
   }
@@ -154,13 +136,14 @@ export class GrpcPeerNetwork implements PeerNetwork {
       };
       server.register(path, accept, serialize, up.decode, "bidi");
     }
-    const port = await listenOn(server, address, this.#tls?.acceptor);
-    const stopPings = keepAlive(() => sessionsOf(server), this.#keepaliveTimeoutMs);
+    const port = await listenOn(server, address, {
+      tls: this.#tls?.acceptor,
+      keepalive: this.#keepalive,
+    });
     this.#logger.debug("listening for peers", { host: address.host, port });
     return {
       address: { host: address.host, port },
       close: async () => {
-        stopPings();
         for (const stream of streams) stream.close();
         await closeServer(server);
       },
@@ -224,11 +207,11 @@ export class GrpcPeerNetwork implements PeerNetwork {
   /** Every write passes through this stream twice, so it avoids the cost of grpc-js per message. */
   #openReplication(to: PeerAddress): GrpcPeerStream<never> {
     const { path, up, down } = PEER_CODECS.replication;
+    const tls = this.#tls;
     const call = connectCall(to, {
-      socket: this.#tls?.sends ? this.#tls.connect(to) : undefined,
+      secure: tls?.sends ? (socket) => tls.handshake(to, socket) : undefined,
       path,
-      windowBytes: WINDOW_BYTES,
-      pingPeriodMs: PING_PERIOD_MS,
+      keepalive: this.#keepalive,
       maxMessageBytes: MESSAGE_BYTES_MAX,
       decode: down.decode,
       onMessage: (message) => stream.received(message),
@@ -278,9 +261,11 @@ export class GrpcPeerNetwork implements PeerNetwork {
     const security = this.#tls?.sends
       ? this.#tls.channelCredentials(to, onConnected)
       : credentials.createInsecure();
-    return new Client(formatAddress(to), security, {
-      ...CLIENT_OPTIONS,
-      "grpc.keepalive_timeout_ms": this.#keepaliveTimeoutMs,
+    return new DialingClient(to, {
+      credentials: security,
+      maxMessageBytes: MESSAGE_BYTES_MAX,
+      backoff: RECONNECT_BACKOFF,
+      keepalive: this.#keepalive,
     });
   }
 }
@@ -318,7 +303,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
       this.ended(`${this.#queuedBytes} bytes wait for a peer that is not reading`);
       return false;
     }
-    if (this.#queuedBytes > WINDOW_BYTES) this.#full = true;
+    if (this.#queuedBytes > QUEUE_BYTES) this.#full = true;
     return !this.#full;
   }
 
@@ -338,7 +323,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
 
   #written(size: number): void {
     this.#queuedBytes -= size;
-    if (!this.#full || this.#queuedBytes > WINDOW_BYTES / 2) return;
+    if (!this.#full || this.#queuedBytes > QUEUE_BYTES / 2) return;
     this.#full = false;
     if (this.#open) this.onDrain();
   }

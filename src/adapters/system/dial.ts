@@ -30,7 +30,10 @@ export interface DialOptions {
   readonly ref?: boolean | undefined;
 }
 
-type HostPort = { readonly host: string; readonly port: number };
+export interface HostPort {
+  readonly host: string;
+  readonly port: number;
+}
 
 /**
  * Makes one attempt. Rejects with the greeting's error, the socket's or the lookup's, with the code

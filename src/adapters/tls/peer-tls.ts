@@ -93,14 +93,14 @@ export class PeerTls {
     );
   }
 
-  /** Emits `secureConnect` only for a broker of this cluster. `socket` is a connection to use. */
-  connect({ host, port }: PeerAddress, socket?: Socket): TLSSocket {
+  /** Starts TLS on a connected socket. Resolves only for a broker of this cluster. */
+  handshake({ host, port }: PeerAddress, socket: Socket): Promise<TLSSocket> {
     const { credentials, settings } = this.#options;
     const { context } = credentials;
     const secure: TLSSocket = connect({
       host,
       port,
-      ...(socket !== undefined && { socket }),
+      socket,
       ...(isIP(host) === 0 && { servername: host }),
       secureContext: context.secureContext,
       ALPNProtocols: ["h2"],
@@ -119,30 +119,23 @@ export class PeerTls {
         }
       },
     });
-    const late = (): void => void secure.destroy(new Error("the TLS handshake timed out"));
-    const deadline = this.#options.ports.timers.after(settings.tls.handshakeTimeoutMs, late);
-    for (const event of ["secureConnect", "close"]) secure.once(event, () => deadline.cancel());
     secure.on("error", (error: NodeJS.ErrnoException) => {
       if (!secure.authorized && error.syscall === undefined)
         this.#logFailure({ host, port }, error);
     });
-    return secure.setNoDelay(true);
+    return new Promise((resolve, reject) => {
+      secure.once("secureConnect", () => resolve(secure)).once("error", reject);
+      secure.once("close", () => reject(new Error("the connection closed")));
+    });
   }
 
   /** For a grpc-js client. Each of its connections uses the files that are loaded at that time. */
   channelCredentials(to: PeerAddress, onConnected: (socket: Socket) => void): ChannelCredentials {
-    return new ConnectorCredentials(
-      (raw) =>
-        new Promise((resolve, reject) => {
-          const socket = this.connect(to, raw);
-          socket.once("error", reject);
-          socket.once("close", () => reject(new Error("the connection closed")));
-          socket.once("secureConnect", () => {
-            onConnected(socket);
-            resolve({ socket, secure: true });
-          });
-        }),
-    );
+    return new ConnectorCredentials(async (raw) => {
+      const socket = await this.handshake(to, raw);
+      onConnected(socket);
+      return { socket, secure: true };
+    });
   }
 
   #logFailure(to: PeerAddress, { message }: Error): void {

@@ -13,6 +13,8 @@ export const GRPC_LIMITS = {
   repeatedEntriesCount: 20_000,
   /** What a client may send ahead on a stream that the broker does not read. */
   windowBytes: 4 * MIB,
+  /** The part of the free request memory that clients are allowed to send ahead. */
+  windowsShare: 1 / 6,
   /** Open calls of all connections. */
   callsCount: 10_000,
   /** Unread responses. grpc-js copies the message that it is sending, so they may take twice this. */

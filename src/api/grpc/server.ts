@@ -12,6 +12,7 @@ import { DirectWriter, inPieces } from "../../adapters/grpc/direct-writer.ts";
 import { type Acceptor, closeServer, listenOn } from "../../adapters/grpc/listener.ts";
 import { encodeWithin, type MessageType } from "../../adapters/grpc/messages.ts";
 import { RequestMemory, readOneAhead } from "../../adapters/grpc/request-memory.ts";
+import { WindowBudget } from "../../adapters/http2/receive-window.ts";
 import { systemClock } from "../../adapters/system/system-clock.ts";
 import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
 import { configNumber } from "../../core/config/values.ts";
@@ -60,14 +61,17 @@ const CANCELLED = new OttlaError("ABORTED", "the client's call has ended");
 /** How long a client that is not blocked may take to answer a ping. */
 const PING_MS = 10_000;
 
+/**
+ * A client that vanished without closing leaves its streams behind. The checks are frequent because
+ * they also tell an uploading client that its data arrives, before it gives the connection up.
+ */
+const KEEPALIVE = { checkMs: 2_500, idleMs: 30_000 };
+
 const SERVER_OPTIONS = {
   "grpc.max_receive_message_length": LIMITS.grpcMessageBytes,
   "grpc.max_send_message_length": ANSWER_BYTES,
   "grpc.max_concurrent_streams": LIMITS.streamsPerConnectionCount,
   "grpc.max_connection_idle_ms": LIMITS.connectionIdleMs,
-  // A client that vanished without closing leaves its streams behind.
-  "grpc.keepalive_time_ms": 30_000,
-  "grpc-node.flow_control_window": GRPC_LIMITS.windowBytes,
   "grpc.enable_channelz": 0,
 } as const satisfies ChannelOptions;
 
@@ -107,7 +111,11 @@ export interface GrpcServer {
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
   const { broker, listener, ports } = options;
   const services = new GrpcServices(options);
-  const port = await listenOn(services.server, listener, options.tls);
+  const port = await listenOn(services.server, listener, {
+    tls: options.tls,
+    keepalive: { timeoutMs: keepaliveTimeoutMs(options.config), ...KEEPALIVE },
+    windows: services.windows,
+  });
   const diagnostics = addDiagnostics(services.server, broker, ports);
   ports.logger.info("clients may connect", { listener: listener.name, host: listener.host, port });
   const checks = ports.timers.every(BACKPRESSURE_CHECK_MS, () => services.checkBackpressure());
@@ -122,6 +130,9 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
 
 class GrpcServices {
   readonly server: Server;
+  readonly windows = new WindowBudget(
+    () => this.#requestMemory.freeBytes * GRPC_LIMITS.windowsShare,
+  );
   readonly #options: GrpcServerOptions;
   readonly #callers: Callers;
   readonly #streams = new Set<BidiStream<never>>();
@@ -154,7 +165,6 @@ class GrpcServices {
     this.#responses = new UnreadResponses(ports, memory);
     this.server = new Server({
       ...SERVER_OPTIONS,
-      "grpc.keepalive_timeout_ms": keepaliveTimeoutMs(config),
       interceptors: [
         this.#requestMemory.interceptor,
         limitCalls(GRPC_LIMITS.callsCount, ports.logger),

@@ -1,6 +1,12 @@
-/** The transport over gRPC: one channel for each broker, all calls and streams on it. */
-import { Client, Metadata, type ServiceError } from "@grpc/grpc-js";
+/**
+ * The transport over gRPC. Calls and streams to a broker share a connection, but fetches and queues
+ * have their own, so that no commit or heartbeat waits behind their records.
+ */
+import { type Client, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { DialingClient } from "../../adapters/http2/dialing-client.ts";
+import type { KeepaliveTiming } from "../../adapters/http2/keepalive.ts";
 import { onAbort } from "../../adapters/system/on-abort.ts";
+import { formatAddress } from "../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -33,39 +39,17 @@ import type {
 } from "./transport.ts";
 import { deserializer, methodPath, serializer } from "./wire.ts";
 
-const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
 const LOGIN_CHECK_MS = 2_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 
 /** Node's ERR_HTTP2_OUT_OF_STREAMS, of which grpc-js passes on only the message. */
 const OUT_OF_STREAMS = "No stream ID is available";
 
-const CHANNEL_OPTIONS = {
-  "grpc.max_receive_message_length": LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,
-  "grpc.max_send_message_length": LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,
-  "grpc.initial_reconnect_backoff_ms": RECONNECT_BACKOFF.minMs,
-  "grpc.max_reconnect_backoff_ms": RECONNECT_BACKOFF.maxMs,
-  // A restarted broker may have a new IP address, as a pod does. gRPC's default is 30 s.
-  "grpc.dns_min_time_between_resolutions_ms": 1_000,
-  "grpc-node.flow_control_window": FLOW_CONTROL_WINDOW_BYTES,
-  // Each client has connections of its own, and closing it closes them.
-  "grpc.use_local_subchannel_pool": 1,
-  // Transparent retries keep a copy of every message; the producer has its own, with sequences.
-  "grpc.enable_retries": 0,
-  "grpc.service_config_disable_resolution": 1,
-  "grpc.enable_http_proxy": 0,
-  // Channelz reads the clock for each message, and the client does not use its data.
-  "grpc.enable_channelz": 0,
-  // A peer that vanished without closing is noticed even if the client only listens.
-  "grpc.keepalive_time_ms": 10_000,
-  "grpc.keepalive_timeout_ms": 5_000,
-} as const;
+/** A broker that vanished without closing is noticed even if the client only listens. */
+const KEEPALIVE: KeepaliveTiming = { checkMs: 2_500, idleMs: 7_500, timeoutMs: 5_000 };
 
-/**
- * A ping times out if a handler blocks the event loop for a few seconds, and a closed connection would
- * release the worker's locks. The queue consumer times its calls itself, and allows for such blocks.
- */
-const SHARE_CHANNEL_OPTIONS = { ...CHANNEL_OPTIONS, "grpc.keepalive_time_ms": -1 } as const;
+/** A closed connection would release the worker's locks. The queue consumer times its calls itself. */
+const SHARE_KEEPALIVE: KeepaliveTiming = { ...KEEPALIVE, timeoutMs: Number.POSITIVE_INFINITY };
 
 /** Binary, because other gRPC metadata must be ASCII. */
 const CLIENT_ID_KEY = "ottla-client-id-bin";
@@ -102,8 +86,9 @@ class GrpcConnection implements Connection {
   readonly #metadata: Metadata;
   readonly #security: SharedSecurity;
   readonly #channel: ChannelSecurity;
-  readonly #connectShare: () => GrpcConnection;
+  readonly #another: (keepalive: KeepaliveTiming) => GrpcConnection;
   #client: Client;
+  #fetching: GrpcConnection | undefined;
   #isClosed = false;
 
   constructor(
@@ -111,18 +96,22 @@ class GrpcConnection implements Connection {
     clock: Clock,
     metadata: Metadata,
     security: SharedSecurity,
-    channelOptions: Readonly<Record<string, number>> = CHANNEL_OPTIONS,
+    keepalive: KeepaliveTiming = KEEPALIVE,
   ) {
-    const { host, port } = address;
     this.#security = security;
     this.#channel = new ChannelSecurity(address, security);
     this.#metadata = metadata;
-    this.#address = host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+    this.#address = formatAddress(address);
     this.#clock = clock;
-    this.#newClient = () => new Client(this.#address, this.#channel, channelOptions);
+    this.#newClient = () =>
+      new DialingClient(address, {
+        credentials: this.#channel,
+        maxMessageBytes: LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES,
+        backoff: RECONNECT_BACKOFF,
+        keepalive,
+      });
     this.#client = this.#newClient();
-    this.#connectShare = () =>
-      new GrpcConnection(address, clock, metadata, security, SHARE_CHANNEL_OPTIONS);
+    this.#another = (timing) => new GrpcConnection(address, clock, metadata, security, timing);
   }
 
   call<Name extends UnaryName>(
@@ -186,7 +175,8 @@ class GrpcConnection implements Connection {
   }
 
   openFetch(events: StreamEvents<FetchResponse>): ClientStream<FetchRequest> {
-    return this.#open("Fetch", events);
+    if (!this.#isClosed) this.#fetching ??= this.#another(KEEPALIVE);
+    return (this.#fetching ?? this).#open("Fetch", events);
   }
 
   openSession(events: StreamEvents<GroupAnswersMessage>): ClientStream<GroupCallsMessage> {
@@ -195,7 +185,7 @@ class GrpcConnection implements Connection {
 
   /** The stream has a connection of its own, which ends with it. */
   openShare(events: StreamEvents<ShareResponse>): ClientStream<ShareRequest> {
-    const own = this.#connectShare();
+    const own = this.#another(SHARE_KEEPALIVE);
     const stream = own.#open("ShareSession", {
       onMessage: (response) => events.onMessage(response),
       onEnd: (error) => {
@@ -210,7 +200,11 @@ class GrpcConnection implements Connection {
     return { ...stream, close };
   }
 
-  ready(timeoutMs: number): Promise<void> {
+  async ready(timeoutMs: number): Promise<void> {
+    await Promise.all([this.#ready(timeoutMs), this.#fetching?.ready(timeoutMs)]);
+  }
+
+  #ready(timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#client.waitForReady(this.#clock.wallMs() + timeoutMs, (error) => {
         if (error === undefined) resolve();
@@ -229,6 +223,7 @@ class GrpcConnection implements Connection {
   close(): void {
     this.#isClosed = true;
     this.#client.close();
+    this.#fetching?.close();
   }
 
   #onError(error: ServiceError, name: string): OttlaError {

@@ -100,7 +100,7 @@ inter.broker.principals | string | ~ | * | read-only | yes | Principals that cou
 inter.broker.tls | string | ~ | off,accept,send,required | read-only | yes | Mutual TLS between brokers. accept serves TLS and plaintext, send also connects with TLS, and required refuses plaintext. By default required if the controller listener uses SSL, and otherwise off. Must be set if ACLs are enforced and that listener reaches beyond loopback without TLS.
 ssl.ca.location | string | ~ | * | read-only | yes | PEM file with the trusted certificates, in place of a trust store.
 ssl.certificate.location | string | ~ | * | read-only | yes | PEM file with the broker's certificate chain, in place of a key store.
-ssl.handshake.timeout.ms | int | 10000 | 1.. | read-only | yes | Timeout of a TLS handshake, and of the wait before it begins.
+ssl.handshake.timeout.ms | int | 10000 | 1.. | read-only | yes | Timeout of an incoming TLS handshake, and of the wait before it begins.
 ssl.key.location | string | ~ | * | read-only | yes | PEM file with the private key of ssl.certificate.location.
 ssl.key.password.file | string | ~ | * | read-only | yes | File with ssl.key.password.
 ssl.keystore.password.file | string | ~ | * | read-only | yes | File with ssl.keystore.password.

@@ -30,7 +30,7 @@ test.each([
   ["an acceptor", injecting],
 ])("a server with %s closes although a frozen client stays connected", async (_, acceptor) => {
   const server = new Server({ "grpc.enable_channelz": 0 });
-  const port = await listenOn(server, { host: "127.0.0.1", port: 0 }, acceptor);
+  const port = await listenOn(server, { host: "127.0.0.1", port: 0 }, { tls: acceptor });
   const { http2Servers } = server as unknown as { http2Servers: Map<Http2Server, unknown> };
   const client = connect({ host: "127.0.0.1", port, allowHalfOpen: true });
   onTestFinished(() => void client.destroy());

@@ -61,6 +61,15 @@ test("renews its own windows when half is used", () => {
   ]);
 });
 
+test("renews its windows when a smaller one is used up already", () => {
+  const { frames, sent, receive } = open(100);
+  receive(frame(DATA, [1, 2, 3, 4]));
+  frames.resize(4);
+  expect(sent).toEqual([
+    Buffer.concat([0, 1].map((id) => frame(WINDOW_UPDATE, [0, 0, 0, 4], { id }))),
+  ]);
+});
+
 test.each([
   ["padding", frame(DATA, [0, 1], { flags: 8 })],
   ["another stream", frame(DATA, [1], { id: 3 })],

@@ -1,19 +1,21 @@
 /** gRPC calls that bypass grpc-js, against grpc-js and against servers that misbehave. */
+import { once } from "node:events";
 import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { Server, type ServerDuplexStream, status } from "@grpc/grpc-js";
 import fc from "fast-check";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectCall } from "../../../../src/adapters/grpc/direct-call.ts";
 import { closeServer, listenOn } from "../../../../src/adapters/grpc/listener.ts";
 import { MessageSplitter, prefixed } from "../../../../src/adapters/grpc/message-framing.ts";
+import { DIAL_TIMEOUT_MS } from "../../../../src/adapters/system/dial.ts";
 
 const HOST = "127.0.0.1";
 const PATH = "/test.Echo/Echo";
 const MAX_BYTES = 1024 * 1024;
 const identity = (bytes: Buffer): Buffer => bytes;
 
-function open(port: number, pingPeriodMs = 1_000) {
+function open(port: number, checkMs = 10_000) {
   const received: Buffer[] = [];
   let onEnd: (reason: string) => void = () => {};
   const ended = new Promise<string>((resolve) => {
@@ -23,8 +25,7 @@ function open(port: number, pingPeriodMs = 1_000) {
     { host: HOST, port },
     {
       path: PATH,
-      windowBytes: MAX_BYTES,
-      pingPeriodMs,
+      keepalive: { checkMs, idleMs: checkMs, timeoutMs: 4 * checkMs },
       maxMessageBytes: MAX_BYTES,
       decode: identity,
       onMessage: (message) => received.push(message),
@@ -119,14 +120,45 @@ describe("connectCall", () => {
   });
 
   test("gives up a server that accepts the connection and stays silent", async () => {
-    const sockets: Socket[] = [];
-    const server = createServer((socket) => sockets.push(socket));
-    await new Promise<void>((resolve) => server.listen(0, HOST, resolve));
-    const { call, ended } = open((server.address() as AddressInfo).port, 10);
-    expect(await ended).toBe("UNAVAILABLE: the peer is unresponsive");
-    await call.closed;
-    for (const socket of sockets) socket.destroy();
+    const server = createServer();
+    await once(server.listen(0, HOST), "listening");
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { call, ended } = open((server.address() as AddressInfo).port);
+    const [socket] = await once(server, "connection");
+    await once(socket, "data");
+    vi.advanceTimersByTime(DIAL_TIMEOUT_MS);
+    expect(await ended).toContain("accepted the connection, but stays silent");
+    await Promise.all([call.closed, once(socket, "close")]);
     server.close();
+  });
+
+  test("gives up a server that falls silent after its greeting", async () => {
+    const [settings, confirmation] = [0, 1].map((flags) => [0, 0, 0, 4, flags, 0, 0, 0, 0]);
+    const server = createServer((socket) => {
+      socket.on("error", () => {});
+      socket.once("data", () => socket.write(Buffer.from([...settings, ...confirmation])));
+    });
+    await once(server.listen(0, HOST), "listening");
+    const { call, ended } = open((server.address() as AddressInfo).port, 10);
+    expect(await ended).toBe("UNAVAILABLE: the peer has been silent for 50 ms");
+    await call.closed;
+    server.close();
+  });
+
+  test("goes on receiving while its window grows and shrinks", async () => {
+    let served: ServerDuplexStream<Buffer, Buffer> | undefined;
+    const { received } = open(await serve((call) => (served = call)));
+    await expect.poll(() => served).toBeDefined();
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const sizes = [MAX_BYTES, 300_000, 70_000, MAX_BYTES, 40_000, 500_000];
+    for (const [index, size] of sizes.entries()) {
+      served?.write(Buffer.alloc(size));
+      while (received.length <= index) await new Promise(setImmediate);
+      vi.advanceTimersByTime(5_000);
+    }
+    expect(received.map(({ length }) => length)).toEqual(sizes);
   });
 
   test("keeps an idle call open while the server pings", async () => {

@@ -38,8 +38,7 @@ test("a call receives its messages without Node's internals", async () => {
     { host, port },
     {
       path,
-      windowBytes: 1_000_000,
-      pingPeriodMs: 60_000,
+      keepalive: { checkMs: 60_000, idleMs: 60_000, timeoutMs: 60_000 },
       maxMessageBytes: 1_000_000,
       decode: String,
       onMessage: (message) => received.push(message),

@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Counter, Gauge, Histogram, Registry } from "prom-client";
 import { MONITOR_METRICS, type MonitorMetricName } from "../../core/model/monitor-metrics.ts";
+import { HTTP_TIMEOUTS } from "../network/http-timeouts.ts";
 import { wouldSharePort } from "../network/shared-ports.ts";
 
 const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
@@ -30,7 +31,7 @@ export class MonitorExporter {
     port: number,
     collect: () => void,
   ): Promise<{ readonly port: number; close(): void }> {
-    const server = createServer((request, response) => {
+    const server = createServer(HTTP_TIMEOUTS, (request, response) => {
       if (request.url?.split("?")[0] !== "/metrics") {
         response.writeHead(404).end("The metrics are at /metrics.\n");
         return;

@@ -6,7 +6,7 @@ import type { PeerAddress } from "../../ports/peer-network.ts";
 import { bindPausable, type PortHandle, setAccepting } from "./pausable-port.ts";
 
 /** TCP keepalive detects a peer that has vanished, even on an idle connection. */
-const KEEP_ALIVE_MS = 60_000;
+export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 } as const;
 /** Node's default. */
 const BACKLOG_COUNT = 511;
 
@@ -29,12 +29,7 @@ export async function listenTcp(
     readonly canPause?: boolean;
   },
 ): Promise<TcpListener> {
-  const server = createServer({
-    pauseOnConnect: true,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: KEEP_ALIVE_MS,
-  });
+  const server = createServer({ pauseOnConnect: true, noDelay: true, ...KEEP_ALIVE });
   server.on("connection", onSocket);
   const backlog = options.backlogCount ?? BACKLOG_COUNT;
   let handle: PortHandle | undefined;

@@ -5,6 +5,7 @@ import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import type { HttpApi } from "../../core/config/http-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Turns } from "../../ports/turns.ts";
 import type { BrokerAccess, CallerApi } from "../../server/access/caller-api.ts";
@@ -14,7 +15,7 @@ import type { Gateway } from "../services/gateway/gateway.ts";
 import { ownerOf } from "../services/gateway/reader.ts";
 import type { Registry } from "../services/registry/registry.ts";
 import { HttpError } from "./errors.ts";
-import type { HttpLimits } from "./limits.ts";
+import { type HttpLimits, WRITE_BYTES } from "./limits.ts";
 import type { HttpLogin } from "./login.ts";
 import { receiveBody } from "./request-body.ts";
 import type { Usage } from "./usage.ts";
@@ -40,8 +41,6 @@ export interface ApiContext {
 
 export const JSON_HEADERS = { "content-type": "application/json; charset=utf-8" } as const;
 
-/** A reader counts as slow if it takes less than this within `LIMITS.slowReaderMs`. */
-const WRITE_BYTES = 64 * 1024;
 /** A body or a list of records within this share of its limit is admitted when the limit is used up. */
 const SMALL_SHARE = 1 / 1024;
 
@@ -131,21 +130,30 @@ export class Exchange {
     for (const allowance of Object.values(this.#usage)) allowance.release(this.client);
   }
 
-  /** Rejects as soon as the declared or the received size shows an excess. */
+  /** Rejects as soon as the declared or the received size shows an excess, or the body stops growing. */
   async body(): Promise<Buffer> {
     const { client, request, response } = this;
     const declaredBytes = Number(request.headers["content-length"] ?? 0);
     this.#checkSize(declaredBytes);
     this.#checkRoom(declaredBytes);
     if (request.headers.expect !== undefined) response.writeContinue();
+    const wait = (): Timer =>
+      this.context.ports.timers.after(LIMITS.slowReaderMs, () => this.#receiving.abort(STALLED));
+    let slow = wait();
+    let grownBytes = 0;
     const admit = (bytes: number): void => {
       this.#checkSize(this.#bodyBytes + bytes);
       this.holdBytes(bytes);
+      if (this.#bodyBytes - grownBytes < LIMITS.slowSenderBytes) return;
+      grownBytes = this.#bodyBytes;
+      slow.cancel();
+      slow = wait();
     };
     this.#isReceiving = true;
     try {
       return await receiveBody(request, { admit, client, signal: this.#receiving.signal });
     } finally {
+      slow.cancel();
       this.#isReceiving = false;
     }
   }
@@ -279,3 +287,9 @@ export class Exchange {
 }
 
 const ENDED = new OttlaError("ABORTED", "the client has closed the connection");
+const STALLED = new HttpError(
+  408,
+  "REQUEST_TIMED_OUT",
+  `the body grew by less than ${LIMITS.slowSenderBytes} bytes in ${LIMITS.slowReaderMs} ms; send the request again`,
+  "body",
+);

@@ -33,6 +33,9 @@ export const HTTP_LIMITS: HttpLimits = {
   elementsCount: 250_000,
 };
 
+/** A reader counts as slow if it takes less than this within `LIMITS.slowReaderMs`. */
+export const WRITE_BYTES = 64 * 1024;
+
 /** Requests that one connection may send ahead of their responses. */
 export const PIPELINED_COUNT = 128;
 

@@ -4,29 +4,28 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
+import { Readable } from "node:stream";
+import { HTTP_TIMEOUTS } from "../../adapters/network/http-timeouts.ts";
 import type { TlsAcceptor } from "../../adapters/tls/acceptor.ts";
 import type { Listener } from "../../core/config/broker-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { BrokerHealth } from "../../server/access/broker-api.ts";
 import type { Apis } from "./apis.ts";
 import { boundConnections } from "./connections.ts";
 import type { ApiContext } from "./exchange.ts";
-import { HTTP_LIMITS } from "./limits.ts";
+import { HTTP_LIMITS, WRITE_BYTES } from "./limits.ts";
 import type { HttpLogin } from "./login.ts";
 import { discardBody } from "./request-body.ts";
 import { serveInTurns } from "./request-turns.ts";
 import { UnreadScrapes } from "./scrapes.ts";
 
-const HEADERS_TIMEOUT_MS = 5_000;
-const KEEP_ALIVE_TIMEOUT_MS = 30_000;
-const PROBE_REQUESTS = { requestTimeout: 10_000, maxHeaderSize: 8 * 1024 };
-/** An API request may have a large body, and a cursor in both its URL and `Last-Event-ID`. */
-const API_REQUESTS = { requestTimeout: 60_000, maxHeaderSize: 32 * 1024 };
+const PROBE_HEADER_BYTES = 8 * 1024;
+/** An API request may have a cursor in both its URL and `Last-Event-ID`. */
+const API_HEADER_BYTES = 32 * 1024;
 const PROBE_PATH = /^\/(?:metrics|health\/(?:live|ready|caught-up))(?:\?|$)/;
-/** By default Node checks for timed-out requests only every 30 s. */
-const LATE_CHECK_MS = 5_000;
 /** How long in-flight responses may take once the server closes. */
 const CLOSE_GRACE_MS = 1_000;
 const TEXT = "text/plain; charset=utf-8";
@@ -82,10 +81,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     await (await apis).serve(request, response);
   };
   const server = createServer({
-    ...(context === undefined ? PROBE_REQUESTS : API_REQUESTS),
-    headersTimeout: HEADERS_TIMEOUT_MS,
-    keepAliveTimeout: KEEP_ALIVE_TIMEOUT_MS,
-    connectionsCheckingInterval: LATE_CHECK_MS,
+    ...HTTP_TIMEOUTS,
+    maxHeaderSize: context === undefined ? PROBE_HEADER_BYTES : API_HEADER_BYTES,
   });
   serveInTurns(server, ports.turns, (request, response) => {
     serve(request, response).catch((error: unknown) => {
@@ -127,7 +124,12 @@ function serveTls(server: Server, tls: TlsAcceptor): void {
  * clients would block the health probes.
  */
 function cutOffWhenSlow(response: ServerResponse, { timers }: Pick<Ports, "timers">): void {
-  const slow = timers.after(LIMITS.slowReaderMs, () => response.destroy());
+  const wait = (): Timer => timers.after(LIMITS.slowReaderMs, () => response.destroy());
+  let slow = wait();
+  response.on("drain", () => {
+    slow.cancel();
+    slow = wait();
+  });
   response.once("close", () => slow.cancel());
 }
 
@@ -183,7 +185,13 @@ function sendHealth(response: ServerResponse, what: "live" | "ready", health: Br
 
 function send(response: ServerResponse, code: number, body: Buffer | string, type = TEXT): void {
   response.writeHead(code, { "content-type": type, "cache-control": "no-store" });
-  response.end(body);
+  if (typeof body === "string") response.end(body);
+  else Readable.from(slicesOf(body)).pipe(response);
+}
+
+/** A response drains after each slice, which shows that a slow client is still reading. */
+function* slicesOf(bytes: Buffer): Generator<Buffer> {
+  for (let at = 0; at < bytes.length; at += WRITE_BYTES) yield bytes.subarray(at, at + WRITE_BYTES);
 }
 
 function listen(

@@ -118,7 +118,7 @@ export const LIMITS = {
    * while response memory is short.
    */
   slowReaderMs: 30_000,
-  /** A partly received Kafka request must grow by this much, or complete, within `slowReaderMs`. */
+  /** A partial Kafka or HTTP request must grow by this much, or complete, within `slowReaderMs`. */
   slowSenderBytes: 4_096,
   /** An idle client connection is closed after this time (Kafka: connections.max.idle.ms). */
   connectionIdleMs: 600_000,

@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
+import { HTTP_TIMEOUTS } from "../../../adapters/network/http-timeouts.ts";
 import { refuseSharedPorts } from "../../../adapters/network/shared-ports.ts";
 import { checkHost, checkOrigin, SECURITY_HEADERS } from "../../../api/http/browser-checks.ts";
 import { errorBody, HttpError, shown, statusOf } from "../../../api/http/errors.ts";
@@ -44,9 +45,12 @@ const ROUTES = new Map<string, (tour: Tour) => Promise<void> | void>([
 
 export async function startConsoleServer(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const tour = new Tour(options.cluster);
-  const server = createServer({ maxHeaderSize: HEADER_BYTES }, (request, response) => {
-    serve(options, tour, request, response).catch((thrown: unknown) => refuse(response, thrown));
-  });
+  const server = createServer(
+    { ...HTTP_TIMEOUTS, maxHeaderSize: HEADER_BYTES },
+    (request, response) => {
+      serve(options, tour, request, response).catch((thrown: unknown) => refuse(response, thrown));
+    },
+  );
   server.maxConnections = HTTP_LIMITS.connectionsCount;
   await listen(server, options.port).catch(() => listen(server, 0));
   server.on("error", (error) => note(`the console's listener failed: ${error.message}`));

@@ -17,6 +17,7 @@ import type { Gateway } from "../../../../src/api/services/gateway/gateway.ts";
 import { HTTP_APIS, type HttpApi } from "../../../../src/core/config/http-config.ts";
 import { parseBrokerConfig } from "../../../../src/core/config/parse-broker-config.ts";
 import { LIMITS } from "../../../../src/core/model/limits.ts";
+import { VirtualTime } from "../../../support/virtual-time.ts";
 import { fakeBroker, HeldTimers, until } from "../listener-fixture.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "ottla-console-"));
@@ -218,6 +219,39 @@ describe("limits", () => {
       expect(String(await once(stalled, "data"))).toMatch(/^HTTP\/1.1 429/);
     },
   );
+
+  test("waits for a body as long as it grows, and answers 408 once it only trickles", async () => {
+    await using http = await open();
+    const virtual = new VirtualTime();
+    const after = vi.spyOn(http.ports.timers, "after");
+    after.mockImplementation((delayMs, run) => virtual.at(delayMs, run));
+    const socket = await http.hold(post("content-length: 1000000"));
+    for (let count = 1; count <= 10; count++) {
+      await until(() => after.mock.calls.length === count);
+      await virtual.pass(LIMITS.slowReaderMs - 1);
+      socket.write(" ".repeat(count < 10 ? LIMITS.slowSenderBytes : 1));
+    }
+    expect((await http.send("GET /health/live")).status).toBe(200);
+    expect(socket.bytesRead).toBe(0);
+    await virtual.pass(1);
+    expect(String(await once(socket, "data"))).toMatch(/^HTTP\/1.1 408/);
+  });
+
+  test("waits for a scraper as long as it reads", async () => {
+    await using http = await open();
+    const virtual = new VirtualTime();
+    const after = vi.spyOn(http.ports.timers, "after");
+    after.mockImplementation((delayMs, run) => virtual.at(delayMs, run));
+    const scrape = vi.spyOn(http.ports.meter, "scrape");
+    onTestFinished(() => scrape.mockRestore());
+    scrape.mockResolvedValueOnce("#".repeat(50_000_000));
+    const socket = await http.hold("GET /metrics HTTP/1.0\r\n\r\n");
+    for await (const chunk of socket) {
+      // A link of 5 Mbit/s.
+      await virtual.pass(chunk.length / 625);
+    }
+    expect(socket.bytesRead).toBeGreaterThan(50_000_000);
+  });
 
   test("bounds the elements of a body, and those of all requests in progress", async () => {
     await using http = await open({ elementsCount: 5, headersCount: 1 });

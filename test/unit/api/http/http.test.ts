@@ -166,6 +166,11 @@ describe("the HTTP listener", () => {
     await until(() => http.timers.delays.length === 0);
   });
 
+  test("keeps an idle connection for longer than a load balancer does", async () => {
+    await using http = await openHttp();
+    expect((await http.get("/health/live")).headers.get("keep-alive")).toBe("timeout=620");
+  });
+
   test("names a port in use", async () => {
     await using http = await openHttp();
     await expect(openHttp(http.server.port)).rejects.toMatchObject({ code: "PORT_IN_USE" });

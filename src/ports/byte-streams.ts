@@ -14,6 +14,8 @@ export interface ByteStream {
   readonly certificate?: VerifiedCertificate | undefined;
   /** Bytes written that the network has not taken yet. */
   readonly queuedBytes: number;
+  /** Grows while the network takes a long write, which `queuedBytes` may count whole until its end. */
+  readonly sentBytes?: number;
   /** Whether `write` takes file ranges. */
   readonly sendsFiles?: boolean;
   /**

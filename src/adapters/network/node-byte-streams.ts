@@ -17,6 +17,13 @@ import { listenTcp, plainAddress } from "./tcp-listener.ts";
 const SHARED_BUFFER = new Uint8Array(64 * 1024);
 const COPIES = new SmallBuffers();
 
+/** Internals of Node. The parent of a TLS handle is the TCP handle. */
+interface StreamHandle {
+  readonly _parent?: StreamHandle;
+  readonly bytesWritten?: number;
+  readonly writeQueueSize?: number;
+}
+
 export class NodeByteStreams implements ByteStreams {
   readonly #logger: Logger;
   readonly #sendfile: SendRange | undefined;
@@ -120,6 +127,13 @@ export class SocketStream implements ByteStream {
 
   get queuedBytes(): number {
     return this.#socket.writableLength + this.#steps.queuedBytes;
+  }
+
+  /** Node reports only whole writes. Its own socket timeout reads the handle in the same way. */
+  get sentBytes(): number {
+    const { _handle: handle } = this.#socket as { readonly _handle?: StreamHandle | null };
+    const { bytesWritten = 0, writeQueueSize = 0 } = handle?._parent ?? handle ?? {};
+    return bytesWritten - writeQueueSize;
   }
 
   write(chunks: readonly Piece[], onSent?: () => void): void {

@@ -123,6 +123,7 @@ export class Connection implements AnswerReader, ProduceSender {
   /** When the queue of unread responses last changed, and its size then. */
   #unreadSinceMs = 0;
   #unreadBytes = 0;
+  #sentBytes = 0;
   /** The size of the last response, if it is shared. */
   #sharedBytes = 0;
 
@@ -204,7 +205,7 @@ export class Connection implements AnswerReader, ProduceSender {
   }
 
   /**
-   * The reason to disconnect the client, if any: it was idle for `idleMs`, left a response unread
+   * The reason to disconnect the client, if any: it was idle for `idleMs`, read nothing of a response
    * for `unreadMs`, or stalled within a request for `LIMITS.slowReaderMs`.
    */
   overdueBecause(
@@ -212,9 +213,12 @@ export class Connection implements AnswerReader, ProduceSender {
     { idleMs, unreadMs }: { readonly idleMs: number; readonly unreadMs: number },
   ): string | undefined {
     const { queuedBytes } = this.stream;
+    const sentBytes = queuedBytes > 0 ? (this.stream.sentBytes ?? 0) : 0;
     // Any change is progress: answers may be added as fast as others are read.
-    if (queuedBytes !== this.#unreadBytes || queuedBytes === 0) this.#unreadSinceMs = nowMs;
+    const hasMoved = queuedBytes !== this.#unreadBytes || sentBytes !== this.#sentBytes;
+    if (hasMoved || queuedBytes === 0) this.#unreadSinceMs = nowMs;
     this.#unreadBytes = queuedBytes;
+    this.#sentBytes = sentBytes;
     if (nowMs - this.#unreadSinceMs > unreadMs) return "the client does not read its responses";
     const silentMs = nowMs - this.#heardMs;
     const owesRequest = this.#splitter.heldBytes > 0 && !this.#paused;

@@ -6,6 +6,7 @@ export class MemoryStream implements ByteStream {
   readonly remotePort = 40_000;
   /** What was written and the client has not been given. */
   queuedBytes = 0;
+  sentBytes = 0;
   paused = false;
   /** By which side, and how it ended. */
   ended: "end" | "destroy" | undefined;

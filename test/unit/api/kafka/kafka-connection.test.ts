@@ -371,6 +371,17 @@ describe("a client that is overdue", () => {
     expect(await reasonAfter(SLOW_MS)).toBe("the client does not read its responses");
   });
 
+  it("is not one that takes minutes for one response, until it stops", async () => {
+    stream.reading = false;
+    send(request(OTHER, 1));
+    await answer(1);
+    for (let step = 0; step < 10; step++) {
+      stream.sentBytes++;
+      expect(await reasonAfter(LIMITS.slowReaderMs - 2_000)).toBeUndefined();
+    }
+    expect(await reasonAfter(SLOW_MS)).toBe("the client does not read its responses");
+  });
+
   it("is not one that reads slowly, nor one that waits for us", async () => {
     stream.reading = false;
     const large = request(OTHER, 2, 100_000);

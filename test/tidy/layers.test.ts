@@ -85,7 +85,7 @@ const LAYERS = {
     `${COMMON} ${core("record placement kafka-wire group transaction share-partition")} ports ${CLIENT_ADAPTERS} gen`,
     "@grpc/grpc-js",
   ),
-  "client/schema": layer(`${COMMON} client schema`, "node:"),
+  "client/schema": layer(`${COMMON} adapters/system client schema`, "node:"),
   streams: layer(
     `${COMMON} ${core("record kafka-wire group")} ports adapters/system adapters client client/schema`,
     "node:",

@@ -1,6 +1,7 @@
 /** Sends JSON requests to a registry's URLs, with failover, retries and timeouts. */
 import * as http from "node:http";
 import * as https from "node:https";
+import { dialingAgent, POOLED } from "../../adapters/system/dialing-agent.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type ClientTls, endsLogin, type Login, tlsProblem } from "../security.ts";
 import { SchemaRegistryError } from "./errors.ts";
@@ -22,21 +23,23 @@ export type Method = "GET" | "POST" | "PUT" | "DELETE";
 const MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 /** A batch of records can name hundreds of schemas at once. */
-const AGENT_OPTIONS = { keepAlive: true, maxSockets: 8 };
+const AGENT_OPTIONS = { ...POOLED, maxSockets: 8 };
 const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
 const SHOWN_CHARACTERS = 200;
 
 export class HttpClient {
   readonly #settings: HttpSettings;
-  readonly #plain = new http.Agent(AGENT_OPTIONS);
-  readonly #secure: https.Agent;
+  readonly #plain: http.Agent;
+  readonly #secure: http.Agent;
   /** The URL that answered last. */
   #current = 0;
 
   constructor(settings: HttpSettings) {
     this.#settings = settings;
-    this.#secure = new https.Agent({ ...settings.tls, ...AGENT_OPTIONS });
+    const { requestTimeoutMs, tls } = settings;
+    this.#plain = dialingAgent(false, AGENT_OPTIONS, requestTimeoutMs);
+    this.#secure = dialingAgent(true, { ...tls, ...AGENT_OPTIONS }, requestTimeoutMs);
   }
 
   /** Tries every URL at least once, and goes on until `retryTimeoutMs` has passed. */
@@ -125,6 +128,8 @@ export class HttpClient {
         method,
         path: url.pathname.replace(/\/+$/, "") + path,
         agent: isSecure ? this.#secure : this.#plain,
+        // It measures silence. The wait for a free connection does not count.
+        timeout: requestTimeoutMs,
         headers: {
           accept: `${MEDIA_TYPE}, application/json`,
           ...(method === "GET" ? {} : { "content-type": MEDIA_TYPE }),
@@ -135,12 +140,7 @@ export class HttpClient {
         reject(error);
         request.destroy();
       };
-      // The wait for a free connection does not count.
-      request.once("socket", () => {
-        const late = (): void => fail(new Error(`no response within ${requestTimeoutMs} ms`));
-        const timer = setTimeout(late, requestTimeoutMs);
-        request.once("close", () => clearTimeout(timer));
-      });
+      request.once("timeout", () => fail(new Error(`no response within ${requestTimeoutMs} ms`)));
       request.on("error", fail).once("response", (response) => {
         const chunks: Buffer[] = [];
         let bytes = 0;

@@ -17,7 +17,7 @@ export interface SchemaRegistryOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** For `https` URLs: the other clients' `tls` option, and Node's TLS options. */
   readonly tls?: boolean | TlsOptions | (AgentOptions & TlsFiles) | undefined;
-  /** The wait for one response, before the next URL is tried. Default 10,000. */
+  /** How long a URL may take to connect, or be silent, before the next is tried. Default 10,000. */
   readonly requestTimeoutMs?: number | undefined;
   /** How long a call retries while the registry is unavailable. Default 30,000. */
   readonly retryTimeoutMs?: number | undefined;

@@ -1,9 +1,9 @@
 /** How requests reach a server: the connection pool, the proxy and the trusted certificates. */
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import http from "node:http";
-import https from "node:https";
+import type http from "node:http";
 import { OttlaError } from "../../../core/model/errors.ts";
+import { dialingAgent, POOLED } from "../../system/dialing-agent.ts";
 import { proxyFor } from "./proxy.ts";
 
 export interface Route {
@@ -14,9 +14,9 @@ export interface Route {
   readonly proxy: string | undefined;
 }
 
-/** S3 closes a connection after about 20 idle seconds. A restore reads 256 small objects at once. */
-const POOL = { keepAlive: true, maxSockets: 256, maxFreeSockets: 256, timeout: 5_000 };
-const AGENTS = { http: new http.Agent(POOL), https: new https.Agent(POOL) };
+/** A restore reads 256 small objects at once. */
+const POOL = { ...POOLED, maxSockets: 256, maxFreeSockets: 256 };
+const AGENTS = { http: dialingAgent(false, POOL), https: dialingAgent(true, POOL) };
 /** A proxy agent's timeout also limits the wait for a tunnel. */
 const PROXY_TIMEOUT_MS = 15_000;
 

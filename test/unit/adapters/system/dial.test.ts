@@ -1,12 +1,10 @@
-import dns from "node:dns";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { dial } from "../../../../src/adapters/system/dial.ts";
+import { nameServer, OTHER } from "../../../support/hosts.ts";
 
 const PATIENT = { timeoutMs: 120_000 };
-/** A second loopback address. Containers may lack IPv6, and macOS has only one of IPv4. */
-const OTHER = process.platform === "linux" ? "127.0.0.2" : "::1";
 
 /** Says its address to each client, or nothing. */
 async function host(address: string, speaks: boolean, port = 0) {
@@ -24,14 +22,6 @@ async function host(address: string, speaks: boolean, port = 0) {
     server.close();
   });
   return { port: (server.address() as AddressInfo).port, open, seen };
-}
-
-function nameServer(answer: () => string[] | Promise<string[]>) {
-  const lookup = vi
-    .spyOn(dns.promises, "lookup")
-    .mockImplementation(async () => (await answer()).map((address) => ({ address })) as never);
-  onTestFinished(() => lookup.mockRestore());
-  return lookup;
 }
 
 const greet = async (socket: Socket): Promise<string> => String((await once(socket, "data"))[0]);

@@ -1,5 +1,9 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import avsc from "avsc";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { LookupCache } from "../../../../src/client/schema/cache.ts";
 import {
   avroDeserializer,
@@ -31,6 +35,20 @@ describe("SchemaRegistry", () => {
       expect(broken.requests).toHaveLength(1);
     },
   );
+
+  it("waits for a response as long as its bytes arrive", async () => {
+    const server = createServer(async (_request, response) => {
+      for (let count = 0; count < 25; count++) {
+        response.write(" ");
+        await sleep(50);
+      }
+      response.end('["a"]');
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void server.close().closeAllConnections());
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    expect(await new SchemaRegistry({ url, requestTimeoutMs: 1_000 }).subjects()).toEqual(["a"]);
+  });
 
   it("retries a server error until its timeout", async () => {
     let failures = 2;

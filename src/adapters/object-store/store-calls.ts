@@ -5,12 +5,12 @@ import type { Pace } from "../../ports/object-store.ts";
 /** Objects in a page of a listing; S3's maximum. */
 export const PAGE_COUNT = 1_000;
 
-const DEADLINE_MS = 60_000;
+export const DEADLINE_MS = 60_000;
 /** The slowest transfer that is still waited for: 256 KiB/s. */
 const SLOWEST_BYTES_PER_MS = 262;
 const KEY = /^[^./\\\0][^/\\\0]*(\/[^./\\\0][^/\\\0]*)*$/;
 
-/** The time that a call may take, with its retries, if it moves so many bytes. */
+/** The time that a call may take if it moves so many bytes, and its progress cannot be seen. */
 export function deadlineMs(bytes: number): number {
   return DEADLINE_MS + Math.ceil(Math.min(bytes, 2 ** 30) / SLOWEST_BYTES_PER_MS);
 }

@@ -15,8 +15,10 @@ export interface HttpRequest {
   /** The largest successful response that is accepted. */
   readonly responseBytes: number;
   readonly pace: Pace;
-  /** The time until the deadline, which moves while the body waits for `pace`. */
+  /** The time until the deadline, which `pace` and `onMoved` put off. */
   readonly leftMs: () => number;
+  /** Reports bytes of either body that the connection has taken or delivered. */
+  readonly onMoved: (bytes: number) => void;
   /** The longest time in which the connection may move no byte. */
   readonly idleMs: number;
 }
@@ -54,7 +56,7 @@ export function exchange(request: HttpRequest): Promise<HttpResponse> {
     outgoing.on("timeout", () => fail(new Error(`the connection was silent for ${idleMs} ms`)));
     outgoing.on("error", fail);
     outgoing.on("response", (incoming) => {
-      receive(incoming, request.responseBytes).then((response) => {
+      receive(incoming, request).then((response) => {
         resolve(response);
         // A store may refuse a request before it has read the body.
         if (!outgoing.writableEnded) outgoing.destroy();
@@ -72,12 +74,16 @@ export function exchange(request: HttpRequest): Promise<HttpResponse> {
   return outcome.finally(() => clearTimeout(timer));
 }
 
-async function send(outgoing: http.ClientRequest, { body, pace }: HttpRequest): Promise<void> {
+async function send(
+  outgoing: http.ClientRequest,
+  { body, onMoved, pace }: HttpRequest,
+): Promise<void> {
   for await (const group of pacedGroupsOf(body, PACED_BYTES, pace)) {
     for (const part of groupsOf(group, STEP_BYTES)) {
       if (outgoing.destroyed) return;
       for (const view of part) outgoing.write(view);
       if (outgoing.writableNeedDrain) await drained(outgoing);
+      onMoved(sizeOf(part));
       if (sizeOf(part) === STEP_BYTES) await nextTurn();
     }
   }
@@ -95,9 +101,12 @@ function drained(outgoing: http.ClientRequest): Promise<void> {
 }
 
 /** Node fails the stream if the connection ends before the announced length. */
-async function receive(incoming: http.IncomingMessage, bytesMax: number): Promise<HttpResponse> {
+async function receive(
+  incoming: http.IncomingMessage,
+  { onMoved, responseBytes }: HttpRequest,
+): Promise<HttpResponse> {
   const { statusCode: status = 0, headers } = incoming;
-  const limit = status < 300 ? bytesMax : ERROR_BYTES;
+  const limit = status < 300 ? responseBytes : ERROR_BYTES;
   const announced = Number(headers["content-length"]);
   // Copying each chunk as it arrives avoids one long copy at the end.
   const whole = announced <= limit ? Buffer.allocUnsafeSlow(announced) : undefined;
@@ -107,6 +116,7 @@ async function receive(incoming: http.IncomingMessage, bytesMax: number): Promis
     if (whole === undefined) chunks.push(chunk);
     else chunk.copy(whole, size);
     size += chunk.length;
+    onMoved(chunk.length);
     if (size <= limit) continue;
     if (status < 300) throw new Error(`the response is larger than ${limit} bytes`);
     break;

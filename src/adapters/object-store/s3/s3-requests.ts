@@ -4,7 +4,7 @@ import { AwsV4Signer } from "aws4fetch";
 import type { S3Location } from "../../../core/config/remote/store-url.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Pace } from "../../../ports/object-store.ts";
-import { deadlineMs, unavailable } from "../store-calls.ts";
+import { DEADLINE_MS, unavailable } from "../store-calls.ts";
 import { Credentials } from "./credentials.ts";
 import { exchange, type HttpRequest, type HttpResponse } from "./exchange.ts";
 import { type Failure, failureOfConnection } from "./failures.ts";
@@ -28,8 +28,6 @@ export interface S3Call<Result> extends Pick<HttpRequest, "method" | "responseBy
   readonly body?: readonly Uint8Array[];
   /** It ends the call by rejecting with an `OttlaError`. */
   readonly pace?: Pace | undefined;
-  /** The expected size of the transfer, which extends the deadline. */
-  readonly bytes: number;
   readonly read: (response: HttpResponse) => Outcome<Result>;
   /** Called if the store refuses a retry. It returns the result if an earlier attempt took effect. */
   readonly recover?: () => Promise<{ readonly result: Result } | undefined>;
@@ -38,6 +36,8 @@ export interface S3Call<Result> extends Pick<HttpRequest, "method" | "responseBy
 export type Outcome<Result> = { readonly result: Result } | Failure;
 
 const ATTEMPTS_COUNT = 5;
+/** A call's deadline starts again whenever it has moved this much. A trickle does not keep it alive. */
+const PROGRESS_BYTES = 16 * 1024;
 const THROTTLED_FACTOR = 5;
 const RETRY_AFTER_MAX_MS = 20_000;
 
@@ -63,7 +63,7 @@ export class S3Requests {
 
   /** Every request is idempotent, so one with an unknown outcome may be sent again. */
   async call<Result>(call: S3Call<Result>): Promise<Result> {
-    let endMs = performance.now() + deadlineMs(call.bytes);
+    let endMs = performance.now() + DEADLINE_MS;
     const leftMs = (): number => endMs - performance.now();
     const pace: Pace = async (wantedBytes) => {
       const sinceMs = performance.now();
@@ -71,12 +71,19 @@ export class S3Requests {
       endMs += performance.now() - sinceMs;
       return bytes ?? wantedBytes;
     };
+    let movedBytes = 0;
+    const onMoved = (bytes: number): void => {
+      movedBytes += bytes;
+      if (movedBytes < PROGRESS_BYTES) return;
+      movedBytes = 0;
+      endMs = performance.now() + DEADLINE_MS;
+    };
     let nextMs = 0;
     for (let attempt = 1; ; attempt++) {
       const waitMs = Math.max(nextMs, this.#throttledUntilMs) - performance.now();
       if (waitMs > 0) await sleep(waitMs);
       const route = await this.#currentRoute();
-      const outcome = await this.#attempt(call, { route, pace, leftMs });
+      const outcome = await this.#attempt(call, { route, pace, leftMs, onMoved });
       if ("result" in outcome) return outcome.result;
       const { kind } = outcome;
       const reason = outcome.reason + (route.proxy ? ` (through the proxy ${route.proxy})` : "");
@@ -113,7 +120,7 @@ export class S3Requests {
 
   async #attempt<Result>(
     call: S3Call<Result>,
-    sending: Pick<HttpRequest, "route" | "pace" | "leftMs">,
+    sending: Pick<HttpRequest, "route" | "pace" | "leftMs" | "onMoved">,
   ): Promise<Outcome<Result>> {
     const { method, responseBytes, body = [] } = call;
     const url = urlOf(this.#location, call);

@@ -28,8 +28,6 @@ import { ThreadedUploads } from "./threaded-uploads.ts";
 
 const OBJECT_BYTES = 2 ** 30;
 const XML_BYTES = 8 * 2 ** 20;
-/** What the deadline of a read without a range allows for. */
-const USUAL_OBJECT_BYTES = 64 * 2 ** 20;
 
 export class S3Store implements ObjectStore {
   readonly url: string;
@@ -62,7 +60,6 @@ export class S3Store implements ObjectStore {
       headers: { "content-length": String(bytes), "content-md5": md5, ...this.#putHeaders },
       body: parts,
       pace,
-      bytes,
       responseBytes: XML_BYTES,
       read: storedOf,
       // A locked bucket refuses the retry of a PUT whose response was lost.
@@ -82,7 +79,6 @@ export class S3Store implements ObjectStore {
       method: "GET",
       key: this.#prefix + key,
       headers: range === undefined ? {} : { range: `bytes=${range.start}-${last}` },
-      bytes: range === undefined ? USUAL_OBJECT_BYTES : range.end - range.start,
       responseBytes: OBJECT_BYTES,
       read: (response) => objectOf(response, range),
     });
@@ -119,7 +115,6 @@ export class S3Store implements ObjectStore {
       what: `delete ${key}`,
       method: "DELETE",
       key: this.#prefix + key,
-      bytes: 0,
       responseBytes: XML_BYTES,
       read: deletedOf,
     });
@@ -142,7 +137,6 @@ export class S3Store implements ObjectStore {
         ...(token === undefined ? {} : { "continuation-token": token }),
         ...query,
       },
-      bytes: 0,
       responseBytes: XML_BYTES,
       read: (response) => listingOf(response, this.#prefix, token),
     });

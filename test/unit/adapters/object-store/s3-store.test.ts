@@ -194,6 +194,43 @@ describe("a stream", () => {
   });
 });
 
+describe("a slow link", () => {
+  function passingTime() {
+    const time = { nowMs: 0 };
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => time.nowMs);
+    onTestFinished(() => clock.mockRestore());
+    return time;
+  }
+
+  it.each([
+    [1 << 20, 2],
+    [1, 1],
+  ])("after an hour and %i bytes, a cut download has %i attempts in all", async (bytes, count) => {
+    const time = passingTime();
+    const slow: Answer = (response) => {
+      time.nowMs += 3_600_000;
+      response.writeHead(200, { etag: '"e"', "content-length": 2 << 20 });
+      response.write(Buffer.alloc(bytes), () => response.socket?.end());
+    };
+    const { store, seen } = await storeWith(slow, object("whole"));
+    const read = await store.get("k").then(
+      (got) => Buffer.from(got ?? []).toString(),
+      () => "failed",
+    );
+    expect([read, seen.length]).toEqual([count === 2 ? "whole" : "failed", count]);
+  });
+
+  it("does not count the time in which an upload moves", async () => {
+    const time = passingTime();
+    const { store, seen, server } = await storeWith(s3Error(500, "InternalError"), STORED);
+    server.once("request", () => {
+      time.nowMs += 3_600_000;
+    });
+    await store.send("k", [new Uint8Array(16 << 20)]);
+    expect(seen).toHaveLength(2);
+  });
+});
+
 const PAGE = { etag: '"e"', "content-type": "text/html" };
 
 it.each<[string, Answer]>([

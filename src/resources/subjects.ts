@@ -12,6 +12,7 @@ import {
 } from "../core/model/schema-types.ts";
 import type { CurrentSubject, Reference, Subject } from "./core/model.ts";
 import { forEntry, isDenied, type Target } from "./target.ts";
+import { together } from "./together.ts";
 
 type Text = Pick<Subject, "schema" | "schemaType"> & {
   readonly references?: readonly Reference[] | undefined;
@@ -62,11 +63,18 @@ export class Subjects {
   }
 
   async read(): Promise<ReadonlyMap<string, CurrentSubject>> {
-    for (const [name, entry] of this.#entries) {
+    const readOne = async (entry: Subject): Promise<void> => {
       const found = await forEntry(entry, () => this.#read(entry));
-      this.#found.set(name, found);
-      this.#versions.set(name, found.version);
-    }
+      this.#found.set(entry.name, found);
+      this.#versions.set(entry.name, found.version);
+    };
+    const entries = [...this.#entries.values()];
+    await together(
+      entries.filter(({ references }) => references.length === 0),
+      readOne,
+    );
+    // These need the versions of the subjects that they reference, which come earlier.
+    for (const entry of entries) if (entry.references.length > 0) await readOne(entry);
     return this.#found;
   }
 

@@ -7,6 +7,7 @@ import { about, type Current, type Resources, type Step } from "./core/model.ts"
 import { limitDuringRun } from "./core/plan-access.ts";
 import { batchesOf, type Context, send } from "./requests.ts";
 import { isDenied, isRefusal, type Target } from "./target.ts";
+import { together } from "./together.ts";
 
 const VIOLATION = "POLICY_VIOLATION";
 
@@ -40,7 +41,7 @@ export async function refusalsOf(
       message: `${message} (${VIOLATION})`,
     }),
   );
-  for (const batch of batches) {
+  const ofBatches = await together(batches, async (batch): Promise<Refusal[]> => {
     for (let rest = batch; rest.length > 0; ) {
       const found = await firstRefused(rest, context);
       if (found === undefined) break;
@@ -54,11 +55,11 @@ export async function refusalsOf(
       const isOfCaller =
         isDenied(found.error) || action === "create-user" || action === "set-password";
       const reason = `${message.replace(`${entry.id}: `, "")} (${code})`;
-      refusals.push({ code, isOfCaller, message: about(entry, reason, ...path) });
-      break;
+      return [{ code, isOfCaller, message: about(entry, reason, ...path) }];
     }
-  }
-  return refusals;
+    return [];
+  });
+  return [...refusals, ...ofBatches.flat()];
 }
 
 /** Bisects for the shortest start of the batch that is refused, because steps can break a limit together. */

@@ -19,6 +19,7 @@ import { text, utf8 } from "../../src/core/base/bytes.ts";
 import type { CopiedTopic } from "../../src/mirror/context.ts";
 import { startCluster } from "../../src/testing/index.ts";
 import { ottla } from "../support/cli.ts";
+import { nameServer, OTHER, silentHost } from "../support/hosts.ts";
 import { AUDIENCE, ISSUER, oauthProvider } from "../support/oauth-provider.ts";
 
 const SECRET = "hunter2\\é-hunter2";
@@ -270,4 +271,23 @@ it("copies ACLs, follows revocations, and keeps the target's own and the copier'
   expect(await to.describeAcls({ principal: "User:schemas" })).toMatchObject([
     { resourceType: "subject" },
   ]);
+});
+
+it("reaches a source whose name has a silent address first, and closes that connection", async () => {
+  const port = plain.portsOf(1).kafkaPort;
+  const silent = await silentHost(OTHER, port);
+  nameServer(() => [OTHER, "127.0.0.1"]);
+  expect((await open("", [`two.test:${port}`])).cluster.brokers).toEqual([1]);
+  await expect.poll(() => silent.open.size).toBe(0);
+});
+
+it("ends a call at close, although its name lookup hangs", async () => {
+  const answers: ((addresses: string[]) => void)[] = [];
+  nameServer(() => new Promise((resolve) => answers.push(resolve)));
+  const { source } = await openSource({ servers: ["hangs.test:1"], timeoutMs: 60_000 });
+  const describing = source.describe();
+  await expect.poll(() => answers.length).toBe(1);
+  source.close();
+  await expect(describing).rejects.toMatchObject({ code: "CLOSED" });
+  answers[0]?.([]);
 });

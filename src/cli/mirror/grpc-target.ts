@@ -19,7 +19,12 @@ import { LIMITS } from "../../core/model/limits.ts";
 import { shortened } from "../../mirror/core/health.ts";
 import type { MirrorTarget } from "../../mirror/target.ts";
 import { itemError } from "../../server/operations/partitions.ts";
-import { type Asks, ATTEMPT_MS, retryingCalls } from "../cluster/restore/retrying-calls.ts";
+import {
+  type Asks,
+  ATTEMPT_MS,
+  retryingCalls,
+  sendingMs,
+} from "../cluster/restore/retrying-calls.ts";
 
 /** With their settings, this many topics stay within the fields that one request may have. */
 const FOLLOWED_COUNT = 250;
@@ -145,10 +150,11 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
           `the address of broker ${leader} is not known`,
         );
       }
+      const bytes = partitions.reduce((sum, { batches }) => sum + batches.length, 0);
       const reply = await connection.call(
         "MirrorBatches",
         { partitions },
-        { timeoutMs: ATTEMPT_MS },
+        { timeoutMs: ATTEMPT_MS + sendingMs(bytes) },
       );
       return reply.partitions.map(
         ({

@@ -11,20 +11,26 @@ import type { Ports } from "../../ports/ports.ts";
 import { KafkaConnection } from "./kafka-connection.ts";
 import { metadataRequest, type SaslLogin, Session } from "./session.ts";
 
-const CONNECT_TIMEOUT_MS = 5_000;
+/** How long a broker may be silent during the start of a session. */
+const START_SILENCE_MS = 5_000;
 /** After a failure, other brokers are preferred for this long. */
 const AVOID_MS = 30_000;
 
 export interface SourceOptions {
   readonly ports: Pick<Ports, "clock" | "timers">;
   readonly servers: readonly PeerAddress[];
-  /** For one response, and for the retries of one call. */
+  /** For the silence of a broker that owes a response, and for the retries of one call. */
   readonly timeoutMs: number;
   readonly login?: SaslLogin | undefined;
-  /** Does not wait for the connection. The stream ends if it cannot connect. */
-  connect(address: PeerAddress): ByteStream | Promise<ByteStream>;
-  /** Finds out why a stream ended before its first response, such as a TLS problem. */
-  diagnose?(address: PeerAddress, reason: string): Promise<OttlaError | undefined>;
+  /**
+   * One attempt, with a deadline. `greet` may run for several addresses of the host at once. The first
+   * to resolve wins, and the other streams end.
+   */
+  connect<Result>(
+    address: PeerAddress,
+    greet: (stream: ByteStream) => Promise<Result>,
+    signal: AbortSignal,
+  ): Promise<Result>;
 }
 
 /** One connection at a time to one address. A bootstrap server has no `broker`. */
@@ -199,27 +205,17 @@ export class SourceBrokers {
     address: PeerAddress,
     prepare: (session: Session) => Promise<void>,
   ): Promise<Session> {
-    const { connect, diagnose, ports, timeoutMs } = this.#options;
+    const { connect, ports, timeoutMs } = this.#options;
     const { signal } = this.#closing;
     signal.throwIfAborted();
-    const connecting = connect(address);
-    const stream = "onData" in connecting ? connecting : await connecting;
-    const connection = new KafkaConnection(stream, ports.timers, MIRROR_CLIENT_ID);
-    for (const each of this.#connections) if (each.ended) this.#connections.delete(each);
-    this.#connections.add(connection);
-    const session = new Session(connection, ports.clock, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
-    try {
-      signal.throwIfAborted();
-      await session.negotiate().catch(async (error: OttlaError) => {
-        if (error.code !== "NETWORK_EXCEPTION" || signal.aborted) throw error;
-        throw (await diagnose?.(address, error.message)) ?? error;
-      });
-      await prepare(session);
-      return session;
-    } catch (thrown) {
-      connection.close();
-      throw thrown;
-    }
+    const greet = async (stream: ByteStream): Promise<Session> => {
+      const connection = new KafkaConnection(stream, ports.timers, MIRROR_CLIENT_ID);
+      for (const each of this.#connections) if (each.ended) this.#connections.delete(each);
+      this.#connections.add(connection);
+      const session = new Session(connection, ports.clock, Math.min(timeoutMs, START_SILENCE_MS));
+      return await orClose(session, () => session.negotiate());
+    };
+    return await orClose(await connect(address, greet, signal), prepare);
   }
 
   #learn({ brokers, clusterId }: Responses["Metadata"]): void {
@@ -251,6 +247,19 @@ export class SourceBrokers {
         : `source broker ${link.broker} at its advertised address`;
     const reason = message === "closed" ? "the connection was closed" : message;
     throw new OttlaError(code, `${where} ${formatAddress(link.address)}: ${reason}`);
+  }
+}
+
+async function orClose(
+  session: Session,
+  step: (session: Session) => Promise<void>,
+): Promise<Session> {
+  try {
+    await step(session);
+    return session;
+  } catch (thrown) {
+    session.connection.close();
+    throw thrown;
   }
 }
 

@@ -10,12 +10,14 @@ import {
 } from "../../core/kafka-wire/messages.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ByteStream } from "../../ports/byte-streams.ts";
-import type { Timers } from "../../ports/clock.ts";
+import type { Timer, Timers } from "../../ports/clock.ts";
 
 /** Above Kafka's default `socket.request.max.bytes`, which bounds a batch. */
 const RESPONSE_MAX_BYTES = 128 * 1024 * 1024;
 
 interface Pending {
+  readonly api: ApiName;
+  readonly timeoutMs: number;
   take(frame: Uint8Array): void;
   fail(error: OttlaError): void;
 }
@@ -26,6 +28,7 @@ export class KafkaConnection {
   readonly #clientId: string;
   readonly #splitter = new FrameSplitter(RESPONSE_MAX_BYTES, "client");
   readonly #pending: Pending[] = [];
+  #silence: Timer | undefined;
   #correlationId = 0;
   #hasReceived = false;
   #closesWhenIdle = false;
@@ -44,7 +47,10 @@ export class KafkaConnection {
     return this.#failure !== undefined;
   }
 
-  /** Rejects if the connection ends. A timeout ends it, because later responses would wait too. */
+  /**
+   * Rejects if the connection ends. `timeoutMs` is how long no byte may arrive once this response is the
+   * next one. A timeout ends the connection, because later responses would wait too.
+   */
   ask<Name extends ApiName>(
     api: Name,
     version: number,
@@ -54,9 +60,6 @@ export class KafkaConnection {
     return new Promise((resolve, reject) => {
       if (!this.sendOneWay(api, version, body)) throw this.#failure;
       const correlationId = this.#correlationId;
-      const timer = this.#timers.after(timeoutMs, () =>
-        this.close(new OttlaError("REQUEST_TIMED_OUT", `no response to ${api} in ${timeoutMs} ms`)),
-      );
       const take = (frame: Uint8Array): void => {
         const response = decodeResponse(api, version, frame);
         if (!response.ok || response.value.correlationId !== correlationId) {
@@ -65,14 +68,9 @@ export class KafkaConnection {
           return;
         }
         this.#pending.shift();
-        timer.cancel();
         resolve(response.value.body);
       };
-      const fail = (error: OttlaError): void => {
-        timer.cancel();
-        reject(error);
-      };
-      this.#pending.push({ take, fail });
+      if (this.#pending.push({ api, timeoutMs, take, fail: reject }) === 1) this.#restartTimer();
     });
   }
 
@@ -88,6 +86,7 @@ export class KafkaConnection {
   close(error: OttlaError = lost("closed")): void {
     if (this.ended) return;
     this.#failure = error;
+    this.#silence?.cancel();
     this.#stream.destroy();
     for (const pending of this.#pending.splice(0)) pending.fail(error);
   }
@@ -109,7 +108,18 @@ export class KafkaConnection {
         lost(`the response is not Kafka's protocol, or exceeds ${RESPONSE_MAX_BYTES} bytes`),
       );
     }
+    this.#restartTimer();
     if (this.#closesWhenIdle) this.closeWhenIdle();
+  }
+
+  #restartTimer(): void {
+    this.#silence?.cancel();
+    const [next] = this.#pending;
+    if (next === undefined) return;
+    const { api, timeoutMs } = next;
+    this.#silence = this.#timers.after(timeoutMs, () =>
+      this.close(new OttlaError("REQUEST_TIMED_OUT", `no response to ${api} in ${timeoutMs} ms`)),
+    );
   }
 }
 

@@ -38,6 +38,8 @@ function world() {
     throttleTimeMs: 0,
     sessionLifetimeMs: 0,
     fetchDelayMs: 1,
+    /** The time that each further chunk of a response takes. */
+    chunkMs: 0,
     openCount: 0,
     inPlaceBytes: 0,
   };
@@ -92,15 +94,16 @@ function world() {
       requests.push({ api, host, atMs: time.nowMs });
       const body = responses(clusterId)[api] as never;
       const frame = concatBytes(encodeResponse({ api, version, correlationId, body }));
-      time.at(api === "Fetch" ? state.fetchDelayMs : 1, () => {
-        for (let at = 0; at < frame.length; at += CHUNK_BYTES) {
+      const delayMs = api === "Fetch" ? state.fetchDelayMs : 1;
+      for (let at = 0; at < frame.length; at += CHUNK_BYTES) {
+        time.at(delayMs + (at / CHUNK_BYTES) * state.chunkMs, () => {
           const chunk = frame.subarray(at, at + CHUNK_BYTES);
           const place = stream.nextBuffer?.()?.subarray(0, chunk.length);
           place?.set(chunk);
           state.inPlaceBytes += place?.length ?? 0;
           stream.onData(place ?? chunk);
-        }
-      });
+        });
+      }
     };
     return stream;
   };
@@ -113,7 +116,7 @@ function world() {
     servers: ["silent", "bootstrap"].map((host) => ({ host, port: 1 })),
     timeoutMs: 1_000,
     login: { mechanism: "PLAIN", run: async (exchange) => void (await exchange(EMPTY_BYTES)) },
-    connect,
+    connect: (address, greet) => greet(connect(address)),
   });
   const settled = async <Value>(promise: Promise<Value>): Promise<Value> => {
     let isDone = false;
@@ -184,6 +187,15 @@ it("closes only the fetch's connection after its timeout", async () => {
   expect(await settled(source.listOffsets([POSITION], "end"))).toEqual([{ offset: 7 }]);
   await expect(settled(waiting)).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
   expect(state.openCount).toBe(1);
+});
+
+it("waits for a response as long as its bytes arrive, and no longer", async () => {
+  const { fetch, settled, state } = world();
+  Object.assign(state, { records: new Uint8Array(4 << 20), chunkMs: 105 });
+  const [fetched] = (await settled(fetch())).partitions;
+  expect((fetched as FetchedRecords).records).toHaveLength(4 << 20);
+  state.chunkMs = 1_600;
+  await expect(settled(fetch())).rejects.toMatchObject({ code: "REQUEST_TIMED_OUT" });
 });
 
 it("waits out a throttle that is longer than the timeout", async () => {

@@ -65,7 +65,7 @@ export function mirrorProcess(from: Cluster, to: Cluster, name: string): MirrorP
     ports,
     servers: from.nodes.map((host) => ({ host, port: KAFKA_PORT })),
     timeoutMs: TIMEOUT_MS,
-    connect: (address) => streams.connect(address),
+    connect: (address, greet) => greet(streams.connect(address)),
   });
   const client = new ClusterClient(options);
   const target = grpcMirrorTarget(client, TIMEOUT_MS);

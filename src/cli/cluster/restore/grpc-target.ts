@@ -5,7 +5,7 @@ import { utf8 } from "../../../core/base/bytes.ts";
 import type { RestoreRequests } from "../../../core/metadata/restores.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { RestoreTarget } from "../../../server/backup/restore/target.ts";
-import { type Asks, ATTEMPT_MS, retryingCalls } from "./retrying-calls.ts";
+import { type Asks, ATTEMPT_MS, retryingCalls, sendingMs } from "./retrying-calls.ts";
 import { targetSettings } from "./target-settings.ts";
 
 /** A call fails if it has not succeeded after `timeoutMs`. */
@@ -48,12 +48,13 @@ export function grpcTarget(cluster: ClusterClient, timeoutMs: number): RestoreTa
     },
     async append(request) {
       const { topic, partition } = request;
+      const moreMs = sendingMs(request.batches.length);
       const [result] = await retrying((leftMs) =>
         callLeaders(
           cluster,
           {
             items: [request],
-            attemptMs: ATTEMPT_MS,
+            attemptMs: ATTEMPT_MS + moreMs,
             async send(connection, _items, options) {
               const { error, isAppended, endOffset } = await connection.call(
                 "RestoreBatches",
@@ -63,7 +64,7 @@ export function grpcTarget(cluster: ClusterClient, timeoutMs: number): RestoreTa
               return [{ topic, partition, leader: null, error, isAppended, endOffset }];
             },
           },
-          { timeoutMs: leftMs },
+          { timeoutMs: leftMs + moreMs },
         ),
       );
       return result!;

@@ -7,6 +7,14 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 /** A frozen broker keeps its connection, so a call is given up after this long and tried again. */
 export const ATTEMPT_MS = 15_000;
 
+/**
+ * What a request with records may take besides. It allows for 8 KiB/s, because several such requests
+ * share a slow link. The connection's keepalive finds a dead or frozen broker sooner.
+ */
+export function sendingMs(bytes: number): number {
+  return 8_000 * Math.floor(bytes / (64 * 1024));
+}
+
 export type Asks<Requests extends Record<keyof Requests, { request: unknown; reply: unknown }>> = {
   readonly [Name in keyof Requests]: (
     request: Requests[Name]["request"],

@@ -4,6 +4,7 @@ import https from "node:https";
 import { json } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { routeTo } from "../../../adapters/object-store/s3/route.ts";
+import { dialingAgent } from "../../../adapters/system/dialing-agent.ts";
 import { text, utf8 } from "../../../core/base/bytes.ts";
 import { savedText } from "../../../core/base/saved-text.ts";
 import { splitList } from "../../../core/config/definitions.ts";
@@ -122,7 +123,7 @@ async function clientCredentials(
     // A pooled connection may have been verified with other TLS settings.
     const options = {
       method: "POST",
-      agent: proxy ? agent : false,
+      agent: proxy ? agent : dialingAgent(url.protocol === "https:", {}, timeoutMs),
       auth,
       headers,
       signal,
@@ -131,6 +132,8 @@ async function clientCredentials(
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       const { request } = url.protocol === "https:" ? https : http;
       request(url, options, resolve).on("error", reject).end(form.toString());
+      // A request reports its abort only once it has a socket, which a proxy can delay for minutes.
+      signal.addEventListener("abort", () => reject(signal.reason));
     }).catch(({ code }: NodeJS.ErrnoException) => {
       throw new OttlaError(
         "NETWORK_EXCEPTION",

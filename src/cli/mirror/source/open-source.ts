@@ -14,7 +14,7 @@ import {
   readClientProperties,
 } from "./client-properties.ts";
 import { loginOf } from "./logins.ts";
-import { socketsOf } from "./sockets.ts";
+import { connectWith } from "./sockets.ts";
 import { tlsOf } from "./tls.ts";
 
 const KAFKA_PORT = 9092;
@@ -56,7 +56,7 @@ export async function openSource({
     }
     const ports = { clock: systemClock, timers: systemTimers };
     return {
-      source: kafkaSource({ ports, servers, timeoutMs, login, ...socketsOf(tls) }),
+      source: kafkaSource({ ports, servers, timeoutMs, login, connect: connectWith(tls) }),
       warnings,
     };
   } catch (thrown) {

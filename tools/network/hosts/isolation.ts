@@ -16,6 +16,7 @@ const PROGRAMS: readonly Program[] = [
   ["mount", "--version", "mount"],
   ["nsenter", "--version", "util-linux"],
   ["setpriv", "--version", "util-linux"],
+  ["ss", "-V", "iproute2"],
   ["unshare", "--version", "util-linux"],
 ];
 

@@ -55,6 +55,8 @@ export interface PeerStream<Out, In> {
   /** Must be set in the current turn, or messages are lost. */
   onMessage: (message: In) => void;
   onDrain: () => void;
+  /** Called when a part of a replication message arrives. On a slow link, the whole takes long. */
+  onProgress?: () => void;
   /** Called once, when the peer closes the stream or the connection breaks or cannot be made. */
   onEnd: (reason: string) => void;
 }

@@ -33,6 +33,8 @@ export interface ConnectOptions<In> extends ReadOptions<In> {
   readonly secure?: ((socket: Socket) => Promise<Socket>) | undefined;
   readonly path: string;
   readonly keepalive: KeepaliveTiming;
+  /** Bytes of a message have arrived. */
+  readonly onProgress?: () => void;
   /** The call has ended or failed. May be called more than once, and never synchronously. */
   readonly onEnd: (reason: string) => void;
 }
@@ -41,6 +43,8 @@ export interface ConnectOptions<In> extends ReadOptions<In> {
 export interface Call {
   /** Calls `onWritten` when the message has left the queue. */
   write(message: OutgoingMessage, onWritten: () => void): void;
+  /** How much the peer lets this side send ahead. Undefined if that is not known. */
+  windowBytes?(): number | undefined;
   /** Ends this side of the call after the queued messages. */
   end(): void;
   /** Ends both sides at once. */
@@ -120,6 +124,7 @@ export function startCall<In>(
   const read = messageReader(options, (details) => options.onEnd(`INTERNAL: ${details}`));
   frames.onPayload = (bytes) => {
     window.count(bytes.length);
+    options.onProgress?.();
     read(bytes);
   };
   const call: Call = {

@@ -28,7 +28,7 @@ import type {
 } from "../../ports/peer-network.ts";
 import { cutOff } from "../grpc/cut-off.ts";
 import { type Call, connectCall, readServedCall } from "../grpc/direct-call.ts";
-import { DirectWriter, type OutgoingMessage } from "../grpc/direct-writer.ts";
+import { DirectWriter, type OutgoingMessage, streamBelow } from "../grpc/direct-writer.ts";
 import { certificateOfCall, closeServer, listenOn } from "../grpc/listener.ts";
 import { DialingClient } from "../http2/dialing-client.ts";
 import type { KeepaliveTiming } from "../http2/keepalive.ts";
@@ -37,8 +37,11 @@ import { PeerConnections } from "./peer-connections.ts";
 import { senderOf } from "./peer-identity.ts";
 import { type MessageCodec, PEER_CODECS } from "./peer-messages.ts";
 
-/** `send` returns false above this many queued bytes. `onDrain` is called at half of it. */
-const QUEUE_BYTES = 4 * 1024 * 1024;
+/**
+ * `send` returns false above a queue of half the peer's window, within these limits. On a slow link,
+ * the sender then chooses late what goes next. `onDrain` is called at half of that.
+ */
+const FULL_QUEUE_BYTES = { least: 256 * 1024, most: 4 * 1024 * 1024 };
 /** The stream is ended above this many queued bytes. The protocols' own windows are far smaller. */
 const QUEUE_BYTES_MAX = 64 * 1024 * 1024;
 /** How long a peer may take to end its side of a stream that was closed. */
@@ -111,8 +114,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
       if (handle === undefined) continue;
       const accept = (call: ServerDuplexStream<unknown, OutgoingMessage>): void => {
         const writer = new DirectWriter(call);
+        const session = streamBelow(call)?.session;
         const served: Call = {
           write: (message, onWritten) => writer.write(message, onWritten),
+          windowBytes: () => session?.remoteSettings.initialWindowSize,
           end: () => call.end(),
           cancel: () => cutOff(call),
           closed: new Promise((resolve) => call.once("close", resolve)),
@@ -215,6 +220,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
       maxMessageBytes: MESSAGE_BYTES_MAX,
       decode: down.decode,
       onMessage: (message) => stream.received(message),
+      onProgress: () => stream.onProgress(),
       onEnd: (reason) => stream.ended(reason),
     });
     const stream = new GrpcPeerStream<never>(call, up.encode);
@@ -273,6 +279,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
 class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
   onMessage: (message: unknown) => void = () => {};
   onDrain: () => void = () => {};
+  onProgress: () => void = () => {};
   onEnd: (reason: string) => void = () => {};
   readonly #call: Call;
   readonly #encode: (message: Out) => OutgoingMessage;
@@ -303,7 +310,7 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
       this.ended(`${this.#queuedBytes} bytes wait for a peer that is not reading`);
       return false;
     }
-    if (this.#queuedBytes > QUEUE_BYTES) this.#full = true;
+    if (this.#queuedBytes > this.#fullBytes()) this.#full = true;
     return !this.#full;
   }
 
@@ -321,9 +328,15 @@ class GrpcPeerStream<Out> implements PeerStream<Out, unknown> {
     this.onEnd(reason);
   }
 
+  #fullBytes(): number {
+    const { least, most } = FULL_QUEUE_BYTES;
+    const windowBytes = this.#call.windowBytes?.() ?? Number.POSITIVE_INFINITY;
+    return Math.min(most, Math.max(least, windowBytes / 2));
+  }
+
   #written(size: number): void {
     this.#queuedBytes -= size;
-    if (!this.#full || this.#queuedBytes > QUEUE_BYTES / 2) return;
+    if (!this.#full || this.#queuedBytes > this.#fullBytes() / 2) return;
     this.#full = false;
     if (this.#open) this.onDrain();
   }

@@ -67,6 +67,8 @@ export class ReplicationFetcher {
   #brokenSinceMs: number | undefined;
   #lastSentMs = 0;
   #lastHeardMs = 0;
+  /** Whether a part of a message has arrived since the last message or tick. */
+  #hasProgress = false;
   /** The current silence timeout. */
   #silenceMs = STREAM_SILENCE_MS;
   #lastTickMs = 0;
@@ -147,6 +149,9 @@ export class ReplicationFetcher {
     stream.onMessage = (message) => {
       if (this.#stream === stream) this.#onMessage(message);
     };
+    stream.onProgress = () => {
+      if (this.#stream === stream) this.#hasProgress = true;
+    };
     stream.onEnd = (reason) => {
       if (this.#stream === stream) this.#onEnd(reason);
     };
@@ -170,9 +175,11 @@ export class ReplicationFetcher {
     this.#lastTickMs = nowMs;
     const stream = this.#stream;
     if (stream === undefined || stalled) return;
+    if (this.#hasProgress) this.#lastHeardMs = nowMs;
+    this.#hasProgress = false;
     if (nowMs - this.#lastHeardMs > this.#silenceMs) {
-      // A large batch on a slow link also looks like silence. With a fixed timeout it would never
-      // arrive.
+      // Connecting to a distant leader also looks like silence. With a fixed timeout it might never
+      // succeed.
       this.#silenceMs = Math.min(this.#silenceMs * 2, SILENCE_LONGEST_MS);
       stream.close();
       this.#onEnd(`no message received for ${nowMs - this.#lastHeardMs} ms`);
@@ -210,6 +217,7 @@ export class ReplicationFetcher {
 
   #onMessage(message: ReplicationDown): void {
     this.#lastHeardMs = this.#ports.clock.monotonicMs();
+    this.#hasProgress = false;
     this.#brokenSinceMs = undefined;
     this.#reconnectMs = RETRY_FIRST_MS;
     if (message.type === "refuse") {

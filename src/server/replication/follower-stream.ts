@@ -31,6 +31,7 @@ import { STREAM_KEEPALIVE_MS, STREAM_SILENCE_MS } from "./fetcher.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 import { type FeedOwner, PartitionFeed } from "./partition-feed.ts";
 import type { ReplicationQuotas } from "./quotas.ts";
+import { ReadyFeeds } from "./ready-feeds.ts";
 
 /** This broker's view of a partition: the leader replica, if it leads, and the leader epoch. */
 export interface Lookup {
@@ -81,8 +82,7 @@ export class FollowerStream implements FeedOwner {
   /** Starts for a leader epoch that this broker has not reached, by partition and by handle. */
   readonly #parked = new Map<string, ParkedStart>();
   readonly #parkedByHandle = new Map<number, ParkedStart>();
-  /** Feeds that have something to send, in round-robin order. */
-  readonly #ready = new Set<PartitionFeed>();
+  readonly #ready = new ReadyFeeds(() => this.#brokerId);
   /** Feeds that have data but no credit. */
   readonly #starved = new Set<PartitionFeed>();
   /** Feeds that wait for a disk read slot, in order. */
@@ -392,9 +392,9 @@ export class FollowerStream implements FeedOwner {
       if (this.#ready.size === 0) return;
       const partitions: FetchedPartition[] = [];
       let availableBytes: number = LIMITS.replicationFrameBytes;
-      for (const feed of this.#ready) {
-        if (availableBytes < FRAME_MIN_FREE_BYTES) break;
-        this.#ready.delete(feed);
+      while (availableBytes >= FRAME_MIN_FREE_BYTES) {
+        const feed = this.#ready.take();
+        if (feed === undefined) break;
         this.#watermarkPending.delete(feed);
         const fetched = this.#take(feed, Math.min(availableBytes, this.#creditBytes));
         if (fetched === undefined) continue;

@@ -139,10 +139,11 @@ const standard = [
   {
     ...common,
     ...compiled,
-    // These measure the heap, or register OpenTelemetry's global providers.
+    // These measure the heap, count timers, or register OpenTelemetry's global providers.
     name: "quick-isolated",
     include: [
-      "test/unit/api/grpc/{produce-stream,server}.test.ts",
+      "test/unit/adapters/http2/*.test.ts",
+      "test/unit/api/grpc/{connections,produce-stream,server}.test.ts",
       "test/unit/client/{new-address,observability,send-queue,transactions}.test.ts",
     ],
   },

@@ -88,7 +88,10 @@ export function startCall<In>(
   options: ConnectOptions<In>,
 ): Promise<Call> {
   const frames = new DataFrames(socket, WINDOW_BYTES.least);
-  const session = connect("http://peer", { createConnection: () => frames });
+  const session = connect("http://peer", {
+    createConnection: () => frames,
+    settings: { initialWindowSize: WINDOW_BYTES.least },
+  });
   const stream = session.request({
     ":method": "POST",
     ":authority": formatAddress(to),

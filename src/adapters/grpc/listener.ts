@@ -7,7 +7,7 @@ import { formatAddress } from "../../core/base/text.ts";
 import { certificateOf, type VerifiedCertificate } from "../../core/model/certificate.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type KeepaliveTiming, keepAlive } from "../http2/keepalive.ts";
-import { ReceiveWindow, type WindowBudget } from "../http2/receive-window.ts";
+import { ReceiveWindow, WINDOW_BYTES, type WindowBudget } from "../http2/receive-window.ts";
 import type { HostPort } from "../system/dial.ts";
 import { findStream } from "./cut-off.ts";
 
@@ -113,6 +113,7 @@ function watchConnections(server: Server, { keepalive, windows }: ListenOptions)
   const sockets = new Set<Socket>();
   openSockets.set(server, sockets);
   for (const http2Server of (server as unknown as Below).http2Servers.keys()) {
+    http2Server.updateSettings({ initialWindowSize: WINDOW_BYTES.least });
     // Node's own listener runs next, and emits the socket's session.
     http2Server.prependListener("connection", (socket: Socket) => {
       sockets.add(socket);

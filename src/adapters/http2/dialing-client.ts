@@ -37,7 +37,7 @@ const CHANNEL_OPTIONS = {
   // Channelz reads the clock for each message, and keeps every client in a global table.
   "grpc.enable_channelz": 0,
   // Only Node is known to resize the window of an open connection correctly.
-  ...(!IS_NODE && { "grpc-node.flow_control_window": WINDOW_BYTES.most / 2 }),
+  "grpc-node.flow_control_window": IS_NODE ? WINDOW_BYTES.least : WINDOW_BYTES.most / 2,
 } as const satisfies ChannelOptions;
 
 /** The internals of grpc-js that make a connection. */

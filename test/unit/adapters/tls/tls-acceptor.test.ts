@@ -1,11 +1,12 @@
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import http2 from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { type ConnectionOptions, connect } from "node:tls";
-import { beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { listenTcp } from "../../../../src/adapters/network/tcp-listener.ts";
 import { GrpcPeerNetwork } from "../../../../src/adapters/peers/grpc-peer-network.ts";
 import { systemClock } from "../../../../src/adapters/system/system-clock.ts";
@@ -18,6 +19,7 @@ import {
   tlsSettingsOf,
 } from "../../../../src/core/config/security/tls-config.ts";
 import { certificateOf } from "../../../../src/core/model/certificate.ts";
+import { LIMITS } from "../../../../src/core/model/limits.ts";
 import { loadTls } from "../../../../src/main/listener-tls.ts";
 import type { PeerHandlers } from "../../../../src/ports/peer-network.ts";
 import { createMemoryPorts } from "../../../../tools/support/memory-ports.ts";
@@ -358,6 +360,30 @@ describe("TLS between brokers", () => {
     await listener.close();
     return results;
   }
+
+  it.each(["off", "required"])("lets a busy peer send more ahead, with TLS %s", async (mode) => {
+    const settings = { "inter.broker.tls": mode };
+    const from = await broker(2, await authority.broker(2), settings);
+    const to = await broker(1, await authority.broker(1), settings);
+    let arrivedCount = 0;
+    const controller = (stream) => {
+      stream.onMessage = () => arrivedCount++;
+    };
+    const listener = await to.listen({ host: HOST, port: 0 }, { controller });
+    onTestFinished(() => listener.close());
+    const connects = vi.spyOn(http2, "connect");
+    onTestFinished(() => connects.mockRestore());
+    const stream = from.open(listener.address, "controller");
+    // Above gRPC's default limit for a message.
+    const incarnationId = "A".repeat(5 * 1024 * 1024);
+    const session = () => connects.mock.results.at(-1)?.value;
+    for (let count = 1; !(session()?.remoteSettings.initialWindowSize > 1024 * 1024); count++) {
+      stream.send({ type: "heartbeat", brokerId: 2, brokerEpoch: 1, incarnationId });
+      await expect.poll(() => arrivedCount).toBe(count);
+    }
+    expect(session().remoteSettings.maxConcurrentStreams).toBe(LIMITS.streamsPerConnectionCount);
+    stream.close();
+  });
 
   const YES = [true, true];
   const NO = [false, false];

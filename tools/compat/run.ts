@@ -60,7 +60,15 @@ const SUITES: readonly Suite[] = [
   nestjs,
   outbox,
 ];
+const NAMES = [...CLIENTS.map(({ name }) => name), GRPCURL, ...SUITES.map(({ name }) => name)];
 const START_MS = 120_000;
+
+interface Options {
+  readonly client?: readonly string[];
+  readonly except?: readonly string[];
+  readonly required?: true;
+  readonly report?: string;
+}
 
 const checks = new Checks();
 const notRun: string[] = [];
@@ -79,17 +87,22 @@ function reportNotRun(name: string, reason: unknown): void {
 }
 
 /** The names of the clients that start with one of `prefixes`. Throws if a prefix matches none. */
-function chosen(prefixes: readonly string[]): readonly string[] {
-  const names = [...CLIENTS.map(({ name }) => name), GRPCURL, ...SUITES.map(({ name }) => name)];
-  const unknown = prefixes.filter((prefix) => !names.some((name) => name.startsWith(prefix)));
+function named(option: string, prefixes: readonly string[]): readonly string[] {
+  const unknown = prefixes.filter((prefix) => !NAMES.some((name) => name.startsWith(prefix)));
   if (unknown.length > 0) {
-    const known = names.map((name) => `"${name}"`).join(", ");
-    throw new Error(`--client is ${unknown.join(", ")}; the clients are ${known}`);
+    const known = NAMES.map((name) => `"${name}"`).join(", ");
+    throw new Error(`${option} is ${unknown.join(", ")}; the clients are ${known}`);
   }
-  if (prefixes.length === 0) {
-    return names.filter((name) => !SUITES.some((suite) => suite.onRequest && suite.name === name));
-  }
-  return names.filter((name) => prefixes.some((prefix) => name.startsWith(prefix)));
+  return NAMES.filter((name) => prefixes.some((prefix) => name.startsWith(prefix)));
+}
+
+function chosen({ client, except = [] }: Options): readonly string[] {
+  const wanted =
+    client === undefined
+      ? NAMES.filter((name) => !SUITES.some((suite) => suite.onRequest && suite.name === name))
+      : named("--client", client);
+  const unwanted = named("--except", except);
+  return wanted.filter((name) => !unwanted.includes(name));
 }
 
 async function main(names: readonly string[], directory: string): Promise<void> {
@@ -142,16 +155,17 @@ async function main(names: readonly string[], directory: string): Promise<void> 
 const values = scriptCommand("compat")
   .description("Run third-party Kafka clients and grpcurl against a three-broker cluster.")
   .option("--client <name...>", "run only the clients whose names start like this")
+  .option("--except <name...>", "leave out the clients whose names start like this")
   .option("--required", "fail if a client is not available")
   .option("--report <file>", "write the counts and failures to this file as JSON")
   .parse()
-  .opts<{ client?: string[]; required?: true; report?: string }>();
+  .opts<Options>();
 const directory = mkdtempSync(join(tmpdir(), "ottla-compat-"));
 process.once("exit", () => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
 });
 try {
-  await main(chosen(values.client ?? []), directory);
+  await main(chosen(values), directory);
 } catch (thrown) {
   checks.fail("the run", thrown instanceof Error ? String(thrown.stack) : String(thrown));
 }

@@ -43,7 +43,6 @@ const separate = [
     ...compiled,
     ...offline,
     include: ["test/release/rolling/**/*.test.ts"],
-    globalSetup: [compiled.globalSetup, "test/release/rolling/build-releases.ts"],
     // The scenarios spend much of their time waiting.
     maxWorkers: 2,
     // The steps of a scenario depend on each other.

@@ -1,0 +1,4 @@
+import { FORMATS } from "../builds.ts";
+import { testStoredData } from "../data/stored-data.ts";
+
+testStoredData(FORMATS);

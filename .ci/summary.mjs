@@ -1,19 +1,22 @@
 /**
  * Prints the end of the CI log: every failure again, then `N passed, N failed`.
  *
- * The argument is a directory with Vitest reports (`*.vitest.json`), reports of the tools
- * (`*.checks.json`), and the files `failed` and `passed`, which have one command per line.
+ * The arguments are directories. Each can have Vitest's report (`vitest.json`), a tool's report
+ * (`checks.json`), and the files `failed` and `passed`, which have one command per line.
  */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
 
 const MESSAGE_CHARACTERS = 8_000;
 
-const directory = process.argv[2];
-const read = (suffix) =>
-  readdirSync(directory)
-    .filter((name) => name.endsWith(suffix))
-    .map((name) => ({ name, text: readFileSync(join(directory, name), "utf8") }));
+const read = (file) =>
+  process.argv
+    .slice(2)
+    .filter((directory) => existsSync(join(directory, file)))
+    .map((directory) => ({
+      step: basename(directory),
+      text: readFileSync(join(directory, file), "utf8"),
+    }));
 const linesOf = (name) => read(name).flatMap(({ text }) => text.trim().split("\n"));
 
 let passed = linesOf("passed").length;
@@ -21,7 +24,7 @@ let failed = 0;
 const failedSteps = linesOf("failed");
 for (const step of failedSteps) console.log(`FAILED STEP ${step}`);
 
-for (const { text } of read(".vitest.json")) {
+for (const { text } of read("vitest.json")) {
   const report = JSON.parse(text);
   passed += report.numPassedTests;
   failed += report.numFailedTests;
@@ -41,11 +44,11 @@ for (const { text } of read(".vitest.json")) {
     }
   }
 }
-for (const { name, text } of read(".checks.json")) {
+for (const { step, text } of read("checks.json")) {
   const report = JSON.parse(text);
   passed += report.passed;
   failed += report.failed;
-  for (const failure of report.failures) console.log(`FAILED ${name.split(".")[0]}: ${failure}`);
+  for (const failure of report.failures) console.log(`FAILED ${step}: ${failure}`);
 }
 
 // A step can fail without reporting a failed test, for example when it does not compile.

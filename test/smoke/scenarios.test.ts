@@ -1,4 +1,4 @@
-/** One simulated scenario for each main feature. `npm run mutants` plays all of them. */
+/** One simulated scenario for each main feature. `.ci/run scenarios` plays all of them. */
 import { expect, test } from "vitest";
 import { SCENARIOS } from "../../tools/sim/scenarios/all.ts";
 

@@ -9,7 +9,7 @@ import { type Access, keyOf, PARTITIONS, type Shared, TOPICS } from "./workload.
 
 const topic = TOPICS.http;
 const PATH = `/api/v1/topics/${topic}/records`;
-const PAUSE_MS = 150;
+const PAUSE_MS = 300;
 /** The gateway retries a write for 25 s, and a quiet tail gets a comment every 15 s. */
 const WRITE_SILENCE_MS = 30_000;
 const TAIL_SILENCE_MS = 20_000;

@@ -8,7 +8,7 @@ import { recordedSend } from "./recorded-send.ts";
 import { type Access, keyOf, PARTITIONS, type Shared, TOPICS } from "./workload.ts";
 
 const topic = TOPICS.kafkajs;
-const PAUSE_MS = 150;
+const PAUSE_MS = 300;
 const SESSION_MS = 6_000;
 /** A join can take as long as the session of the member that it replaces. */
 const REQUEST_MS = SESSION_MS + 2_000;

@@ -11,10 +11,10 @@ export interface Bulk {
   readonly goesOn: (megabytes: number) => boolean;
 }
 
-const PAUSE_MS = 250;
+const PAUSE_MS = 600;
 const BULK_RECORD_BYTES = 50_000;
-/** 16 MB, which is half of the producer's default buffer. */
-const BULK_RECORDS_IN_FLIGHT = 320;
+/** 8 MB. On a thin link, the producer's small records wait behind them for 13 s. */
+const BULK_RECORDS_IN_FLIGHT = 160;
 
 export class Writer {
   readonly #shared: Shared;

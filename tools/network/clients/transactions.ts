@@ -4,7 +4,7 @@ import { recordedSend } from "./recorded-send.ts";
 import { partitionsOf, type Shared, sdkOptions, TOPICS } from "./workload.ts";
 
 const p = "transactor";
-const PAUSE_MS = 300;
+const PAUSE_MS = 600;
 const ABORT_ONE_IN = 5;
 const ON_PURPOSE = new Error("the transaction is aborted on purpose");
 

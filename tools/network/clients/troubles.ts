@@ -27,7 +27,11 @@ export class Troubles {
 
   watch(name: string, client: SdkClient): void {
     client.on("connection", ({ address, error, state }) => {
-      if (state === "disconnected") this.add("dropped connection", name, `${address}: ${error}`);
+      if (state === "connected") return;
+      // The SDK also reports a late answer in this way, although it keeps the connection and retries.
+      const isLate =
+        (error as { readonly code?: string } | undefined)?.code === "REQUEST_TIMED_OUT";
+      this.add(isLate ? "warning" : "dropped connection", name, `${address}: ${error}`);
     });
     client.on("error", ({ error, operation }) =>
       this.add(

@@ -30,9 +30,7 @@ async function workSteadily(stage: Stage): Promise<void> {
   await Promise.all([writeBulk(stage, { megabytes: 6 }), sleep(STEADY_MS)]);
   await stage.workGoesOn("after the bulk data");
   await stage.isHealthy("at the end");
-  stage.expectNo("dropped connection");
-  stage.expectNo("failed operation");
-  stage.expectNoFencing();
+  await stage.expectCalm();
 }
 
 export const DISTANCE: readonly Scenario[] = [

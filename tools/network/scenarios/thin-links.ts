@@ -1,7 +1,6 @@
 /** Links that bulk data fills. They never fail, so nothing may be taken for dead. */
 import { sleep } from "../../chaos/waiting.ts";
 import { TOPICS } from "../clients/workload.ts";
-import { PORTS } from "../hosts/cluster.ts";
 import type { Hosts, Link } from "../hosts/network.ts";
 import type { Stage } from "../stage/stage.ts";
 import { PATIENT_CONTROLLER, type Scenario } from "./scenario.ts";
@@ -22,9 +21,7 @@ const CLIENT_SETUP = { settings: PATIENT_CONTROLLER };
 async function staysCalm(stage: Stage): Promise<void> {
   await sleep(FULL_MS / 2);
   await Promise.all([stage.workGoesOn("while the link is full"), sleep(FULL_MS / 2)]);
-  stage.expectNo("dropped connection");
-  stage.expectNo("failed operation");
-  stage.expectNoFencing();
+  await stage.expectCalm();
 }
 
 /** Only the way down is limited, so the producer writes much faster than the readers read. */
@@ -52,29 +49,10 @@ async function awaitFastBytes(stage: Stage, from: Hosts, to: Hosts): Promise<voi
   });
 }
 
-/** The connections that brokers have opened to each other, by their two addresses. */
-async function brokerConnections({ cluster }: Stage): Promise<string[]> {
-  const command = ["ss", "-Htn", "state", "established", "dport", `:${PORTS.internal}`];
-  const lists = await Promise.all(cluster.hosts.map((host) => host.run(command)));
-  return lists
-    .flatMap((list) => list.match(/\S+:\d+ +\S+:\d+/g) ?? [])
-    .map((ends) => ends.replace(/ +/, " to "));
-}
-
 /** Each broker's uplink to the others has this bandwidth. */
 async function limitBrokers({ cluster, network }: Stage, link: Partial<Link>): Promise<void> {
   for (const host of cluster.hosts)
     await network.oneWay(host, cluster.hosts, { ...link, delayMs: 10, pipe: host.name });
-}
-
-async function brokersStayCalm(stage: Stage, fill: () => Promise<void>): Promise<void> {
-  await stage.startClients();
-  const before = await brokerConnections(stage);
-  await fill();
-  await staysCalm(stage);
-  const after = await brokerConnections(stage);
-  const dropped = before.filter((connection) => !after.includes(connection));
-  stage.expect(`the ${before.length} connections between brokers are still open`, dropped);
 }
 
 export const THIN_LINKS: readonly Scenario[] = [
@@ -105,11 +83,12 @@ export const THIN_LINKS: readonly Scenario[] = [
     {
       name: `thin-brokers-${depth}`,
       description: `replication fills each broker's 20 Mbit/s, with a queue of ${queueMs} ms`,
-      play: (stage) =>
-        brokersStayCalm(stage, async () => {
-          await limitBrokers(stage, { megabitsPerSecond: 20, queueMs });
-          flood(stage);
-        }),
+      async play(stage) {
+        await stage.startClients();
+        await limitBrokers(stage, { megabitsPerSecond: 20, queueMs });
+        flood(stage);
+        await staysCalm(stage);
+      },
     },
   ]),
   {
@@ -152,12 +131,13 @@ export const THIN_LINKS: readonly Scenario[] = [
   {
     name: "turns-thin-brokers",
     description: "each broker's link falls from 200 to 20 Mbit/s",
-    play: (stage) =>
-      brokersStayCalm(stage, async () => {
-        await limitBrokers(stage, FAST);
-        flood(stage);
-        await awaitFastBytes(stage, stage.cluster.hosts, stage.cluster.hosts);
-        await limitBrokers(stage, { megabitsPerSecond: 20, queueMs: 200 });
-      }),
+    async play(stage) {
+      await stage.startClients();
+      await limitBrokers(stage, FAST);
+      flood(stage);
+      await awaitFastBytes(stage, stage.cluster.hosts, stage.cluster.hosts);
+      await limitBrokers(stage, { megabitsPerSecond: 20, queueMs: 200 });
+      await staysCalm(stage);
+    },
   },
 ];

@@ -15,6 +15,7 @@ import { type TroubleKind, Troubles } from "../clients/troubles.ts";
 import { Pace, type Shared, sdkOptions, TOPICS } from "../clients/workload.ts";
 import type { Cluster } from "../hosts/cluster.ts";
 import { type Network, PERFECT_LINK } from "../hosts/network.ts";
+import { openConnections } from "./connections.ts";
 import type { Site } from "./setup.ts";
 
 /** Far more than any recovery should take, and less than the two minutes in which TCP gives up a SYN. */
@@ -42,6 +43,7 @@ export class Stage {
   readonly #directory: string;
   readonly #shared: Shared;
   readonly #sink: HistoryFileSink;
+  #firstConnections: readonly string[] = [];
 
   constructor(site: Site, build: Build, directory: string, checks: Checks) {
     const { access } = site;
@@ -82,6 +84,7 @@ export class Stage {
     this.clients.start();
     await this.workGoesOn("at the start");
     this.#shared.troubles.clear();
+    this.#firstConnections = await openConnections(this.network, this.cluster);
   }
 
   /** No client writes or commits for this long. */
@@ -157,6 +160,19 @@ export class Stage {
       if (outOfSync.length === 0) await this.admin.electLeaders({ type: "preferred" });
       return [...outOfSync, ...moved];
     });
+  }
+
+  /** Since `startClients`, nothing was taken for dead and nothing has failed. */
+  async expectCalm(): Promise<void> {
+    const open = await openConnections(this.network, this.cluster);
+    const closed = this.#firstConnections.filter((connection) => !open.includes(connection));
+    this.expect(
+      `the ${this.#firstConnections.length} connections of the SDK and the brokers are still open`,
+      closed,
+    );
+    this.expectNo("dropped connection");
+    this.expectNo("failed operation");
+    this.expectNoFencing();
   }
 
   /** Covers the time since `startClients`. */

@@ -48,12 +48,12 @@ export const LOST_HOSTS: readonly Scenario[] = [
   {
     name: "new-address",
     description: "a host loses power, and returns at another address",
-    quick: true,
     play: vanishing(true),
   },
   {
     name: "new-address-tls",
     description: "the same with TLS, IPv6 and 20 ms",
+    quick: true,
     setup: { tls: true, ipv6: true, roundTripMs: 20 },
     play: vanishing(true),
   },
@@ -71,6 +71,7 @@ export const LOST_HOSTS: readonly Scenario[] = [
     description: tls
       ? "the same with TLS"
       : "a host accepts connections and stays silent, until it is reset",
+    quick: !tls,
     setup: { tls },
     play: losingTheController(async ({ cluster }, victim, away) => {
       const host = cluster.host(victim);

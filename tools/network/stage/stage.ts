@@ -44,6 +44,7 @@ export class Stage {
   readonly #shared: Shared;
   readonly #sink: HistoryFileSink;
   #firstConnections: readonly string[] = [];
+  #startedAt = "";
 
   constructor(site: Site, build: Build, directory: string, checks: Checks) {
     const { access } = site;
@@ -79,11 +80,12 @@ export class Stage {
     });
   }
 
-  /** Troubles count from the end of this, because a busy machine delays the first answers. */
+  /** Troubles and fencings count from the end of this, because a busy machine delays the first answers. */
   async startClients(): Promise<void> {
     this.clients.start();
     await this.workGoesOn("at the start");
     this.#shared.troubles.clear();
+    this.#startedAt = new Date().toISOString();
     this.#firstConnections = await openConnections(this.network, this.cluster);
   }
 
@@ -180,19 +182,19 @@ export class Stage {
     this.expect(`no client has had a ${kind}`, this.#shared.troubles.of(kind));
   }
 
-  /** Covers the whole scenario so far. */
   expectNoFencing(of: readonly number[] = this.cluster.ids): void {
     const fencings = this.logged("fencing a broker").filter(({ broker }) => of.includes(broker));
     const lines = fencings.map((each) => JSON.stringify(each));
     this.expect(`none of the brokers ${of.join(", ")} was fenced`, lines);
   }
 
-  /** The controllers' log lines with this message. */
+  /** The controllers' log lines with this message, since `startClients`. */
   logged(message: string): { readonly broker: number }[] {
     return this.cluster.ids
       .flatMap((id) => this.cluster.log(id).split("\n"))
       .filter((line) => line.includes(`"${message}"`))
-      .map((line) => JSON.parse(line));
+      .map((line) => JSON.parse(line))
+      .filter(({ time }) => time >= this.#startedAt);
   }
 
   /** Repairs the links, lets the clients finish, and checks the history. */

@@ -71,7 +71,7 @@ interface Follower {
    * Whether the broker was eligible for the ISR at the last check. If not, it is not waited for.
    */
   admissible: boolean;
-  /** `JOINING_MS`, or longer for a broker that is known to be slow and would never be that close. */
+  /** `JOINING_MS` plus a round trip, or longer for a slow broker that would never be that close. */
   joiningMs: number;
   /** The high watermark waits until this time for the follower to join the ISR. */
   joiningUntilMs: number;
@@ -195,11 +195,15 @@ export class PartitionLeader {
    * partition, just when the ISR needs it.
    */
   fetchLimitOf(id: BrokerId): Offset {
-    if (!this.#slow.has(id) || this.#needsSlow) return this.#logEndOffset;
-    if (this.#maximalIsr.includes(id) || this.#joining.includes(id)) return this.#logEndOffset;
-    // A follower that lost its tail may join the ISR only after it has reached the log end.
-    if (this.#followers.get(id)?.lostTail) return this.#logEndOffset;
+    if (!this.getsOnlyCommitted(id)) return this.#logEndOffset;
     return Math.max(this.#highWatermark, this.#epochStartOffset);
+  }
+
+  getsOnlyCommitted(id: BrokerId): boolean {
+    if (!this.#slow.has(id) || this.#needsSlow) return false;
+    if (this.#maximalIsr.includes(id) || this.#joining.includes(id)) return false;
+    // A follower that lost its tail may join the ISR only after it has reached the log end.
+    return this.#followers.get(id)?.lostTail === false;
   }
 
   onLogStartRaised(logStartOffset: Offset): void {
@@ -325,6 +329,7 @@ export class PartitionLeader {
     nowMs: number,
     epochOf: (id: BrokerId) => BrokerEpoch | undefined,
     slow: ReadonlySet<BrokerId> = new Set(),
+    roundTripMs: (id: BrokerId) => number = () => 0,
   ): readonly IsrMember[] | undefined {
     this.#slow = slow;
     if (this.#inFlight !== undefined) return undefined;
@@ -343,7 +348,7 @@ export class PartitionLeader {
       }
       const brokerEpoch = epochOf(id);
       follower.admissible = brokerEpoch === follower.brokerEpoch && (needsSlow || !slow.has(id));
-      follower.joiningMs = slow.has(id) ? STUCK_MS : JOINING_MS;
+      follower.joiningMs = slow.has(id) ? STUCK_MS : JOINING_MS + roundTripMs(id);
       // A lagging member holds the high watermark back, so it would pass the rule for joining.
       // Members are therefore checked only against the rule for leaving.
       if (this.#state.isr.includes(id)) {

@@ -4,11 +4,13 @@
  */
 import type { BrokerId, Offset } from "../model/ids.ts";
 import { usualWaitMs, type Wait } from "../model/set-aside.ts";
+import type { PartitionLeader } from "./partition-leader.ts";
 
 /** One append at a time is timed. -1 stands for none in both `endOffset` and `longestMs`. */
 interface Timing {
   endOffset: Offset;
   sinceMs: number;
+  isCommitted: boolean;
   longestMs: number;
 }
 
@@ -23,7 +25,7 @@ export class WriteWaits {
   }
 
   start(id: BrokerId): void {
-    this.#timings.set(id, { endOffset: -1, sinceMs: 0, longestMs: -1 });
+    this.#timings.set(id, { endOffset: -1, sinceMs: 0, isCommitted: false, longestMs: -1 });
   }
 
   stop(id: BrokerId): void {
@@ -36,6 +38,19 @@ export class WriteWaits {
       if (timing.endOffset >= 0) continue;
       timing.endOffset = endOffset;
       timing.sinceMs = nowMs;
+      timing.isCommitted = false;
+    }
+  }
+
+  /** A follower that gets only committed records is timed from the commit, or it would seem slower. */
+  onCommitted(
+    leader: Pick<PartitionLeader, "highWatermark" | "getsOnlyCommitted">,
+    nowMs: number,
+  ): void {
+    for (const [id, timing] of this.#timings) {
+      if (timing.isCommitted || timing.endOffset > leader.highWatermark) continue;
+      timing.isCommitted = true;
+      if (leader.getsOnlyCommitted(id)) timing.sinceMs = nowMs;
     }
   }
 

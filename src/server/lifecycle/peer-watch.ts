@@ -70,6 +70,12 @@ export class PeerWatch {
     return this.#peers.size > 0 && this.#report?.unreachable.length === this.#peers.size;
   }
 
+  /** The quickest of the latest pings, or 0 if there is none. */
+  roundTripMs(id: BrokerId): number {
+    const latest = this.#peers.get(id)?.latest ?? [];
+    return latest.length === 0 ? 0 : Math.min(...latest.map(({ tookMs }) => tookMs));
+  }
+
   close(): void {
     this.#timer.cancel();
     this.#uplink.stop();

@@ -22,6 +22,7 @@ export interface IsrProposalsOptions {
   readonly epochOf: (id: BrokerId) => BrokerEpoch | undefined;
   /** The brokers that are set aside as slow. */
   readonly slow: () => ReadonlySet<BrokerId>;
+  readonly roundTripMs: ((id: BrokerId) => number) | undefined;
   readonly send: (
     request: AlterPartition,
   ) => Promise<ControllerRequests["alter-partition"]["reply"]>;
@@ -77,7 +78,8 @@ export class IsrProposals {
       if (partitions.length >= LIMITS.partitionsPerReportCount) break;
       this.#due.delete(replica);
       if (replica.closed || nowMs < replica.isrNotBeforeMs) continue;
-      const newIsr = replica.proposeIsr(this.#options.epochOf, this.#options.slow());
+      const { epochOf, roundTripMs, slow } = this.#options;
+      const newIsr = replica.proposeIsr(epochOf, slow(), roundTripMs);
       if (newIsr === undefined) continue;
       const { topicId, partition } = replica.name;
       replicas.set(partitionKey(topicId, partition), replica);

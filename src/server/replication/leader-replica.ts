@@ -343,8 +343,10 @@ export class LeaderReplica implements ReadableReplica {
   proposeIsr(
     epochOf: (id: BrokerId) => BrokerEpoch | undefined,
     slow: ReadonlySet<BrokerId>,
+    roundTripMs?: (id: BrokerId) => number,
   ): readonly IsrMember[] | undefined {
-    const members = this.#core.proposeIsr(this.#ports.clock.monotonicMs(), epochOf, slow);
+    const nowMs = this.#ports.clock.monotonicMs();
+    const members = this.#core.proposeIsr(nowMs, epochOf, slow, roundTripMs);
     for (const feed of this.#feeds.values()) feed.onLimitChanged();
     return members;
   }
@@ -442,6 +444,7 @@ export class LeaderReplica implements ReadableReplica {
     const { highWatermark } = this.#core;
     this.#replicated.release(highWatermark);
     this.log.saveHighWatermark(highWatermark);
+    this.#waits.onCommitted(this.#core, this.#ports.clock.monotonicMs());
     for (const feed of this.#feeds.values()) feed.onWatermark();
     this.wakeReaders();
   }

@@ -58,6 +58,8 @@ export interface ReplicaManagerOptions {
   readonly brokerEpoch: () => BrokerEpoch;
   /** Whether the metadata has ever assigned a replica on disk to this broker. Default: true. */
   readonly wasAssigned?: (replica: TopicPartition) => boolean;
+  /** The distance to another broker. Default: 0. */
+  readonly roundTripMs?: (id: BrokerId) => number;
   readonly topicConfig: (image: MetadataImage, topic: string) => TopicConfig;
   /** `leader.` or `follower.replication.throttled.rate`, in bytes per second. */
   readonly replicationRate: (side: "leader" | "follower", brokerId: BrokerId) => number;
@@ -151,6 +153,7 @@ export class ReplicaManager implements ReplicaOwner {
       brokerEpoch,
       epochOf: (id) => this.#isrEpochOf(id),
       slow: () => this.#slow,
+      roundTripMs: options.roundTripMs,
       send: (body) => request("alter-partition", body),
       onFenced: (leader) => this.get(leader.name.topicId, leader.name.partition)?.resign(leader),
     });

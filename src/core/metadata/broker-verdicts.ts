@@ -195,23 +195,27 @@ export class BrokerVerdicts {
   #judgeRound(id: BrokerId, now: Now): void {
     const history = this.#historyOf(id);
     const { aside, round } = history;
+    // A broker that is set aside has no clients to be busy with.
+    const busy = aside === undefined ? this.#busyPart(id) : undefined;
+    const finding = slownessIn(round, this.#thresholdMs, busy);
+    history.slowRounds = [...history.slowRounds, finding !== undefined].slice(-2 * ROUNDS_COUNT);
+    const isSlow =
+      finding !== undefined && history.slowRounds.filter(Boolean).length >= ROUNDS_COUNT;
     if (aside === undefined) {
-      const finding = slownessIn(round, this.#thresholdMs, this.#busyPart(id));
-      history.slowRounds = [...history.slowRounds, finding !== undefined].slice(-2 * ROUNDS_COUNT);
-      const isLasting = history.slowRounds.filter(Boolean).length >= ROUNDS_COUNT;
       const isMinority = 2 * (this.setAside.length + 1) <= this.#brokers.size;
-      if (finding !== undefined && isLasting && isMinority) this.#convict(id, finding, now);
+      if (isSlow && isMinority) this.#convict(id, finding, now);
       return;
     }
-    // The lower threshold keeps a broker that is on the edge from going back and forth.
-    const finding = slownessIn(round, this.#thresholdMs / 2);
+    // One test decides both ways. A stricter one would keep out a broker that was tolerated before.
     if (round.isDisturbed) history.goodRoundsCount = 0;
-    else if (finding !== undefined) this.#convict(id, finding, now);
+    else if (isSlow) this.#convict(id, finding, now);
+    else if (finding !== undefined) history.aside = { ...aside, recovering: false };
     else if (this.#lacksComparison(aside, round)) return;
     else if (++history.goodRoundsCount < goodRoundsNeeded(aside)) {
       history.aside = { ...aside, recovering: true };
     } else {
       history.aside = undefined;
+      history.slowRounds = [];
       history.lastReturn = { atMs: now.monotonicMs, timesCount: aside.timesCount };
     }
   }
@@ -237,7 +241,6 @@ export class BrokerVerdicts {
       recovering: false,
     };
     history.goodRoundsCount = 0;
-    history.slowRounds = [];
   }
 
   /** The clients that saturate a broker would saturate its successor too. */

@@ -45,6 +45,15 @@ export interface SetAsideBroker {
   readonly recovering: boolean;
 }
 
+const IF_DISTANT = "If it is far away on purpose, raise broker.slow.threshold.ms on the voters.";
+
+export const SET_ASIDE_ADVICE: Readonly<Record<SetAsideBroker["cause"], string>> = {
+  disk: "Check its volume's load, IOPS limit and burst credits.",
+  replication: `Check its disk, CPU limit and bandwidth. ${IF_DISTANT}`,
+  response: `Check its CPU limit, pauses and network latency. ${IF_DISTANT}`,
+  unreachable: "Check the firewall, DNS and its advertised internal listener.",
+};
+
 /** The median wait for the brokers other than `id`. Of two, the longer one counts. */
 export function usualWaitMs(
   waits: Iterable<readonly [BrokerId, number]>,

@@ -7,7 +7,7 @@ import type { MetadataImage } from "../../core/metadata/image.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
-import type { SetAsideBroker } from "../../core/model/set-aside.ts";
+import { SET_ASIDE_ADVICE, type SetAsideBroker } from "../../core/model/set-aside.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { ActiveTerm } from "./active-term.ts";
 import type { BrokerLiveness } from "./broker-liveness.ts";
@@ -94,7 +94,8 @@ export class SetAsideBrokers {
     const { logger } = this.#ports;
     for (const { brokerId: broker, cause, reason, timesCount } of after) {
       if (before.some(({ brokerId }) => brokerId === broker)) continue;
-      logger.warn("setting a broker aside", { broker, cause, reason, timesCount });
+      const action = SET_ASIDE_ADVICE[cause];
+      logger.warn("setting a broker aside", { broker, cause, reason, timesCount, action });
     }
     for (const { brokerId: broker } of before) {
       if (after.some(({ brokerId }) => brokerId === broker)) continue;

@@ -1,13 +1,6 @@
 /** Names the brokers that run but are set aside or saturated, and says what to do about each. */
 import type { ClusterProblem } from "../../../client/index.ts";
-import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
-
-const SET_ASIDE_ADVICE: Readonly<Record<SetAsideBroker["cause"], string>> = {
-  disk: "Check its volume's load, IOPS limit and burst credits.",
-  replication: "Check its disk, CPU limit and bandwidth.",
-  response: "Check its CPU limit, pauses and network latency.",
-  unreachable: "Check the firewall, DNS and its advertised internal listener.",
-};
+import { SET_ASIDE_ADVICE, type SetAsideBroker } from "../../../core/model/set-aside.ts";
 
 const SATURATION_ADVICE = {
   commits:

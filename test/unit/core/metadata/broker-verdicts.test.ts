@@ -79,9 +79,46 @@ test("a threshold of 0 sets no slow broker aside", () => {
   expect(judge(0)(60, SLOW)).toEqual([]);
 });
 
-test("a broker just below the threshold is not taken back", () => {
+test.each<[string, Reports]>([
+  ["pings of 35 ms", { 1: { waits: [ping(3, 35)] }, 2: { waits: [ping(3, 35)] } }],
+  ["replication in 49 ms", { 1: waits(3, 49) }],
+  ["test writes of 45 ms", { 1: { syncMs: 2 }, 3: { syncMs: 45 } }],
+  ["70 ms beside a broker at 20 ms", { 1: waits(3, 70, 20) }],
+])("a broker that is tolerated with %s is taken back with the same", (_name, usual) => {
   const run = judge();
-  expect([run(20, SLOW), run(60, { 1: waits(3, 40) })]).toEqual([[3], [3]]);
+  expect([run(60, usual), run(20, SLOW), run(20, usual), run(60, usual)]).toEqual([
+    [],
+    [3],
+    [],
+    [],
+  ]);
+});
+
+test.each([
+  [15, []],
+  [5, [3]],
+])(
+  "with one slow round after each %i s, the brokers %j stay set aside",
+  (quickSeconds, expected) => {
+    const run = judge();
+    const cycles = (count: number) =>
+      Array.from({ length: count }, () => run(quickSeconds) && run(5, SLOW)).at(-1);
+    expect([run(20, SLOW), cycles(3), cycles(20)]).toEqual([[3], expected, expected]);
+  },
+);
+
+test("a new controller with a higher threshold takes a distant broker back", () => {
+  const verdicts = new BrokerVerdicts(100, 0);
+  verdicts.adopt([
+    { brokerId: 3, cause: "response", reason: "", sinceMs: 0, timesCount: 1, recovering: false },
+  ]);
+  const report = { waits: [ping(3, 70)], unreachable: [], cpuPercent: 0 };
+  const live = new Map([1, 2, 3].map((id) => [id, { incarnationId: "first", report }]));
+  const counts = [5_000, 10_000, 15_000, 20_000].map((nowMs) => {
+    verdicts.observe([1, 2, 3], live, { monotonicMs: nowMs, wallMs: nowMs });
+    return verdicts.setAside.length;
+  });
+  expect(counts).toEqual([1, 1, 1, 0]);
 });
 
 test("each repeat doubles the time until the return, and a restart resets it", () => {

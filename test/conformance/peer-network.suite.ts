@@ -188,7 +188,13 @@ export function peerNetworkSuite(name: string, make: () => Promise<PeerNetworkSu
       });
       const stream = left.open(listener.address, "controller");
       stream.onMessage = (message) => seen.push(message);
-      const who = { brokerId: 1, incarnationId: "i", brokerEpoch: 1, machine: "m" };
+      const who = {
+        brokerId: 1,
+        incarnationId: "i",
+        brokerEpoch: 1,
+        machine: "m",
+        roundTripMs: 70,
+      };
       stream.send({
         type: "heartbeat",
         ...who,
@@ -197,7 +203,7 @@ export function peerNetworkSuite(name: string, make: () => Promise<PeerNetworkSu
         wantShutdown: false,
       });
       await until(() => seen.length === 2);
-      expect(seen).toMatchObject([{ machine: "m" }, { reportStorage: true }]);
+      expect(seen).toMatchObject([{ machine: "m", roundTripMs: 70 }, { reportStorage: true }]);
       stream.close();
       await listener.close();
       await dispose();

@@ -104,7 +104,11 @@ export class FakeMetadataLog implements MetadataLog {
     };
   }
 
-  isConnectedOneWay(): boolean {
+  isBestConnected(): boolean {
+    return true;
+  }
+
+  hasDialledSince(): boolean {
     return false;
   }
 

@@ -189,6 +189,7 @@ function encodeControllerUp(message: ControllerUp): Buffer {
       setAside: [...setAside],
       ...rest,
       machine: message.machine ?? null,
+      roundTripMs: message.roundTripMs ?? 0,
       ...encodeClockStamp(message),
     };
     return encodeMessage(v1.ControllerUp, new v1.ControllerUp({ heartbeat }));
@@ -209,6 +210,7 @@ function decodeControllerUp(bytes: Buffer): ControllerUp {
       appliedIndex: heartbeat.appliedIndex ?? 0,
       wantFence: heartbeat.wantFence ?? false,
       ...(heartbeat.machine ? { machine: heartbeat.machine } : {}),
+      ...(heartbeat.roundTripMs ? { roundTripMs: heartbeat.roundTripMs } : {}),
       wantShutdown: heartbeat.wantShutdown ?? false,
       ...(heartbeat.wallMs
         ? { wallMs: heartbeat.wallMs, sentMs: heartbeat.sentMs ?? 0, echoMs: heartbeat.echoMs ?? 0 }

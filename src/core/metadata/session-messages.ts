@@ -47,6 +47,8 @@ export interface Heartbeat extends ClockStamp {
   readonly peers?: PeerReport | undefined;
   /** `broker.machine`, if it is set and the metadata lacks it. */
   readonly machine?: string | undefined;
+  /** The shortest recent round trip to this voter. Absent from brokers of 0.5.0 and earlier. */
+  readonly roundTripMs?: number | undefined;
   /** The last list that an active controller sent, for its successor. */
   readonly setAside?: readonly SetAsideBroker[] | undefined;
 }

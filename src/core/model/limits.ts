@@ -59,9 +59,11 @@ export const LIMITS = {
   producersPerPartitionCount: 20_000,
   /** The most recent producers of a partition, which never expire. */
   producersKeptCount: 32,
-  /** One chunk of a Raft snapshot, and entries of one append. */
-  snapshotChunkBytes: 1024 * 1024,
-  raftAppendBytes: 1024 * 1024,
+  /** One chunk of a Raft snapshot, and entries of one append. Heartbeats wait behind them. */
+  snapshotChunkBytes: 256 * 1024,
+  raftAppendBytes: 256 * 1024,
+  /** A larger metadata change is split into several entries. */
+  metadataEntryBytes: 1024 * 1024,
   raftInflightAppendsCount: 64,
   raftInflightBytes: 16 * 1024 * 1024,
   /** One entry of the metadata log; must fit a message together with its envelope. */

@@ -141,7 +141,7 @@ export type RaftStreamMessage =
       readonly recoveries?: readonly string[];
       /** As of this message. An older release sends none. */
       readonly committed?: CommittedDigest;
-      /** See `reachOf`. Default 0. Only the leader is told of a change. */
+      /** See `reachOf`. Default 0. Only voters are told of a change. */
       readonly reach?: number;
     }
   | RaftMessage;

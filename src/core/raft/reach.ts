@@ -30,6 +30,11 @@ export function reachOf(contacts: readonly Contact[], voters: readonly RaftNode[
   return connected.length + others.filter(({ outbound }) => outbound).length;
 }
 
+/** Whether no majority has connected to a voter with this reach. A sole voter is its own majority. */
+export function isUnreachable(reach: number, voters: readonly RaftNode[]): boolean {
+  return reach === 0 && voters.length > 1;
+}
+
 /** The leader stays on a tie, so leadership cannot alternate while the links stay as they are. */
 export function betterConnected(
   reach: number,

@@ -290,8 +290,13 @@ export function onObserveRequest(state: RaftState, message: ObserveRequest): voi
     // A voter that asks has not heard this leader, so its request must not count for check-quorum
     // (thesis 6.2 counts responses). For an observer, the request only shows that it is alive.
     if (!known.voter) known.lastContactTick = state.tickCount;
-    // The node hears no leader, so the last messages to it were lost.
-    if (known.state !== "snapshot") known.becomeProbe(known.matchIndex + 1);
+    if (known.state === "snapshot" || state.log.termAt(known.nextIndex - 1) === undefined) return;
+    // On a thin link the appends are still on their way, so a heartbeat checks whether any was lost.
+    // Only a node that lacks what it has acknowledged is probed again.
+    const last = { index: message.lastIndex, term: message.lastTerm };
+    const isIntact = last.index >= known.matchIndex && state.log.matches(last);
+    if (isIntact) sendAppend(state, known, []);
+    else known.becomeProbe(known.matchIndex + 1);
     return;
   }
   let observers = 0;

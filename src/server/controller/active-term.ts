@@ -79,7 +79,7 @@ export class ActiveTerm {
   propose(records: readonly MetadataRecord[]): Promise<LogIndex> {
     this.#checkAccepting();
     checkRecordLevels(records, this.#image.metadataVersion);
-    const entries = encodeInEntries(records, LIMITS.raftAppendBytes);
+    const entries = encodeInEntries(records, LIMITS.metadataEntryBytes);
     let bytes = 0;
     for (const { length } of entries) {
       checkLimit("bytes in a metadata log entry", length, LIMITS.raftEntryBytes);

@@ -14,7 +14,7 @@ import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import type { BrokerId, LogIndex, TopicId } from "../../core/model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
-import { REACH_SETTLED_MS } from "../quorum/raft-reach.ts";
+import { RECONNECT_LONGEST_MS } from "../quorum/voter-link.ts";
 import type { ActiveTerm } from "./active-term.ts";
 import type { BrokerLiveness } from "./broker-liveness.ts";
 import { compareDisks, type DiskComparison } from "./disk-comparison.ts";
@@ -101,12 +101,15 @@ export class BrokerFencing {
    * Fences all dead brokers in one proposal. Fenced one by one, the first would leave an ISR that is
    * still large enough, and lose its eligibility although its log is complete. A broker that is about
    * to be declared dead is therefore waited for.
+   *
+   * Only the best connected voter fences. One that others cannot reach would become the only in-sync
+   * replica, from which no follower can fetch.
    */
   fenceDead(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const dead = this.#deadAt(nowMs);
     this.#deadSinceMs = dead.size === 0 ? undefined : (this.#deadSinceMs ?? nowMs);
-    if (this.#deadSinceMs === undefined) return;
+    if (this.#deadSinceMs === undefined || !this.#options.log.isBestConnected()) return;
     const { heartbeatIntervalMs } = this.#options.config;
     const togetherMs = this.#deadSinceMs + TOGETHER_HEARTBEATS * heartbeatIntervalMs;
     if (nowMs < togetherMs && this.#deadAt(togetherMs, nowMs).size > dead.size) return;
@@ -159,7 +162,7 @@ export class BrokerFencing {
     for (const { id, incarnationId, fenced } of this.#active.image.brokers.values()) {
       if (fenced) continue;
       const verdict = liveness.verdict(id, incarnationId, atMs);
-      if (verdict === "alive" || this.#isLeftToSuccessor(id, nowMs)) continue;
+      if (verdict === "alive" || this.#isReconnecting(id, nowMs)) continue;
       if (verdict === "broken") dead.set(id, "its session disconnected and did not reconnect");
       else if (verdict === "silent") dead.set(id, "no heartbeat within the session timeout");
       else unheard.push(id);
@@ -172,13 +175,10 @@ export class BrokerFencing {
     return dead;
   }
 
-  /**
-   * A voter that others cannot connect to can win an election, and then hands over. If it fenced them
-   * meanwhile, it could become the only in-sync replica, from which no follower can fetch.
-   */
-  #isLeftToSuccessor(id: BrokerId, nowMs: number): boolean {
-    const isNew = nowMs - this.#active.sinceMs < REACH_SETTLED_MS;
-    return isNew && this.#options.log.isConnectedOneWay(id);
+  /** When this node can be reached again, a broker's Raft stream may be back before its session. */
+  #isReconnecting(id: BrokerId, nowMs: number): boolean {
+    const { liveness, log } = this.#options;
+    return !liveness.isConnected(id) && log.hasDialledSince(id, nowMs - 2 * RECONNECT_LONGEST_MS);
   }
 
   #hasWaitedForUnheard(nowMs: number): boolean {

@@ -2,6 +2,7 @@
  * Tracks which brokers are alive, from the heartbeats on this voter's own streams. Every voter does
  * this, active or not, so that a new controller knows at once which brokers died with the old one.
  */
+import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import type { BrokerId, IncarnationId } from "../../core/model/ids.ts";
 
 export type Verdict = "alive" | "unheard" | "broken" | "silent";
@@ -12,8 +13,19 @@ interface Incarnation {
   /** The streams on which this incarnation has sent a heartbeat. */
   readonly streams: Set<object>;
   lastHeardMs: number;
-  brokenSinceMs: number;
+  /** Until when it may reconnect, if it has no stream. */
+  reconnectByMs: number;
+  roundTripMs: number;
 }
+
+export interface BrokerLivenessOptions {
+  readonly heartbeatIntervalMs: number;
+  readonly sessionTimeoutMs: number;
+  readonly sessionReconnectMs: number;
+}
+
+/** The news of the break and the heartbeat take one, TCP and HTTP/2 one each, and TLS up to two. */
+const RECONNECT_ROUND_TRIPS_COUNT = 5;
 
 /** For this long after a stall of its own, a voter takes the cluster's machines to be overloaded. */
 const OVERLOADED_MS = 10_000;
@@ -22,14 +34,25 @@ export class BrokerLiveness {
   readonly #incarnations = new Map<string, Incarnation>();
   readonly #sessionTimeoutMs: number;
   readonly #reconnectMs: number;
+  /** Early enough that the other voters have reported the same loss when the session times out. */
+  readonly #overdueMs: number;
   #stall = { atMs: Number.NEGATIVE_INFINITY, lateMs: 0 };
 
-  constructor(options: { readonly sessionTimeoutMs: number; readonly reconnectMs: number }) {
+  constructor(options: BrokerLivenessOptions) {
     this.#sessionTimeoutMs = options.sessionTimeoutMs;
-    this.#reconnectMs = options.reconnectMs;
+    this.#reconnectMs = options.sessionReconnectMs;
+    this.#overdueMs = (options.heartbeatIntervalMs + options.sessionTimeoutMs) / 2;
   }
 
-  heard(stream: object, brokerId: BrokerId, incarnationId: IncarnationId, nowMs: number): void {
+  heard(
+    stream: object,
+    {
+      brokerId,
+      incarnationId,
+      roundTripMs = 0,
+    }: Pick<Heartbeat, "brokerId" | "incarnationId" | "roundTripMs">,
+    nowMs: number,
+  ): void {
     const key = `${brokerId}/${incarnationId}`;
     let incarnation = this.#incarnations.get(key);
     if (incarnation === undefined) {
@@ -38,19 +61,37 @@ export class BrokerLiveness {
         incarnationId,
         streams: new Set(),
         lastHeardMs: nowMs,
-        brokenSinceMs: 0,
+        reconnectByMs: 0,
+        roundTripMs,
       };
       this.#incarnations.set(key, incarnation);
     }
     incarnation.streams.add(stream);
     incarnation.lastHeardMs = nowMs;
+    incarnation.roundTripMs = roundTripMs;
   }
 
-  ended(stream: object, nowMs: number): void {
+  /** Returns the time that the broker has to reconnect, or undefined if it need not. */
+  ended(stream: object, nowMs: number): number | undefined {
     for (const incarnation of this.#incarnations.values()) {
-      if (incarnation.streams.delete(stream) && incarnation.streams.size === 0)
-        incarnation.brokenSinceMs = nowMs;
+      if (!incarnation.streams.delete(stream) || incarnation.streams.size > 0) continue;
+      const graceMs = this.#reconnectMs + RECONNECT_ROUND_TRIPS_COUNT * incarnation.roundTripMs;
+      incarnation.reconnectByMs = nowMs + graceMs;
+      return graceMs;
     }
+    return undefined;
+  }
+
+  /** The brokers whose sessions are all broken or overdue, and the times of their last heartbeats. */
+  lost(nowMs: number): ReadonlyMap<BrokerId, number> {
+    const lost = new Map<BrokerId, number>();
+    const heard: BrokerId[] = [];
+    for (const { brokerId, lastHeardMs, streams } of this.#incarnations.values()) {
+      if (streams.size > 0 && nowMs - lastHeardMs <= this.#overdueMs) heard.push(brokerId);
+      else lost.set(brokerId, Math.max(lastHeardMs, lost.get(brokerId) ?? lastHeardMs));
+    }
+    for (const id of heard) lost.delete(id);
+    return lost;
   }
 
   /** This process stalled. Brokers on equally busy machines get more time, up to twice as much. */
@@ -67,8 +108,7 @@ export class BrokerLiveness {
   verdict(brokerId: BrokerId, incarnationId: IncarnationId, nowMs: number): Verdict {
     const incarnation = this.#incarnations.get(`${brokerId}/${incarnationId}`);
     if (incarnation === undefined) return "unheard";
-    if (incarnation.streams.size === 0 && nowMs - incarnation.brokenSinceMs >= this.#reconnectMs)
-      return "broken";
+    if (incarnation.streams.size === 0 && nowMs >= incarnation.reconnectByMs) return "broken";
     const silentMs = nowMs - incarnation.lastHeardMs - this.#extraMs(nowMs);
     return silentMs > this.#sessionTimeoutMs ? "silent" : "alive";
   }

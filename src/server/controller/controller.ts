@@ -28,6 +28,7 @@ import type { Ports } from "../../ports/ports.ts";
 import type { ClockExchange, ClusterClock } from "../quorum/cluster-clock.ts";
 import type { LeadershipListener, MetadataLoader } from "../quorum/metadata-loader.ts";
 import type { MetadataLog } from "../quorum/metadata-log.ts";
+import type { LostSessions } from "../quorum/raft-reach.ts";
 import { ActiveTerm } from "./active-term.ts";
 import { AutoRepair } from "./auto-repair.ts";
 import { BrokerFencing } from "./broker-fencing.ts";
@@ -100,10 +101,7 @@ export class Controller implements LeadershipListener {
     this.#clock = options.clock;
     this.#loader = loader;
     this.#log = options.log;
-    this.#liveness = new BrokerLiveness({
-      sessionTimeoutMs: config.sessionTimeoutMs,
-      reconnectMs: config.sessionReconnectMs,
-    });
+    this.#liveness = new BrokerLiveness(config);
     const committedImage = () => loader.image;
     const changes = new MetadataChanges(ports, { committedImage, isClosed: () => this.#closed });
     this.#changes = changes;
@@ -157,6 +155,8 @@ export class Controller implements LeadershipListener {
   get active(): boolean {
     return this.#active !== undefined;
   }
+
+  readonly lostSessions: LostSessions = () => this.#liveness.lost(this.#ports.clock.monotonicMs());
 
   /** Accepts a broker's session stream. */
   accept(stream: Stream): void {
@@ -266,9 +266,9 @@ export class Controller implements LeadershipListener {
     if (!this.#sessions.delete(session)) return;
     session.clocks.close();
     const { clock, timers } = this.#ports;
-    this.#liveness.ended(session, clock.monotonicMs());
-    if (session.heartbeat === undefined) return;
-    timers.after(this.#config.sessionReconnectMs + EARLY_TIMER_MS, () => this.#fenceDeadBrokers());
+    const graceMs = this.#liveness.ended(session, clock.monotonicMs());
+    if (graceMs === undefined) return;
+    timers.after(graceMs + EARLY_TIMER_MS, () => this.#fenceDeadBrokers());
   }
 
   #onHeartbeat(session: Session, heartbeat: Heartbeat): void {
@@ -282,7 +282,7 @@ export class Controller implements LeadershipListener {
     session.heartbeat = heartbeat;
     session.clocks.receive(brokerId, heartbeat);
     const nowMs = this.#ports.clock.monotonicMs();
-    this.#liveness.heard(session, brokerId, incarnationId, nowMs);
+    this.#liveness.heard(session, heartbeat, nowMs);
     if ((heartbeat.disk?.pendingMs ?? 0) > PROBE_FROM_MS && this.#sessions.size > 1) {
       this.#probeUntilMs = nowMs + 2 * this.#config.heartbeatIntervalMs;
     }

@@ -55,6 +55,7 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
   wallMs: optional(integer(0)),
   sentMs: optional(integer(0)),
   echoMs: optional(integer(0)),
+  roundTripMs: optional(integer(0)),
   disk: optional(object({ pendingMs: integer(0), stuck: name, slowestMs: optional(integer(0)) })),
   peers: optional(
     object({

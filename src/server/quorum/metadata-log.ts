@@ -15,8 +15,10 @@ export interface MetadataLog {
    */
   propose(term: Term, payload: Uint8Array): Promise<LogIndex>;
   status(): MetadataLogStatus;
-  /** Whether this node has connected to the voter, but the voter has not connected back. */
-  isConnectedOneWay(id: BrokerId): boolean;
+  /** False if no majority has connected to this leader, or if it will hand over. See `reachOf`. */
+  isBestConnected(): boolean;
+  /** Whether the broker has a Raft stream to this node that it opened after `sinceMs`. */
+  hasDialledSince(id: BrokerId, sinceMs: number): boolean;
   /** Transfers leadership to the most up-to-date voter, for a controlled shutdown. Best effort. */
   transferLeadership(): void;
   close(): Promise<void>;

@@ -39,7 +39,7 @@ import { EarlyCampaigns } from "./early-campaigns.ts";
 import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./metadata-log.ts";
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
 import { RaftProposals } from "./raft-proposals.ts";
-import { RaftReach } from "./raft-reach.ts";
+import { type LostSessions, RaftReach } from "./raft-reach.ts";
 import { SnapshotSender } from "./raft-snapshot-sender.ts";
 import { type SnapshotSettings, SnapshotWriter } from "./raft-snapshot-writer.ts";
 import { TICK_MS } from "./raft-tick.ts";
@@ -51,6 +51,8 @@ export interface RaftDriverOptions extends ConfiguredVotersOptions, SnapshotSett
   readonly reconnectGraceMs: number;
   /** `broker.session.timeout.ms`. A leader keeps the streams of a node that pauses for less. */
   readonly sessionTimeoutMs?: number;
+  /** Default: none, and the reach follows the Raft streams alone. */
+  readonly lostSessions?: LostSessions | undefined;
   /** The cluster that the data directory belongs to, or undefined if there is none yet. */
   readonly clusterId: ClusterId | undefined;
   readonly stateMachine: MetadataStateMachine;
@@ -150,7 +152,7 @@ export class RaftDriver implements MetadataLog {
       onMessage: (message) => this.#onMessage(message),
       onLost: (node) => this.#onLost(node),
     });
-    this.#reach = new RaftReach(ports.logger, this.#peers);
+    this.#reach = new RaftReach(ports.logger, this.#peers, options.lostSessions);
     const core = { raft: () => this.#raft, isClosing: () => this.#closing !== undefined };
     this.#snapshots = new SnapshotWriter(ports, log, { ...options, ...core });
     this.#campaigns = new EarlyCampaigns(ports, {
@@ -303,8 +305,12 @@ export class RaftDriver implements MetadataLog {
       : this.#ports.clock.monotonicMs() - this.#writing.sinceMs;
   }
 
-  isConnectedOneWay(id: BrokerId): boolean {
-    return this.#peers.contacts().some(({ node, inbound }) => node.id === id && !inbound);
+  isBestConnected(): boolean {
+    return this.#reach.isBestConnected(this.#raft, this.#ports.clock.monotonicMs());
+  }
+
+  hasDialledSince(id: BrokerId, sinceMs: number): boolean {
+    return this.#peers.hasDialledSince(id, sinceMs);
   }
 
   transferLeadership(): void {
@@ -366,6 +372,7 @@ export class RaftDriver implements MetadataLog {
 
   #onLost(node: RaftNode): void {
     this.#raft.setContacts(this.#peers.connected());
+    this.#reach.measure(this.#raft);
     this.#campaigns.onLost(node);
   }
 

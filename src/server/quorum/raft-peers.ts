@@ -29,17 +29,21 @@ const BACKOFF_MIN_MS = 50;
 const BACKOFF_MAX_MS = 500;
 /** A stream is closed if the peer sends no hello within this time. */
 const HELLO_DEADLINE_MS = 5_000;
+/** A stream loses no chunk, so Raft's repeats of a slow one are dropped for this long. */
+const CHUNK_REPEAT_MS = 10_000;
 
 interface Link {
   readonly stream: RaftStream;
   /** The voter that the stream was opened to, or undefined for an inbound stream. */
   readonly voter: VoterAddress | undefined;
+  readonly openedMs: number;
   hello: RaftHello | undefined;
   helloTimer: Timer | undefined;
   /** The value of `#heardCount` at this link's last message, or 0 if it has had none. */
   lastHeard: number;
   /** The stream's window is full. Messages that Raft resends anyway are dropped, not queued. */
   blocked: boolean;
+  lastChunk?: { readonly key: string; readonly sentMs: number };
 }
 
 export interface RaftPeersOptions {
@@ -139,15 +143,30 @@ export class RaftPeers {
     return nodes.sort(compareNodes);
   }
 
-  contacts(): readonly Contact[] {
+  /** `lost` is the result of `lostSessions`. A stream that is older than such a heartbeat is lost too. */
+  contacts(lost: ReadonlyMap<BrokerId, number>): readonly Contact[] {
     return this.connected().map((node) => {
       const links = this.#byNode.get(nodeKey(node)) ?? [];
-      const inbound = links.some(({ voter }) => voter === undefined);
+      const lostMs = lost.get(node.id) ?? Number.NEGATIVE_INFINITY;
+      const inbound = links.some(({ voter, openedMs }) => voter === undefined && openedMs > lostMs);
       // While the voters change, this node may have no address for one. That is no failed link.
       const hasAddress = this.#reconnects.has(node.id);
       const outbound = !hasAddress || links.some(({ voter }) => voter !== undefined);
       return { node, inbound, outbound };
     });
+  }
+
+  /** The node's hello on the stream on which it was heard last. */
+  helloOf(node: RaftNode): RaftHello | undefined {
+    return this.#linkTo(node)?.hello;
+  }
+
+  /** Whether the broker has a stream to this node that it opened after `sinceMs`. */
+  hasDialledSince(id: BrokerId, sinceMs: number): boolean {
+    return [...this.#links].some(
+      ({ hello, openedMs, voter }) =>
+        voter === undefined && hello?.node.id === id && openedMs > sinceMs,
+    );
   }
 
   isConnected(node: RaftNode): boolean {
@@ -187,16 +206,27 @@ export class RaftPeers {
   }
 
   /**
-   * Returns false if there is no stream with the node. If both sides opened one, this uses the
-   * stream on which the node was heard last. The other may be half-open behind a proxy and would
-   * discard every message.
+   * If both sides opened a stream, this is the one on which the node was heard last. The other may be
+   * half-open behind a proxy and would discard every message.
    */
+  #linkTo(node: RaftNode): Link | undefined {
+    const links = this.#byNode.get(nodeKey(node));
+    return links?.reduce((best, other) => (other.lastHeard > best.lastHeard ? other : best));
+  }
+
+  /** Returns false if there is no stream with the node. */
   send(message: RaftMessage): boolean {
-    const links = this.#byNode.get(nodeKey(message.to));
-    if (links === undefined) return false;
-    const link = links.reduce((best, other) => (other.lastHeard > best.lastHeard ? other : best));
+    const link = this.#linkTo(message.to);
+    if (link === undefined) return false;
     const isHeartbeat = message.type === "append-request" && message.entries.length === 0;
     if (link.blocked && (isHeartbeat || message.type === "snapshot-request")) return true;
+    if (message.type === "snapshot-request") {
+      const key = `${message.term}/${message.head.index}/${message.offset}`;
+      const sentMs = this.#ports.clock.monotonicMs();
+      if (link.lastChunk?.key === key && sentMs - link.lastChunk.sentMs < CHUNK_REPEAT_MS)
+        return true;
+      link.lastChunk = { key, sentMs };
+    }
     if (!link.stream.send(message)) link.blocked = true;
     return true;
   }
@@ -238,6 +268,7 @@ export class RaftPeers {
     const link: Link = {
       stream,
       voter,
+      openedMs: this.#ports.clock.monotonicMs(),
       hello: undefined,
       helloTimer: undefined,
       lastHeard: 0,

@@ -1,43 +1,66 @@
-/** Tells the leader this voter's reach, and transfers leadership to a voter with a greater one. */
-import type { Term } from "../../core/model/ids.ts";
-import { sameNode } from "../../core/raft/messages.ts";
+/**
+ * Tells the other voters this voter's reach, and transfers leadership to a voter with a greater one.
+ * Until then the controller fences no broker, because the fault may be in its own connections.
+ */
+import type { BrokerId, LogIndex } from "../../core/model/ids.ts";
 import type { Raft } from "../../core/raft/raft.ts";
-import { betterConnected, reachOf, type Successor } from "../../core/raft/reach.ts";
+import { betterConnected, isUnreachable, reachOf, type Successor } from "../../core/raft/reach.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { RaftPeers } from "./raft-peers.ts";
-import { TICK_MS } from "./raft-tick.ts";
 
 const CHECK_MS = 500;
 /** Voters notice a dead or returning node at different times, so a difference must last this long. */
 const LASTING_MS = 3_000;
-/** By this time a new leader has handed over, if another voter is better connected. */
-export const REACH_SETTLED_MS = 2 * LASTING_MS;
+/** A voter that has been silent for this long cannot take over, and its reach may be outdated. */
+const SILENT_MS = 1_000;
+
+/** The brokers whose sessions with this voter are broken or overdue, and their last heartbeats' times. */
+export type LostSessions = () => ReadonlyMap<BrokerId, number>;
 
 export class RaftReach {
   readonly #logger: Logger;
   readonly #peers: RaftPeers;
+  readonly #lostSessions: LostSessions;
   #reach = 0;
-  /** The term whose leader knows `#reach`. */
-  #reportedTerm: Term | undefined;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #worseForMs = 0;
+  /** This leader's commit index at the last two checks. A distant voter never has the newest one. */
+  #committed: readonly [older: LogIndex, newer: LogIndex] = [0, 0];
 
-  constructor(logger: Logger, peers: RaftPeers) {
+  constructor(logger: Logger, peers: RaftPeers, lostSessions: LostSessions = () => new Map()) {
     this.#logger = logger;
     this.#peers = peers;
+    this.#lostSessions = lostSessions;
   }
 
-  /** As of the last check. */
+  /** As of the last measurement. */
   get reach(): number {
     return this.#reach;
+  }
+
+  /** Whether a majority has connected to this leader, and no other voter has a greater reach. */
+  isBestConnected(raft: Raft, nowMs: number): boolean {
+    this.measure(raft);
+    if (isUnreachable(this.#reach, raft.voters)) return false;
+    return this.#successor(raft, nowMs) === undefined;
+  }
+
+  /** Every voter is told of a change at once, because the fencing of a dead broker waits for it. */
+  measure({ role, voters }: Raft): void {
+    if (role === "observer") return;
+    const reach = reachOf(this.#peers.contacts(this.#lostSessions()), voters);
+    if (reach === this.#reach) return;
+    this.#reach = reach;
+    for (const voter of voters) this.#peers.sayHelloTo(voter);
   }
 
   tick(raft: Raft, nowMs: number): void {
     if (nowMs - this.#checkedMs < CHECK_MS || raft.role === "observer") return;
     this.#checkedMs = nowMs;
-    this.#measure(raft);
-    const better = betterConnected(this.#reach, this.#successors(raft));
-    this.#worseForMs = better === undefined ? 0 : this.#worseForMs + CHECK_MS;
+    this.#committed = raft.role === "leader" ? [this.#committed[1], raft.commitIndex] : [0, 0];
+    // A follower counts too, so that an unreachable one hands over as soon as it is elected.
+    this.#worseForMs = this.isBestConnected(raft, nowMs) ? 0 : this.#worseForMs + CHECK_MS;
+    const better = this.#successor(raft, nowMs);
     if (better === undefined || this.#worseForMs <= LASTING_MS) return;
     this.#worseForMs = 0;
     if (!raft.transferLeadership(better.node)) return;
@@ -49,24 +72,15 @@ export class RaftReach {
     });
   }
 
-  #measure({ leader, term, voters }: Raft): void {
-    const reach = reachOf(this.#peers.contacts(), voters);
-    if (reach !== this.#reach) this.#reportedTerm = undefined;
-    this.#reach = reach;
-    if (leader === undefined || this.#reportedTerm === term) return;
-    this.#reportedTerm = term;
-    this.#peers.sayHelloTo(leader);
-  }
-
-  /** The voters that could take over at once. Empty unless this node leads. */
-  #successors({ commitIndex, followers }: Raft): readonly Successor[] {
-    const hellos = this.#peers.hellos().filter(({ observer }) => !observer);
-    return followers
-      .filter(({ voter, matchIndex }) => voter && matchIndex >= commitIndex)
-      .filter(({ lastContactTicksAgo }) => lastContactTicksAgo * TICK_MS <= CHECK_MS)
-      .map(({ node }) => ({
-        node,
-        reach: hellos.find((one) => sameNode(one.node, node))?.reach ?? 0,
-      }));
+  /** A better connected voter that could take over at once. Undefined unless this node leads. */
+  #successor({ followers }: Raft, nowMs: number): Successor | undefined {
+    const able = followers
+      .filter(({ voter, matchIndex }) => voter && matchIndex >= this.#committed[0])
+      .filter(({ node }) => this.#peers.isHeardSince(node, nowMs - SILENT_MS))
+      .flatMap(({ node }) => {
+        const { observer = true, reach = 0 } = this.#peers.helloOf(node) ?? {};
+        return observer ? [] : { node, reach };
+      });
+    return betterConnected(this.#reach, able);
   }
 }

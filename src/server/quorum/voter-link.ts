@@ -37,7 +37,9 @@ export interface VoterLinkOptions {
 
 /** The initial and maximum reconnect backoff. The delay doubles after each failure. */
 const RECONNECT_FIRST_MS = 50;
-const RECONNECT_LONGEST_MS = 500;
+export const RECONNECT_LONGEST_MS = 500;
+/** The shortest of this many round trips is the distance. The others include pauses and queues. */
+const ROUND_TRIPS_COUNT = 8;
 
 export class VoterLink {
   readonly voter: VoterAddress;
@@ -47,6 +49,7 @@ export class VoterLink {
   #stream: PeerStream<ControllerUp, ControllerDown> | undefined;
   #status: VoterStatus | undefined;
   #lastHeardMs = 0;
+  #roundTripsMs: readonly number[] = [];
   #lastRequestId = 0;
   #backOffMs = RECONNECT_FIRST_MS;
   #reconnect: Timer | undefined;
@@ -78,7 +81,9 @@ export class VoterLink {
   }
 
   sendHeartbeat(): void {
-    this.#stream?.send({ ...this.#options.clocks.stamp(), ...this.#options.heartbeat() });
+    const { clocks, heartbeat } = this.#options;
+    const roundTripMs = this.#roundTripsMs.length > 0 ? Math.min(...this.#roundTripsMs) : undefined;
+    this.#stream?.send({ roundTripMs, ...clocks.stamp(), ...heartbeat() });
   }
 
   /**
@@ -131,6 +136,10 @@ export class VoterLink {
     this.#backOffMs = RECONNECT_FIRST_MS;
     if (message.type === "status") {
       this.#status = message;
+      if (message.echoMs) {
+        const tookMs = Math.max(0, Math.floor(this.#lastHeardMs) - message.echoMs);
+        this.#roundTripsMs = [...this.#roundTripsMs, tookMs].slice(-ROUND_TRIPS_COUNT);
+      }
       this.#options.clocks.receive(this.voter.id, message);
       this.#options.onStatus(this);
       return;

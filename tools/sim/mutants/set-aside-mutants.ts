@@ -69,8 +69,8 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
   {
     name: "unreachable-controller-fences-voters",
     file: "src/server/controller/broker-fencing.ts",
-    find: "return isNew &&",
-    replace: "return false &&",
+    find: "!this.#options.log.isBestConnected()",
+    replace: "false",
     scenario: "unreachable-successor",
     seeds: "cluster",
   },

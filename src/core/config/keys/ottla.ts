@@ -6,7 +6,7 @@ backup.interval.ms | long | 0 | 0.. | cluster-wide | yes | Time between schedule
 backup.retention.ms | long | 604800000 | -1.. | cluster-wide | yes | How long a restore point is kept, and with it the deleted records and topics that it holds; -1 means unlimited.
 broker.clock.offset.max.ms | long | 300000 | 0.. | read-only | yes | A starting broker waits until another node's clock is this close to its own, and exits if most voters' clocks are not; 0 disables the check.
 broker.machine | string | ~ | * | read-only | yes | The machine that the broker runs on; defaults to the advertised host. A partition's replicas are spread over racks first, and then over machines.
-broker.session.reconnect.ms | int | 150 | 1.. | read-only | yes | A broker is fenced if its session stream breaks and does not reconnect within this time.
+broker.session.reconnect.ms | int | 150 | 1.. | read-only | yes | A broker is fenced if its session stream breaks and does not reconnect within this time plus five of its round trips to the controller.
 broker.slow.threshold.ms | int | 50 | 0.. | read-only | yes | A broker is set aside if its peers keep waiting longer than this for it, and four times as long as for the others; 0 sets no slow broker aside. The active controller's value applies.
 cluster.id | string | ~ | non-empty | read-only | yes | The broker creates or joins only a cluster with this id. Random if not set.
 compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whether the leader decompresses each produced batch to validate its records. Set to false only for trusted producers: a malformed batch then blocks the partition's consumers.

@@ -29,6 +29,8 @@ export interface LinkQuality extends NetworkDelays {
   readonly bytesPerSecond?: number;
   /** One message in so many is lost together with its connection. Default 0: none is. */
   readonly resetOneIn?: number;
+  /** What the handshakes of a new connection take. Default 0. */
+  readonly connectMs?: number;
 }
 
 interface Cut {
@@ -42,6 +44,11 @@ const EXPONENTIAL = [
   1002, 1045, 1091, 1138, 1188, 1241, 1297, 1356, 1418, 1485, 1556, 1633, 1717, 1808, 1908, 2019,
   2144, 2287, 2454, 2655, 2906, 3243, 3753, 4852,
 ] as const;
+
+/** One direction of a long link. A new connection needs three round trips: TCP, TLS and HTTP/2. */
+export function distanceOf(roundTripMs: number, jitterMs = 0.1): LinkQuality {
+  return { minMs: roundTripMs / 2, meanMs: jitterMs, tailOneIn: 0, connectMs: 3 * roundTripMs };
+}
 
 /** What was under way as the network healed has arrived after so long. */
 export const HEALED_MS = 5;

@@ -346,7 +346,8 @@ export class SimNetwork {
   #connect(connection: Connection, to: PeerAddress, giveUpMs: number): void {
     const from = connection.opener.incarnation.node.name;
     const host = hostOf(to, connection.opener.incarnation);
-    this.world.schedule(this.delayMs(), "connect", () => {
+    const connectMs = this.link(from, host).quality?.connectMs ?? 0;
+    this.world.schedule(this.delayMs() + connectMs, "connect", () => {
       if (connection.opener.ended) return;
       const states = [
         this.linkState(from, host),

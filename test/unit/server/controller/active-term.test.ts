@@ -10,7 +10,7 @@ test.each([
   ["refused as a whole was not made", 0, "NOT_CONTROLLER"],
   ["of which the log took a part may be made", 1, "REQUEST_TIMED_OUT"],
 ])("a change %s", async (_, takenCount, code) => {
-  const key = "x".repeat(LIMITS.raftAppendBytes / 2);
+  const key = "x".repeat(LIMITS.metadataEntryBytes / 2);
   const records = ["a", "b", "c"].flatMap((name): MetadataRecord[] => [
     { type: "topic", topicId: name, name },
     { type: "config", resource: "topic", name, key, value: "" },

@@ -18,7 +18,7 @@ function hello(node: RaftNode): RaftHello {
   };
 }
 
-test("a piece of a snapshot, which is sent again anyway, does not queue behind a full stream", () => {
+test("a piece of a snapshot queues neither behind a full stream nor behind its own copy", () => {
   const { ports } = createMemoryPorts({ auto: false });
   const peers = new RaftPeers(ports, {
     self: SELF,
@@ -43,18 +43,20 @@ test("a piece of a snapshot, which is sent again anyway, does not queue behind a
   peers.accept(stream);
   stream.onMessage(hello(PEER));
   sent.length = 0;
-  const piece = (): void => {
+  const piece = (offset: number): void => {
     const head = { index: 7, term: 2, voters: [], sizeBytes: 20 };
     const bytes = new Uint8Array(10);
     const envelope = { from: SELF, to: PEER, term: 2 };
-    peers.send({ type: "snapshot-request", ...envelope, head, offset: 0, bytes });
+    peers.send({ type: "snapshot-request", ...envelope, head, offset, bytes });
   };
   full = true;
-  piece();
-  piece();
+  piece(0);
+  piece(10);
   expect(sent).toEqual(["snapshot-request"]);
   stream.onDrain();
-  piece();
+  full = false;
+  piece(10);
+  piece(10);
   expect(sent).toEqual(["snapshot-request", "snapshot-request"]);
 });
 

@@ -3,6 +3,7 @@ import { z } from "zod";
 import type { PeerChannel } from "../../../src/ports/peer-network.ts";
 import type { MessageAction } from "../../../src/simulation/world/network/message-faults.ts";
 import { bridge, majoritiesRing } from "../../../src/simulation/world/network/partitions.ts";
+import { distanceOf, type LinkName } from "../../../src/simulation/world/network/sim-links.ts";
 import { defineFault, type FaultKind, ms } from "./fault-kind.ts";
 import type { Release, Stage } from "./stage.ts";
 import { target } from "./target.ts";
@@ -203,6 +204,31 @@ const slowNetwork = defineFault({
   },
 });
 
+/** One broker is in another region, where each new connection costs three round trips. */
+const distance = defineFault({
+  kind: "distance",
+  class: "network",
+  params: { on: target, roundTripMs: ms },
+  brokersMin: 2,
+  draw: (draw) => ({
+    on: draw.order()[0] as number,
+    roundTripMs: draw.prng.pick([20, 70, 150, 300]),
+    durationMs: draw.prng.between(5_000, 30_000),
+  }),
+  begin(stage, { on, roundTripMs, durationMs }) {
+    const name = stage.resolve(on)?.node.name;
+    if (name === undefined) return false;
+    const links = others(stage, name).flatMap((other): LinkName[] => [
+      [name, other],
+      [other, name],
+    ]);
+    until(stage, durationMs, `${name} is ${roundTripMs} ms away`, [
+      stage.quality(links, distanceOf(roundTripMs)),
+    ]);
+    return true;
+  },
+});
+
 /** What is sent queues up, and is delivered at once when the clog ends. */
 const clog = defineFault({
   kind: "clog",
@@ -387,6 +413,7 @@ export const networkFaults: readonly FaultKind[] = [
   resetLink,
   resetOnce,
   slowNetwork,
+  distance,
   clog,
   poorLink,
   halfOpen,

@@ -41,6 +41,7 @@ import { rebalanceStorm } from "./groups/rebalance-storm.ts";
 import { zombieMember } from "./groups/zombie-member.ts";
 import { clockJump } from "./quorum/clock-jump.ts";
 import { corruptedSnapshot } from "./quorum/corrupted-snapshot.ts";
+import { DISTANCE } from "./quorum/distance.ts";
 import { FAILED_LINKS } from "./quorum/failed-links.ts";
 import { GOLDEN } from "./quorum/golden.ts";
 import { hungController } from "./quorum/hung-controller.ts";
@@ -138,6 +139,7 @@ export const SCENARIOS: readonly Scenario[] = [
   oneWayVoter,
   partialPartition,
   ...FAILED_LINKS,
+  ...DISTANCE,
   voteAndPowerLoss,
   lostMetadataTail,
   lostMachines,

@@ -132,8 +132,7 @@ const neededWhileStuck = scenario(
     await script.produce("not on C");
     script.kill(B);
     await script.untilIsr(A, C);
-    const fenced = script.said(/^fencing a broker/).map(({ fields }) => fields?.broker);
-    script.expectEqual("the fenced brokers", fenced, [B]);
+    script.expectEqual("the fenced brokers", script.fenced, [B]);
     heal();
   },
 );

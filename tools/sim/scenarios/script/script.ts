@@ -11,6 +11,7 @@ import type { ReplicationUp } from "../../../../src/core/replica/messages.ts";
 import { startProductionBroker } from "../../../../src/simulation/cluster/production-broker.ts";
 import type { SimBroker } from "../../../../src/simulation/cluster/sim-cluster.ts";
 import type { SentMessage } from "../../../../src/simulation/world/network/network-events.ts";
+import type { LinkQuality } from "../../../../src/simulation/world/network/sim-links.ts";
 import type { LogLine } from "../../../../src/simulation/world/sim-node.ts";
 import { describe, World } from "../../../../src/simulation/world/world.ts";
 import { Cluster } from "../../cluster/cluster.ts";
@@ -32,6 +33,8 @@ export interface ScriptShape {
   readonly brokers?: number;
   /** Default 3: the first brokers; the controller is one of them. */
   readonly voters?: number;
+  /** Whether the voters hold no partitions. Default false. */
+  readonly dedicatedControllers?: boolean;
   /** Of the one partition, the preferred leader first. Default 1, 2, 3. */
   readonly replicas?: readonly BrokerId[];
   /** Default 2. */
@@ -81,7 +84,7 @@ export class Script {
 
   private constructor(shape: ScriptShape) {
     const { seed = 1, brokers = 3, voters = 3, snapshotBytes = 20 * 1024 * 1024 } = shape;
-    const { kafkaListener = false } = shape;
+    const { kafkaListener = false, dedicatedControllers = false } = shape;
     this.#shape = shape;
     this.world = new World(seed);
     this.cluster = new Cluster({
@@ -92,6 +95,7 @@ export class Script {
         properties: new Map(Object.entries(shape.properties ?? {})),
         snapshotBytes,
         kafkaListener,
+        dedicatedControllers,
       },
       // Nobody but the script moves a leader.
       startBroker: (ports, config) =>
@@ -318,6 +322,22 @@ export class Script {
     this.#links(from, to, "open", false);
   }
 
+  /** Sets the quality of the links between the two sides, in both directions. */
+  setQuality(left: readonly BrokerId[], right: readonly BrokerId[], quality: LinkQuality): void {
+    for (const from of left) {
+      for (const to of right.filter((id) => id !== from)) {
+        const [near, far] = [this.cluster.nodeOf(from), this.cluster.nodeOf(to)];
+        this.cluster.network.setQuality(
+          [
+            [near, far],
+            [far, near],
+          ],
+          quality,
+        );
+      }
+    }
+  }
+
   // ---- What is waited for ----
 
   async wait(durationMs: number): Promise<void> {
@@ -379,6 +399,11 @@ export class Script {
   /** Lines that brokers have logged so far. */
   said(pattern: RegExp): readonly LogLine[] {
     return this.#said.filter(({ message }) => pattern.test(message));
+  }
+
+  /** The brokers that a controller has fenced so far, in order. */
+  get fenced(): readonly unknown[] {
+    return this.said(/^fencing a broker/).map(({ fields }) => fields?.broker);
   }
 
   // ---- The frame of every script ----

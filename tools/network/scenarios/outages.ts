@@ -40,8 +40,9 @@ export const OUTAGES: readonly Scenario[] = [
           await sleep(1_000);
         }
         await stage.isHealthy(`after blips of ${ms} ms`);
+        // A fenced leader's locks end with it, so its jobs cannot be acknowledged.
+        if (stage.logged("fencing a broker").length === 0) stage.expectNo("failed operation");
       }
-      stage.expectNo("failed operation");
     },
   },
   {

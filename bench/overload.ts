@@ -27,6 +27,7 @@ const RETRY_MS = 1_000;
 const HEADER = { correlationId: 1, clientId: "" };
 
 interface Options {
+  readonly grpcOnly?: true;
   readonly grpcPort: number;
   readonly json?: true;
   readonly kafkaPort: number;
@@ -34,12 +35,13 @@ interface Options {
   readonly seconds: number;
 }
 
-const { grpcPort, json, kafkaPort, maxRequestSize, seconds } = new Command("overload")
+const { grpcOnly, grpcPort, json, kafkaPort, maxRequestSize, seconds } = new Command("overload")
   .description("Overload broker 1 of a new Compose cluster, and count the outcomes of writes.")
   .option("--seconds <n>", "how long the load lasts", integer(1, 600), 120)
   .option("--max-request-size <bytes>", "the SDK's maxRequestSize", integer(1e6, 16e6), 1_048_576)
   .option("--kafka-port <port>", "broker 1's Kafka port", integer(1, 65_535), 9092)
   .option("--grpc-port <port>", "broker 1's gRPC port", integer(1, 65_535), 9192)
+  .option("--grpc-only", "leave out the Kafka clients")
   .option("--json", "print JSON instead of a table")
   .parse()
   .opts<Options>();
@@ -116,7 +118,7 @@ function produce(led: readonly number[]): void {
   const topicData = [{ name: TOPIC, topicId: ZERO_UUID, partitionData }];
   const body = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData };
   const request = Buffer.concat(encodeRequest({ api: "Produce", version: 9, body, ...HEADER }));
-  repeat("Kafka request", 64, () => askKafka(kafkaPort, request));
+  repeat("Kafka request", grpcOnly ? 0 : 64, () => askKafka(kafkaPort, request));
   const record = { topic: TOPIC, value: Buffer.from(value) };
   for (let count = 0; count < 32; count++) {
     const producer = new Producer({ bootstrapServers, maxRequestSize });
@@ -127,7 +129,7 @@ function produce(led: readonly number[]): void {
 }
 
 const led = await createTopic();
-repeat("Kafka consumer", 100, () => consumeWithKafka(led));
+repeat("Kafka consumer", grpcOnly ? 0 : 100, () => consumeWithKafka(led));
 repeat("gRPC consumer", 100, () => consumeWithGrpc(led));
 produce(led);
 await sleep(seconds * 1_000);

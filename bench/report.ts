@@ -24,6 +24,16 @@ export function summarize(values: readonly number[]): Summary {
   };
 }
 
+/** Joins the values of figures that have the same name. */
+export function merged(figures: readonly Figure[]): Figure[] {
+  const byName = new Map<string, Figure>();
+  for (const figure of figures) {
+    const earlier = byName.get(figure.name)?.values ?? [];
+    byName.set(figure.name, { ...figure, values: [...earlier, ...figure.values] });
+  }
+  return [...byName.values()];
+}
+
 /** The nearest-rank quantile of sorted values. */
 export function quantile(sorted: readonly number[], share: number): number {
   const rank = Math.max(0, Math.ceil(share * sorted.length) - 1);

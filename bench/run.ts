@@ -29,6 +29,7 @@ import { levelDbFloor } from "./workloads/leveldb-floor.ts";
 import { logins } from "./workloads/logins/logins.ts";
 import { mirror } from "./workloads/mirror/mirror.ts";
 import { standby } from "./workloads/mirror/standby.ts";
+import { acrossHosts, NETWORK_WORKLOADS } from "./workloads/network/network.ts";
 import { mixedOverload, overload } from "./workloads/overload/overload.ts";
 import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
@@ -62,7 +63,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -74,7 +75,7 @@ const program = new Command("bench")
   )
   .option(
     "--baseline <directory>",
-    "with rows, clients, bullmq, idle-cpu or streams-rate: compare with this built copy of Ottla",
+    "with rows, clients, bullmq, idle-cpu, overload-mixed, overload-grpc or streams-rate: compare with this built copy of Ottla",
   )
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
@@ -98,7 +99,7 @@ const program = new Command("bench")
   .option("--ottla <host:port>", "with --peers: use a running Ottla cluster")
   .option(
     "--scale <share>",
-    "with rows, cores, remote or large: fraction of the full load; below 1 is a trial run",
+    "with rows, cores, remote, large or network-*: fraction of the full load; below 1 is a trial run",
     "1",
   )
   .option("--svg <file>", "with --peers: also write a chart to this file")
@@ -133,7 +134,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   failover: () => failover(kills),
   "slow-broker": slowBroker,
   overload: () => overload(Number(options.scale), options.against?.includes("kafka") === true),
-  "overload-mixed": () => mixedOverload(Number(options.scale)),
+  "overload-mixed": () => mixedOverload(Number(options.scale), [], options.baseline),
+  "overload-grpc": () => mixedOverload(Number(options.scale), ["--grpc-only"], options.baseline),
   logins: () => logins(runs, "light"),
   "logins-node": () => logins(runs, "node"),
   "token-groups": () => tokenGroups(runs, Number(options.scale)),
@@ -168,10 +170,12 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "streams-keys": () => streamsKeys(Number(options.scale)),
   large: () => large(runs, 40 * Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),
+  ...Object.fromEntries(NETWORK_WORKLOADS.map((name) => [name, () => acrossHosts(name, sizing)])),
 };
 
-// `large` needs 50 GB of disk, so it runs only when it is named.
-const chosen = options.only ?? Object.keys(workloads).filter((name) => name !== "large");
+// `large` needs 50 GB of disk and the network workloads need namespaces, so they must be named.
+const onRequest: readonly string[] = ["large", ...NETWORK_WORKLOADS];
+const chosen = options.only ?? Object.keys(workloads).filter((name) => !onRequest.includes(name));
 const figures: Figure[] = [];
 for (const name of chosen) {
   const workload = workloads[name];

@@ -20,13 +20,15 @@ export type Load = Pick<Task, "valueBytes" | "records" | "single"> & {
   readonly durationMs?: number;
 };
 
+type Servers = Pick<Cluster, "bootstrapServers" | "kafkaBootstrapServers">;
+
 let topicsCount = 0;
 
 export class ClientProcess implements Disposable {
-  readonly #cluster: Cluster;
+  readonly #cluster: Servers;
   readonly #child: ChildProcess;
 
-  private constructor(cluster: Cluster, { driver, directory, node }: ClientFacts) {
+  private constructor(cluster: Servers, { driver, directory, node }: ClientFacts) {
     this.#cluster = cluster;
     this.#child = fork(WORKER, [driver, directory], {
       execPath: node,
@@ -34,7 +36,7 @@ export class ClientProcess implements Disposable {
     });
   }
 
-  static async start(cluster: Cluster, facts: ClientFacts): Promise<ClientProcess> {
+  static async start(cluster: Servers, facts: ClientFacts): Promise<ClientProcess> {
     const client = new ClientProcess(cluster, facts);
     await client.#reply();
     return client;

@@ -15,7 +15,7 @@ export const PARTITIONS = 6;
 const SDK_CALL = { records: 500, inFlight: 64 } as const;
 const SINGLE_SENDS_IN_FLIGHT = 10_000;
 /** The same for every client, because each batch costs every replica an fsync. */
-const BATCH_BYTES = 512 * 1024;
+export const BATCH_BYTES = 512 * 1024;
 const KAFKA_CALL_RECORDS = 2_000;
 const FETCH_WAIT_MS = 100;
 

@@ -12,7 +12,7 @@ const FIRST_ANSWER_MS = 3_000;
 const WITHIN_MS = 120_000;
 const PERIOD_MS = 20;
 const TOPIC_ALREADY_EXISTS = 36;
-const TRANSACTION_KEY_TYPE = 1;
+const KEY_TYPES = { group: 0, transaction: 1 } as const;
 
 export interface TopicOptions {
   /** Default 6. */
@@ -62,12 +62,13 @@ export async function deleteTopic(addresses: readonly string[], name: string): P
   if (errorCode !== 0) throw new Error(`cannot delete topic ${name}: error code ${errorCode}`);
 }
 
-/** Id of the broker that coordinates a transactional id. */
-export async function transactionCoordinatorOf(
+/** Id of the broker that coordinates a group or a transactional id. */
+export async function coordinatorOf(
   addresses: readonly string[],
+  type: keyof typeof KEY_TYPES,
   key: string,
 ): Promise<number> {
-  const request = { key, keyType: TRANSACTION_KEY_TYPE, coordinatorKeys: [] };
+  const request = { key, keyType: KEY_TYPES[type], coordinatorKeys: [] };
   const { errorCode, nodeId } = await ask(
     addresses[0] as string,
     ["FindCoordinator", 3],
@@ -76,6 +77,17 @@ export async function transactionCoordinatorOf(
   );
   if (errorCode !== 0) throw new Error(`${key} has no coordinator: error code ${errorCode}`);
   return nodeId;
+}
+
+/** Id of the active controller. Kafka's metadata names a random broker instead. */
+export async function controllerOf(addresses: readonly string[]): Promise<number> {
+  const request = {
+    topics: [{ topicName: "__cluster_metadata", partitions: [{ partitionIndex: 0 }] }],
+  };
+  const { topics } = await ask(addresses[0] as string, ["DescribeQuorum", 1], request, ANSWER_MS);
+  const leader = topics[0]?.partitions[0]?.leaderId ?? -1;
+  if (leader < 0) throw new Error("the cluster has no active controller");
+  return leader;
 }
 
 /** A broker, and partitions that it leads. */
@@ -162,7 +174,7 @@ export async function firstAcknowledgement(addresses: readonly string[]): Promis
 }
 
 /** Looks up the leader of partition 0 at `address`. Returns whether it acknowledged a record. */
-async function acknowledged(address: string, topic: string): Promise<boolean> {
+export async function acknowledged(address: string, topic: string): Promise<boolean> {
   const { brokers, topics } = await describe(address, topic, FIRST_ANSWER_MS);
   const partition = topics[0]?.partitions.find(({ partitionIndex }) => partitionIndex === 0);
   const leader = brokers.find(({ nodeId }) => nodeId === partition?.leaderId);

@@ -1,6 +1,6 @@
 /** How long clients wait after `kill -9` of a broker. */
 import type { Readings } from "./comparison.ts";
-import { leaderOf, transactionCoordinatorOf } from "./kafka-requests.ts";
+import { coordinatorOf, leaderOf } from "./kafka-requests.ts";
 import { numberOf } from "./kload.ts";
 import { settle, wait } from "./programs.ts";
 import type { Subject } from "./subject.ts";
@@ -28,7 +28,7 @@ export async function killCoordinator(subject: Subject, round: number): Promise<
   await settle();
   const [output, id] = await Promise.all([
     subject.java("gap", topic, COMMIT_SECONDS),
-    killSoon(subject, (all) => transactionCoordinatorOf(all, topic)),
+    killSoon(subject, (all) => coordinatorOf(all, "transaction", topic)),
   ]);
   await subject.cluster.restart?.(id);
   return { coordinatorGap: numberOf(output, "longestGapSeconds") };

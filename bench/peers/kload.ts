@@ -54,8 +54,9 @@ export class Kload {
   }
 
   /** Produces as fast as possible for some time. */
-  async bulk(topic: string, bytes: number, seconds: number): Promise<Transfer> {
-    return transferOf(await this.#run("throughput", topic, ["-d", seconds, "-s", bytes]));
+  async bulk(topic: string, bytes: number, seconds: number, range?: Range): Promise<Transfer> {
+    const flags = ["-d", seconds, "-s", bytes, ...flagsOf(range)];
+    return transferOf(await this.#run("throughput", topic, flags));
   }
 
   /** Reads every partition from its start. */

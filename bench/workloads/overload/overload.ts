@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
 import {
+  type Build,
   type RunningCluster,
   startBuild,
   startKafka,
@@ -21,6 +22,7 @@ import {
   type Leader,
   leadersOf,
 } from "../../peers/kafka-requests.ts";
+import { residentMegabytes } from "../../peers/programs.ts";
 import { launcherOf } from "../../peers/toolchain.ts";
 import { type Figure, summarize } from "../../report.ts";
 import { type Backlog, produceFrame, startProducer, startReader, write } from "./clients.ts";
@@ -56,24 +58,55 @@ export async function overload(scale: number, withKafka: boolean): Promise<Figur
 }
 
 /** Runs `bench/overload.ts` with the SDK's default request size, and with 8 MB. */
-export async function mixedOverload(scale: number): Promise<Figure[]> {
+export async function mixedOverload(
+  scale: number,
+  flags: readonly string[],
+  baseline?: string,
+): Promise<Figure[]> {
   const figures: Figure[] = [];
   for (const bytes of [1_048_576, 8_000_000]) {
-    const cluster = await startBuild(THIS_BUILD);
+    const title = `maxRequestSize ${bytes}`;
+    const load = [
+      ...flags,
+      `--seconds=${Math.ceil(MIXED_SECONDS * scale)}`,
+      `--max-request-size=${bytes}`,
+    ];
+    figures.push(...(await fillMemory(THIS_BUILD, title, load)));
+    if (baseline === undefined) continue;
+    figures.push(...(await fillMemory({ directory: baseline }, `${title}, baseline`, load)));
+  }
+  return figures;
+}
+
+/** The peak memory of the overloaded broker, and the outcomes of the requests. */
+async function fillMemory(
+  build: Build,
+  title: string,
+  flags: readonly string[],
+): Promise<Figure[]> {
+  const cluster = await startBuild(build);
+  try {
     const portOf = ([address]: readonly string[]): string => new URL(`tcp://${address}`).port;
     const { stdout } = await promisify(execFile)(process.execPath, [
       fileURLToPath(new URL("../../overload.js", import.meta.url)),
       "--json",
-      `--seconds=${Math.ceil(MIXED_SECONDS * scale)}`,
-      `--max-request-size=${bytes}`,
+      ...flags,
       `--kafka-port=${portOf(cluster.kafkaBootstrapServers)}`,
       `--grpc-port=${portOf(cluster.bootstrapServers)}`,
-    ]).finally(() => cluster.stop({ graceful: false }));
-    for (const [outcome, count] of Object.entries<number>(JSON.parse(stdout))) {
-      figures.push({ name: `maxRequestSize ${bytes}: ${outcome}`, unit: "", values: [count] });
-    }
+    ]);
+    const peak = residentMegabytes([cluster.pidOf(1) as number], "VmHWM");
+    const outcomes = Object.entries<number>(JSON.parse(stdout));
+    return [
+      { name: `${title}: peak memory`, unit: "MB", values: [peak] },
+      ...outcomes.map(([name, count]) => ({
+        name: `${title}: ${name}`,
+        unit: "",
+        values: [count],
+      })),
+    ];
+  } finally {
+    await cluster.stop({ graceful: false });
   }
-  return figures;
 }
 
 interface Result {

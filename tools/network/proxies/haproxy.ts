@@ -9,6 +9,8 @@ export const HAPROXY: ProxyProgram = {
 global
   maxconn 400
 defaults
+  # Without it, every third request to a balanced port fails while a broker is down.
+  option redispatch 1
   timeout connect 5s
   timeout client 50s
   timeout server 50s

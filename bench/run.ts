@@ -36,6 +36,7 @@ import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
 import { smallBackups } from "./workloads/remote/small-backups.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
+import { sdkBuilds } from "./workloads/sdk-builds.ts";
 import { simulation } from "./workloads/simulation.ts";
 import { slowBroker } from "./workloads/slow-broker.ts";
 import {
@@ -63,7 +64,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -75,7 +76,7 @@ const program = new Command("bench")
   )
   .option(
     "--baseline <directory>",
-    "with rows, clients, bullmq, idle-cpu, overload-mixed, overload-grpc or streams-rate: compare with this built copy of Ottla",
+    "with rows, clients, sdk-builds, bullmq, idle-cpu, overload-mixed, overload-grpc or streams-rate: compare with this built copy of Ottla",
   )
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
@@ -121,6 +122,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   throughput: () => throughput(runs),
   "batch-size": () => batchSizes(runs),
   clients: () => clients(runs, options.baseline),
+  "sdk-builds": () => sdkBuilds(runs, options.baseline),
   http: () => http(runs),
   registry: () => registry(runs),
   apply: () => applyCheck(runs, Number(options.scale)),
@@ -173,8 +175,8 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   ...Object.fromEntries(NETWORK_WORKLOADS.map((name) => [name, () => acrossHosts(name, sizing)])),
 };
 
-// `large` needs 50 GB of disk and the network workloads need namespaces, so they must be named.
-const onRequest: readonly string[] = ["large", ...NETWORK_WORKLOADS];
+// These run only when they are named, because they need 50 GB of disk, a baseline, or namespaces.
+const onRequest: readonly string[] = ["large", "sdk-builds", ...NETWORK_WORKLOADS];
 const chosen = options.only ?? Object.keys(workloads).filter((name) => !onRequest.includes(name));
 const figures: Figure[] = [];
 for (const name of chosen) {

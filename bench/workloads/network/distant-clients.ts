@@ -2,11 +2,11 @@
 import { PACKAGE_ROOT } from "../../../src/adapters/system/package-root.ts";
 import { ClientProcess } from "../../clients/client-process.ts";
 import { BATCH_BYTES, PARTITIONS } from "../../clients/drivers.ts";
+import { inTurn } from "../../in-turn.ts";
 import { createTopic } from "../../peers/kafka-requests.ts";
 import { Kload } from "../../peers/kload.ts";
 import { kloadProgram } from "../../peers/toolchain.ts";
 import type { Figure } from "../../report.ts";
-import { inTurn } from "./in-turn.ts";
 import { ROUND_TRIPS_MS, type Site, startOttla } from "./site.ts";
 
 const VALUE_BYTES = 1_024;

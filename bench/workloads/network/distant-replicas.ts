@@ -1,9 +1,10 @@
 /** Writes with acks=all to brokers that are far from each other, but close to the producers. */
+
+import { inTurn, type Side } from "../../in-turn.ts";
 import { createTopic } from "../../peers/kafka-requests.ts";
 import { Kload } from "../../peers/kload.ts";
 import { kloadProgram } from "../../peers/toolchain.ts";
 import type { Figure } from "../../report.ts";
-import { inTurn, type Side } from "./in-turn.ts";
 import { type Brokers, ROUND_TRIPS_MS, type Site, startKafka, startOttla } from "./site.ts";
 
 const VALUE_BYTES = 1_024;

@@ -1,6 +1,6 @@
 /** Measures two sides one after the other. */
-import { settle } from "../../peers/programs.ts";
-import type { Figure } from "../../report.ts";
+import { settle } from "./peers/programs.ts";
+import type { Figure } from "./report.ts";
 
 /** A name, and a function that measures a rate in MB/s. */
 export type Side = readonly [name: string, measure: () => Promise<number>];

@@ -444,14 +444,26 @@ describe("partitions that are delivered side by side", () => {
     bench.fetched(handle, batch(0, 5, 150));
     expect(bench.drain().requests.flatMap(({ stop }) => stop)).toEqual([]);
     bench.fetched(handle, batch(5, 5, 150));
+    bench.fetched(handle, batch(10, 5, 150));
     const [request] = bench.drain().requests;
     expect(request).toMatchObject({ stop: [handle], start: [] });
-    bench.fetched(handle, batch(10, 5, 150));
+    bench.fetched(handle, batch(15, 5, 150));
     bench.core.next();
     expect(startsOf(bench)).toEqual([]);
     bench.core.next();
-    // What came after the stop was dropped.
+    // What came beyond the share was dropped.
     expect(startsOf(bench)).toMatchObject([{ offset: 10 }]);
+  });
+
+  it("lose no batch above their share if a handler takes each before the next arrives", () => {
+    const bench = new Bench();
+    const handle = bench.start(0);
+    bench.core.setConcurrency(8);
+    for (const offset of [0, 10, 20]) {
+      bench.fetched(handle, batch(offset, 10, 150));
+      expect(bench.drain().requests.flatMap(({ stop }) => stop)).toEqual([]);
+      expect(bench.core.next()?.batch.header.baseOffset).toBe(offset);
+    }
   });
 
   it("have no share any more when they are delivered one after the other", () => {
@@ -459,6 +471,7 @@ describe("partitions that are delivered side by side", () => {
     const handle = bench.start(0);
     bench.core.setConcurrency(2);
     bench.fetched(handle, batch(0, 10, 150));
+    bench.fetched(handle, batch(10, 10, 150));
     expect(startsOf(bench)).toEqual([]);
     bench.core.setConcurrency(1);
     expect(startsOf(bench)).toMatchObject([{ offset: 10 }]);

@@ -270,7 +270,8 @@ export class FetchCore {
     stream.heardMs = nowMs;
     for (const data of fetched) {
       const state = this.#fetches.get(data.handle);
-      if (state === undefined) stream.window.onDiscarded(data.batches.length);
+      if (state === undefined || this.#stopIfOverShare(state, data, stream))
+        stream.window.onDiscarded(data.batches.length);
       else if (data.preferredReadReplica !== undefined)
         this.#onRedirect(state, data.preferredReadReplica, nowMs);
       else if (data.error === undefined) this.#onBatches(state, data, brokerId, stream);
@@ -514,10 +515,19 @@ export class FetchCore {
       stream.window.onBuffered(batch.bytes.length);
       this.#buffer.add(state, batch, brokerId, stream.heardMs);
     }
+  }
+
+  /**
+   * Stops a partition that still holds more than its share when further batches arrive. A stop wastes
+   * what the broker has sent meanwhile, so a large batch that a handler takes in time causes none.
+   */
+  #stopIfOverShare(state: PartitionState, data: FetchedData, stream: Stream): boolean {
+    if (this.#concurrency === 1 || data.batches.length === 0) return false;
     const shareBytes = Math.floor(stream.window.sizeBytes / (2 * this.#concurrency));
-    if (this.#concurrency === 1 || state.readyBytes <= shareBytes || state.handle === 0) return;
+    if (state.readyBytes <= shareBytes) return false;
     this.#fetches.stop(state);
     state.resumeBytes = Math.floor(shareBytes / 2);
+    return true;
   }
 
   #onFetchError(

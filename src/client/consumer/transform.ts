@@ -6,6 +6,7 @@ import { onAbort } from "../../adapters/system/on-abort.ts";
 import type { Producer } from "../producer/producer.ts";
 import { invalid } from "./arguments.ts";
 import type { Message } from "./core/messages.ts";
+import { TransactionSize } from "./core/transaction-size.ts";
 import { TransformInputs } from "./core/transform-inputs.ts";
 import type { BatchLimits } from "./cursor.ts";
 import { isAssigned, moveTo } from "./failures.ts";
@@ -24,6 +25,7 @@ type Handler<Key, Value> = Intake<Item<Key, Value>>["handle"];
 
 export class Transformer<Key, Value> {
   readonly #parts: TransformParts<Key, Value>;
+  readonly #size = new TransactionSize();
   /** The input of a commit whose outcome is unknown. Reading cannot continue until it is known. */
   #inDoubt: TransformInputs | undefined;
   #isRunning = false;
@@ -79,18 +81,27 @@ export class Transformer<Key, Value> {
     limits: BatchLimits | undefined,
     signal: AbortSignal,
   ): Intake<Item<Key, Value>> {
-    const { group, iterators } = this.#parts;
+    const { cluster, group, iterators } = this.#parts;
     const settings = { cursor: undefined, limits, signal, yieldsErrors: false };
     const { delivery, items } = iterators.open(settings);
     const inputs = new TransformInputs();
+    let transaction: Output | undefined;
+    let endingSinceMs: number | undefined;
     return {
       next: async () => {
+        if (this.#size.isReached(transaction?.recordsCount ?? 0)) return undefined;
         const { done, value } = await items.next();
         if (done === true) return undefined;
         if (delivery.state !== undefined) inputs.add(delivery.state, delivery.from);
         return value;
       },
-      handle,
+      handle: (item, output) => {
+        transaction = output;
+        return handle(item, output);
+      },
+      beforeCommit: async () => {
+        endingSinceMs = cluster.nowMs();
+      },
       partitions: () => inputs.ranges().map(({ state }) => state),
       commits: () => inputs.commits(),
       onCommitted: () => group.offsets.onCommitted(inputs.ranges()),
@@ -98,7 +109,13 @@ export class Transformer<Key, Value> {
         this.#rewind(inputs);
         if (isInDoubt) this.#inDoubt = inputs;
       },
-      close: () => items.return?.(),
+      close: () => {
+        if (transaction !== undefined && endingSinceMs !== undefined) {
+          const { recordsCount, timeoutMs } = transaction;
+          this.#size.onEnded(recordsCount, cluster.nowMs() - endingSinceMs, timeoutMs);
+        }
+        return items.return?.();
+      },
     };
   }
 

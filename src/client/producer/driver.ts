@@ -173,7 +173,7 @@ export class ProducerDriver {
     for (const batch of effects.compress) this.#compress(batch);
     this.#settle(effects.settled);
     for (const brokerId of effects.hungBrokers) {
-      const message = `broker ${brokerId} did not answer within ${this.#options.core.requestTimeoutMs} ms`;
+      const message = `broker ${brokerId} did not answer in time (requestTimeoutMs is ${this.#options.core.requestTimeoutMs})`;
       this.#dropStream(brokerId, new OttlaError("REQUEST_TIMED_OUT", message));
     }
     if (effects.metadataWanted) this.#wantMetadata();

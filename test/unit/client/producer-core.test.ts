@@ -643,3 +643,40 @@ it.each([
     expect(batch.error?.code).toBe(code);
   },
 );
+
+describe("a slow link", () => {
+  it("times out no batch while the broker answers the ones before it", () => {
+    const bench = new Bench();
+    const batches = ["a", "b", "c", "d"].map((text) => bench.send(text));
+    for (const [offset, batch] of batches.slice(0, 3).entries()) {
+      expect(bench.drain(2_000).hungBrokers).toEqual([]);
+      bench.answer(batch, offset);
+    }
+    expect(bench.drain(2_999).hungBrokers).toEqual([]);
+    expect(bench.drain(1).hungBrokers).toEqual([1]);
+    expect(bench.sent).toHaveLength(4);
+  });
+
+  it("keeps a request that the broker is receiving, until its records expire", () => {
+    const bench = new Bench();
+    const batch = bench.send("large");
+    while (bench.nowMs < 9_500) {
+      expect(bench.drain(500)).toMatchObject({ hungBrokers: [], metadataWanted: false });
+      bench.core.onThrottled(1, bench.nowMs);
+    }
+    expect(bench.drain(500).hungBrokers).toEqual([1]);
+    expect(batch.error?.code).toBe("DELIVERY_TIMED_OUT");
+  });
+
+  it.each([
+    [true, [1]],
+    [false, []],
+  ])("drops the stream at an abort only if it is delayed (%s)", (isDelayed, dropped) => {
+    const bench = new Bench({ transactional: true });
+    bench.send("aborted");
+    bench.drain(500);
+    if (isDelayed) bench.core.onThrottled(1, bench.nowMs);
+    bench.core.failAll(new OttlaError("TRANSACTION_ABORTED", "too late"));
+    expect(bench.drain().hungBrokers).toEqual(dropped);
+  });
+});

@@ -105,7 +105,7 @@ export interface ProducerEffects<Attachment> {
   /** Some partition has no usable leader. */
   readonly metadataWanted: boolean;
   readonly identityWanted: boolean;
-  /** Brokers that left a request unanswered for `requestTimeoutMs`. */
+  /** Brokers whose stream must be dropped, because they are silent or it holds failed batches. */
   readonly hungBrokers: readonly BrokerId[];
   /** The latest time for the next `drain`; Infinity if only an event requires one. */
   readonly wakeAtMs: number;
@@ -197,9 +197,14 @@ export class ProducerCore<Attachment> {
   readonly #active = new Set<BatchQueue<Attachment>>();
   readonly #unsettled = new Set<ProducerBatch<Attachment>>();
   readonly #down = new Set<BrokerId>();
+  /** When each broker last answered a batch or sent a notice, and when it last sent a notice. */
+  readonly #heardMs = new Map<BrokerId, number>();
+  readonly #throttledMs = new Map<BrokerId, number>();
   readonly #limits = new SendLimits((brokerId) => this.#unansweredBytes(brokerId));
   #settled: ProducerBatch<Attachment>[] = [];
   #compress: ProducerBatch<Attachment>[] = [];
+  /** Batches that have failed in flight since the last drain. */
+  readonly #abandoned: ProducerBatch<Attachment>[] = [];
   #identity: ProducerIdentity | undefined;
   #usedBytes = 0;
   #nextOrder = 1;
@@ -383,13 +388,12 @@ export class ProducerCore<Attachment> {
     }
   }
 
-  /** The broker is alive, but a quota keeps it from reading. Its request timeouts start again. */
+  /** The broker is alive, but a quota or a slow link delays its requests. */
   onThrottled(brokerId: BrokerId, nowMs: number): void {
     // Sends that resolve early would otherwise fill the network's buffers.
     if (this.#options.atMostOnce) this.#limits.onOverloaded(brokerId, nowMs);
-    for (const { inFlight } of this.#active) {
-      for (const batch of inFlight) if (batch.sentTo === brokerId) batch.sentMs = nowMs;
-    }
+    this.#heardMs.set(brokerId, nowMs);
+    this.#throttledMs.set(brokerId, nowMs);
   }
 
   /** With acks 0, the network has taken the batch. */
@@ -412,6 +416,7 @@ export class ProducerCore<Attachment> {
     if (batch.state !== "in-flight" || batch.attempt !== attempt) return;
     const { queue } = batch;
     const { error } = outcome;
+    this.#heardMs.set(batch.sentTo, nowMs);
     if (error === undefined) {
       queue.failingSinceMs = undefined;
       queue.lastError = undefined;
@@ -500,6 +505,11 @@ export class ProducerCore<Attachment> {
       const dueMs = this.#sealIfDue(queue, nowMs, pressed);
       wakeAtMs = Math.min(wakeAtMs, dueMs);
       sendable.push(queue);
+    }
+    // Failed batches would pile up in a delayed stream, and all later ones would fail behind them.
+    for (const { sentMs, sentTo } of this.#abandoned.splice(0)) {
+      const isDelayed = (this.#throttledMs.get(sentTo) ?? sentMs) > sentMs;
+      if (isDelayed || nowMs - sentMs >= this.#options.requestTimeoutMs) hung.add(sentTo);
     }
     const sends = this.#collect(sendable, nowMs);
     if (sends.length > 0) wakeAtMs = Math.min(wakeAtMs, nowMs + this.#options.stallMs);
@@ -677,7 +687,10 @@ export class ProducerCore<Attachment> {
     }
   }
 
-  /** Checks in-flight batches for stalls. Returns when to check again. */
+  /**
+   * Checks in-flight batches for stalls. Returns when to check again. The request timeout counts only
+   * the broker's silence, because a batch may wait in the stream behind a whole buffer of others.
+   */
   #checkInFlight(queue: BatchQueue<Attachment>, nowMs: number, hung: Set<BrokerId>): number {
     const { stallMs, requestTimeoutMs } = this.#options;
     const first = queue.inFlight[0];
@@ -686,12 +699,14 @@ export class ProducerCore<Attachment> {
     if (nowMs - first.sentMs < stallMs) return first.sentMs + stallMs;
     let nextMs = Number.POSITIVE_INFINITY;
     for (const batch of [...queue.inFlight]) {
-      const age = nowMs - batch.sentMs;
+      const { sentMs, sentTo } = batch;
+      const age = nowMs - Math.max(sentMs, this.#throttledMs.get(sentTo) ?? sentMs);
       if (age < stallMs) {
-        nextMs = Math.min(nextMs, batch.sentMs + stallMs);
+        nextMs = Math.min(nextMs, nowMs - age + stallMs);
         continue;
       }
-      if (age >= requestTimeoutMs) hung.add(batch.sentTo);
+      const timeoutAtMs = Math.max(sentMs, this.#heardMs.get(sentTo) ?? sentMs) + requestTimeoutMs;
+      if (nowMs >= timeoutAtMs) hung.add(sentTo);
       // A frozen broker keeps its connection, so its batches are retried only once another leader
       // is known.
       if (queue.leader !== batch.sentTo) {
@@ -699,7 +714,7 @@ export class ProducerCore<Attachment> {
         this.#retryLater(batch, new OttlaError("NETWORK_EXCEPTION", message), true, nowMs);
         queue.retryAtMs = nowMs;
       } else queue.leaderSuspect = true;
-      nextMs = Math.min(nextMs, Math.max(nowMs + stallMs, batch.sentMs + requestTimeoutMs));
+      nextMs = Math.min(nextMs, Math.max(nowMs + stallMs, timeoutAtMs));
     }
     return nextMs;
   }
@@ -809,6 +824,7 @@ export class ProducerCore<Attachment> {
 
   /** `answered` is true if the last attempt got a response. */
   #fail(batch: ProducerBatch<Attachment>, error: OttlaError, answered = false): void {
+    if (batch.state === "in-flight" && !answered) this.#abandoned.push(batch);
     const mayArrive = batch.mayBeWritten || (batch.state === "in-flight" && !answered);
     if (mayArrive && batch.identity !== undefined && batch.identity === batch.queue.identity) {
       batch.queue.uncertainOrder = Math.max(batch.queue.uncertainOrder, batch.place.order);

@@ -13,7 +13,10 @@ export interface ClientOptions extends ObservabilityOptions, SecurityOptions {
   readonly bootstrapServers: string | readonly string[];
   /** Names the application to brokers. It prefixes a group's member id. Default "ottla". */
   readonly clientId?: string | undefined;
-  /** Timeout of one request, in ms. Default 30,000. */
+  /**
+   * Timeout of one request, in ms. For a producer's batches and a queue's jobs it counts only the time in
+   * which the broker is silent, so a slow link does not cause it. Default 30,000.
+   */
   readonly requestTimeoutMs?: number | undefined;
   /**
    * Timeout of the first connection only, in ms. It causes NO_BROKER_REACHABLE. Default 5,000, or the

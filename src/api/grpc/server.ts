@@ -1,5 +1,6 @@
 /** The gRPC server: the public API on one of the broker's listeners. */
 
+import type { Http2Stream } from "node:http2";
 import {
   type ChannelOptions,
   Metadata,
@@ -8,6 +9,7 @@ import {
   type ServerUnaryCall,
   type sendUnaryData,
 } from "@grpc/grpc-js";
+import { streamOf } from "../../adapters/grpc/cut-off.ts";
 import { DirectWriter, inPieces } from "../../adapters/grpc/direct-writer.ts";
 import { type Acceptor, closeServer, listenOn } from "../../adapters/grpc/listener.ts";
 import { encodeWithin, type MessageType } from "../../adapters/grpc/messages.ts";
@@ -232,6 +234,7 @@ class GrpcServices {
   #open<Request>(call: ServerDuplexStream<unknown, Buffer>): BidiStream<Request> {
     readOneAhead(call);
     const stream = new BidiStream<Request>(call, this.#options.ports, {
+      http2Stream: streamOf(call) as Http2Stream,
       onTaken: this.#requestMemory.countMessages(call),
       onQueued: (bytes) => this.#answerMemory.onQueued(bytes),
     });

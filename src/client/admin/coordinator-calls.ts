@@ -7,7 +7,7 @@ import type { BrokerId } from "../../core/model/ids.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import type { ErrorMessage } from "../cluster/messages.ts";
-import type { CallOptions, Connection } from "../cluster/transport.ts";
+import { attemptOf, type CallOptions, type Connection } from "../cluster/transport.ts";
 import { errorFrom } from "../errors.ts";
 
 export interface GroupResult {
@@ -17,7 +17,7 @@ export interface GroupResult {
 
 export interface CoordinatorCall<Result extends GroupResult> {
   readonly groupIds: readonly string[];
-  /** How long to wait for one coordinator before looking it up again. */
+  /** How long to wait for a silent coordinator before looking it up again. */
   readonly attemptMs: number;
   readonly send: (
     connection: Connection,
@@ -79,9 +79,10 @@ export async function callCoordinators<Result extends GroupResult>(
       chunks(groupIds).map(async (some) => {
         const connection = cluster.connection(brokerId);
         if (connection === undefined) return;
-        const timeoutMs = Math.min(leftMs, call.attemptMs, cluster.options.requestTimeoutMs);
+        const timeoutMs = Math.min(leftMs, cluster.options.requestTimeoutMs);
+        const attempt = attemptOf({ ...options, timeoutMs }, call.attemptMs, spentMs);
         try {
-          const answers = await call.send(connection, some, { ...options, timeoutMs }, brokerId);
+          const answers = await call.send(connection, some, attempt, brokerId);
           for (const answer of answers) {
             if (answer.error === null) results.set(answer.groupId, answer);
             else refused(answer.groupId, errorFrom(answer.error));

@@ -8,7 +8,7 @@ import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import { type ClusterClient, RETRY_LIMITS } from "../cluster/cluster-client.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";
-import type { CallOptions, Connection } from "../cluster/transport.ts";
+import { attemptOf, type CallOptions, type Connection } from "../cluster/transport.ts";
 import { errorFrom } from "../errors.ts";
 import { type GroupState, type GroupType, groupTypeOf } from "./group-admin.ts";
 
@@ -126,9 +126,9 @@ async function ask(
   states: readonly GroupState[],
   options: CallOptions,
 ): Promise<{ readonly groups: readonly GroupListing[]; readonly error: OttlaError | undefined }> {
-  const timeoutMs = Math.min(options.timeoutMs, QUICK_ATTEMPT_MS);
+  const attempt = attemptOf(options, QUICK_ATTEMPT_MS);
   try {
-    const answer = await connection.call("ListGroups", { states }, { ...options, timeoutMs });
+    const answer = await connection.call("ListGroups", { states }, attempt);
     const error = answer.error === null ? undefined : errorFrom(answer.error, `broker ${id}: `);
     const groups = answer.groups.map(({ groupId, members, protocolType, state, type }) => {
       return {

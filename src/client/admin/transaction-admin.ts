@@ -8,7 +8,7 @@ import { CoordinatorLink } from "../cluster/coordinator-link.ts";
 import { retryDelayMs } from "../cluster/core/retry-delay.ts";
 import { callLeaders, QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";
 import type { DescribedTransactionMessage, ListTransactionsRequest } from "../cluster/messages.ts";
-import type { CallOptions as Call } from "../cluster/transport.ts";
+import { attemptOf, type CallOptions as Call } from "../cluster/transport.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import { errorFrom, throwIf } from "../errors.ts";
 import { isTransient } from "../producer/core/transaction-core.ts";
@@ -118,7 +118,7 @@ async function listOnce(
   const asked = isHidden
     ? brokers.map(({ id }) => id)
     : topic.partitions.map(({ leader }) => leader);
-  const call = { ...options, timeoutMs: Math.min(options.timeoutMs, QUICK_ATTEMPT_MS) };
+  const call = attemptOf(options, QUICK_ATTEMPT_MS);
   const lists = await Promise.all(
     [...new Set(asked)].map(async (leader) => {
       const connection = leader === NONE ? undefined : cluster.connection(leader);

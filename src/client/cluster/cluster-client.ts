@@ -25,18 +25,21 @@ import { type BrokerAddress, MetadataCache, type TopicMetadata } from "./core/me
 import { type RetryLimits, retryDelayMs } from "./core/retry-delay.ts";
 import { TopicUses } from "./core/topic-uses.ts";
 import type { LeaderHintMessage, MetadataResponse, UnaryCalls, UnaryName } from "./messages.ts";
-import type { CallOptions, Connection } from "./transport.ts";
+import type { AttemptOptions, CallOptions, Connection } from "./transport.ts";
 
 /** Bounds of the backoff between attempts to find a leader or a broker. */
 export const RETRY_LIMITS: RetryLimits = { minMs: 20, maxMs: 250 };
-/** If a broker has not answered after this long, the request also goes to a second broker. */
+/** If a broker has not begun to answer after this long, the request also goes to a second broker. */
 const HEDGE_MS = 300;
 /**
  * A failed broker ranks behind brokers whose answers were unhelpful up to this long after the
  * failure.
  */
 const FAILED_MS = 1_000;
-/** Timeout of one attempt at a request that any broker can answer. */
+/**
+ * How long a broker may be silent in one attempt at a request that any broker can answer. It doubles
+ * after a round in which every broker timed out, because the link is then the likely cause.
+ */
 const ATTEMPT_MS = 2_000;
 /** `status()` sends a request in the background at most this often. */
 export const PROBE_INTERVAL_MS = 1_000;
@@ -155,8 +158,10 @@ export class ClusterClient {
     // It says more than a later timeout, or another broker that is down.
     let refusal: OttlaError | undefined;
     let patienceMs = Math.min(options.timeoutMs, connectTimeoutMs);
+    let attemptMs = options.hedge ? ATTEMPT_MS : Number.POSITIVE_INFINITY;
     for (;;) {
       let triedCount = 0;
+      let lateCount = 0;
       const spentMs = this.nowMs() - startMs;
       if (this.#known) patienceMs = options.timeoutMs;
       let lastError: OttlaError | undefined;
@@ -167,9 +172,16 @@ export class ClusterClient {
         triedCount++;
         tried.add(formatAddress(address));
         try {
-          return await this.#attempt(address, name, request, options, Math.max(restMs, 1));
+          const limitMs = Math.max(options.timeoutMs - (this.nowMs() - startMs), 1);
+          const attempt = {
+            ...options,
+            timeoutMs: Math.min(Math.max(restMs, 1), attemptMs),
+            limitMs,
+          };
+          return await this.#attempt(address, name, request, attempt);
         } catch (thrown) {
           lastError = toOttlaError(thrown);
+          if (lastError.code === "REQUEST_TIMED_OUT") lateCount++;
           if (lastError.code === "BROKER_NOT_AVAILABLE") refusal = lastError;
           // A change that timed out may have been applied, and a retry would apply it twice.
           const isUnknown = lastError.code === "REQUEST_TIMED_OUT" && !options.hedge;
@@ -178,6 +190,7 @@ export class ClusterClient {
             patienceMs = options.timeoutMs;
         }
       }
+      if (lateCount === triedCount) attemptMs *= 2;
       const waitMs = retryDelayMs(spentMs, RETRY_LIMITS);
       if (patienceMs - (this.nowMs() - startMs) <= waitMs) {
         const error = this.#unreachable(name, [...tried], patienceMs, refusal ?? lastError);
@@ -290,20 +303,21 @@ export class ClusterClient {
     address: BrokerAddress,
     name: Name,
     request: UnaryCalls[Name]["request"],
-    options: FindOptions,
-    restMs: number,
+    options: FindOptions & AttemptOptions,
   ): Promise<UnaryCalls[Name]["response"]> {
-    const timeoutMs = options.hedge ? Math.min(restMs, ATTEMPT_MS) : restMs;
-    const first = this.#call(address, name, request, { timeoutMs, signal: options.signal });
-    const other = options.hedge
-      ? this.#candidates().find((each) => !same(each, address))
-      : undefined;
+    const { limitMs, signal, timeoutMs } = options;
+    if (!options.hedge) return await this.#call(address, name, request, { signal, timeoutMs });
+    const attempt = { signal, timeoutMs, limitMs };
+    let hedge: Timer | undefined;
+    // A second copy of a large answer would only take half of the link.
+    const onReceiving = (): void => hedge?.cancel();
+    const first = this.#call(address, name, request, { ...attempt, onReceiving });
+    const other = this.#candidates().find((each) => !same(each, address));
     if (other === undefined) return await first;
     let ended = false;
-    let hedge: Timer | undefined;
     const second = new Promise<UnaryCalls[Name]["response"]>((resolve) => {
       hedge = this.environment.timers.after(HEDGE_MS, () => {
-        this.#call(other, name, request, { timeoutMs, signal: options.signal }).then(
+        this.#call(other, name, request, attempt).then(
           (answer) => {
             // The first broker has not answered yet, so it is asked last from now on.
             if (!ended) this.#failedAtMs.set(formatAddress(address), this.nowMs());
@@ -327,7 +341,7 @@ export class ClusterClient {
     address: BrokerAddress,
     name: Name,
     request: UnaryCalls[Name]["request"],
-    options: CallOptions,
+    options: AttemptOptions,
   ): Promise<UnaryCalls[Name]["response"]> {
     const key = formatAddress(address);
     try {

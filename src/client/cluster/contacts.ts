@@ -55,13 +55,18 @@ export class Contacts {
   watch(address: string, connection: Connection): Connection {
     const contact: Contact = { address, connected: undefined, lastContactAt: null };
     this.#contacts.set(address, contact);
-    const answered = (): void => this.#onAnswer(contact);
+    let answersCount = 0;
+    const answered = (): void => {
+      answersCount++;
+      this.#onAnswer(contact);
+    };
     const failed = (error: unknown): void => this.#onFailure(contact, error);
     const watched = <Response>(events: StreamEvents<Response>): StreamEvents<Response> => ({
       onMessage: (response) => {
         answered();
         events.onMessage(response);
       },
+      onReceiving: events.onReceiving,
       onEnd: (error, isClean) => {
         if (isClean !== true) failed(error);
         events.onEnd(error, isClean);
@@ -70,7 +75,12 @@ export class Contacts {
     return {
       call: (name, request, options) => {
         const response = connection.call(name, request, options);
-        response.then(answered, failed);
+        const before = answersCount;
+        response.then(answered, (error: unknown) => {
+          // A broker that has answered something else meanwhile is slow, but still connected.
+          const isLate = error instanceof OttlaError && error.code === "REQUEST_TIMED_OUT";
+          if (!isLate || answersCount === before) failed(error);
+        });
         return response;
       },
       openProduce: (events) => connection.openProduce(watched(events)),

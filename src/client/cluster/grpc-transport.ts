@@ -2,9 +2,10 @@
  * The transport over gRPC. Calls and streams to a broker share a connection, but fetches and queues
  * have their own, so that no commit or heartbeat waits behind their records.
  */
-import { type Client, Metadata, type ServiceError } from "@grpc/grpc-js";
+import { type Client, Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { DialingClient } from "../../adapters/http2/dialing-client.ts";
 import type { KeepaliveTiming } from "../../adapters/http2/keepalive.ts";
+import { watchAttempt, watchResponses } from "../../adapters/http2/receiving.ts";
 import { onAbort } from "../../adapters/system/on-abort.ts";
 import { formatAddress } from "../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -30,7 +31,7 @@ import type {
   UnaryName,
 } from "./messages.ts";
 import type {
-  CallOptions,
+  AttemptOptions,
   ClientStream,
   Connection,
   ProduceStream,
@@ -117,7 +118,7 @@ class GrpcConnection implements Connection {
   call<Name extends UnaryName>(
     name: Name,
     request: UnaryCalls[Name]["request"],
-    options: CallOptions,
+    options: AttemptOptions,
   ): Promise<UnaryCalls[Name]["response"]> {
     const { login } = this.#security;
     if (login?.isRenewable !== true) return this.#call(name, request, options);
@@ -133,9 +134,9 @@ class GrpcConnection implements Connection {
   #call<Name extends UnaryName>(
     name: Name,
     request: UnaryCalls[Name]["request"],
-    options: CallOptions,
+    options: AttemptOptions,
   ): Promise<UnaryCalls[Name]["response"]> {
-    const { signal, timeoutMs } = options;
+    const { signal, timeoutMs, limitMs = timeoutMs } = options;
     return new Promise((resolve, reject) => {
       if (signal?.aborted === true) {
         reject(abortedError(signal));
@@ -154,7 +155,7 @@ class GrpcConnection implements Connection {
         deserializer(name),
         request,
         this.#metadata,
-        { deadline: this.#clock.wallMs() + timeoutMs },
+        { deadline: this.#clock.wallMs() + Math.max(timeoutMs, limitMs) },
         (error, response) => {
           forget?.();
           if (error === null) this.#security.hasWorked = true;
@@ -165,6 +166,11 @@ class GrpcConnection implements Connection {
         },
       );
       const forget = signal === undefined ? undefined : onAbort(signal, () => call.cancel());
+      if (limitMs <= timeoutMs) return;
+      watchAttempt(call, this.#clock, options, () => {
+        const details = `nothing arrived for ${Math.round(timeoutMs)} ms`;
+        call.call?.cancelWithStatus(status.DEADLINE_EXCEEDED, details);
+      });
     });
   }
 
@@ -188,6 +194,7 @@ class GrpcConnection implements Connection {
     const own = this.#another(SHARE_KEEPALIVE);
     const stream = own.#open("ShareSession", {
       onMessage: (response) => events.onMessage(response),
+      onReceiving: events.onReceiving,
       onEnd: (error) => {
         own.close();
         events.onEnd(error);
@@ -298,6 +305,8 @@ class GrpcConnection implements Connection {
     call.on("data", (response: Calls[Name]["response"]) => {
       if (!ended) events.onMessage(response);
     });
+    if (events.onReceiving !== undefined)
+      watchResponses(call, this.#clock, () => (ended ? undefined : events.onReceiving?.()));
     call.on("error", (error: ServiceError) => end(this.#onError(error, name)));
     call.on("end", () => {
       end(new OttlaError("NETWORK_EXCEPTION", `${this.#address} ended the ${name} stream`), true);

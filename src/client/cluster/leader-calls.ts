@@ -8,7 +8,7 @@ import { errorFrom } from "../errors.ts";
 import { type ClusterClient, RETRY_LIMITS } from "./cluster-client.ts";
 import { retryDelayMs } from "./core/retry-delay.ts";
 import type { ErrorMessage, LeaderHintMessage, TopicPartitionMessage } from "./messages.ts";
-import type { CallOptions, Connection } from "./transport.ts";
+import { attemptOf, type CallOptions, type Connection } from "./transport.ts";
 
 interface LeaderResult extends TopicPartitionMessage {
   readonly error: ErrorMessage | null;
@@ -26,7 +26,7 @@ export const QUICK_ATTEMPT_MS = 2_000;
 
 export interface LeaderCall<Item extends TopicPartitionMessage, Result extends LeaderResult> {
   readonly items: readonly Item[];
-  /** How long to wait for one leader before looking it up again. Default: the remaining time. */
+  /** How long to wait for a silent leader before looking it up again. Default: the remaining time. */
   readonly attemptMs?: number;
   readonly send: (
     connection: Connection,
@@ -69,9 +69,10 @@ export async function callLeaders<Item extends TopicPartitionMessage, Result ext
       const connection = cluster.connection(brokerId);
       if (connection === undefined) return;
       const { attemptMs = leftMs } = call;
-      const timeoutMs = Math.min(leftMs, attemptMs, cluster.options.requestTimeoutMs);
+      const timeoutMs = Math.min(leftMs, cluster.options.requestTimeoutMs);
+      const attempt = attemptOf({ ...options, timeoutMs }, attemptMs, spentMs);
       try {
-        const answers = await call.send(connection, items, { ...options, timeoutMs });
+        const answers = await call.send(connection, items, attempt);
         // Several items may name one partition. Each answer goes to the first of them that has none
         // yet.
         const open = [...items];

@@ -16,6 +16,8 @@ import type {
 
 export interface StreamEvents<Response> {
   onMessage(response: Response): void;
+  /** Called about four times a second while a slow link delivers one response. */
+  readonly onReceiving?: (() => void) | undefined;
   /**
    * Called once, as the last event. It is not called after the client's own `close`. `isClean` means
    * that the broker ended the stream with the status OK, after it answered every request that it read.
@@ -45,6 +47,27 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** One attempt of a call that can be repeated. */
+export interface AttemptOptions extends CallOptions {
+  /** While the response is arriving, `timeoutMs` starts again, up to this total. Default: it does not. */
+  readonly limitMs?: number | undefined;
+  /** Called when the response begins to arrive, and while it does. Needs `limitMs`. */
+  readonly onReceiving?: (() => void) | undefined;
+}
+
+/**
+ * Gives a silent broker `attemptMs`, and a response that is arriving all of the call's time. An attempt
+ * gets at least half of what earlier ones have spent, so that it outlasts a congested link in the end.
+ */
+export function attemptOf(
+  { signal, timeoutMs }: CallOptions,
+  attemptMs: number,
+  spentMs = 0,
+): AttemptOptions {
+  const silentMs = Math.max(attemptMs, Math.floor(spentMs / 2));
+  return { signal, timeoutMs: Math.min(timeoutMs, silentMs), limitMs: timeoutMs };
+}
+
 export interface Connection {
   /**
    * Rejects with the broker's error, with NETWORK_EXCEPTION if the broker cannot be reached,
@@ -53,7 +76,7 @@ export interface Connection {
   call<Name extends UnaryName>(
     name: Name,
     request: UnaryCalls[Name]["request"],
-    options: CallOptions,
+    options: AttemptOptions,
   ): Promise<UnaryCalls[Name]["response"]>;
   openProduce(events: StreamEvents<ProduceResponse>): ProduceStream;
   openFetch(events: StreamEvents<FetchResponse>): ClientStream<FetchRequest>;

@@ -25,6 +25,8 @@ const REFRESH_PAUSE_MS = 50;
 const BLOCKED_MS = 250;
 /** How long handlers may be called one after another, without a turn of the event loop. */
 const TURN_MS = 1_000;
+/** Only a stream's first request names the member. */
+const LATER_REQUEST = { groupId: "", memberId: "", worker: false, receiving: false } as const;
 
 export class QueueDriver<Key, Value> {
   readonly core: QueueCore;
@@ -249,7 +251,7 @@ export class QueueDriver<Key, Value> {
   #send(brokerId: BrokerId, calls: readonly ShareCallMessage[]): void {
     const open = this.#streams.get(brokerId);
     if (open !== undefined) {
-      open.send({ groupId: "", memberId: "", worker: false, calls });
+      open.send({ ...LATER_REQUEST, calls });
       return;
     }
     const onEnd = (error: OttlaError): void => {
@@ -258,6 +260,7 @@ export class QueueDriver<Key, Value> {
     };
     const stream = this.#cluster.connection(brokerId)?.openShare({
       onMessage: (response) => this.#onResponse(brokerId, response),
+      onReceiving: () => this.#onReceiving(brokerId),
       onEnd,
     });
     if (stream === undefined) {
@@ -270,8 +273,16 @@ export class QueueDriver<Key, Value> {
       groupId: this.#options.groupId,
       memberId: this.membership.memberId,
       worker: true,
+      receiving: false,
       calls,
     });
+  }
+
+  #onReceiving(brokerId: BrokerId): void {
+    const nowMs = this.#cluster.nowMs();
+    this.#streams.get(brokerId)?.send({ ...LATER_REQUEST, receiving: true, calls: [] });
+    this.core.onReceiving(brokerId, nowMs);
+    this.#inbox.onReceiving(brokerId, nowMs);
   }
 
   #onResponse(brokerId: BrokerId, response: ShareResponse): void {

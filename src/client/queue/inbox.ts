@@ -1,5 +1,6 @@
 /** Decodes acquired records, and gives each message to the caller that has waited longest. */
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import type { BrokerId } from "../../core/model/ids.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { DeserializationError, Message, RawRecord } from "../consumer/core/messages.ts";
 import { type Deserializers, deserialize } from "../consumer/decoding.ts";
@@ -54,6 +55,8 @@ interface Starting<Key, Value> {
   readonly taker: Taker<Key, Value>;
   /** Undefined once the start is confirmed. */
   ready: Ready<Key, Value> | undefined;
+  /** Since when nothing has kept the broker from confirming it. */
+  owedSinceMs: number;
 }
 
 export class Inbox<Key, Value> {
@@ -106,7 +109,7 @@ export class Inbox<Key, Value> {
     const { cluster, onChange, postpone } = this.#options;
     for (const [record, starting] of this.#starting) {
       const { ready, taker } = starting;
-      if (record.isStarting && cluster.nowMs() - record.sinceMs > START_LIMIT_MS)
+      if (record.isStarting && cluster.nowMs() - starting.owedSinceMs > START_LIMIT_MS)
         postpone(record, 0);
       if (record.state !== "begun") {
         this.#starting.delete(record);
@@ -126,6 +129,15 @@ export class Inbox<Key, Value> {
     const readyCount = this.#ready.length;
     this.#match();
     if (this.#ready.length < readyCount) onChange();
+  }
+
+  /** The broker's confirmations wait behind a response that is still arriving. */
+  onReceiving(brokerId: BrokerId, nowMs: number): void {
+    for (const [record, starting] of this.#starting) {
+      if (!record.isStarting || record.place.leader !== brokerId) continue;
+      starting.owedSinceMs = nowMs;
+      this.#options.locks.onStartDelayed(record, nowMs);
+    }
   }
 
   /** Never rejects. */
@@ -220,7 +232,8 @@ export class Inbox<Key, Value> {
       this.#ready.shift();
       if (!locks.begin(record, nowMs)) continue;
       const taker = this.#takers.shift() as Taker<Key, Value>;
-      if (waits || "raw" in next) this.#starting.set(record, { taker, ready: next });
+      if (waits || "raw" in next)
+        this.#starting.set(record, { taker, ready: next, owedSinceMs: nowMs });
       else this.#deliver(record, next.message, taker);
     }
   }

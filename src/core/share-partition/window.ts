@@ -334,6 +334,14 @@ export class ShareWindow {
     this.#tidy();
   }
 
+  renewAll(owner: string, includesStarted: boolean, nowMs: number): void {
+    for (const range of this.#ranges.all) {
+      if (range.state !== "acquired" || range.owner !== owner) continue;
+      if (includesStarted || !range.isStarted) this.#renew(range, nowMs);
+    }
+    this.#tidy();
+  }
+
   releaseAll(owner: string, nowMs = Infinity): void {
     const held = this.#ranges.all.filter((one) => one.state === "acquired" && one.owner === owner);
     for (const range of held) {

@@ -167,6 +167,14 @@ export class HeldTimers implements Timers {
     return [...this.#held.values()];
   }
 
+  /** For a slow reader, whose timeout starts again while its flow-control window is still filling. */
+  fireUntil(condition: () => boolean): Promise<void> {
+    return until(() => {
+      if (!condition()) this.fire();
+      return condition();
+    });
+  }
+
   fire(): void {
     for (const callback of [...this.#held.keys()]) {
       this.#held.delete(callback);

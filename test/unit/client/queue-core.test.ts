@@ -362,3 +362,53 @@ it.each([
   };
   expect(() => new QueueConsumer(options as never)).toThrow(message);
 });
+
+describe("a slow link", () => {
+  /** Reports a response as arriving for a minute, and returns the calls of that time. */
+  function receive({ core, step }: ReturnType<typeof setUp>, wanted: number): string[] {
+    const calls: string[] = [];
+    for (let nowMs = 250; nowMs <= 60_000; nowMs += 250) {
+      core.onReceiving(1, nowMs);
+      calls.push(...step(wanted, nowMs));
+    }
+    return calls;
+  }
+
+  it.each([
+    [true, "begun"],
+    [false, "INVALID_RECORD_STATE"],
+  ])("costs a job no lock time if the broker renews meanwhile (%s)", (renews, end) => {
+    const world = setUp([1, 2], { isCurrent: true });
+    expect(world.step(1)).toEqual(["1 fetch 1"]);
+    // The stream stays open, and the credit does not go to the other leader.
+    expect(receive(world, 1)).toEqual([]);
+    const terms = { count: 1, nowMs: 60_000, renewsWhileReceiving: renews };
+    expect(world.answer("1 fetch 1", terms).map(endOf)).toEqual([end]);
+  });
+
+  it("does not trust a lock that went without renewal for its whole duration", () => {
+    const { answer, core, step } = setUp([1], { isCurrent: true });
+    step(1);
+    core.onReceiving(1, 20_000);
+    const terms = { count: 1, nowMs: 20_000, renewsWhileReceiving: true };
+    expect(answer("1 fetch 1", terms).map(endOf)).toEqual(["INVALID_RECORD_STATE"]);
+  });
+
+  it("keeps the jobs whose renewals are answered behind other jobs", () => {
+    const world = setUp([1], { isCurrent: true });
+    world.step(2);
+    const held = world.answer("1 fetch 2", { count: 2, begins: false, renewsWhileReceiving: true });
+    for (const record of held) world.core.locks.onStartDelayed(record, 10_000);
+    expect(receive(world, 3)).toEqual(["1 fetch 1", "1 renew 0-1"]);
+    expect(held.map(endOf)).toEqual(["waiting", "waiting"]);
+  });
+
+  it("does not take a distant leader for a stalled one", () => {
+    const { answer, step } = setUp([1, 2], { isCurrent: true });
+    step(2);
+    for (const call of ["1 fetch 1", "2 fetch 1"]) answer(call, { count: 1, nowMs: 600 });
+    expect(step(1, 600)).toContain("1 fetch 1");
+    expect(step(1, 1_200)).toEqual([]);
+    expect(step(1, 1_700)).toEqual(["2 fetch 1"]);
+  });
+});

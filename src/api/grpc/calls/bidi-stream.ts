@@ -5,8 +5,10 @@
  */
 
 import { Buffer } from "node:buffer";
+import type { Http2Stream } from "node:http2";
 import type { ServerDuplexStream } from "@grpc/grpc-js";
 import { cutOff } from "../../../adapters/grpc/cut-off.ts";
+import { SlowMessages } from "../../../adapters/system/slow-messages.ts";
 import { lengthOf } from "../../../core/base/file-range.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
@@ -18,16 +20,21 @@ import type { AnswerReader } from "../../../server/operations/answer-memory.ts";
 import type { FetchMemory } from "../../../server/operations/fetch/fetch-api.ts";
 import { admit, type Sender } from "./admit.ts";
 import type { Received } from "./decoder.ts";
+import { ReadProgress, sentBytesOf } from "./read-progress.ts";
 import { serviceError, statusOf } from "./status.ts";
 
 /** Backpressure starts when more than this is queued for a client. */
 const QUEUE_BYTES = 2 * 1024 * 1024;
+/** How often a handler hears of a request that is still arriving. */
+const RECEIVING_MS = 500;
 
 type Call = ServerDuplexStream<unknown, Buffer>;
 
 export interface BidiHandlers<Request> {
   /** The next message waits for a promise that this returns. See `BidiStream.each`. */
   onMessage(request: Request): void | Promise<void>;
+  /** Called repeatedly while a slow link delivers one request. */
+  onReceiving?(): void;
   /**
    * Called when the client half-closes. The stream ends when the returned promise settles. Default:
    * it ends at once.
@@ -39,6 +46,8 @@ export interface BidiHandlers<Request> {
 
 /** How a stream's requests and responses count against the limits of its listener. */
 export interface StreamAccounts {
+  /** It shows the progress within a message. */
+  readonly http2Stream: Http2Stream;
   /** The oldest message that was received is no longer held. */
   onTaken(): void;
   onQueued(bytes: number): void;
@@ -49,7 +58,6 @@ interface PieceWriter {
 }
 
 export class BidiStream<Request> implements AnswerReader {
-  unreadSinceMs = 0;
   /** Whether `fail` has ended the stream. */
   hasFailed = false;
   /** Whether the client has sent `ottla-produce-feedback`. See `Produce` in ottla.proto. */
@@ -67,6 +75,8 @@ export class BidiStream<Request> implements AnswerReader {
   readonly #accounts: StreamAccounts | undefined;
   readonly #aborter = new AbortController();
   readonly #sender: Sender;
+  readonly #progress: ReadProgress;
+  #slowRequests: SlowMessages | undefined;
   #handlers: BidiHandlers<Request> | undefined;
   /** Settles when the messages that wait for their turn have reached the handler. */
   #admitting: Promise<void> | undefined;
@@ -76,6 +86,8 @@ export class BidiStream<Request> implements AnswerReader {
   #memory: FetchMemory | undefined;
   #queuedBytes = 0;
   #slow: Timer | undefined;
+  /** `unreadSinceMs` at the start of `#slow`. */
+  #slowSinceMs = 0;
   #sendStatus: (() => void) | undefined;
   #isLoggedOut = false;
   #ended: boolean = false;
@@ -85,6 +97,7 @@ export class BidiStream<Request> implements AnswerReader {
     this.#accounts = accounts;
     this.#sender = { client: call.getPeer(), isUrgent: true, signal: this.#aborter.signal };
     this.#ports = ports;
+    this.#progress = new ReadProgress(ports.clock, () => sentBytesOf(accounts?.http2Stream));
   }
 
   /**
@@ -103,7 +116,12 @@ export class BidiStream<Request> implements AnswerReader {
       this.#slow?.cancel();
     });
     try {
-      this.#handlers = open();
+      const handlers = open();
+      this.#handlers = handlers;
+      if (handlers.onReceiving === undefined) return;
+      const onReceiving = (): void => handlers.onReceiving?.();
+      this.#slowRequests = new SlowMessages(this.#ports.clock, RECEIVING_MS, onReceiving);
+      this.#accounts?.http2Stream.on("data", this.#slowRequests.onPiece);
     } catch (thrown) {
       this.fail(thrown);
     }
@@ -116,6 +134,10 @@ export class BidiStream<Request> implements AnswerReader {
 
   get unreadBytes(): number {
     return this.#call.destroyed ? 0 : this.#queuedBytes;
+  }
+
+  get unreadSinceMs(): number {
+    return this.#progress.seenMs(this.#queuedBytes);
   }
 
   evict(): void {
@@ -167,7 +189,7 @@ export class BidiStream<Request> implements AnswerReader {
   writePieces(pieces: readonly Uint8Array[], onSent?: () => void): void {
     if (this.#ended) return;
     const length = lengthOf(pieces);
-    if (this.#queuedBytes === 0) this.unreadSinceMs = this.#ports.clock.monotonicMs();
+    if (this.#queuedBytes === 0) this.#progress.restart();
     this.#queuedBytes += length;
     const onWritten = (error?: Error | null): void => {
       if (!error) onSent?.();
@@ -183,7 +205,8 @@ export class BidiStream<Request> implements AnswerReader {
   checkBackpressure(): void {
     if (this.#ended) return;
     if (this.full) {
-      this.#slow ??= this.#ports.timers.after(this.slowReaderMs, this.#tooSlow);
+      if (this.#slow === undefined || this.#hasRead())
+        this.#unlessRead(this.slowReaderMs, this.#tooSlow);
       return;
     }
     this.#slow?.cancel();
@@ -219,6 +242,7 @@ export class BidiStream<Request> implements AnswerReader {
   }
 
   #onData(received: Received<Request>): void {
+    this.#slowRequests?.onMessage();
     if (this.#ended) return;
     const start = () => admit(this.#ports, received, this.#sender);
     try {
@@ -276,12 +300,26 @@ export class BidiStream<Request> implements AnswerReader {
   #written(size: number): void {
     this.#queuedBytes -= size;
     if (this.#queuedBytes === 0 && !this.#call.destroyed) this.#sendStatus?.();
+    if (this.#queuedBytes > 0) this.#progress.restart();
     if (this.#ended) return;
     // The client is reading, even if slowly, so the timeout restarts.
-    this.unreadSinceMs = this.#ports.clock.monotonicMs();
     this.#slow?.cancel();
     this.#slow = undefined;
     this.checkBackpressure();
+  }
+
+  /** Calls `onStalled` after a period of `limitMs` in which the client has read nothing. */
+  #unlessRead(limitMs: number, onStalled: () => void): void {
+    this.#slow?.cancel();
+    this.#slowSinceMs = this.unreadSinceMs;
+    this.#slow = this.#ports.timers.after(limitMs, () => {
+      if (this.#hasRead()) this.#unlessRead(limitMs, onStalled);
+      else onStalled();
+    });
+  }
+
+  #hasRead(): boolean {
+    return this.unreadSinceMs > this.#slowSinceMs;
   }
 
   readonly #tooSlow = (): void => {
@@ -310,7 +348,7 @@ export class BidiStream<Request> implements AnswerReader {
     for (const { reject } of this.#waiting.splice(0)) reject(closed());
     how();
     // The stream only ends, and emits "close", once the client has read what is queued.
-    this.#slow = this.#ports.timers.after(LIMITS.slowReaderMs, () => cutOff(this.#call));
+    this.#unlessRead(LIMITS.slowReaderMs, () => cutOff(this.#call));
     this.#handlers?.onEnd();
   }
 }

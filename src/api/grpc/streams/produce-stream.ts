@@ -83,13 +83,21 @@ class ProduceStream implements ProduceSender {
     this.#adjustReading();
   }
 
+  onReceiving(): void {
+    this.#reportDelay();
+  }
+
+  /** Keeps the producer from timing out requests that the broker has yet to read. */
+  #reportDelay(): void {
+    if (!this.#stream.givesFeedback || this.#stream.full) return;
+    const notice = new v1.ProduceResponse({ throttled: true });
+    this.#stream.write(encodeMessage(v1.ProduceResponse, notice));
+  }
+
   #checkQuota(): void {
     this.#throttle?.cancel();
     const waitMs = Math.min(this.#broker.throttleMs("producer_byte_rate"), THROTTLE_CHECK_MS);
-    if (waitMs > 0 && this.#stream.givesFeedback && !this.#stream.full)
-      this.#stream.write(
-        encodeMessage(v1.ProduceResponse, new v1.ProduceResponse({ throttled: true })),
-      );
+    if (waitMs > 0) this.#reportDelay();
     this.#throttle =
       waitMs === 0 ? undefined : this.#ports.timers.after(waitMs, () => this.#checkQuota());
     this.#adjustReading();

@@ -31,6 +31,11 @@ const WAIT_MS = 30_000;
 const RESPONSE_BYTES = LIMITS.grpcMessageBytes / 8;
 /** The stream is not read while this many calls are in flight. */
 const IN_FLIGHT_COUNT = 1_024;
+/**
+ * The stream is not read while more than this waits behind a full queue. Until then, renewals and
+ * outcomes are applied although one large response is still being sent.
+ */
+const BEHIND_BYTES = 64 * 1024;
 /** The limit of a message's calls, of a call's partitions, and of a partition's ranges. */
 const ENTRIES_COUNT = 32_768;
 /** A fetch of a few bytes reads all partitions of the session. */
@@ -55,6 +60,7 @@ class ShareStream {
   #epoch = OPEN_SESSION_EPOCH;
   #partitions: readonly TopicPartition[] = [];
   #fetch: PendingShareFetch | undefined;
+  #behindBytes = 0;
 
   constructor(options: ShareStreamOptions) {
     this.#options = options;
@@ -66,6 +72,7 @@ class ShareStream {
       memberId: request.memberId ?? "",
       isWorker: request.worker === true,
     };
+    if (request.receiving) this.#connection.onReceiving();
     const calls = checkCount("calls", request.calls, ENTRIES_COUNT);
     return this.#options.stream.each(calls, (call) => this.#onCall(call), TURN_CALLS_COUNT);
   }
@@ -77,7 +84,8 @@ class ShareStream {
     else if (call.stopFetch) this.#fetch?.finish();
     else throw invalid("calls", id, "a call must be a fetch, an acknowledge or a stop_fetch");
     const { stream } = this.#options;
-    if (this.#inFlight.size >= IN_FLIGHT_COUNT || stream.full) stream.pause();
+    const isBehind = stream.full && this.#behindBytes > BEHIND_BYTES;
+    if (this.#inFlight.size >= IN_FLIGHT_COUNT || isBehind) stream.pause();
   }
 
   answered(): Promise<unknown> {
@@ -140,12 +148,15 @@ class ShareStream {
         const response = {
           correlationId,
           servesWorkers: true,
+          renewsWhileReceiving: true,
           partitions: partitions.flatMap((each) => this.#partitionMessage(each)),
           ...rest,
         };
         // A worker reads nothing while its event loop is blocked, and its locks end with the stream.
         stream.slowReaderMs = Math.max(LIMITS.slowReaderMs, rest.lockDurationMs);
-        stream.write(encodeMessage(ottla.v1.ShareResponse, response));
+        const message = encodeMessage(ottla.v1.ShareResponse, response);
+        this.#behindBytes = stream.full ? this.#behindBytes + message.length : 0;
+        stream.write(message);
         return stream.drained();
       })
       .catch((thrown: unknown) => (this.#connection.closed ? undefined : stream.fail(thrown)))

@@ -2,12 +2,15 @@
 import type { BrokerId } from "../../../core/model/ids.ts";
 import type { ShareCallMessage } from "../../cluster/messages.ts";
 import type { Failure } from "./failure.ts";
-import { type QueuePartition, rangesOf } from "./held-record.ts";
+import { type LockTerms, type QueuePartition, rangesOf } from "./held-record.ts";
 import type { Parcel } from "./outbox.ts";
 
 /** How long a fetch waits at an idle leader. Its response shows that the leader is alive. */
 const WAIT_MS = 1_000;
-/** A fetch that is this late gives its credit to other leaders, and makes the client check metadata. */
+/**
+ * A fetch that takes this much longer than a round trip gives its credit to other leaders, and makes
+ * the client check metadata.
+ */
 export const STALL_MS = 500;
 const OPENING = { partitions: [], maxRecords: 0, maxWaitMs: 0, watch: false, skipIsolated: false };
 
@@ -34,6 +37,10 @@ export interface Fetch extends FetchPlan {
   /** When the fetch counts as stalled, and later when metadata is checked again. */
   stallAtMs: number;
   isStalled: boolean;
+  /** When the broker was last asked to renew what it has acquired. At first `sentMs`. */
+  renewedMs: number;
+  /** The longest time between two of those requests. */
+  longestGapMs: number;
 }
 
 export class LeaderStream {
@@ -50,6 +57,10 @@ export class LeaderStream {
   /** Whether the broker stopped answering on an open stream, and has answered on none since. */
   isSilent = false;
   failure: Failure | undefined;
+  /** When a response was last seen arriving. All other responses wait behind it. */
+  receivingMs = Number.NEGATIVE_INFINITY;
+  /** The quickest answer to a fetch that does not wait. */
+  #roundTripMs: number | undefined;
   /** The partitions of the last fetch. Undefined if the stream is not open. */
   #fetched: readonly PartitionState[] | undefined;
   readonly #calls: ShareCallMessage[] = [];
@@ -63,7 +74,33 @@ export class LeaderStream {
   owedSinceMs(): number {
     const [oldest] = this.acknowledges.values();
     const never = Number.POSITIVE_INFINITY;
-    return Math.min(oldest?.[0]?.sentMs ?? never, (this.fetch?.sentMs ?? never) + WAIT_MS);
+    const sinceMs = Math.min(oldest?.[0]?.sentMs ?? never, (this.fetch?.sentMs ?? never) + WAIT_MS);
+    return Math.max(sinceMs, this.receivingMs);
+  }
+
+  onReceiving(nowMs: number): void {
+    const { fetch } = this;
+    this.receivingMs = nowMs;
+    this.isSilent = false;
+    if (fetch === undefined) return;
+    fetch.isStalled = false;
+    fetch.stallAtMs = Math.max(fetch.stallAtMs, nowMs + this.#stallMs);
+    fetch.longestGapMs = Math.max(fetch.longestGapMs, nowMs - fetch.renewedMs);
+    fetch.renewedMs = nowMs;
+  }
+
+  /** Ends the fetch, and returns the earliest time from which the locks in its response can count. */
+  onFetched(fetch: Fetch, terms: LockTerms, nowMs: number): number {
+    const { longestGapMs, mode, renewedMs, sentMs } = fetch;
+    this.fetch = undefined;
+    if (mode === "take") this.#roundTripMs = Math.min(this.#roundTripMs ?? WAIT_MS, nowMs - sentMs);
+    if (!terms.servesWorkers) return nowMs;
+    const wereKept = terms.renewsWhileReceiving && longestGapMs < terms.lockDurationMs;
+    return wereKept ? renewedMs : sentMs;
+  }
+
+  get #stallMs(): number {
+    return STALL_MS + (this.#roundTripMs ?? 0);
   }
 
   fetches(partitions: readonly PartitionState[]): boolean {
@@ -78,10 +115,11 @@ export class LeaderStream {
     const { credit, mode, partitions, skipIsolated } = plan;
     const id = this.#newId();
     const maxWaitMs = mode === "take" ? 0 : WAIT_MS;
-    const stallAtMs = nowMs + maxWaitMs + STALL_MS;
+    const stallAtMs = nowMs + maxWaitMs + this.#stallMs;
     const changed = this.fetches(partitions) ? [] : partitions;
     this.isInterrupted = this.fetch !== undefined;
-    this.fetch = { id, sentMs: nowMs, stallAtMs, isStalled: false, ...plan };
+    const times = { sentMs: nowMs, stallAtMs, renewedMs: nowMs, longestGapMs: 0 };
+    this.fetch = { id, isStalled: false, ...times, ...plan };
     this.#fetched = partitions;
     this.#calls.push({
       correlationId: id,

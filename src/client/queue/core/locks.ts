@@ -135,6 +135,19 @@ export class Locks {
     this.dueAtMs = Math.min(this.dueAtMs, record.renewAtMs, record.limitAtMs);
   }
 
+  /** See `ShareRequest.receiving`. The ordinary renewals go on, because only they are confirmed. */
+  onReceiving(record: HeldRecord, nowMs: number): void {
+    const { forbidsRenewals, lockDurationMs, lockGraceMs, renewsWhileReceiving } = record.terms;
+    const isRenewed = renewsWhileReceiving && (!forbidsRenewals || record.state === "waiting");
+    if (!isRenewed || nowMs >= record.expiresAtMs) return;
+    record.expiresAtMs = Math.max(record.expiresAtMs, nowMs + lockDurationMs + lockGraceMs);
+  }
+
+  /** The answer to the record's START waits behind other records. No handler has the record yet. */
+  onStartDelayed(record: HeldRecord, nowMs: number): void {
+    record.limitAtMs = Math.max(record.limitAtMs, nowMs + PREPARING_MS);
+  }
+
   /** No handler is free for the record. */
   keepAhead(record: HeldRecord, nowMs: number): void {
     if (record.state !== "waiting") return;

@@ -176,9 +176,8 @@ export class QueueCore {
     leader.isInterrupted = false;
     const { fetch } = leader;
     if (fetch?.id !== response.correlationId) return [];
-    leader.fetch = undefined;
-    const times = { lockedMs: response.servesWorkers ? fetch.sentMs : nowMs, nowMs };
     const { partitions, ...terms } = response;
+    const times = { lockedMs: leader.onFetched(fetch, terms, nowMs), nowMs };
     const acquired = partitions.map((result) => ({
       batches: result.batches,
       records: this.#onFetched(brokerId, result, terms, times),
@@ -192,6 +191,14 @@ export class QueueCore {
     if (count > 0) this.#lockDurationMs = terms.lockDurationMs;
     this.isPaused = response.paused;
     return acquired.filter(({ records }) => records.length > 0);
+  }
+
+  /** A response is still arriving, and the driver has told the broker, which then renews all locks. */
+  onReceiving(brokerId: BrokerId, nowMs: number): void {
+    this.#leaders.get(brokerId)?.onReceiving(nowMs);
+    for (const record of this.locks.open()) {
+      if (brokerId === holderOf(record)) this.locks.onReceiving(record, nowMs);
+    }
   }
 
   /** Outcomes in flight may have been stored, and locks may have gone to the next leader. */
@@ -272,8 +279,7 @@ export class QueueCore {
     nowMs: number,
   ): void {
     const isMeant = (record: HeldRecord): boolean =>
-      (only ?? record.place) === record.place &&
-      brokerId === (record.terms.keepsLocks ? record.place.leader : record.brokerId);
+      (only ?? record.place) === record.place && brokerId === holderOf(record);
     this.#outbox.lose((record) => isMeant(record) && !record.terms.keepsLocks, error, nowMs);
     for (const record of this.locks.open().filter(isMeant)) {
       // If its lock is gone, another worker may already run a record that has not begun here.
@@ -300,7 +306,8 @@ export class QueueCore {
       this.onStreamEnd(brokerId, new OttlaError("REQUEST_TIMED_OUT", message), nowMs);
     } else if (fetch !== undefined && !this.#isBefore(fetch.stallAtMs, nowMs)) {
       fetch.isStalled = true;
-      const silentAtMs = Math.max(fetch.sentMs + RECOVERY_MS, this.#recoveredAtMs);
+      const heardMs = Math.max(fetch.sentMs, leader.receivingMs);
+      const silentAtMs = Math.max(heardMs + RECOVERY_MS, this.#recoveredAtMs);
       leader.isSilent ||= leader.servesWorkers && nowMs >= silentAtMs;
       fetch.stallAtMs = nowMs + STALL_MS;
       this.#isBefore(fetch.stallAtMs, nowMs);
@@ -422,4 +429,9 @@ export class QueueCore {
     if (isCurrent || this.#isBefore((this.#fullSinceMs ?? -NEVER) + FULL_MS, nowMs)) return;
     leader.startFetch(plan, nowMs);
   }
+}
+
+/** The broker that keeps the record's lock. */
+function holderOf({ brokerId, place, terms }: HeldRecord): BrokerId {
+  return terms.keepsLocks ? place.leader : brokerId;
 }

@@ -5,6 +5,8 @@
 export class ShareConnection {
   /** Set before `close`, as when a login expires. A worker then reconnects, so it keeps its locks. */
   isEndedByBroker = false;
+  /** The listener calls it when the client reports that a response is still arriving. */
+  onReceiving: () => void = () => undefined;
   readonly #listeners = new Set<() => void>();
   #closed = false;
 

@@ -286,6 +286,12 @@ export class SharePartition implements LeaderListener {
     return this.#commit(window);
   }
 
+  renewAll(owner: string): void {
+    const { isRenewalEnabled } = this.#context.settingsOf(this.#groupId);
+    this.#current()?.renewAll(owner, isRenewalEnabled, this.#context.nowMs());
+    this.changed();
+  }
+
   /** Settles when the release is committed, or has failed. */
   async releaseAll(owner: string): Promise<void> {
     if (this.#window === undefined && this.#deferred.size < DEFERRED_RELEASES) {

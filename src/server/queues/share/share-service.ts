@@ -182,7 +182,18 @@ export class ShareService implements ShareApi {
       fetch: undefined,
     };
     this.#sessions.set(owner + groupId, session);
+    connection.onReceiving = () => this.#renewAll(session, request);
     return session;
+  }
+
+  /** The member cannot name the records that are on their way, and its renewals' answers wait behind them. */
+  #renewAll(session: Session, { checkTopic }: ShareFetchRequest): void {
+    const { groupId, owner } = session;
+    if (this.#sessions.get(owner + groupId) !== session) return;
+    for (const partition of this.#partitions.ofGroup(groupId)) {
+      if (partition.lockedCount > 0 && checkTopic?.(partition.leader.name.topic) === undefined)
+        partition.renewAll(owner);
+    }
   }
 
   #continue(request: ShareAcknowledgeRequest): Session | ItemError {

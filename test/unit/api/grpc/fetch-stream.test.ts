@@ -218,9 +218,8 @@ describe("the Fetch stream", () => {
     expect(endpoint.timers.delays).toEqual([LIMITS.slowReaderMs]);
     const outcome = expect(waiting).rejects.toMatchObject({ code: "CLOSED" });
     const ended = new Promise((resolve) => call.once("status", resolve));
-    endpoint.timers.fire();
+    await endpoint.timers.fireUntil(() => events.includes("close"));
     await outcome;
-    await until(() => events.includes("close"));
     call.resume();
     await ended;
     expect(endpoint.logs.some((line) => line.includes("does not read"))).toBe(true);
@@ -238,8 +237,7 @@ describe("the Fetch stream", () => {
     await until(() => events.includes("close"));
     await until(() => memories[0].freeBytes() < GRPC_LIMITS.answersBytes / 4);
     expect(endpoint.timers.delays).toEqual([LIMITS.slowReaderMs]);
-    endpoint.timers.fire();
-    await until(() => call.closed);
+    await endpoint.timers.fireUntil(() => call.closed);
     expect(release).not.toHaveBeenCalled();
     client.destroy();
   });
@@ -290,9 +288,8 @@ describe("the Fetch stream", () => {
     idle.call.cancel();
     // Who is cut off does as well.
     await until(() => endpoint.timers.delays.length === 2);
-    endpoint.timers.fire();
+    await endpoint.timers.fireUntil(() => freeBytes() === GRPC_LIMITS.answersBytes / 4);
     await Promise.all(deaf.map(({ outcome }) => outcome));
-    await until(() => freeBytes() === GRPC_LIMITS.answersBytes / 4);
     client.destroy();
   });
 });

@@ -130,3 +130,17 @@ test.each([1, 3, 5])("with %i attempts, a record runs alone after four deaths", 
   expect(window.deadRanges(Infinity)).toMatchObject([{ first: 0, last: 0, deliveryCount: limit }]);
   expect(take(window, 31)).toMatchObject([{ firstOffset: 1, lastOffset: 31, isolated: false }]);
 });
+
+test.each([
+  [true, 4],
+  [false, 2],
+])("a worker that is receiving keeps its locks (started ones too: %s)", (started, keptCount) => {
+  const window = windowOver(log);
+  window.acknowledge("a", as(start, take(window, 2)), 0);
+  take(window, 2);
+  take(window, 3, "b");
+  const deadlineMs = window.nextDeadlineMs;
+  window.renewAll("a", started, deadlineMs - 1);
+  window.expire(deadlineMs);
+  expect(window.lockedCount).toBe(keptCount);
+});

@@ -403,6 +403,17 @@ describe("a slow link", () => {
     expect(held.map(endOf)).toEqual(["waiting", "waiting"]);
   });
 
+  it("fetches the jobs that a replaced watch has found", () => {
+    const { answer, step } = setUp([1], { isCurrent: true });
+    step(2);
+    answer("1 fetch 2", { count: 1 });
+    expect(step(1)).toContain("1 watch 1");
+    step(0, 100);
+    expect(step(0, 200)).toEqual(["1 watch 0"]);
+    answer("1 watch 1", { readyCount: 1, nowMs: 300 });
+    expect(step(1, 400)).toEqual(["1 fetch 1"]);
+  });
+
   it("does not take a distant leader for a stalled one", () => {
     const { answer, step } = setUp([1, 2], { isCurrent: true });
     step(2);

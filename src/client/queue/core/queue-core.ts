@@ -174,6 +174,8 @@ export class QueueCore {
       return [];
     }
     leader.isInterrupted = false;
+    // A distant leader's watch may be replaced before each of its answers arrives.
+    if (response.readyCount > 0) leader.hasBacklog = true;
     const { fetch } = leader;
     if (fetch?.id !== response.correlationId) return [];
     const { partitions, ...terms } = response;

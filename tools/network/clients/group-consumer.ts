@@ -75,7 +75,11 @@ export async function consumeInGroup(shared: Shared, writersDone: Promise<void>)
     void writersDone.then(() => {
       isWritten = true;
     });
-    for (; !isWritten; await sleep(COMMIT_PAUSE_MS)) if (!shared.pace.isIdle) await commit();
+    for (; !isWritten; await sleep(COMMIT_PAUSE_MS)) {
+      if (shared.pace.isConsumerPaused) consumer.pause(consumer.assignment());
+      else consumer.resume(consumer.paused());
+      if (!shared.pace.isIdle) await commit();
+    }
     const of = history.write({ p, type: "invoke", f: "drain", group, keys });
     const ends = await consumer.endOffsets(partitions);
     while (ends.some((end) => (consumer.position(end) ?? 0) < end.offset)) await sleep(100);

@@ -35,9 +35,11 @@ export interface Shared {
   readonly pace: Pace;
 }
 
-/** Tells the writers when to write. */
+/** Tells the clients when to work. */
 export class Pace {
   isIdle = false;
+  /** The group consumer pauses its partitions, so that a backlog builds up. */
+  isConsumerPaused = false;
   isStopped = false;
 
   /** Waits before a writer's next operation. False if there is none. */

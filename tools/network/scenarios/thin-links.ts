@@ -64,8 +64,12 @@ export const THIN_LINKS: readonly Scenario[] = [
       setup: CLIENT_SETUP,
       async play(stage) {
         await stage.startClients();
-        await limit(stage, "down", { ...THIN, queueMs });
-        writeBacklog(stage, TOPICS.events, BACKLOG_MEGABYTES);
+        // The whole backlog exists before the first fetch, so each response is as large as it may be.
+        await stage.withConsumerPaused(async () => {
+          const goesOn = (sent: number): boolean => sent < BACKLOG_MEGABYTES;
+          await stage.clients.bulk({ topic: TOPICS.events, goesOn });
+          await limit(stage, "down", { ...THIN, queueMs });
+        });
         await staysCalm(stage);
       },
     },

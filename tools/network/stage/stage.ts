@@ -21,6 +21,8 @@ import type { Site } from "./setup.ts";
 /** Far more than any recovery should take, and less than the two minutes in which TCP gives up a SYN. */
 const DEADLINE_MS = 90_000;
 const PERIOD_MS = 250;
+/** The consumer looks for a pause between two commits. */
+const PAUSE_NOTICED_MS = 1_000;
 const ADMIN_REQUEST_MS = 5_000;
 const COMPLAINTS_SHOWN = 5;
 const ASSIGNMENT = [
@@ -94,6 +96,13 @@ export class Stage {
     this.#shared.pace.isIdle = true;
     await sleep(ms);
     this.#shared.pace.isIdle = false;
+  }
+
+  async withConsumerPaused(action: () => Promise<void>): Promise<void> {
+    this.#shared.pace.isConsumerPaused = true;
+    await sleep(PAUSE_NOTICED_MS);
+    await action();
+    this.#shared.pace.isConsumerPaused = false;
   }
 
   async controller(): Promise<number> {

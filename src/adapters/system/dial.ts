@@ -3,16 +3,15 @@
  * which includes TLS. An attempt tries each address that the name has, and looks the name up again
  * while it waits, because a host may return at another address.
  */
-import dns from "node:dns";
-import { connect, isIP, type Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { formatAddress } from "../../core/base/text.ts";
+import { addressesOf, LOOKUP_MS } from "./name-lookup.ts";
 import { onAbort } from "./on-abort.ts";
 
 /** Kafka's `socket.connection.setup.timeout.ms`. */
 export const DIAL_TIMEOUT_MS = 10_000;
 /** An address gets this head start before the next one is tried beside it (RFC 8305). */
 const HEAD_START_MS = 250;
-const LOOKUP_PERIOD_MS = 1_000;
 
 /**
  * Gets a connected socket, and resolves once the other side has proved that it is there. It runs once
@@ -92,7 +91,7 @@ export function dial<Result>(
       if (address !== undefined) tryAddress(address).catch(fail);
       if (sockets.size === 0) fail(failure?.error);
       else if (untried.length > 0) next = setTimeout(advance, HEAD_START_MS).unref();
-      else next = setTimeout(lookUp, LOOKUP_PERIOD_MS).unref();
+      else next = setTimeout(lookUp, LOOKUP_MS).unref();
     };
     const lookUp = async (): Promise<void> => {
       try {
@@ -111,21 +110,6 @@ export function dial<Result>(
     const forget = signal && onAbort(signal, () => fail(signal.reason));
     void lookUp();
   });
-}
-
-/** A lookup cannot be cancelled and holds a thread, so attempts share the one that is running. */
-const lookups = new Map<string, Promise<readonly string[]>>();
-
-function addressesOf(host: string): Promise<readonly string[]> {
-  if (isIP(host) !== 0) return Promise.resolve([host]);
-  const lookup =
-    lookups.get(host) ??
-    dns.promises
-      .lookup(host, { all: true })
-      .then((found) => found.map(({ address }) => address))
-      .finally(() => lookups.delete(host));
-  lookups.set(host, lookup);
-  return lookup;
 }
 
 /** The listener for errors stays, so that one between two owners of the socket is not thrown. */

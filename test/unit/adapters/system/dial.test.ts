@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { dial } from "../../../../src/adapters/system/dial.ts";
 import { nameServer, OTHER } from "../../../support/hosts.ts";
 
@@ -80,6 +80,32 @@ test("a failed greeting is reported, and not a later address on which nothing li
 test("a name that does not exist fails with the lookup's error", async () => {
   nameServer(() => Promise.reject(new Error("getaddrinfo ENOTFOUND gone.test")));
   await expect(dial({ host: "gone.test", port: 1 }, greet, PATIENT)).rejects.toThrow("ENOTFOUND");
+});
+
+test.each([
+  ["fails", () => Promise.reject(Object.assign(new Error("no answer"), { code: "EAI_AGAIN" }))],
+  ["hangs", () => new Promise<string[]>(() => undefined)],
+])("while the name server %s, a name keeps its last addresses", async (how, fault) => {
+  const { port } = await host("127.0.0.1", true);
+  const lookup = nameServer(() => (lookup.mock.calls.length === 1 ? ["127.0.0.1"] : fault()));
+  const now = vi.spyOn(performance, "now").mockReturnValue(performance.now());
+  onTestFinished(() => now.mockRestore());
+  for (let attempt = 0; attempt < 4; attempt++) {
+    expect(await dial({ host: `dns-${how}.test`, port }, greet, PATIENT)).toBe("127.0.0.1");
+  }
+  expect(lookup).toHaveBeenCalledTimes(2);
+});
+
+test("a name that was removed loses its addresses, and is looked up again later", async () => {
+  const { port } = await host("127.0.0.1", true);
+  const gone = Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" });
+  const lookup = nameServer(() =>
+    lookup.mock.calls.length === 2 ? Promise.reject(gone) : ["127.0.0.1"],
+  );
+  const attempt = () => dial({ host: "removed.test", port }, greet, PATIENT);
+  await attempt();
+  await expect(attempt()).rejects.toBe(gone);
+  await expect.poll(attempt).toBe("127.0.0.1");
 });
 
 test("a signal ends the attempt, but not a connection that was made", async () => {

@@ -7,8 +7,9 @@ import type { Http2Session, Http2Stream } from "node:http2";
 
 /** The least is HTTP/2's default. The most is twice what Linux lets a socket send ahead by default. */
 export const WINDOW_BYTES = { least: 65_535, most: 8 * 1024 * 1024 } as const;
-/** The last second is counted in two halves. */
-const PERIOD_MS = 500;
+/** The last second is counted in two halves. On a very long link, a half must outlast a round trip. */
+const PERIOD_MS = { least: 500, most: 2_000 };
+const PERIOD_ROUND_TRIPS = 1.5;
 /** A smaller change is not worth a message. */
 const STEP = 1.25;
 /** Node destroys a session that has ten unconfirmed settings. */
@@ -27,6 +28,8 @@ export class ReceiveWindow {
   /** The streams that can still receive. Each of them has a whole window. */
   readonly #streams = new Set<Http2Stream>();
   #timer: NodeJS.Timeout | undefined;
+  /** The shortest so far. */
+  #roundTripMs: number | undefined;
   /** In the previous and the current period, and in the previous one alone. */
   #receivedBytes = 0;
   #earlierBytes = 0;
@@ -40,9 +43,11 @@ export class ReceiveWindow {
     this.#session = session;
     this.#budget = budget;
     WINDOWS.set(session, this);
+    // Later measurements may include the wait behind the connection's own data.
+    session.ping((error, tookMs) => error === null && this.#onRoundTrip(tookMs));
     session.once("close", () => {
       clearTimeout(this.#timer);
-      budget?.grant(this, 0, 0);
+      budget?.grant(this, 0);
     });
   }
 
@@ -60,14 +65,23 @@ export class ReceiveWindow {
 
   count(bytes: number): void {
     this.#receivedBytes += bytes;
-    this.#timer ??= setTimeout(this.#endPeriod, PERIOD_MS).unref();
+    this.#timer ??= this.#startPeriod();
     if (this.#receivedBytes >= this.#growsAtBytes) this.#resize();
+  }
+
+  #startPeriod(): NodeJS.Timeout {
+    const { least, most } = PERIOD_MS;
+    const periodMs = Math.min(most, Math.max(least, PERIOD_ROUND_TRIPS * (this.#roundTripMs ?? 0)));
+    return setTimeout(this.#endPeriod, periodMs).unref();
+  }
+
+  #onRoundTrip(tookMs: number): void {
+    this.#roundTripMs = Math.min(tookMs, this.#roundTripMs ?? tookMs);
   }
 
   readonly #endPeriod = (): void => {
     this.#resize();
-    if (this.#receivedBytes > WINDOW_BYTES.least) this.#timer?.refresh();
-    else this.#timer = undefined;
+    this.#timer = this.#receivedBytes > WINDOW_BYTES.least ? this.#startPeriod() : undefined;
     this.#receivedBytes -= this.#earlierBytes;
     this.#earlierBytes = this.#receivedBytes;
   };
@@ -77,8 +91,8 @@ export class ReceiveWindow {
     const { least, most } = WINDOW_BYTES;
     this.#growsAtBytes = STEP * Math.max(least, this.#receivedBytes);
     const streamsCount = Math.max(1, this.#streams.size);
-    const wantedBytes = Math.max(0, this.#receivedBytes - least);
-    const grantedBytes = this.#budget?.grant(this, wantedBytes, most * streamsCount);
+    const wantedBytes = Math.min(most * streamsCount, Math.max(0, this.#receivedBytes - least));
+    const grantedBytes = this.#budget?.grant(this, wantedBytes);
     const extraBytes = grantedBytes === undefined ? wantedBytes : grantedBytes / streamsCount;
     this.#sizeBytes = Math.min(most, least + Math.floor(extraBytes));
     this.#announce();
@@ -92,7 +106,8 @@ export class ReceiveWindow {
     this.#announcedBytes = bytes;
     // One stream must not use up the window of the whole connection.
     session.setLocalWindowSize(2 * bytes);
-    session.settings({ initialWindowSize: bytes }, () => {
+    session.settings({ initialWindowSize: bytes }, (error, _settings, tookMs) => {
+      if (error === null) this.#onRoundTrip(tookMs);
       this.#unconfirmedCount--;
       this.#announce();
     });
@@ -100,32 +115,53 @@ export class ReceiveWindow {
 }
 
 /**
- * The bytes that the windows of a listener may have above their least size. If they want more, each
- * gets the same fraction of what it wants.
+ * The bytes that the windows of a listener may have above their least size. A window that wants less
+ * than an equal share gets all of it, and the others share the rest equally. Shares by rate would let
+ * a busy client nearby starve a distant one.
  */
 export class WindowBudget {
   readonly #limitBytes: () => number;
-  readonly #windows = new Map<object, { wantedBytes: number; grantedBytes: number }>();
-  #wantedBytes = 0;
-  #grantedBytes = 0;
+  /** The windows that got what they wanted, and those that want more. */
+  readonly #content = new Grants();
+  readonly #limited = new Grants();
 
   constructor(limitBytes: () => number) {
     this.#limitBytes = limitBytes;
   }
 
-  /** Replaces the window's earlier grant. */
-  grant(window: object, wantedBytes: number, mostBytes: number): number {
-    const earlier = this.#windows.get(window);
-    this.#wantedBytes += wantedBytes - (earlier?.wantedBytes ?? 0);
-    this.#grantedBytes -= earlier?.grantedBytes ?? 0;
-    this.#windows.delete(window);
+  /** Replaces the window's earlier grant. The other windows give way when they ask next. */
+  grant(window: object, wantedBytes: number): number {
+    const [content, limited] = [this.#content, this.#limited];
+    content.delete(window);
+    limited.delete(window);
     if (wantedBytes === 0) return 0;
     const limitBytes = this.#limitBytes();
-    const shareBytes = Math.min(wantedBytes, (wantedBytes * limitBytes) / this.#wantedBytes);
-    const freeBytes = Math.max(0, limitBytes - this.#grantedBytes);
-    const grantedBytes = Math.floor(Math.min(shareBytes, freeBytes, mostBytes));
-    this.#grantedBytes += grantedBytes;
-    this.#windows.set(window, { wantedBytes, grantedBytes });
-    return grantedBytes;
+    const shareBytes = Math.max(
+      limitBytes / (content.count + limited.count + 1),
+      (limitBytes - content.bytes) / (limited.count + 1),
+    );
+    const freeBytes = Math.max(0, limitBytes - content.bytes - limited.bytes);
+    const bytes = Math.floor(Math.min(wantedBytes, shareBytes, freeBytes));
+    (bytes === wantedBytes ? content : limited).add(window, bytes);
+    return bytes;
+  }
+}
+
+class Grants {
+  bytes = 0;
+  readonly #byWindow = new Map<object, number>();
+
+  get count(): number {
+    return this.#byWindow.size;
+  }
+
+  add(window: object, bytes: number): void {
+    this.#byWindow.set(window, bytes);
+    this.bytes += bytes;
+  }
+
+  delete(window: object): void {
+    this.bytes -= this.#byWindow.get(window) ?? 0;
+    this.#byWindow.delete(window);
   }
 }

@@ -12,8 +12,11 @@ const MIB = 1024 * 1024;
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] }));
 afterEach(() => void vi.useRealTimers());
 
-async function uploads(budget?: WindowBudget) {
+async function uploads(budget?: WindowBudget, roundTripMs = 0) {
   const { client, roundTrip, session } = await sessionPair();
+  vi.spyOn(session, "ping").mockImplementationOnce((done) => done(null, roundTripMs));
+  const settings = session.settings.bind(session);
+  session.settings = (values, done) => settings(values, () => done(null, values, roundTripMs));
   const window = new ReceiveWindow(session, budget);
   const served = [];
   let [sentBytes, readBytes] = [0, 0];
@@ -105,19 +108,33 @@ test("a closed connection gives its part back", async () => {
   expect(await second.size()).toBe(WINDOW_BYTES.least + MIB);
 });
 
-test("grants never exceed the budget, and end up in proportion to what is wanted", () => {
-  const wishes = fc.array(fc.integer({ min: 1, max: 5_000 }), { minLength: 1, maxLength: 20 });
+test("on a very long link, bytes are counted for several round trips", async () => {
+  const { send, size } = await uploads(undefined, 1_000);
+  for (let left = 6; left > 0; left--) {
+    await send(100_000);
+    vi.advanceTimersByTime(500);
+  }
+  expect(await size()).toBe(600_000);
+});
+
+test("grants never exceed the budget, and a window that wants little gets all of it", () => {
+  const wishes = fc.array(fc.integer({ min: 1, max: 8_000 }), { minLength: 1, maxLength: 20 });
   const property = fc.property(wishes, (wanted) => {
     const budget = new WindowBudget(() => 10_000);
     const windows = wanted.map((wantedBytes) => ({ wantedBytes, grantedBytes: 0 }));
-    for (const window of [...windows, ...windows, ...windows]) {
-      window.grantedBytes = budget.grant(window, window.wantedBytes, Number.POSITIVE_INFINITY);
-      expect(windows.reduce((sum, one) => sum + one.grantedBytes, 0)).toBeLessThanOrEqual(10_000);
+    const sum = (key) => windows.reduce((bytes, one) => bytes + one[key], 0);
+    for (let round = 0; round < 20; round++) {
+      for (const window of windows) {
+        window.grantedBytes = budget.grant(window, window.wantedBytes);
+        expect(sum("grantedBytes")).toBeLessThanOrEqual(10_000);
+      }
     }
-    const wantedBytes = wanted.reduce((sum, one) => sum + one);
-    expect(windows.map((one) => one.grantedBytes)).toEqual(
-      wanted.map((bytes) => Math.min(bytes, Math.floor((bytes * 10_000) / wantedBytes))),
-    );
+    const equalBytes = Math.floor(10_000 / windows.length);
+    for (const { grantedBytes, wantedBytes } of windows) {
+      expect(grantedBytes).toBeGreaterThanOrEqual(Math.min(wantedBytes, equalBytes));
+    }
+    const usableBytes = Math.min(10_000, sum("wantedBytes"));
+    expect(sum("grantedBytes")).toBeGreaterThanOrEqual(usableBytes - windows.length);
   });
-  fc.assert(property, { seed: 5 });
+  fc.assert(property, { seed: 5, numRuns: 500 });
 });

@@ -15,6 +15,8 @@ const MAX_ROUNDS = 16;
 const TARGET_MS = 500;
 /** The share of the transaction's timeout that a batch aims for, if that is less. */
 const TARGET_SHARE = 0.1;
+/** The share of the timeout that a transaction may spend on sending and committing. */
+const WAITING_SHARE = 0.5;
 const GROWTH = 4;
 /** A paused process also misses a deadline, so only repeated misses stop the application. */
 const ATTEMPTS = 3;
@@ -176,10 +178,13 @@ export class BatchSize {
     this.#spent = 0;
   }
 
-  committed(elapsedMs: number): void {
+  /** `waitedMs` is the time of the transaction in which no step ran. On a slow link, most is sending. */
+  committed(waitedMs: number): void {
     this.#batch = [];
     if (this.#spent === 0) return;
-    if (this.isSpent && elapsedMs < this.#timeoutMs / GROWTH) this.#budget *= 2;
+    if (waitedMs >= this.#timeoutMs / GROWTH) {
+      this.#budget = Math.ceil((this.#spent * this.#timeoutMs * WAITING_SHARE) / waitedMs);
+    } else if (this.isSpent) this.#budget *= 2;
     for (const [topic, { last }] of this.#suspects) {
       if ((this.#reached.get(topic) ?? -1) >= last) this.#suspects.delete(topic);
     }

@@ -34,6 +34,7 @@ export class TaskIntake implements Intake<Task> {
   readonly #sends: Promise<unknown>[] = [];
   #timer: Timer | undefined;
   #startMs: number | undefined;
+  #processingMs = 0;
   #hasAbandoned = false;
 
   constructor(parts: TaskParts, tasks: Tasks, totals: RecordCounts, end: AbortSignal) {
@@ -69,7 +70,9 @@ export class TaskIntake implements Intake<Task> {
     this.#timer ??= timers.after(limitMs, () => this.#deadline.abort());
     this.#included.add(task);
     try {
+      const beganMs = clock.monotonicMs();
       const result = await task.process(signal);
+      this.#processingMs += clock.monotonicMs() - beganMs;
       // The timer cannot fire during a synchronous call.
       if (this.#elapsedMs() >= limitMs) this.#deadline.abort();
       signal.throwIfAborted();
@@ -103,7 +106,7 @@ export class TaskIntake implements Intake<Task> {
     this.#parts.limits.forgetOld();
     this.#parts.onProgress();
     for (const task of this.#included) {
-      task.batchSize.committed(this.#elapsedMs());
+      task.batchSize.committed(this.#elapsedMs() - this.#processingMs);
       task.onCommitted();
     }
     this.#tasks.shareTime();

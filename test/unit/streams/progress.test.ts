@@ -158,3 +158,31 @@ it("refuses a record for which a join's list has no room", async () => {
   task.add("in", records(Array(300).fill(1)));
   await expect(task.drain()).rejects.toThrow(/the store "s" .* key "a": too large/);
 });
+
+describe("a transaction with a timeout of 10 s", () => {
+  /** The records that each transaction takes of a backlog, which offers twice the last each time. */
+  function sizes(waitedMs: (recordsCount: number) => number): number[] {
+    const size = new BatchSize(10_000);
+    const cost = { asyncMs: 0, bytes: 1, dueRows: 0, elapsedMs: 0, hasMoreDue: false };
+    const counts = [50];
+    while (counts.length <= 12) {
+      let count = 0;
+      for (; count < 2 * counts.at(-1) && !size.isSpent; count++) {
+        size.started([{ topic: "in", offset: count, key: null, value: null }]);
+        size.finished(cost, Infinity);
+      }
+      size.committed(waitedMs(count));
+      counts.push(count);
+    }
+    return counts;
+  }
+
+  it("takes no more than a slow link sends in time", () => {
+    const counts = sizes((count) => 10 * count);
+    expect([Math.max(...counts), counts.at(-1)]).toEqual([500, 500]);
+  });
+
+  it("goes on growing if its commit is slow at any size", () => {
+    expect(sizes(() => 3_000).at(-1)).toBeGreaterThan(10_000);
+  });
+});

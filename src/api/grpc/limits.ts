@@ -11,8 +11,6 @@ export const GRPC_LIMITS = {
   textBytes: 8 * MIB,
   /** Entries of a response that only repeat earlier ones, because the request repeats a name. */
   repeatedEntriesCount: 20_000,
-  /** What a client may send ahead on a stream that the broker does not read. */
-  windowBytes: 4 * MIB,
   /** The part of the free request memory that clients are allowed to send ahead. */
   windowsShare: 1 / 6,
   /** Open calls of all connections. */

@@ -19,7 +19,6 @@ import type {
 import type { BidiStream } from "../calls/bidi-stream.ts";
 import { checkCount, checkName, checkNumber } from "../calls/checks.ts";
 import { errorMessage } from "../calls/status.ts";
-import { GRPC_LIMITS } from "../limits.ts";
 import { hintMessage } from "../messages/image-messages.ts";
 
 const v1 = ottla.v1;
@@ -29,6 +28,8 @@ type Result = ottla.v1.ProducePartitionResult.$Properties;
 
 /** The limit of unacknowledged bytes per stream. Above it, the stream is not read. */
 const WAITING_BYTES = LIMITS.produceInFlightBytes / 8;
+/** The limit while the broker holds batches back. It is not zero, because a long pause risks a reset. */
+const BACKPRESSURE_BYTES = 4 * 1024 * 1024;
 
 export interface ProduceStreamOptions {
   readonly broker: CallerApi;
@@ -182,8 +183,7 @@ class ProduceStream implements ProduceSender {
   }
 
   #adjustReading(): void {
-    // A paused stream still receives its window, and risks a reset. Pausing earlier saves no memory.
-    const limitBytes = this.#hasBackpressure ? GRPC_LIMITS.windowBytes : WAITING_BYTES;
+    const limitBytes = this.#hasBackpressure ? BACKPRESSURE_BYTES : WAITING_BYTES;
     const pause =
       this.#throttle !== undefined || this.#stream.full || this.#waitingBytes > limitBytes;
     if (pause === this.#paused) return;

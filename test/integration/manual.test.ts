@@ -42,6 +42,7 @@ const NOT_RUN_AS_GUIDES: Readonly<Record<string, readonly string[]>> = {
     ...["sdk-reference", "troubleshooting"],
   ],
   "needs containers": ["deployment", "kubernetes"],
+  "needs several hosts, as in tools/network": ["networks"],
   "needs a browser, as in test:console": ["playground"],
   "is followed by test:keycloak": ["security/single-sign-on"],
   "needs another operating system": ["platforms"],

@@ -139,7 +139,7 @@ export interface ProcessorOptions {
   /** Return records that fail in `failures`. Otherwise the first one rejects `process`. */
   readonly collectsFailures: boolean;
   readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
-  readonly timers: Pick<Timers, "after">;
+  readonly timers: Pick<Timers, "after" | "sleep" | "yield">;
   /** Outlives the processor. Whoever passes it must replace a processor that throws `OversizedBatch`. */
   readonly batchSize?: BatchSize;
   /** With it, `Inputs.add` works in slices, and rejects if one takes longer than `timeoutMs`. */

@@ -87,7 +87,8 @@ export class TestDriver {
             readGlobal: (topic, keys) => this.#globals.getMany(topic, keys),
             collectsFailures: false,
             clock: { monotonicMs: () => this.#clockMs, wallMs: () => this.#wallMs },
-            timers: systemTimers,
+            // A test may have faked `setImmediate`, and has no heartbeats to send.
+            timers: { ...systemTimers, yield: async () => undefined },
           }),
       );
       this.#tasks.push(...tasks);

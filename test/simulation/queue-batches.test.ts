@@ -130,3 +130,44 @@ test("one job that hangs does not stop the other jobs of its batch", async () =>
     expect(new Set(done)).toEqual(new Set([0, 2, 3, 4, 5]));
   });
 });
+
+test("an outage costs a batch 20 calls, and no job its last attempt unless it failed alone", async () => {
+  await simulate(small, async (sim) => {
+    const queue = await workerOf(sim, 500);
+    const calls: number[][] = [];
+    const done = new Set<number>();
+    let isDown = true;
+    void queue.run({
+      maxMessages: 500,
+      maxWaitMs: 2_000,
+      retry: { attempts: 1, backoffMs: 10_000 },
+      eachBatch: (batch) => {
+        if (isDown && calls.push(offsetsOf(batch))) throw new Error("connection refused");
+        for (const offset of offsetsOf(batch)) done.add(offset);
+      },
+    });
+    await sim.until(() => calls.length > 0);
+    await sim.runFor(5_000);
+    isDown = false;
+    const aloneCount = calls.filter(({ length }) => length === 1).length;
+    expect([calls.length, calls[0].length]).toEqual([20, 500]);
+    await sim.until(() => done.size === 500 - aloneCount);
+    expect((await new QueueAdmin(sim.clientOptions).describe(topic)).dead).toBe(aloneCount);
+  });
+});
+
+test("a batch that throws during close is not split", async () => {
+  await simulate(small, async (sim) => {
+    const queue = await workerOf(sim, 8);
+    let callsCount = 0;
+    await queue.run({
+      eachBatch: () => {
+        callsCount++;
+        void queue.close();
+        throw new Error("the pool has ended");
+      },
+    });
+    const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
+    expect([callsCount, partitions]).toMatchObject([1, [{ waiting: 8, delayed: 0 }]]);
+  });
+});

@@ -19,6 +19,7 @@ import {
   type SharedOptions,
   sharedOptions,
 } from "../options.ts";
+import { Pace } from "../pace.ts";
 import { parseBootstrapServers } from "./addresses.ts";
 import { Contacts } from "./contacts.ts";
 import { type BrokerAddress, MetadataCache, type TopicMetadata } from "./core/metadata-cache.ts";
@@ -62,6 +63,7 @@ export class ClusterClient {
   readonly environment: ClientEnvironment;
   readonly options: SharedOptions;
   readonly observer: Observer;
+  readonly pace: Pace;
   readonly #contacts: Contacts;
   readonly #topicUses = new TopicUses();
   readonly #closing = new AbortController();
@@ -87,6 +89,7 @@ export class ClusterClient {
     const clientId = clientIdOption(options.clientId);
     this.environment = clientEnvironment(options.environment, clientId, options);
     this.options = sharedOptions(options);
+    this.pace = new Pace(this.environment);
     this.#hasConnectTimeout = options.connectTimeoutMs !== undefined;
     this.#bootstrap = parseBootstrapServers(options.bootstrapServers);
     this.observer = new Observer(options, this.environment.diagnostics ?? systemDiagnostics);

@@ -53,8 +53,8 @@ export class HandlerSlots {
   }
 
   /**
-   * Takes a slot after `waitMs`. Resolves false as soon as the message may no longer run. The caller
-   * must call `release` in both cases.
+   * Takes a slot after `waitMs`, at the client's pace. Resolves false as soon as the message may no
+   * longer run. The caller must call `release` in both cases.
    */
   takeAfter(waitMs: number, state: PartitionState, hasMoved: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
@@ -71,7 +71,8 @@ export class HandlerSlots {
         if (partition.waiters.size === 0) this.#partitions.delete(state);
         this.#waitingCount--;
         this.take();
-        resolve(mayRun);
+        const { pace } = this.#parts.cluster;
+        resolve(mayRun && pace.isSpent() ? pace.next().then(() => true) : mayRun);
       };
       const waiter = { state, hasMoved, wake };
       const timer = this.#parts.cluster.environment.timers.after(waitMs, () => {

@@ -40,7 +40,7 @@ export interface IteratorSettings<Key, Value> {
 }
 
 interface Iteration<Taken> {
-  readonly take: () => Taken | undefined;
+  readonly take: (nowMs: number) => Taken | undefined;
   readonly end: () => IteratorResult<Taken>;
   /**
    * Also true for an iterator that was ended while it waited, because an item taken then would be
@@ -139,14 +139,14 @@ export class Iterators<Key, Value> {
       if (delivery.state?.held === true) change.notify();
       return { done: true, value: undefined };
     };
-    const taken = (): Item<Key, Value> | undefined => {
+    const taken = (nowMs: number): Item<Key, Value> | undefined => {
       const from = cursor ?? reader.shared;
       const item =
         (limits === undefined
           ? reader.takeMessage(from, delivery)
           : reader.takeBatch(from, delivery, limits)) ??
         reader.takeFailure(from, delivery, yieldsErrors);
-      if (item !== undefined && group !== undefined) delivery.sinceMs = cluster.nowMs();
+      if (item !== undefined && group !== undefined) delivery.sinceMs = nowMs;
       return item;
     };
     const next = (): Promise<IteratorResult<Item<Key, Value>>> => {
@@ -162,7 +162,8 @@ export class Iterators<Key, Value> {
         leave();
         return Promise.reject(abortedError(signal));
       }
-      const value = taken();
+      const nowMs = cluster.nowMs();
+      const value = cluster.pace.isSpent(nowMs) ? undefined : taken(nowMs);
       // Fast path: a message that is already decoded is returned without an async function.
       if (value !== undefined) return Promise.resolve({ done: false, value });
       const isOver = (): boolean => this.#closed || !delivery.open;
@@ -186,7 +187,9 @@ export class Iterators<Key, Value> {
       // The application may start iterating and then subscribe in the same turn.
       if (!this.#parts.hasSubscription()) await cluster.environment.timers.yield();
       for (;;) {
+        if (cluster.pace.isSpent()) await cluster.pace.next();
         if (isOver()) return end();
+        if (signal?.aborted === true) throw abortedError(signal);
         // Without a subscription, the iteration would hang with no hint why.
         if (!this.#parts.hasSubscription()) {
           throw invalid(
@@ -195,7 +198,7 @@ export class Iterators<Key, Value> {
             "a call to subscribe or assign before iterating",
           );
         }
-        const value = take();
+        const value = take(cluster.nowMs());
         if (value !== undefined) return { done: false, value };
         const loading = reader.load(cursor ?? reader.shared, limits);
         await (signal === undefined ? loading : abortable(loading, signal));

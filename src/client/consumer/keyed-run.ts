@@ -45,6 +45,7 @@ export class KeyedRun<Key, Value> {
   #startedCount = 0;
   #phase: "reading" | "finishing" | "ended" = "reading";
   #readerWantsHandler = false;
+  #awaitsPace = false;
 
   constructor(parts: KeyedRunParts<Key, Value>, settings: KeyedRunSettings<Key, Value>) {
     this.#parts = parts;
@@ -65,7 +66,7 @@ export class KeyedRun<Key, Value> {
       this.#phase = "finishing";
       this.#settings.slots.outlastsPause = false;
       change.notify();
-      while (this.#startedCount > 0) await change.next;
+      while (this.#startedCount > 0 || this.#awaitsPace) await change.next;
       this.#phase = "ended";
       for (const window of this.#windows.values()) window.close();
       change.notify();
@@ -136,7 +137,7 @@ export class KeyedRun<Key, Value> {
     const { failures, slots } = this.#settings;
     // A window that is added again goes to the end of this iteration.
     for (const window of this.#turns) {
-      if (!slots.hasFree || this.#isStopping()) break;
+      if (!slots.hasFree || this.#isStopping() || this.#isPaceSpent()) break;
       this.#turns.delete(window);
       const job = window.start();
       if (job === undefined) continue;
@@ -145,6 +146,19 @@ export class KeyedRun<Key, Value> {
     }
     if (!this.#readerWantsHandler || !this.#hasFreeHandler()) return;
     this.#parts.change.notify();
+  }
+
+  /** If it is, handlers start again in a later turn. */
+  #isPaceSpent(): boolean {
+    const { change, cluster } = this.#parts;
+    if (this.#awaitsPace || !cluster.pace.isSpent()) return this.#awaitsPace;
+    this.#awaitsPace = true;
+    void cluster.pace.next().then(() => {
+      this.#awaitsPace = false;
+      this.#startHandlers();
+      if (this.#phase === "finishing") change.notify();
+    });
+    return true;
   }
 
   #isStopping(): boolean {

@@ -46,7 +46,7 @@ export class PartitionRetries {
     });
   }
 
-  /** For a new message, while a retry has the worker's slot. Resolves false if the message must not run. */
+  /** For a new message that must wait for its slot or its turn. Resolves false if it must not run. */
   async takeSlot(state: PartitionState, delivery: Delivery): Promise<boolean> {
     const { failures, slots } = this.#settings;
     const { hasMoved, putBack } = rewinding(this.#parts, failures, state);

@@ -132,8 +132,10 @@ export class Retries {
     // The shutdown itself may have made the handler fail.
     if (this.#isStopping() || this.#redelivery.hasMoved()) return this.#putBack();
     if (task.split === undefined) return this.#deadLetter(task, deadLetter, failure, attempts);
+    const { pace } = this.#parts.cluster;
     for (const part of task.split()) {
       this.#offset = part.offset;
+      if (pace.isSpent()) await pace.next();
       if (this.#isInterrupted()) return this.#putBack();
       if (!(await this.#settle(part, await this.#attempt(part)))) return false;
     }

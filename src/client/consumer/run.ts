@@ -131,14 +131,15 @@ export class Runner<Key, Value> {
     run: Run<Key, Value>,
     retries: PartitionRetries,
   ): Promise<void> {
-    const { driver, iterators } = this.#parts;
+    const { cluster, driver, iterators } = this.#parts;
     const { failures, handler, isBatched, slots } = run;
     const limits = isBatched ? run.limits : undefined;
     const { signal } = failures;
     const { delivery, items } = iterators.open({ cursor, limits, signal, yieldsErrors: true });
     for await (const item of items) {
       const state = delivery.state ?? driver.core.state(item.topic, item.partition);
-      if (slots.hasFree) slots.take();
+      // Another worker's handler may have run since the iterator checked the pace.
+      if (slots.hasFree && (cursor === undefined || !cluster.pace.isSpent())) slots.take();
       else if (state === undefined || !(await retries.takeSlot(state, delivery))) continue;
       delivery.waiting = false;
       // A handler may modify its batch, so a retry needs the original list.

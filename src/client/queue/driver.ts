@@ -23,8 +23,6 @@ const RETRY_DELAY_MS = 1_000;
 const REFRESH_PAUSE_MS = 50;
 /** A step that is this late shows that the event loop was blocked. */
 const BLOCKED_MS = 250;
-/** How long handlers may be called one after another, without a turn of the event loop. */
-const TURN_MS = 1_000;
 /** Only a stream's first request names the member. */
 const LATER_REQUEST = { groupId: "", memberId: "", worker: false, receiving: false } as const;
 
@@ -53,8 +51,6 @@ export class QueueDriver<Key, Value> {
   readonly #wake: WakeTimer;
   #metadataTimer: Timer | undefined;
   #stepAtMs = Number.POSITIVE_INFINITY;
-  /** When the first handler since the last step was called. */
-  #handlingSinceMs: number | undefined;
   #isStepDue = false;
   #isRefreshing = false;
   #isRefreshDue = false;
@@ -172,14 +168,6 @@ export class QueueDriver<Key, Value> {
     this.touch();
   };
 
-  /** Called before each handler. Whether earlier handlers have kept the next step from running. */
-  isBlocked(): boolean {
-    const nowMs = this.#cluster.nowMs();
-    this.#handlingSinceMs ??= nowMs;
-    this.touch();
-    return nowMs - this.#handlingSinceMs > TURN_MS;
-  }
-
   report(operation: "acknowledge" | "process", record: HeldRecord, error: unknown): void {
     const { partition, topic } = record.place;
     const { offset } = record;
@@ -223,7 +211,6 @@ export class QueueDriver<Key, Value> {
     this.#isStepDue = true;
     void this.#cluster.environment.timers.yield().then(() => {
       this.#isStepDue = false;
-      this.#handlingSinceMs = undefined;
       this.#step();
     });
   }

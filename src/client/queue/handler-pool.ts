@@ -5,6 +5,7 @@ import { ChangeSignal } from "../change-signal.ts";
 import { waitAtMost } from "../close-options.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { backoffMsOf } from "../consumer/backoff.ts";
+import type { Thrown } from "../consumer/group/driver.ts";
 import { collectBatches } from "./batch-collector.ts";
 import type { HeldRecord } from "./core/held-record.ts";
 import type { QueueDriver } from "./driver.ts";
@@ -22,8 +23,17 @@ export interface HandlerPoolOptions<Key, Value> extends ResolvedQueueRun<Key, Va
   readonly running: Set<HeldRecord>;
 }
 
+/** A job that has waited this long behind handlers that block goes back, because another worker may be free. */
+const BEHIND_MS = 1_000;
+/**
+ * After this many throws in a row, the cause is probably not a job. Finding one bad job among 10,000
+ * takes 15.
+ */
+const THROWS_COUNT = 20;
+
 /** The messages of one call of the handler. With `eachMessage`, there is one. */
 type Batch<Key, Value> = readonly Taken<Key, Value>[];
+type OnDone = (thrown: Thrown | undefined) => void;
 
 export class HandlerPool<Key, Value> {
   readonly #options: HandlerPoolOptions<Key, Value>;
@@ -62,20 +72,30 @@ export class HandlerPool<Key, Value> {
 
   /** Handles one message after another. It uses callbacks, because promises would slow down short jobs. */
   #work(onEnd: () => void): void {
-    const { driver, signal } = this.#options;
+    const { cluster, driver, signal } = this.#options;
+    const { pace } = cluster;
     const limiter = this.#limiter;
-    const start = (taken: Taken<Key, Value>): void => {
+    const start = (taken: Taken<Key, Value>, waitedMs: number): void => {
       const { record } = taken.delivery;
       limiter?.use();
-      // The record has waited behind a handler that blocks, and another worker may be free. Several
-      // blocks in a row would also keep outcomes and renewals back for longer than a lock lasts.
-      if (driver.isBlocked() && record.terms.keepsDelays) {
+      if (record.state !== "begun") next();
+      // An older broker would count the delivery of a job that goes back.
+      else if ((this.#stopping.aborted || waitedMs > BEHIND_MS) && record.terms.keepsDelays) {
         driver.postpone(record, 0);
         next();
       } else this.#handle([taken], next);
     };
+    const startLater = async (taken: Taken<Key, Value>): Promise<void> => {
+      const { record } = taken.delivery;
+      driver.core.locks.onQueued(record);
+      await pace.next();
+      driver.core.locks.onHandled(record, cluster.nowMs());
+      start(taken, cluster.nowMs() - record.sinceMs);
+    };
     const onTaken = (taken: Taken<Key, Value> | undefined): void =>
-      taken === undefined ? onEnd() : this.#startSoon(() => start(taken));
+      taken === undefined
+        ? onEnd()
+        : this.#startSoon(() => (pace.isSpent() ? void startLater(taken) : start(taken, 0)));
     // An abort that came with the permit has found no `take` to cancel.
     const take = (isPermitted: boolean): void =>
       isPermitted && signal?.aborted !== true ? driver.take(this, onTaken) : onEnd();
@@ -110,26 +130,40 @@ export class HandlerPool<Key, Value> {
     const handBack = (): void => {
       for (const { delivery } of pending.splice(0).flat()) driver.postpone(delivery.record, 0);
     };
-    while (pending.length > 0) {
+    let throwsCount = 0;
+    // `close` starts the batch that was being collected, and nothing after it.
+    for (let isFirst = true; pending.length > 0; isFirst = false) {
       if ((await this.#limiter?.acquire()) === false) break;
-      // Outcomes and renewals must be sent between handlers that block.
-      while (driver.isBlocked()) await cluster.environment.timers.sleep(1);
+      if (cluster.pace.isSpent()) await cluster.pace.next();
       this.#limiter?.use();
+      if (this.#stopping.aborted && !isFirst) break;
       const batch = (pending.shift() ?? []).filter(isUnsettled);
       if (batch.length === 0) continue;
       for (const { delivery } of batch) locks.onHandled(delivery.record, cluster.nowMs());
-      await new Promise<void>((done) => this.#handle(batch, done, handBack));
+      const thrown = await new Promise<Thrown | undefined>((done) =>
+        this.#handle(batch, done, handBack),
+      );
       const failed = batch.filter(isUnsettled);
       for (const { delivery } of failed) locks.onQueued(delivery.record);
       const firstHalf = failed.splice(0, Math.ceil(failed.length / 2));
       pending.unshift(...[firstHalf, failed].filter(({ length }) => length > 0));
+      if (thrown === undefined || batch.some(isFinished)) throwsCount = 0;
+      else if (++throwsCount >= THROWS_COUNT) this.#retryTogether(pending.splice(0).flat(), thrown);
     }
     handBack();
   }
 
-  #handle(batch: Batch<Key, Value>, onDone: () => void, onTimeout?: () => void): void {
+  /** Each job spends an attempt, but never its last: only a job that has failed alone is given up. */
+  #retryTogether(batch: Batch<Key, Value>, { error }: Thrown): void {
+    for (const { delivery } of batch.filter(isUnsettled)) {
+      delivery.record.uncounted = delivery.record.isLastDelivery;
+      this.#retry(delivery.record, error, true);
+    }
+  }
+
+  #handle(batch: Batch<Key, Value>, onDone: OnDone, onTimeout?: () => void): void {
     let isOverdue = false;
-    const handled = this.#callAndSettle(batch, () => isOverdue || onDone());
+    const handled = this.#callAndSettle(batch, (thrown) => isOverdue || onDone(thrown));
     if (!Number.isFinite(this.#options.maxProcessingMs)) return;
     for (const { delivery } of batch) {
       delivery.onTimeout = (error) => {
@@ -137,18 +171,18 @@ export class HandlerPool<Key, Value> {
         if (isOverdue) return;
         isOverdue = true;
         onTimeout?.();
-        void this.#awaitOverdue(handled, delivery.record).then(onDone);
+        void this.#awaitOverdue(handled, delivery.record).then(() => onDone(undefined));
       };
     }
   }
 
   /** A throw leaves a batch of several messages unsettled, because any of them may be the cause. */
-  #callAndSettle(batch: Batch<Key, Value>, onDone: () => void): Promise<void> {
+  #callAndSettle(batch: Batch<Key, Value>, onDone: OnDone): Promise<void> {
     const { cluster, driver, running } = this.#options;
     const records = batch.map(({ delivery }) => delivery.record);
-    const end = (): void => {
+    const end = (thrown?: Thrown): void => {
       for (const record of records) running.delete(record);
-      onDone();
+      onDone(thrown);
     };
     const onReturn = (): void => {
       for (const { delivery } of batch) {
@@ -161,7 +195,7 @@ export class HandlerPool<Key, Value> {
     const onThrow = (error: unknown): void => {
       if (records.length === 1) this.#fail(records[0] as HeldRecord, error);
       else cluster.observer.emit("error", { operation: "process", error });
-      end();
+      end({ error });
     };
     for (const record of records) running.add(record);
     try {
@@ -240,4 +274,8 @@ export class HandlerPool<Key, Value> {
 
 function isUnsettled({ delivery }: Taken<unknown, unknown>): boolean {
   return delivery.record.state === "begun";
+}
+
+function isFinished({ delivery }: Taken<unknown, unknown>): boolean {
+  return delivery.record.outcome === "accept" || delivery.record.outcome === "reject";
 }

@@ -136,6 +136,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     signal: AbortSignal | undefined,
   ): AsyncIterableIterator<QueueMessage<Key, Value>> {
     const { legacy } = this.#driver;
+    const { pace } = this.#cluster;
     const done = { done: true, value: undefined } as const;
     let end: (() => void) | undefined;
     let isDone = false;
@@ -164,8 +165,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
               .then(taken === undefined ? stop : take)
               .catch(reject);
         };
-        const take = (): void =>
-          isDone || signal?.aborted === true ? stop() : this.#driver.take(first, onTaken);
+        const take = (): void => {
+          if (isDone || signal?.aborted === true) stop();
+          else if (pace.isSpent()) pace.next().then(take).catch(reject);
+          else this.#driver.take(first, onTaken);
+        };
         legacy.moveOn(loop);
         if (!isDone) end ??= this.#begin(first, signal);
         take();

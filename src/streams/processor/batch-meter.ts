@@ -1,5 +1,6 @@
 /** Measures the running batch, and lets timers and heartbeats run during a long one. */
 import { abortedError } from "../../client/errors.ts";
+import type { Pace } from "../../client/pace.ts";
 import type { Event } from "../core/batch.ts";
 import { type BatchCost, OversizedBatch } from "../core/batch-size.ts";
 import type { InputRecord, OutputRecord, ProcessorOptions } from "../plan.ts";
@@ -8,7 +9,6 @@ import { lengthOf } from "./endpoints.ts";
 import { recordName } from "./failures.ts";
 import type { Step } from "./graph.ts";
 
-const SLICE_MS = 100;
 const EVENT_BYTES = 64;
 /** Each update holds its own copy of a key's state until the batch ends. */
 const MAX_UPDATE_BYTES = 32 << 20;
@@ -21,6 +21,7 @@ export function keepsUpdates({ outputs, store }: Step): boolean {
 export class BatchMeter implements RowMeter {
   dueLimit = Infinity;
   readonly #options: ProcessorOptions;
+  readonly #pace: Pace;
   readonly #stepMs = new Map<Step, number>();
   #input = "";
   #isDivisible = false;
@@ -28,14 +29,14 @@ export class BatchMeter implements RowMeter {
   #keepsUpdates = false;
   #startMs = 0;
   #stepStartMs = 0;
-  #sliceStartMs = 0;
   #updateBytes = 0;
   #eventBytes = 0;
   #dueRows = 0;
   #hasMoreDue = false;
 
-  constructor(options: ProcessorOptions) {
+  constructor(options: ProcessorOptions, pace: Pace) {
     this.#options = options;
+    this.#pace = pace;
   }
 
   start(records: readonly InputRecord[], dueLimit: number): void {
@@ -43,7 +44,7 @@ export class BatchMeter implements RowMeter {
     this.#input = records[0] ? recordName(records[0]) + more : "a closed window or a timer";
     this.#isDivisible = records.length > 1 && this.#options.batchSize !== undefined;
     this.dueLimit = dueLimit;
-    this.#startMs = this.#sliceStartMs = this.#options.clock.monotonicMs();
+    this.#startMs = this.#options.clock.monotonicMs();
     this.#updateBytes = this.#eventBytes = this.#dueRows = 0;
     this.#hasMoreDue = false;
     this.#stepMs.clear();
@@ -82,8 +83,7 @@ export class BatchMeter implements RowMeter {
   /** The `check` of `drive`. */
   check(signal: AbortSignal): Promise<void> | undefined {
     if (this.#isDivisible && this.#updateBytes > MAX_UPDATE_BYTES) throw new OversizedBatch();
-    const isDue = this.#options.clock.monotonicMs() - this.#sliceStartMs >= SLICE_MS;
-    return isDue ? this.#pause(signal) : undefined;
+    return this.#pace.isSpent() ? this.#pause(signal) : undefined;
   }
 
   cost(): BatchCost {
@@ -110,9 +110,7 @@ export class BatchMeter implements RowMeter {
   }
 
   async #pause(signal: AbortSignal): Promise<void> {
-    const { clock, timers } = this.#options;
-    await new Promise<void>((resolve) => timers.after(0, resolve));
+    await this.#pace.next();
     if (signal.aborted) throw abortedError(signal);
-    this.#sliceStartMs = clock.monotonicMs();
   }
 }

@@ -1,6 +1,7 @@
 /** Overlaps the calls for different keys, and emits their results in the order of the input. */
 import { onAbort } from "../../adapters/system/on-abort.ts";
 import { abortedError } from "../../client/errors.ts";
+import type { Pace } from "../../client/pace.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Timers } from "../../ports/clock.ts";
 import type { Batch, Event } from "../core/batch.ts";
@@ -19,6 +20,7 @@ export interface AsyncRule {
 
 export interface AsyncHost {
   readonly timers: Pick<Timers, "after">;
+  readonly pace: Pace;
   /** The signal of the batch that is running. */
   signal(): AbortSignal;
 }
@@ -57,6 +59,7 @@ export function mapAsync(rule: AsyncRule, host: AsyncHost): Operator {
     const work = async (): Promise<void> => {
       for (const lane of lanes) {
         for (const event of lane) {
+          if (host.pace.isSpent()) await host.pace.next();
           if (stop.signal.aborted) throw abortedError(stop.signal);
           try {
             results.set(event, await call(event, stop.signal));

@@ -1,6 +1,7 @@
 /** Takes batches from a task's inputs and passes them through its operators. */
 
 import { abortedError } from "../../client/errors.ts";
+import { Pace } from "../../client/pace.ts";
 import { assert } from "../../core/base/assert.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { Batch, type Culprit, compareEvents, type Event } from "../core/batch.ts";
@@ -50,6 +51,7 @@ export class TaskProcessor implements Processor {
   readonly #timing: Timing;
   readonly #future: FutureRecord;
   readonly #size: BatchSize;
+  readonly #pace: Pace;
   readonly #meter: BatchMeter;
   readonly #concurrency: number;
   readonly #stores = new Map<string, BufferedRows>();
@@ -79,7 +81,8 @@ export class TaskProcessor implements Processor {
     this.#timing = timing;
     this.inputs = new TaskInputs(steps, naming, timing, options);
     this.#size = options.batchSize ?? new BatchSize();
-    this.#meter = new BatchMeter(options);
+    this.#pace = new Pace(options);
+    this.#meter = new BatchMeter(options, this.#pace);
     this.#concurrency = Math.min(...steps.map((step) => step.concurrency ?? Infinity));
     this.#waking = timing
       .wakingSources(steps)
@@ -154,6 +157,7 @@ export class TaskProcessor implements Processor {
 
   async process(signal: AbortSignal): Promise<BatchResult> {
     const { clock, collectsFailures } = this.#options;
+    if (this.#pace.isSpent()) await this.#pace.next();
     this.#trimCache();
     this.#deferredUntilMs = -Infinity;
     if (this.#isResuming) await drive(this.#held.load());
@@ -344,6 +348,7 @@ export class TaskProcessor implements Processor {
       );
     return {
       timers: options.timers,
+      pace: this.#pace,
       signal: () => this.#input!.signal,
       store: (step) => {
         const { key, value } = naming.storeFormats(step);

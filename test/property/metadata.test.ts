@@ -301,7 +301,7 @@ function take(
     }
     case "producer-ids":
       return run(cluster, (now) =>
-        decideAllocateProducerIds(now, { brokerId: broker, brokerEpoch }),
+        decideAllocateProducerIds(now, { brokerId: broker, brokerEpoch }, { seed: 7 }),
       );
     case "unregister":
       return run(cluster, (now) => decideUnregisterBroker(now, { brokerId: broker }));

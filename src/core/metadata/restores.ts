@@ -42,9 +42,6 @@ export interface RestoreFinishedRecord {
   readonly topicId: TopicId;
 }
 
-/** Producer ids continue this far above the point's, past those of clients that outlived the source. */
-export const RESTORE_PRODUCER_ID_STEP = 1_000_000_000;
-
 interface MaybeRestoring {
   readonly restoring?: RestoreSource;
 }

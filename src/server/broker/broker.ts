@@ -12,10 +12,10 @@ import type {
   UpgradeCluster,
   UpgradeClusterResult,
 } from "../../core/metadata/commands.ts";
+import { PRODUCER_IDS_SKIP } from "../../core/metadata/decide/producer-ids.ts";
 import type { BrokerRegistration, MetadataImage } from "../../core/metadata/image.ts";
 import { isMutation } from "../../core/metadata/mutation-quota.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
-import { RESTORE_PRODUCER_ID_STEP } from "../../core/metadata/restores.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../core/model/ids.ts";
 import {
@@ -308,7 +308,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     loader.subscribe((delta) => {
       this.#guard.onMetadata();
       this.#topics.onMetadata();
-      if (image().nextProducerId - delta.base.nextProducerId >= RESTORE_PRODUCER_ID_STEP) {
+      if (image().nextProducerId - delta.base.nextProducerId >= PRODUCER_IDS_SKIP) {
         this.#producerIds.discard();
       }
       this.#traffic.onMetadata(delta);

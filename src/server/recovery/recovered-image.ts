@@ -2,7 +2,11 @@
  * Computes the metadata with which a survivor starts a quorum alone. The lost voters may have
  * committed entries that it never saw, so every counter jumps past what they can have handed out.
  */
+
 import { assert } from "../../core/base/assert.ts";
+import { utf8 } from "../../core/base/bytes.ts";
+import { murmur2 } from "../../core/base/murmur2.ts";
+import { PRODUCER_IDS_SKIP, skipProducerIds } from "../../core/metadata/decide/producer-ids.ts";
 import type { MetadataImage, TopicImage } from "../../core/metadata/image.ts";
 import { isActive } from "../../core/metadata/reassignment-job.ts";
 import type { PartitionState } from "../../core/metadata/records.ts";
@@ -23,7 +27,6 @@ import type { StoredReplica } from "../storage/directory/inventory.ts";
 
 /** Any node of the old cluster is then far enough behind to be sent the snapshot. */
 const INDEX_STEP = 1_000_000_000;
-const PRODUCER_IDS_STEP = 1_000_000_000;
 
 /**
  * - `in-sync`: the survivor has every acknowledged record, as far as its metadata knows.
@@ -124,8 +127,11 @@ export function recoverImage(
     brokers: new Map(brokers.map((broker) => [broker.id, broker])),
     lastBrokerEpoch: before.lastBrokerEpoch + RECOVERY_EPOCH_STEP,
     topics,
-    // The clock also passes the ids of an earlier recovery that this metadata does not know.
-    nextProducerId: Math.max(before.nextProducerId + PRODUCER_IDS_STEP, wallMs),
+    // The lost entries may hold a skip too.
+    nextProducerId: skipProducerIds(
+      before.nextProducerId + 2 * PRODUCER_IDS_SKIP,
+      murmur2(utf8(options.id)),
+    ),
     uncleanElectionsCount: before.uncleanElectionsCount + uncleanCount,
     // The lost cluster's last point may have the only copy of something, so it must not expire.
     ...(before.backups && { backups: { ...before.backups, firstStartedMs: null } }),

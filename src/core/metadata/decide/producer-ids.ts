@@ -3,16 +3,29 @@
  */
 import type { AllocateProducerIds } from "../commands.ts";
 import type { MetadataImage } from "../image.ts";
-import { checkBrokerEpoch, type Decision } from "./decision.ts";
+import { checkBrokerEpoch, type DecideContext, type Decision } from "./decision.ts";
 
 const BLOCK_COUNT = 1000;
+/** The least that `skipProducerIds` skips. A cluster below it has counted from zero. */
+export const PRODUCER_IDS_SKIP: number = 2 ** 42;
+
+/**
+ * A producer may outlive its cluster and reach another at the same address. If that one gave its id
+ * to a second producer, each would have its batches taken for the other's retries. A new, restored or
+ * recovered cluster therefore continues at a random id. `seed` has 32 random bits.
+ */
+export function skipProducerIds(nextProducerId: number, seed: number): number {
+  return nextProducerId + PRODUCER_IDS_SKIP + ((seed >>> 0) * PRODUCER_IDS_SKIP) / 2 ** 32;
+}
 
 export function decideAllocateProducerIds(
   image: MetadataImage,
   { brokerId, brokerEpoch }: AllocateProducerIds,
+  { seed }: Pick<DecideContext, "seed">,
 ): Decision<{ readonly start: number; readonly count: number }> {
   checkBrokerEpoch(image, brokerId, brokerEpoch);
-  const start = image.nextProducerId;
+  const { nextProducerId: next } = image;
+  const start = next < PRODUCER_IDS_SKIP ? skipProducerIds(next, seed) : next;
   const nextProducerId = start + BLOCK_COUNT;
   return {
     records: [{ type: "producer-ids", brokerId, brokerEpoch, nextProducerId }],

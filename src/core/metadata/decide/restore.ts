@@ -21,7 +21,6 @@ import {
   type FinishRestore,
   isOfClusterRestore,
   RESTORE_GAPS_COUNT,
-  RESTORE_PRODUCER_ID_STEP,
   type RestoredConfig,
   type RestoreGap,
   type RestoreRequests,
@@ -34,6 +33,7 @@ import {
 import type { ItemOutcome } from "../security-commands.ts";
 import { decideAlterConfigs } from "./alter-configs.ts";
 import { confirmedWallMs, type DecideContext, type Decision, imageAfter } from "./decision.ts";
+import { skipProducerIds } from "./producer-ids.ts";
 import { decideCreateAcls } from "./security/acls.ts";
 import { decideAlterClientQuotas } from "./security/client-quotas.ts";
 import { decideAlterUserScramCredentials } from "./security/scram-credentials.ts";
@@ -65,7 +65,7 @@ export function decideStartRestore(
 ): Decided<"start-restore"> {
   requireRestores(image);
   const { source, topics, validateOnly } = request;
-  const records = source.topic === null ? prepareCluster(image, request) : [];
+  const records = source.topic === null ? prepareCluster(image, request, context.seed) : [];
   if (source.topic !== null) checkSingleTopic(image, request);
   // The restored group offsets get the controller's time, and would expire early if it is behind.
   const nowMs = source.topic !== null && context.isClockUnconfirmed ? 0 : confirmedWallMs(context);
@@ -146,7 +146,11 @@ function withGaps(noted: readonly RestoreGap[], added: readonly RestoreGap[]): R
 }
 
 /** The coordinators' topics do not count as contents: any client that connects may have made them. */
-function prepareCluster(image: MetadataImage, request: StartRestore): MetadataRecord[] {
+function prepareCluster(
+  image: MetadataImage,
+  request: StartRestore,
+  seed: number,
+): MetadataRecord[] {
   const { source } = request;
   if (source.clusterId === image.clusterId) {
     throw refusal(
@@ -169,8 +173,10 @@ function prepareCluster(image: MetadataImage, request: StartRestore): MetadataRe
       `the cluster is not empty: it has the topics ${shown}${more > 0 ? ` and ${more} more` : ""}; restore into a new cluster, or restore single topics with --topic`,
     );
   }
-  const nextProducerId =
-    Math.max(image.nextProducerId, request.nextProducerId) + RESTORE_PRODUCER_ID_STEP;
+  const nextProducerId = skipProducerIds(
+    Math.max(image.nextProducerId, request.nextProducerId),
+    seed,
+  );
   return [
     ...topics.map(({ id }): MetadataRecord => ({ type: "remove-topic", topicId: id })),
     { type: "producer-ids", brokerId: NONE, brokerEpoch: NONE, nextProducerId },

@@ -42,7 +42,7 @@ export class ProducerIds {
     return { producerId, producerEpoch: 0 };
   }
 
-  /** After a restore, clients of the backup's cluster may still use the ids of this broker's blocks. */
+  /** The cluster has skipped ids, because clients of another cluster may use those of this broker's blocks. */
   discard(): void {
     this.#next = this.#end;
     this.#prefetched = undefined;

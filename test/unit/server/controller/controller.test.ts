@@ -552,7 +552,8 @@ describe("requests", () => {
       brokerId: 1,
       brokerEpoch: first.epoch,
     });
-    expect(from).toBe(0);
+    // A cluster's first block starts at a random multiple of 1,024, and its second 1,000 later.
+    expect(from % 1_024).toBe(0);
   });
 
   it("go on after leadership was offered to a voter that did not take it", async () => {
@@ -568,12 +569,12 @@ describe("requests", () => {
     ).rejects.toThrow("NOT_CONTROLLER");
     log.held = false;
     log.commit();
-    expect((await first.replyTo(before))?.body).toEqual({ start: 0, count: 1000 });
+    const block = (await first.replyTo(before))?.body;
     const { start: from } = await first.ask("allocate-producer-ids", {
       brokerId: 1,
       brokerEpoch: first.epoch,
     });
-    expect(from).toBe(1000);
+    expect(block).toEqual({ start: from - 1000, count: 1000 });
   });
 
   it("of a wrong shape are refused by name of the field, and the session goes on", async () => {

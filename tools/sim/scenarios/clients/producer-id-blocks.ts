@@ -1,6 +1,9 @@
 /** R21: if two producers shared an id, one's records would be dropped as the other's retries. */
 import { NONE } from "../../../../src/core/model/ids.ts";
+import { startSite } from "../../mirrors/sites.ts";
 import { scenario } from "../script/script.ts";
+import { IDS_COUNT } from "../script/scripted-clients.ts";
+import { settle } from "../script/scripted-transactions.ts";
 
 const ROUNDS_COUNT = 3;
 
@@ -28,5 +31,26 @@ export const producerIdBlocks = scenario(
     }
     script.expect("ids were given", ids.length > 3 * ROUNDS_COUNT, `${ids.length};`);
     script.expectEqual("none twice", new Set(ids).size, ids.length);
+  },
+);
+
+export const producerOfAnotherCluster = scenario(
+  "producer-of-another-cluster",
+  "producers outlive their cluster, and write to a new one; none is taken for one of its own",
+  {},
+  async (script) => {
+    const old = await startSite(script.world, "old", { brokersCount: 1, votersCount: 1 });
+    // Both clusters have then given out the same number of ids.
+    const identities = Array.from({ length: IDS_COUNT }, () =>
+      old.broker(1).running!.api.initProducerId(),
+    );
+    const given = await settle(script, "there are producer ids", Promise.all(identities));
+    const producer = { ...given.at(-1)!, sequence: 0 };
+    await script.deliver(script.send("of the old cluster", { producer }));
+    await script.produce("of the new cluster");
+    script.expectEqual("the log", await script.everything(), [
+      "of the old cluster",
+      "of the new cluster",
+    ]);
   },
 );

@@ -10,7 +10,6 @@ import { type MirrorCommands, mirrorCommands } from "../../mirrors/commands.ts";
 import { mirrorProcess, startSite } from "../../mirrors/sites.ts";
 import { keyByName, logEnd } from "../../observers/run-context.ts";
 import { type Script, scenario } from "../script/script.ts";
-import { IDS_COUNT } from "../script/scripted-clients.ts";
 import { expectRead } from "../script/scripted-mirror.ts";
 import { settle } from "../script/scripted-transactions.ts";
 
@@ -77,17 +76,23 @@ async function expectStop(script: Script, source: Cluster, cause: MirrorStopCaus
 
 const producerIds = scenario(
   "mirror-producer-ids",
-  "both clusters hand out the same producer ids; a write after the promotion is not taken for a retry",
+  "both clusters have a producer with the same id; a write after the promotion is not taken for a retry",
   ONE_BROKER,
   async (script) => {
     const source = await newSource(script);
-    // The script's own clients have taken the target's first ids.
-    for (let left = IDS_COUNT; left > 0; left--)
-      await settle(script, "an id is skipped", source.broker(1).running!.api.initProducerId());
-    await send(script, source, "old");
+    const identity = script.clients.producer();
+    const write = async (cluster: Cluster, value: string): Promise<void> => {
+      const { bytes: batch } = script.clients.prepare(value, { producer: { ...identity } });
+      const one = { topic: COPY, partition: 0, batch, acks: -1, timeoutMs: 2_000 } as const;
+      await script.wait(500);
+      const { api } = cluster.broker(1).running!;
+      const { error } = await settle(script, `${value} is answered`, api.produce(one));
+      script.expectEqual(`${value} is written`, error?.code, undefined);
+    };
+    await write(source, "old");
     await copyOnce(script, source);
     await settle(script, "promote ends", commands(script, source).promote());
-    await send(script, script.cluster, "new");
+    await write(script.cluster, "new");
     await expectRead(script, COPY, "0old 1new");
   },
 );

@@ -8,7 +8,7 @@ import type { RawRecord } from "./core/messages.ts";
 import type { PartitionState, StartOffset } from "./core/partition-state.ts";
 import { Deliveries } from "./core/unacknowledged.ts";
 import { ConsumerDriver } from "./driver.ts";
-import type { SharingAssignor } from "./group/core/member.ts";
+import type { GroupMember, SharingAssignor } from "./group/core/member.ts";
 import { GroupDriver } from "./group/driver.ts";
 import { MessageReader } from "./message-reader.ts";
 import { type ConsumerOptions, consumerOptions, type ResolvedConsumerOptions } from "./options.ts";
@@ -111,11 +111,16 @@ export class PartitionFeed {
 export class GroupFeed extends PartitionFeed {
   readonly group: GroupDriver;
 
-  constructor(options: ConsumerOptions & { readonly groupId: string }, assignor: SharingAssignor) {
+  constructor(
+    options: ConsumerOptions & { readonly groupId: string },
+    assignor: SharingAssignor,
+    leavesWhenClosed: boolean,
+  ) {
     super(options);
     const group = this.options.group as NonNullable<ResolvedConsumerOptions["group"]>;
     this.group = new GroupDriver(this.cluster, {
       ...group,
+      leavesWhenClosed,
       core: { ...group.core, assignors: [assignor], leavesWhenStatic: true },
       fetching: this.driver,
       deliveries: this.deliveries,
@@ -124,6 +129,12 @@ export class GroupFeed extends PartitionFeed {
     });
     // The caller limits the time of its own work, so `maxPollIntervalMs` never expires.
     this.group.waits();
+  }
+
+  /** Starts a rebalance, so that the group's leader gets the assignor's new user data. */
+  rejoin(): void {
+    (this.group.core.member as GroupMember).rejoin(this.cluster.nowMs());
+    this.group.touch();
   }
 
   override close(): void {

@@ -16,6 +16,7 @@ export interface MembershipConfig {
 }
 
 export interface ConsumerGroupConfig extends MembershipConfig {
+  readonly isSessionSet: boolean;
   readonly assignmentIntervalMs: number;
   readonly migrationPolicy: "bidirectional" | "upgrade" | "downgrade" | "disabled";
   /** As configured, so a name may be unknown. */
@@ -56,6 +57,8 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
   return {
     consumer: {
       ...membershipOf("consumer", sources),
+      isSessionSet:
+        resolveConfig("group", "consumer.session.timeout.ms", sources).source !== "DEFAULT_CONFIG",
       assignmentIntervalMs: bounded("consumer.assignment.interval.ms", sources),
       migrationPolicy: policy as ConsumerGroupConfig["migrationPolicy"],
       assignorNames: splitList(brokerText("group.consumer.assignors")),

@@ -41,6 +41,7 @@ import { type ClassicGroups, ConsumerGroups } from "./consumer/consumer-groups.t
 import type { ConsumerEnvironment } from "./consumer/environment.ts";
 import type { ConsumerGroup } from "./consumer/group.ts";
 import { commitRefusal, fetchRefusal, offsetOwner } from "./consumer/offsets.ts";
+import { type DisconnectedMember, DisconnectedMembers } from "./disconnected-members.ts";
 import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
@@ -77,6 +78,7 @@ export class GroupShard implements StateMachine {
   readonly #groups = new GroupTable();
   readonly #kinds: GroupKind[] = [];
   readonly #deadlines = new DeadlineQueue<Session | Group>();
+  readonly #disconnected = new DisconnectedMembers();
   readonly #rebalancing = new Set<string>();
   #rebalancedCount = 0;
 
@@ -196,6 +198,7 @@ export class GroupShard implements StateMachine {
   /** When `tick` should run next. It may find nothing to do. */
   get nextDeadlineMs(): number {
     let nextMs = Math.min(this.#deadlines.nextMs, this.proposals.nextDeadlineMs);
+    nextMs = Math.min(nextMs, this.#disconnected.nextDeadlineMs);
     for (const kind of this.#kinds) nextMs = Math.min(nextMs, kind.nextDeadlineMs);
     return nextMs;
   }
@@ -210,6 +213,11 @@ export class GroupShard implements StateMachine {
         this.#membership.sessionExpired(due, now);
         this.#groups.removeIfUnused(due.group);
       }
+    }
+    for (;;) {
+      const due = this.#disconnected.takeDue(now.monotonicMs);
+      if (due === undefined) break;
+      this.#removeMember(due, now);
     }
     for (const kind of this.#kinds) kind.tick(now);
     this.proposals.expireAnswers();
@@ -231,10 +239,33 @@ export class GroupShard implements StateMachine {
     for (const kind of this.#kinds) kind.onTopicsChanged(now);
   }
 
+  // Connections of members.
+
+  /** The member's client has closed its last connection. */
+  onDisconnected(groupId: string, memberId: string, now: Now): void {
+    const classic = this.#groups.get(groupId);
+    const isMember = classic?.members.has(memberId) ?? false;
+    if (!isMember && this.#consumers?.leavesWhenClosed(groupId, memberId) !== true) return;
+    this.#disconnected.add(groupId, memberId, now.monotonicMs);
+    // The other members answer the notice with a heartbeat, unless they wait for a rebalance to end.
+    if (isMember && classic?.state !== "Stable") this.onHeard(groupId, now);
+    else this.#rebalancing.add(groupId);
+  }
+
+  onConnected(groupId: string, memberId: string): void {
+    this.#disconnected.remove(groupId, memberId);
+  }
+
+  /** A join or a heartbeat of either protocol has arrived. */
+  onHeard(groupId: string, now: Now): void {
+    this.#disconnected.onHeard(groupId, now.monotonicMs);
+  }
+
   // Calls of members.
 
   join(token: Token, request: JoinGroup, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    this.onHeard(request.groupId, now);
     const consumer = this.#consumers?.get(request.groupId);
     if (consumer !== undefined) {
       const invalid = sessionRefusal(this.#config, request);
@@ -283,6 +314,7 @@ export class GroupShard implements StateMachine {
 
   heartbeat(token: Token, request: Heartbeat, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
+    this.onHeard(request.groupId, now);
     const consumer = this.#consumers?.get(request.groupId);
     if (consumer !== undefined) {
       const result = this.kind(ConsumerGroups).classicMembers(now).heartbeat(consumer, request);
@@ -574,6 +606,17 @@ export class GroupShard implements StateMachine {
   ): void {
     const answer = { token, call, result } as unknown as Answer;
     this.proposals.answerAfter(afterSequence, answer);
+  }
+
+  #removeMember({ groupId, memberId }: DisconnectedMember, now: Now): void {
+    const request = { groupId, members: [{ memberId, groupInstanceId: null }] };
+    const consumer = this.#consumers?.get(groupId);
+    const group = this.#groups.get(groupId);
+    if (consumer !== undefined) this.#consumers?.classicMembers(now).leave(consumer, request);
+    else if (group !== undefined) {
+      this.#membership.removeMembers(group, request, now);
+      this.#groups.removeIfUnused(group);
+    }
   }
 
   #kindOf(groupId: string): GroupKind | undefined {

@@ -73,7 +73,7 @@ export function tappedBroker(api: ListenerApi, tap: Tap): ListenerApi {
     deleteOffsets: (request) => api.deleteOffsets(request),
     consumerGroupHeartbeat: (request) => api.consumerGroupHeartbeat(request),
     consumerGroupDescribe: (groupIds) => api.consumerGroupDescribe(groupIds),
-    watchGroup: (groupId, listener) => api.watchGroup(groupId, listener),
+    watchGroup: (...call) => api.watchGroup(...call),
     findTransactionCoordinator: (transactionalId) =>
       api.findTransactionCoordinator(transactionalId),
     initTransactions: (request) => api.initTransactions(request),

@@ -72,11 +72,15 @@ class GroupStream {
    * The groups with a member that joined or sent a heartbeat on this stream, and how to stop
    * watching each.
    */
-  readonly #watched = new Map<string, () => void>();
+  readonly #watched = new Map<
+    string,
+    { memberId: string | undefined; unwatch: (hasClientClosed?: boolean) => void }
+  >();
   /** Encoded responses for the next message. Those of one event loop turn share a message. */
   #outgoing: Uint8Array[] = [];
   #outgoingBytes = 0;
   readonly #inFlight = new Set<Promise<void>>();
+  #leavesWhenClosed = false;
   #ended = false;
 
   constructor({ broker, ports, stream }: GroupStreamOptions) {
@@ -85,7 +89,8 @@ class GroupStream {
     this.#stream = stream;
   }
 
-  onMessage({ calls }: Calls): Promise<void> | undefined {
+  onMessage({ calls, leavesWhenClosed }: Calls): Promise<void> | undefined {
+    this.#leavesWhenClosed ||= leavesWhenClosed === true;
     const all = calls ?? [];
     const isCheap = all.every(({ commit, heartbeat }) => commit || heartbeat);
     const size = isCheap ? undefined : TURN_CALLS_COUNT;
@@ -99,7 +104,7 @@ class GroupStream {
 
   onEnd(): void {
     this.#ended = true;
-    for (const unwatch of this.#watched.values()) unwatch();
+    for (const { unwatch } of this.#watched.values()) unwatch(!this.#stream.hasFailed);
     this.#watched.clear();
   }
 
@@ -122,33 +127,34 @@ class GroupStream {
   #call(request: Request): Called {
     const { join, sync, heartbeat, leave, commit, fetch, consumerHeartbeat } = request;
     if (join) {
-      const call = joinFrom(join, this.#broker.caller.clientAddress);
+      const call = this.#noteMember(joinFrom(join, this.#broker.caller.clientAddress));
       const joining = this.#broker.joinGroup(call).then((result) => {
-        if (result.error === undefined) this.#watch(call.groupId);
+        if (result.error === undefined) this.#watch(call.groupId, result.memberId);
         return { error: result.error, answer: { join: joinMessage(result) } };
       });
       return { name: "JoinGroup", groupId: call.groupId, answer: joining };
     }
     if (sync) {
-      const call = syncFrom(sync);
+      const call = this.#noteMember(syncFrom(sync));
       const syncing = this.#broker
         .syncGroup(call)
         .then((result) => ({ error: result.error, answer: { sync: syncMessage(result) } }));
       return { name: "SyncGroup", groupId: call.groupId, answer: syncing };
     }
     if (heartbeat) {
-      const call = heartbeatFrom(heartbeat);
+      const call = this.#noteMember(heartbeatFrom(heartbeat));
       const beating = this.#broker.heartbeat(call).then(({ error }) => {
         // The member may have joined under the previous coordinator.
-        if (error === undefined) this.#watch(call.groupId);
+        if (error === undefined) this.#watch(call.groupId, call.memberId);
         return { error, answer: { heartbeat: {} } };
       });
       return { name: "Heartbeat", groupId: call.groupId, answer: beating };
     }
     if (consumerHeartbeat) {
-      const call = consumerHeartbeatFrom(consumerHeartbeat, this.#broker.caller.clientAddress);
+      const { clientAddress } = this.#broker.caller;
+      const call = this.#noteMember(consumerHeartbeatFrom(consumerHeartbeat, clientAddress));
       const beating = this.#broker.consumerGroupHeartbeat(call).then((result) => {
-        if (result.error === undefined) this.#watch(call.groupId);
+        if (result.error === undefined) this.#watch(call.groupId, result.memberId ?? "");
         const answer = { consumerHeartbeat: consumerHeartbeatMessage(result) };
         return { error: result.error, answer };
       });
@@ -210,14 +216,26 @@ class GroupStream {
     }
   }
 
+  /** A member counts as connected from its request on, because the answer to a join can take minutes. */
+  #noteMember<Call extends { readonly groupId: string; readonly memberId: string }>(
+    call: Call,
+  ): Call {
+    if (this.#leavesWhenClosed && call.memberId !== "") this.#watch(call.groupId, call.memberId);
+    return call;
+  }
+
   /** Notifies the members on this stream when the group begins to rebalance. */
-  #watch(groupId: string): void {
-    if (this.#ended || this.#watched.has(groupId)) return;
-    if (this.#watched.size >= LIMITS.groupCallsPerStreamCount) return;
-    const unwatch = this.#broker.watchGroup(groupId, () =>
-      this.#write({ correlationId: 0, rebalancing: { groupId } }),
-    );
-    this.#watched.set(groupId, unwatch);
+  #watch(groupId: string, member: string): void {
+    const memberId = this.#leavesWhenClosed ? member : undefined;
+    const known = this.#watched.get(groupId);
+    if (known !== undefined && known.memberId === memberId) return;
+    if (known === undefined && this.#watched.size >= LIMITS.groupCallsPerStreamCount) return;
+    known?.unwatch();
+    const notify = (): void => this.#write({ correlationId: 0, rebalancing: { groupId } });
+    const unwatch = this.#broker.watchGroup(groupId, notify, memberId);
+    // A static member gets its id only with the answer to its join, and may have died by then.
+    if (this.#ended) unwatch(!this.#stream.hasFailed);
+    else this.#watched.set(groupId, { memberId, unwatch });
   }
 
   #write(response: Response): void {

@@ -29,7 +29,8 @@ export class CoordinatorSession {
       this.dropStream(this.#session.brokerId);
     }
     this.#session ??= this.#openStream(brokerId);
-    if (this.#session !== undefined) this.#session.stream.send(effect);
+    if (this.#session !== undefined)
+      this.#session.stream.send(effect, this.#options.leavesWhenClosed);
     else
       this.#lost(
         brokerId,

@@ -33,7 +33,10 @@ export interface GroupOptions {
   readonly groupInstanceId?: string | undefined;
   /** See `ClientOptions`. */
   readonly clientId?: string | undefined;
-  /** A member is removed after this long without heartbeats, in ms. Default 45,000. */
+  /**
+   * A member is removed after this long without heartbeats, in ms. Default: 45,000, or 5 s after its
+   * connection has closed, as when the process dies. A static member always gets the whole timeout.
+   */
   readonly sessionTimeoutMs?: number | undefined;
   /** Must be less than `sessionTimeoutMs`. Default: a third of it, at most 3,000. */
   readonly heartbeatIntervalMs?: number | undefined;
@@ -63,6 +66,8 @@ export interface GroupOptions {
 export interface ResolvedGroupOptions {
   readonly core: GroupCoreOptions;
   readonly protocol: GroupProtocol;
+  /** Whether the coordinator may take a closed connection for the member's death. */
+  readonly leavesWhenClosed: boolean;
   /** "" for the broker's default. */
   readonly remoteAssignor: string;
   readonly enableAutoCommit: boolean;
@@ -113,6 +118,7 @@ export function groupOptions(
   const milliseconds = { min: 1, max: LONGEST_MS };
   return {
     ...protocolOf(options),
+    leavesWhenClosed: (groupInstanceId ?? options.sessionTimeoutMs ?? undefined) === undefined,
     core: {
       groupId,
       groupInstanceId: groupInstanceId ?? null,

@@ -19,8 +19,8 @@ export class SessionStream {
     });
   }
 
-  send({ calls }: SendCallsEffect): void {
-    this.#stream.send({ calls });
+  send({ calls }: SendCallsEffect, leavesWhenClosed: boolean): void {
+    this.#stream.send({ calls, leavesWhenClosed });
   }
 
   close(): void {

@@ -146,6 +146,11 @@ export class Membership {
   }
 
   leave(group: Group, token: Token, request: LeaveGroup, now: Now): void {
+    const members = this.removeMembers(group, request, now);
+    this.#effects.answer(group, "leave", token, { error: undefined, members });
+  }
+
+  removeMembers(group: Group, request: LeaveGroup, now: Now): GroupResults["leave"]["members"] {
     const before = group.members.size;
     const members = request.members.map((leaving) => ({
       ...leaving,
@@ -153,7 +158,7 @@ export class Membership {
     }));
     if (group.members.size < before) this.#afterRemoval(group, now);
     else this.#maybeCompleteJoin(group, now);
-    this.#effects.answer(group, "leave", token, { error: undefined, members });
+    return members;
   }
 
   /** Validates a commit. A valid commit also counts as a heartbeat (KIP-62). */

@@ -99,6 +99,13 @@ export class ConsumerGroups implements GroupKind {
     } else this.#context.answer(outcome.sequence, token, outcome.result, refusedHeartbeat);
   }
 
+  /** A member of this protocol has no session timeout of its own, so the group's setting decides. */
+  leavesWhenClosed(groupId: string, memberId: string): boolean {
+    const member = this.#groups.get(groupId)?.members.get(memberId);
+    if (member === undefined) return false;
+    return Boolean(member.metadata.classic) || !this.#environment.settingsOf(groupId).isSessionSet;
+  }
+
   describe(token: Token, groupId: string): void {
     const group = this.#groups.get(groupId);
     const refuse = (error: GroupError) => refusedDescription(error, groupId);

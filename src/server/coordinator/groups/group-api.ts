@@ -55,6 +55,8 @@ export interface DeletedGroup extends DeleteGroupResult {
   readonly groupId: string;
 }
 
+export type Unwatch = (hasClientClosed?: boolean) => void;
+
 export interface GroupApi {
   /** Creates `__consumer_offsets` on first use. */
   findCoordinator(groupId: string): Promise<FoundCoordinator>;
@@ -81,7 +83,8 @@ export interface GroupApi {
    * Calls `listener` when the group begins to rebalance, so that members can rejoin before their
    * next heartbeat. In a consumer group, that is at a new target and when partitions are released.
    * This is only a hint: it may come late, twice or not at all. Returns a function
-   * that unsubscribes.
+   * that unsubscribes. With `memberId`, the watch stands for that member's connection, and the member
+   * must soon watch again if its client has closed the last one.
    */
-  watchGroup(groupId: string, listener: () => void): () => void;
+  watchGroup(groupId: string, listener: () => void, memberId?: string): Unwatch;
 }

@@ -75,6 +75,12 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
     this.afterChange();
   }
 
+  onDisconnected(groupId: string, memberId: string): void {
+    if (!this.active) return;
+    this.machine.onDisconnected(groupId, memberId, this.#context.now());
+    this.afterChange();
+  }
+
   /** A shard that is loading compares its groups with the metadata afterwards. */
   onTopicsChanged(): void {
     if (!this.active) return;

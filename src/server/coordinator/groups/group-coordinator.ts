@@ -59,6 +59,7 @@ import type {
   GroupApi,
   ListedGroups,
   ListGroups,
+  Unwatch,
 } from "./group-api.ts";
 import {
   checkCommit,
@@ -94,7 +95,8 @@ export class GroupCoordinator implements GroupApi {
   readonly #ports: Ports;
   readonly #options: GroupCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
-  readonly #watchers = new Map<string, Set<() => void>>();
+  /** By group: each listener, and the member whose connection it stands for. */
+  readonly #watchers = new Map<string, Map<() => void, string | undefined>>();
   readonly #expiry: Timer;
   readonly #environment: ConsumerEnvironment;
 
@@ -214,11 +216,10 @@ export class GroupCoordinator implements GroupApi {
       readRefusal(shard) ??
       levelRefusal(this.#options.image());
     if (error !== undefined || "code" in shard) return refusedHeartbeat(error as GroupError);
-    return await shard.submit(
-      (groups, token, now) =>
-        groups.kind(ConsumerGroups).heartbeat(token, request, now, shard.writeRefusal),
-      refusedHeartbeat,
-    );
+    return await shard.submit((groups, token, now) => {
+      groups.onHeard(request.groupId, now);
+      groups.kind(ConsumerGroups).heartbeat(token, request, now, shard.writeRefusal);
+    }, refusedHeartbeat);
   }
 
   consumerGroupDescribe(groupIds: readonly string[]): Promise<readonly DescribedConsumerGroup[]> {
@@ -361,15 +362,22 @@ export class GroupCoordinator implements GroupApi {
     return withUnknown(request.partitions, unknown, result);
   }
 
-  watchGroup(groupId: string, listener: () => void): () => void {
-    const watchers = this.#watchers.get(groupId) ?? new Set();
-    watchers.add(listener);
-    this.#watchers.set(groupId, watchers);
-    return () => {
+  watchGroup(groupId: string, listener: () => void, memberId?: string): Unwatch {
+    const watchers = this.#watchers.get(groupId) ?? new Map<() => void, string | undefined>();
+    const shard = (): GroupCoordinatorShard | undefined => {
+      const found = this.shardFor(groupId);
+      return "code" in found || !found.active ? undefined : found;
+    };
+    this.#watchers.set(groupId, watchers.set(listener, memberId));
+    if (memberId !== undefined) shard()?.machine.onConnected(groupId, memberId);
+    return (hasClientClosed) => {
       watchers.delete(listener);
       if (watchers.size === 0 && this.#watchers.get(groupId) === watchers) {
         this.#watchers.delete(groupId);
       }
+      // The end of an old connection may be noticed long after the member has opened another.
+      if (hasClientClosed && memberId !== undefined && ![...watchers.values()].includes(memberId))
+        shard()?.onDisconnected(groupId, memberId);
     };
   }
 
@@ -402,7 +410,7 @@ export class GroupCoordinator implements GroupApi {
   }
 
   #notifyWatchers(groupId: string): void {
-    for (const listener of [...(this.#watchers.get(groupId) ?? [])]) listener();
+    for (const listener of [...(this.#watchers.get(groupId)?.keys() ?? [])]) listener();
   }
 }
 

@@ -50,6 +50,6 @@ export function observedGroups(
     consumerGroupHeartbeat: (request) =>
       observed("consumer-heartbeat", request, () => api.consumerGroupHeartbeat(request)),
     consumerGroupDescribe: (groupIds) => api.consumerGroupDescribe(groupIds),
-    watchGroup: (groupId, listener) => api.watchGroup(groupId, listener),
+    watchGroup: (...call) => api.watchGroup(...call),
   };
 }

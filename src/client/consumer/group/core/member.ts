@@ -87,7 +87,7 @@ export type CommitIdentity =
   | "none";
 
 /** What the driver needs from a member of either group protocol. `GroupMember` documents it. */
-export interface Membership extends Omit<GroupMember, "subscribe"> {
+export interface Membership extends Omit<GroupMember, "rejoin" | "subscribe"> {
   /** `regex` is a pattern for the broker, which only the consumer protocol has. */
   subscribe(topics: readonly string[], nowMs: number, regex?: string): void;
 }
@@ -240,7 +240,13 @@ export class GroupMember {
     if (known?.length === sorted.length && known.every((each, at) => each === sorted[at])) return;
     this.#topics = sorted;
     this.#gatherTopics();
-    if (known !== undefined) this.#wantRejoin(nowMs);
+    if (known !== undefined) this.rejoin(nowMs);
+  }
+
+  /** Tells the group of a change, such as new user data, as soon as the member can. */
+  rejoin(nowMs: number): void {
+    this.#rejoin = true;
+    if (this.#phase === "stable") this.#prepareJoin(nowMs);
   }
 
   /** Revokes all partitions and leaves the group. `isOut` is true once that is done. */
@@ -289,9 +295,10 @@ export class GroupMember {
 
   /**
    * Heartbeats at once. That opens a stream to the next coordinator, which can then announce
-   * rebalances before the next regular heartbeat.
+   * rebalances before the next regular heartbeat. It also shows that the member has not died.
    */
   onStreamLost(_error: OttlaError, nowMs: number): void {
+    if (this.#beats) this.#heartbeatAtMs = nowMs;
     this.onRebalancing(nowMs);
   }
 
@@ -309,7 +316,7 @@ export class GroupMember {
     const present = countsOf(this.#watched, counts);
     if (divided === undefined) this.#divided = present;
     else if (this.#watched.some((topic) => divided.get(topic) !== present.get(topic))) {
-      this.#wantRejoin(nowMs);
+      this.rejoin(nowMs);
     }
   }
 
@@ -404,11 +411,6 @@ export class GroupMember {
       groupInstanceId: groupInstanceId ?? "",
       generationId: this.#generationId,
     };
-  }
-
-  #wantRejoin(nowMs: number): void {
-    this.#rejoin = true;
-    if (this.#phase === "stable") this.#prepareJoin(nowMs);
   }
 
   #prepareJoin(nowMs: number): void {

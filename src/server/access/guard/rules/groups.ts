@@ -135,19 +135,18 @@ export const GROUP_RULES = {
   },
 
   /** The last hint goes out when the right is revoked. The member rejoins, and learns of it. */
-  watchGroup({ broker, rights }, groupId, listener) {
+  watchGroup({ broker, rights }, groupId, listener, memberId) {
     const mayRead = (): boolean => rights.allows("read", "group", groupId);
     let wasAllowed = mayRead();
-    const unwatch = broker.watchGroup(groupId, () => {
-      if (mayRead()) listener();
-    });
+    const notify = (): void => (mayRead() ? listener() : undefined);
+    const unwatch = broker.watchGroup(groupId, notify, wasAllowed ? memberId : undefined);
     const unsubscribe = rights.onChanged(() => {
       const isRevoked = wasAllowed && !mayRead();
       wasAllowed = mayRead();
       if (isRevoked) listener();
     });
-    return () => {
-      unwatch();
+    return (hasClientClosed) => {
+      unwatch(hasClientClosed);
       unsubscribe();
     };
   },

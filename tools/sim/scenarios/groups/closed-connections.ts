@@ -1,0 +1,110 @@
+/** The SDK's members leave their group soon after their connection closes, unless they reconnect. */
+import { Consumer, type ConsumerOptions } from "../../../../src/client/index.ts";
+import { processOn } from "../../backups/restored-cluster.ts";
+import type { Scenario } from "../scenario.ts";
+import { type Script, scenario, TOPIC } from "../script/script.ts";
+import { settle } from "../script/scripted-transactions.ts";
+
+const SHAPE = { overrides: { "group.initial.rebalance.delay.ms": "0" } };
+
+async function join(script: Script, name: string, more: Partial<ConsumerOptions> = {}) {
+  const { node, options } = processOn(script.cluster, name);
+  const consumer = new Consumer({ ...options, groupId: "g", ...more });
+  const events: string[] = [];
+  consumer.on("rebalance", ({ type }) => events.push(type));
+  await settle(script, `${name} has joined`, consumer.subscribe({ topics: [TOPIC] }));
+  void consumer.run({
+    eachMessage: () => undefined,
+    onError: ({ error }) => Promise.reject(error),
+  });
+  const links = [...script.cluster.brokers.values()].flatMap(({ node: broker }) => [
+    [name, broker.name] as const,
+    [broker.name, name] as const,
+  ]);
+  return { node, events, links, owns: () => consumer.assignment().length > 0 };
+}
+
+/** Returns the member that has the topic's only partition, and then the other. */
+async function pair(script: Script, more: (name: string) => Partial<ConsumerOptions>) {
+  const one = await join(script, "one", more("one"));
+  const two = await join(script, "two", more("two"));
+  await script.wait(6_000);
+  for (const { events } of [one, two]) events.length = 0;
+  return one.owns() ? ([one, two] as const) : ([two, one] as const);
+}
+
+function death(groupProtocol: "classic" | "consumer"): Scenario {
+  return scenario(
+    `dead-${groupProtocol}-member`,
+    "a consumer's process dies; another member has its partition within seconds",
+    SHAPE,
+    async (script) => {
+      const [owner, other] = await pair(script, () => ({ groupProtocol }));
+      owner.node.crash();
+      await script.until("the other member has the partition", other.owns, 7_000);
+    },
+  );
+}
+
+function patience(name: string, more: (name: string) => Partial<ConsumerOptions>): Scenario {
+  return scenario(
+    `dead-member-${name}`,
+    "a consumer that has asked for its whole session dies; the group waits for it",
+    SHAPE,
+    async (script) => {
+      const [owner, other] = await pair(script, more);
+      owner.node.crash();
+      await script.wait(15_000);
+      script.expectEqual("rebalances", other.events, []);
+    },
+  );
+}
+
+const restart = scenario(
+  "restarted-member",
+  "a group's only consumer dies and starts again; it does not wait for the old session",
+  SHAPE,
+  async (script) => {
+    (await join(script, "before")).node.crash();
+    await script.wait(1_000);
+    const startMs = script.world.nowMs;
+    const after = await join(script, "after");
+    script.expect("it has the partition", after.owns() && script.world.nowMs - startMs < 7_000);
+  },
+);
+
+const proxy = scenario(
+  "members-behind-a-proxy",
+  "connections are reset, one member's or all, and brokers restart; the group does not rebalance",
+  SHAPE,
+  async (script) => {
+    const [owner, other] = await pair(script, () => ({}));
+    const { network } = script.cluster;
+    const both = [...owner.links, ...other.links];
+    for (const [links, downMs] of [
+      [owner.links, 2_000],
+      [both, 15_000],
+    ] as const) {
+      const heal = network.cut(links, "reset");
+      await script.wait(downMs);
+      heal();
+      await script.wait(8_000);
+      script.expectEqual(`after ${downMs} ms`, [owner.events, other.events], [[], []]);
+    }
+    for (const id of script.replicas) {
+      await script.stop(id);
+      script.start(id);
+      await script.wait(7_000);
+    }
+    script.expectEqual("after the restarts", [owner.events, other.events], [[], []]);
+  },
+);
+
+export const CLOSED_CONNECTION_SCENARIOS: readonly Scenario[] = [
+  death("classic"),
+  death("consumer"),
+  patience("static", (groupInstanceId) => ({ groupInstanceId })),
+  patience("with-timeout", () => ({ sessionTimeoutMs: 45_000 })),
+  restart,
+  proxy,
+];

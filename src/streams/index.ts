@@ -17,6 +17,6 @@ export {
 export { globalTable, type LocalTable, type LocalTableStatus } from "./runtime/global-table.ts";
 export type { GlobalTableOptions, QueryFetch, StreamsOptions } from "./runtime/options.ts";
 export type { QueryHandler } from "./runtime/queries.ts";
-export type { StreamsStatus, TaskStatus } from "./runtime/status.ts";
+export type { StreamsStatus, TaskStatus, WarmUpStatus } from "./runtime/status.ts";
 export { Streams } from "./runtime/streams.ts";
 export * from "./topology/index.ts";

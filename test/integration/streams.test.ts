@@ -130,7 +130,13 @@ it.each(["memory", "disk"])("keeps a global table in %s", async (where) => {
   expect([await table.get("a"), await table.get("b")]).toEqual([1, undefined]);
   await producer.send({ topic: rates.name, key: "a", value: "2" });
   await expect.poll(() => table.get("a")).toBe(2);
+  for (let value = 0; value < 50; value++) {
+    await producer.send({ topic: rates.name, key: "own", value: `${value}` });
+    await table.catchUp();
+    expect(await table.get("own")).toBe(value);
+  }
   await table.close();
+  await expect(table.catchUp()).rejects.toMatchObject({ code: "CLOSED" });
   await expect(table.get("a")).rejects.toMatchObject({ code: "CLOSED" });
 
   await producer.send({ topic: rates.name, key: "c", value: null });

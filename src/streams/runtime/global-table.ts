@@ -1,8 +1,11 @@
 /** A topic as a local table, without a topology or a consumer group. */
 
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
+import { onAbort } from "../../adapters/system/on-abort.ts";
 import { invalidArgument } from "../../client/arguments.ts";
+import { closedError } from "../../client/errors.ts";
 import { utf8 } from "../../core/base/bytes.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { checkTopic, type Topic } from "../codecs.ts";
 import { Clients } from "./clients.ts";
 import { checkGlobalTableOptions, type GlobalTableOptions } from "./options.ts";
@@ -23,6 +26,11 @@ export interface LocalTable<Key, Value> extends AsyncDisposable {
    * error that stopped the table, such as UNKNOWN_TOPIC_OR_PARTITION or NO_BROKER_REACHABLE.
    */
   ready(): Promise<void>;
+  /**
+   * Resolves when the table has every record that was committed before this call, so that `get` then
+   * sees your own write. It asks the brokers, and rejects with REQUEST_TIMED_OUT after `requestTimeoutMs`.
+   */
+  catchUp(): Promise<void>;
   /** Returns the key's value without asking a broker. It first waits for `ready`. */
   get(key: Key): Promise<Value | undefined>;
   /** Returns how far the table has got. */
@@ -64,8 +72,27 @@ export function globalTable<Key, Value>(
     stop.abort();
     return ended;
   };
+  const ready = (): Promise<void> => locked.then(() => copy.ready());
   return {
-    ready: () => locked.then(() => copy.ready()),
+    ready,
+    async catchUp() {
+      await ready();
+      const { requestTimeoutMs } = clients.feed.cluster.options;
+      const late = new AbortController();
+      const timer = clients.environment.timers.after(requestTimeoutMs, () => late.abort());
+      const forget = onAbort(stop.signal, () => late.abort());
+      try {
+        await copy.catchUp(late.signal);
+      } catch (cause) {
+        if (stop.signal.aborted) throw closedError("global table");
+        if (!late.signal.aborted) throw cause;
+        const message = `the table of ${topic.name} did not catch up within requestTimeoutMs (${requestTimeoutMs})`;
+        throw new OttlaError("REQUEST_TIMED_OUT", message, { cause });
+      } finally {
+        timer.cancel();
+        forget();
+      }
+    },
     async get(key) {
       const bytes =
         key === null || key === undefined ? null : await topic.key.serializer(key, context);

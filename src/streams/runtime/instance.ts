@@ -3,6 +3,7 @@
 import { abortable } from "../../client/abort.ts";
 import { GroupFeed } from "../../client/consumer/partition-feed.ts";
 import { TransactionLoop } from "../../client/consumer/transaction-loop.ts";
+import type { ClientStatus, StatusOptions } from "../../client/observability/status.ts";
 import { Producer } from "../../client/producer/producer.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
@@ -15,11 +16,17 @@ import { Idleness } from "./idleness.ts";
 import { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { GlobalCopy } from "./state/global-copy.ts";
+import { TaskState } from "./state/task-state.ts";
 import { noCounts, type StreamsStatus } from "./status.ts";
 import type { TaskParts } from "./task.ts";
 import { TaskIntake } from "./task-intake.ts";
 import { Tasks } from "./tasks.ts";
 import { TimeWarnings } from "./time-warnings.ts";
+import { WarmUps } from "./warm-ups.ts";
+
+/** Fewer records are restored sooner than two more rebalances would end. */
+const HANDOVER_RECORDS = 10_000;
+const HANDOVER_CHECK_MS = 50;
 
 export class Instance {
   readonly parts: TaskParts;
@@ -28,7 +35,10 @@ export class Instance {
   readonly #progress: GroupProgress;
   readonly #producer: Producer;
   readonly #globals = new Map<string, GlobalCopy>();
+  readonly #warmUps: WarmUps;
   readonly #counts = noCounts();
+  #isLeaving = false;
+  #hasRun = false;
 
   constructor(
     parts: Omit<
@@ -38,6 +48,7 @@ export class Instance {
       | "onProgress"
       | "limits"
       | "feed"
+      | "newState"
       | "readGlobal"
       | "runsAll"
       | "subtopologies"
@@ -61,11 +72,20 @@ export class Instance {
           .map(({ topic }) => `${TIME_STORE}sink ${topic}`),
       ].sort(),
     }));
-    this.assignor = new TaskAssignor(id, () => ({ url, outlines, local: directory.names() }));
+    this.assignor = new TaskAssignor(id, () => ({
+      url,
+      outlines,
+      local: directory.names(),
+      warm: this.#warmUps
+        .all()
+        .flatMap(({ id, isWarm }) => (isWarm && this.#hasGlobals() ? [id] : [])),
+      isLeaving: this.#isLeaving,
+    }));
     const member = { groupId: applicationId, groupInstanceId: id, sessionTimeoutMs };
     const feed = new GroupFeed(
       { ...clients.options, ...member, metadataMaxAgeMs: CHECK_INTERVAL_MS },
       this.assignor,
+      settings.leavesWhenClosed,
     );
     this.#producer = new Producer({
       ...clients.options,
@@ -85,7 +105,12 @@ export class Instance {
       hasOldPeer: () => this.assignor.hasOldPeer,
       subtopologies: plan.subtopologies,
       runsAll: () => this.#runsAll(plan),
-      onProgress: () => this.#progress.hurry(),
+      newState: ({ stores }, partition) =>
+        new TaskState(parts, stores, partition, () => feed.change.notify()),
+      onProgress: () => {
+        this.hasRun();
+        this.#progress.hurry();
+      },
       batchSizes: new Map(),
       limits: new RecordLimits(clients.environment, settings.compressionType),
       warnings: new TimeWarnings(clients),
@@ -96,9 +121,10 @@ export class Instance {
       readGlobal: (topic, keys) => (this.#globals.get(topic) as GlobalCopy).getMany(keys),
     };
     this.#progress = new GroupProgress(this.parts, () => this.tasks.all());
+    this.#warmUps = new WarmUps(this.parts, () => void this.#reportWarm());
     this.tasks = new Tasks(
       this.parts,
-      plan.subtopologies,
+      this.#warmUps,
       () => this.#hasGlobals() && this.assignor.isCurrent,
     );
   }
@@ -130,14 +156,51 @@ export class Instance {
     await Promise.all([this.#producer.close({ timeoutMs: 0 }), processing, ...jobs]);
   }
 
-  status(): StreamsStatus {
-    const { clients, feed } = this.parts;
+  /**
+   * Keeps the tasks running until other instances have restored them, or `stop` aborts. Returns
+   * undefined if that would gain nothing.
+   */
+  handOver(stop: AbortSignal): Promise<void> | undefined {
+    const { clients, feed, settings } = this.parts;
+    const records = this.tasks.all().reduce((sum, task) => sum + task.changelogRecords, 0);
+    const untilMs = clients.nowMs() + settings.handoverTimeoutMs;
+    const mayGoOn = (): boolean =>
+      this.assignor.awaited !== undefined &&
+      !this.assignor.isAlone &&
+      this.tasks.all().length > 0 &&
+      clients.nowMs() < untilMs &&
+      feed.cluster.status().healthy &&
+      !stop.aborted;
+    if (records <= HANDOVER_RECORDS || !mayGoOn()) return undefined;
+    this.#isLeaving = true;
+    feed.rejoin();
+    return (async () => {
+      while (mayGoOn()) await clients.environment.timers.sleep(HANDOVER_CHECK_MS);
+    })();
+  }
+
+  health(options: StatusOptions | undefined): ClientStatus {
+    const { driver, group } = this.parts.feed;
+    return driver.status(group.core.member.failure, options);
+  }
+
+  /** Whether it has been running. Later moves of tasks do not end that. */
+  hasRun(): boolean {
+    this.#hasRun ||= this.#state() === "running";
+    return this.#hasRun;
+  }
+
+  status(): Omit<StreamsStatus, "healthy" | "problems" | "ready"> {
+    const { clients } = this.parts;
     const tasks = this.tasks.all().map((task) => task.status());
-    const isRestored = this.#hasGlobals() && tasks.every(({ state }) => state === "running");
-    const assigned = isRestored ? "running" : "restoring";
     return {
-      state: feed.group.isAssigned ? assigned : "starting",
+      state: this.#state(),
       tasks: tasks.sort((left, right) => left.partition - right.partition),
+      warmUps: this.#warmUps.all().map(({ partition, state, subtopology }) => ({
+        partition,
+        topics: subtopology.sources.map(({ topic }) => topic),
+        restoreLag: state.remaining,
+      })),
       globalTables: [...this.#globals].map(([topic, copy]) => ({
         topic,
         lag: copy.restorer.remaining,
@@ -145,6 +208,24 @@ export class Instance {
       keptTopics: this.parts.topics.kept.names,
       records: { ...this.#counts, restored: clients.restoredRecords },
     };
+  }
+
+  #state(): StreamsStatus["state"] {
+    const { group } = this.parts.feed;
+    if (!group.isAssigned) return "starting";
+    const running = this.tasks.all().filter(({ isRunning }) => isRunning);
+    const inputsCount = running.reduce((sum, { inputs }) => sum + inputs.length, 0);
+    // The member owns a partition some time before its task exists.
+    const owned = group.core.member.owned.reduce((sum, each) => sum + each.partitions.length, 0);
+    const { awaited = [], isCurrent } = this.assignor;
+    const hasAll = isCurrent && awaited.length === 0 && inputsCount >= owned;
+    return hasAll && this.#hasGlobals() ? "running" : "restoring";
+  }
+
+  /** No task can run without the global tables. A table that fails stops the application itself. */
+  async #reportWarm(): Promise<void> {
+    await Promise.allSettled([...this.#globals.values()].map((copy) => copy.ready()));
+    if (this.assignor.hasNews) this.parts.feed.rejoin();
   }
 
   #runsAll({ subtopologies }: Plan): boolean {
@@ -165,7 +246,11 @@ export class Instance {
     // This aborts a predecessor's transaction, which restoration would have to wait for.
     await clients.retrying(stop, () => abortable(this.#producer.initTransactions(), stop));
     feed.group.subscribe(topics.sources, {
-      onAssigned: (partitions) => tasks.onAssigned(partitions),
+      onAssigned: async (partitions) => {
+        tasks.onAssigned(partitions);
+        await tasks.warmUp(this.assignor.isCurrent ? (this.assignor.awaited ?? []) : []);
+        void this.#reportWarm();
+      },
       onRevoked: (partitions) => tasks.onRevoked(partitions),
     });
     const interval = new CommitInterval(settings.commitIntervalMs, settings.maxCommitIntervalMs);
@@ -196,7 +281,7 @@ export class Instance {
       await clients.retrying(signal, () => topics.check(signal));
       await this.tasks.purge(signal).catch(warn("cannot delete processed repartition records"));
       // Until the assignment is known, any store may be needed.
-      if (this.status().state !== "running") continue;
+      if (this.#state() !== "running") continue;
       await directory.removeUnused().catch(warn("cannot delete an unused local store"));
     }
   }

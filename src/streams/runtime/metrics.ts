@@ -13,6 +13,11 @@ interface Definition {
 }
 
 export const STREAMS_METRICS: Readonly<Record<string, Definition>> = {
+  ottla_streams_healthy: {
+    type: "Gauge",
+    help: "1 while `status().healthy` is true.",
+    read: ({ healthy }) => [[Number(healthy)]],
+  },
   ottla_streams_tasks: {
     type: "Gauge",
     help: "Tasks, by state: restoring or running.",
@@ -57,10 +62,11 @@ export const STREAMS_METRICS: Readonly<Record<string, Definition>> = {
   ottla_streams_restore_lag_records: {
     type: "Gauge",
     help: "Offsets of changelogs and global tables that are left to read.",
-    read: ({ globalTables, tasks }) =>
-      [0, ...tasks.map((task) => task.restoreLag), ...globalTables.map(({ lag }) => lag)].map(
-        (lag) => [lag],
-      ),
+    read: ({ globalTables, tasks, warmUps }) => [
+      [0],
+      ...[...tasks, ...warmUps].map(({ restoreLag }) => [restoreLag] as const),
+      ...globalTables.map(({ lag }) => [lag] as const),
+    ],
   },
   ottla_streams_kept_topics: {
     type: "Gauge",

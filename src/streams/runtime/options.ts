@@ -64,8 +64,16 @@ export interface StreamsOptions extends ConnectionOptions {
    * long a dead instance holds back readers of the output. Default 10,000.
    */
   readonly transactionTimeoutMs?: number | undefined;
-  /** The tasks of an instance that is silent for this long move to others, in ms. Default 10,000. */
+  /**
+   * The tasks of an instance that is silent for this long move to others, in ms. Default: 10,000, or
+   * 5 s after its connection has closed, as when the process dies.
+   */
   readonly sessionTimeoutMs?: number | undefined;
+  /**
+   * How long `close` keeps tasks with much state running while other instances restore them, in ms.
+   * Default 20,000. With 0, their results pause for the restoration instead.
+   */
+  readonly handoverTimeoutMs?: number | undefined;
   /** Replicas of new internal topics. Default: the broker's `default.replication.factor`. */
   readonly replicationFactor?: number | undefined;
   /** Compresses results and internal topics. Default "none". */
@@ -87,6 +95,8 @@ export interface Settings {
   readonly maxCommitIntervalMs: number;
   readonly transactionTimeoutMs: number;
   readonly sessionTimeoutMs: number;
+  readonly leavesWhenClosed: boolean;
+  readonly handoverTimeoutMs: number;
   readonly replicationFactor: number | undefined;
   readonly compressionType: Compression;
 }
@@ -107,6 +117,7 @@ const STREAMS_KEYS: KnownKeys<StreamsOptions> = {
   commitIntervalMs: true,
   transactionTimeoutMs: true,
   sessionTimeoutMs: true,
+  handoverTimeoutMs: true,
   replicationFactor: true,
   compressionType: true,
 };
@@ -154,6 +165,8 @@ export function streamsSettings(options: StreamsOptions): Settings {
     maxCommitIntervalMs: duration("commitIntervalMs", 1_000, 0),
     transactionTimeoutMs: duration("transactionTimeoutMs", 10_000, 1_000),
     sessionTimeoutMs: duration("sessionTimeoutMs", 10_000, 1),
+    handoverTimeoutMs: duration("handoverTimeoutMs", 20_000, 0),
+    leavesWhenClosed: (options.sessionTimeoutMs ?? undefined) === undefined,
     replicationFactor,
     compressionType: choiceOption("compressionType", options.compressionType, "none", COMPRESSIONS),
   };

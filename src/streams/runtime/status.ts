@@ -28,10 +28,25 @@ export interface RecordCounts {
   deadLetters: number;
 }
 
+/** A task that is to move to this instance. Its owner runs it until it is restored here. */
+export interface WarmUpStatus {
+  readonly partition: number;
+  readonly topics: readonly string[];
+  /** The changelog offsets that are left to restore. */
+  readonly restoreLag: number;
+}
+
 export interface StreamsStatus {
-  /** "running" once the instance has its assignment, and all its tasks and global tables are restored. */
+  /** "running" while the instance has all tasks that are meant for it, and they and its global tables are restored. */
   readonly state: "starting" | "restoring" | "running" | "stopped";
+  /** For a readiness probe: the instance has been running, is healthy, and is not closing. */
+  readonly ready: boolean;
+  /** True if `problems` is empty. */
+  readonly healthy: boolean;
+  /** Why the instance cannot work, such as brokers that do not answer, in sentences for an operator. */
+  readonly problems: readonly string[];
   readonly tasks: readonly TaskStatus[];
+  readonly warmUps: readonly WarmUpStatus[];
   readonly globalTables: readonly { readonly topic: string; readonly lag: number }[];
   /** The changelogs and repartition topics that only other versions of the application use. */
   readonly keptTopics: readonly string[];

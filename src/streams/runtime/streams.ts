@@ -1,6 +1,8 @@
 /** The public class that runs a topology against brokers. */
 import { invalidArgument } from "../../client/arguments.ts";
+import { errorMessage } from "../../client/consumer/dead-letters.ts";
 import { closedError } from "../../client/errors.ts";
+import type { StatusOptions } from "../../client/observability/status.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Plan } from "../plan.ts";
 import { compile } from "../processor/compile.ts";
@@ -35,6 +37,7 @@ export class Streams implements AsyncDisposable {
   readonly #stop = sharedController();
   #instance: Instance | undefined;
   #running: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   /** Throws INVALID_ARGUMENT. */
@@ -88,29 +91,47 @@ export class Streams implements AsyncDisposable {
     return { get: (key, range) => this.#queries.get(store, key, range) as Promise<Result> };
   }
 
-  /** Returns the instance's tasks, lag and record counts. It does not wait for a broker. */
-  status(): StreamsStatus {
-    const status = this.#instance?.status() ?? {
+  /** Returns the instance's health, tasks, lag and record counts. It does not wait for a broker. */
+  status(options?: StatusOptions): StreamsStatus {
+    const instance = this.#instance;
+    const status = instance?.status() ?? {
       state: "starting",
       tasks: [],
+      warmUps: [],
       globalTables: [],
       keptTopics: [],
       records: { ...noCounts(), restored: 0 },
     };
-    return this.#stop.signal.aborted ? { ...status, state: "stopped" } : status;
+    if (this.#stop.signal.aborted) {
+      const why = this.#failure === undefined ? "" : `: ${errorMessage(this.#failure.error)}`;
+      const problems = [`the application has stopped${why}`];
+      return { ...status, state: "stopped", ready: false, healthy: false, problems };
+    }
+    const { healthy, problems } =
+      instance?.health(options) ?? this.#clients.feed.cluster.status(options);
+    const ready = healthy && this.#closing === undefined && instance?.hasRun() === true;
+    return { ...status, ready, healthy, problems };
   }
 
   /**
-   * Commits, hands the tasks to the other instances and closes the stores. It waits for brokers for
-   * at most `transactionTimeoutMs`. Idempotent.
+   * Hands the tasks to the other instances, commits and closes the stores. Tasks with much state run
+   * on for up to `handoverTimeoutMs`. Then it waits for brokers for at most `transactionTimeoutMs`.
+   * Idempotent.
    */
-  async close(): Promise<void> {
-    this.#stop.abort();
-    await (this.#running ?? this.#clients.close());
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  async #close(): Promise<void> {
+    const handingOver = this.#instance?.handOver(this.#stop.signal);
+    if (handingOver !== undefined) await handingOver;
+    this.#stop.abort();
+    await (this.#running ?? this.#clients.close());
   }
 
   /** An error during the shutdown loses nothing: the next owner repeats the uncommitted work. */

@@ -29,9 +29,10 @@ import type { Settings } from "./options.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import { sharedController } from "./signals.ts";
 import { restoreTask } from "./state/restore-task.ts";
-import { type StateParts, TaskState } from "./state/task-state.ts";
+import type { StateParts, TaskState } from "./state/task-state.ts";
 import type { TaskStatus } from "./status.ts";
 import type { TimeWarnings } from "./time-warnings.ts";
+import type { WarmUp } from "./warm-ups.ts";
 
 /** An input's queue is refilled only when it is empty, so the feed's limit in bytes bounds it too. */
 const QUEUE_RECORDS = 2_000;
@@ -48,6 +49,7 @@ export interface TaskParts extends StateParts, Pick<ProcessorOptions, "readGloba
   readonly feed: GroupFeed;
   readonly settings: Settings;
   readonly subtopologies: readonly Subtopology[];
+  readonly newState: (subtopology: Subtopology, partition: number) => TaskState;
   readonly warnings: TimeWarnings;
   readonly limits: RecordLimits;
   /** By task name. A slow batch can cost the instance its tasks, and must be smaller when they return. */
@@ -102,6 +104,7 @@ export class Task {
     subtopology: Subtopology,
     partition: number,
     inputs: readonly PartitionState[],
+    warmUp?: WarmUp,
   ) {
     this.#parts = parts;
     this.subtopology = subtopology;
@@ -110,9 +113,8 @@ export class Task {
     this.batchSize =
       parts.batchSizes.get(this.name) ?? new BatchSize(parts.settings.transactionTimeoutMs);
     parts.batchSizes.set(this.name, this.batchSize);
-    this.#state = new TaskState(parts, subtopology.stores, partition, () =>
-      parts.feed.change.notify(),
-    );
+    this.#state = warmUp?.state ?? parts.newState(subtopology, partition);
+    if (warmUp !== undefined) this.#storing = warmUp.stop();
   }
 
   get name(): string {
@@ -142,6 +144,11 @@ export class Task {
   get isBroken(): boolean {
     if (this.#processor === undefined) return false;
     return this.#state.hasFailed || this.inputs.some(({ failed }) => failed);
+  }
+
+  /** The most records that another instance would have to restore. */
+  get changelogRecords(): number {
+    return this.#state.changelogRecords;
   }
 
   get changedBytes(): number {

@@ -6,6 +6,7 @@ import type { TopicPartition } from "../../client/consumer/types.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import type { Subtopology } from "../plan.ts";
 import { Task, type TaskParts } from "./task.ts";
+import { idOf, type WarmUps } from "./warm-ups.ts";
 
 /** How often idle tasks are asked for work, which `closeAfterIdleMs` creates without any event. */
 const IDLE_POLL_MS = 100;
@@ -17,15 +18,17 @@ export class Tasks {
   readonly #parts: TaskParts;
   readonly #subtopologies: readonly Subtopology[];
   readonly #mayRun: () => boolean;
+  readonly #warmUps: WarmUps;
   /** In the order of their next turns. */
   readonly #tasks = new Set<Task>();
   readonly #purged = new WeakMap<PartitionState, number>();
   readonly #skipped = new WeakMap<Task, number>();
   #isClosed = false;
 
-  constructor(parts: TaskParts, subtopologies: readonly Subtopology[], mayRun: () => boolean) {
+  constructor(parts: TaskParts, warmUps: WarmUps, mayRun: () => boolean) {
     this.#parts = parts;
-    this.#subtopologies = subtopologies;
+    this.#subtopologies = parts.subtopologies;
+    this.#warmUps = warmUps;
     this.#mayRun = mayRun;
   }
 
@@ -70,11 +73,22 @@ export class Tasks {
         // After a restart with a new source, the first assignment is still the old one.
         if (!inputs.every((input) => input !== undefined) || this.find(subtopology, partition))
           continue;
-        const task = new Task(this.#parts, subtopology, partition, inputs);
+        const warmUp = this.#warmUps.take(subtopology, partition);
+        const task = new Task(this.#parts, subtopology, partition, inputs, warmUp);
         this.#tasks.add(task);
         task.start();
       }
     }
+  }
+
+  /** Restores these tasks ahead of their arrival, and no others. */
+  warmUp(awaited: readonly string[]): Promise<void> {
+    const tasks = (this.#isClosed ? [] : awaited).flatMap((id) => {
+      const partition = Number(id.slice(id.lastIndexOf("-") + 1));
+      const subtopology = this.#subtopologies.find((each) => idOf(each, partition) === id);
+      return subtopology && !this.find(subtopology, partition) ? [{ subtopology, partition }] : [];
+    });
+    return this.#warmUps.keepOnly(tasks);
   }
 
   onRevoked(partitions: readonly TopicPartition[]): Promise<void> {
@@ -85,9 +99,9 @@ export class Tasks {
     return this.#close(this.all().filter(({ inputs }) => inputs.some(isRevoked)));
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#isClosed = true;
-    return this.#close(this.all());
+    await Promise.all([this.#close(this.all()), this.warmUp([])]);
   }
 
   /** Call it between transactions. */

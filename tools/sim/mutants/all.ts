@@ -26,6 +26,7 @@ import { QUEUE_WORKER_MUTANTS } from "./queue-worker-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REAL_STORE_MUTANTS } from "./real-store-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
+import { RESTART_MUTANTS } from "./restart-mutants.ts";
 import { RESTORE_MUTANTS } from "./restore-mutants.ts";
 import { SCHEDULE_MUTANTS } from "./schedule-mutants.ts";
 import { SET_ASIDE_MUTANTS } from "./set-aside-mutants.ts";
@@ -75,4 +76,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...STREAMS_TIME_MUTANTS,
   ...STREAMS_PROGRESS_MUTANTS,
   ...STREAMS_CONTINUITY_MUTANTS,
+  ...RESTART_MUTANTS,
 ];

@@ -11,7 +11,7 @@ import {
 } from "./clients/idle-producer.ts";
 import { kafkaListener } from "./clients/kafka-listener.ts";
 import { producerFlood } from "./clients/producer-flood.ts";
-import { producerIdBlocks } from "./clients/producer-id-blocks.ts";
+import { producerIdBlocks, producerOfAnotherCluster } from "./clients/producer-id-blocks.ts";
 import { retryAfterTruncation } from "./clients/retry-after-truncation.ts";
 import { SCHEDULE_ROUTING_SCENARIOS } from "./clients/schedule-routing.ts";
 import { SCHEDULE_SCENARIOS } from "./clients/schedules.ts";
@@ -31,6 +31,7 @@ import { SET_ASIDE_SCENARIOS } from "./controller/set-aside.ts";
 import { stalledController } from "./controller/stalled-controller.ts";
 import { stalls } from "./controller/stalls.ts";
 import { uncleanRestart } from "./controller/unclean-restart.ts";
+import { CLOSED_CONNECTION_SCENARIOS } from "./groups/closed-connections.ts";
 import { CONSUMER_GROUP_SCENARIOS } from "./groups/consumer-groups.ts";
 import { commitThatNobodyHas, coordinatorDiesInARebalance } from "./groups/coordinator-dies.ts";
 import { offsetsOfALiveGroup } from "./groups/offsets-of-a-live-group.ts";
@@ -165,6 +166,7 @@ export const SCENARIOS: readonly Scenario[] = [
   producerFlood,
   producerOfDeletedRecords,
   producerIdBlocks,
+  producerOfAnotherCluster,
   recreatedTopic,
   retentionBelowHighWatermark,
   crashLoop,
@@ -180,6 +182,7 @@ export const SCENARIOS: readonly Scenario[] = [
   coordinatorDiesInARebalance,
   commitThatNobodyHas,
   ...CONSUMER_GROUP_SCENARIOS,
+  ...CLOSED_CONNECTION_SCENARIOS,
   crashAmidACleaning,
   cleaningBelowHighWatermark,
   compactedTransactions,

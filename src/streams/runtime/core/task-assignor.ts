@@ -1,11 +1,20 @@
 /**
  * Assigns tasks: all partitions with one number of a subtopology's sources go to one member. It is
- * cooperative (KIP-429), and prefers a task's owner, then a member with the task's state on disk.
+ * cooperative (KIP-429), and prefers a task's owner, then a member with the task's state on disk. A task
+ * that must move stays with its owner until the next one has restored it (KIP-441).
  */
 
 import type { SharingAssignor } from "../../../client/consumer/group/core/member.ts";
 import { contains } from "../../../client/consumer/group/core/partition-lists.ts";
-import { arrayOf, int32, object, type Shape, string } from "../../../client/shapes.ts";
+import {
+  arrayOf,
+  boolean,
+  int32,
+  object,
+  optional,
+  type Shape,
+  string,
+} from "../../../client/shapes.ts";
 import { text, utf8 } from "../../../core/base/bytes.ts";
 import { murmur2 } from "../../../core/base/murmur2.ts";
 import { compareText } from "../../../core/base/text.ts";
@@ -32,6 +41,12 @@ export interface Report {
   readonly outlines: readonly Outline[];
   /** The stores on the member's disk, named by `localName`. */
   readonly local: readonly string[];
+  /** The awaited tasks that it has restored, by `taskId`. Releases before 0.6.0 do not warm up. */
+  readonly warm?: readonly string[] | undefined;
+  /** It is closing, and keeps its tasks only until others have restored them. */
+  readonly isLeaving?: boolean | undefined;
+  /** Whether it was given its tasks as this version, and not before a restart. */
+  readonly isCurrent?: boolean | undefined;
 }
 
 /** Every member receives one of these for each member, as JSON. */
@@ -41,6 +56,9 @@ interface Peer {
   /** A hash of its outlines. */
   readonly version: number;
   readonly partitions: readonly TopicPartitions[];
+  /** The tasks that are to move to it, by `taskId`. */
+  readonly awaited?: readonly string[] | undefined;
+  readonly isLeaving?: boolean | undefined;
 }
 
 /** Starts the name of a store that an outline lists only to outrank the same outline of an older version. */
@@ -52,6 +70,9 @@ const parseReport = object<Report>({
   url: string,
   outlines: arrayOf(object<Outline>({ sources: names, stores: names })),
   local: names,
+  warm: optional(names),
+  isLeaving: optional(boolean),
+  isCurrent: optional(boolean),
 });
 const parsePeers = arrayOf(
   object<Peer>({
@@ -59,11 +80,18 @@ const parsePeers = arrayOf(
     url: string,
     version: int32,
     partitions: arrayOf(object<TopicPartitions>({ topic: string, partitions: arrayOf(int32) })),
+    awaited: optional(names),
+    isLeaving: optional(boolean),
   }),
 );
 
 export function localName(store: string, partition: number): string {
   return `${store}-${partition}`;
+}
+
+/** `sources` is sorted. */
+export function taskId(sources: readonly string[], partition: number): string {
+  return `${sources[0]}-${partition}`;
 }
 
 export const ASSIGNOR_NAME = "ottla-streams";
@@ -78,6 +106,9 @@ export class TaskAssignor implements SharingAssignor {
   readonly #instanceId: string;
   readonly #report: () => Report;
   #peers: readonly Peer[] = [];
+  #reportedWarm: readonly string[] = [];
+  /** By member id, from the last `assign`. */
+  #awaited = new Map<string, string[]>();
 
   constructor(instanceId: string, report: () => Report) {
     this.#instanceId = instanceId;
@@ -88,6 +119,23 @@ export class TaskAssignor implements SharingAssignor {
     return this.#peers.length === 1;
   }
 
+  /** The tasks that are to move here, by `taskId`. Undefined under a leader before 0.6.0. */
+  get awaited(): readonly string[] | undefined {
+    return this.#own?.awaited;
+  }
+
+  /** Whether every awaited task is restored, and the group does not know yet. */
+  get hasNews(): boolean {
+    const { awaited = [] } = this;
+    const { warm = [] } = this.#report();
+    const isNew = awaited.some((id) => !this.#reportedWarm.includes(id));
+    return isNew && awaited.every((id) => warm.includes(id));
+  }
+
+  get #own(): Peer | undefined {
+    return this.#peers.find(({ instanceId }) => instanceId === this.#instanceId);
+  }
+
   /** The URL of the other member that has the partition, if there is one. */
   urlOf(topic: string, partition: number): string | undefined {
     const owner = this.#peers.find(({ partitions }) => contains(partitions, topic, partition));
@@ -95,12 +143,20 @@ export class TaskAssignor implements SharingAssignor {
   }
 
   userData(): Uint8Array {
-    return utf8(JSON.stringify(this.#report()));
+    const report = { isCurrent: this.isCurrent, ...this.#report() };
+    this.#reportedWarm = report.warm ?? [];
+    return utf8(JSON.stringify(report));
   }
 
   assign(counts: PartitionCounts, members: readonly AssignorMember[]): Assignments {
     const reports = new Map(members.map((member) => [member.memberId, reportOf(member)]));
-    const outlines = newestOutlines([...reports.values()]);
+    const staying = members.filter(({ memberId }) => reports.get(memberId)?.isLeaving !== true);
+    const outlines = newestOutlines(staying.map(({ memberId }) => reports.get(memberId) as Report));
+    const warmers = new Map(
+      staying.flatMap(
+        ({ memberId }) => reports.get(memberId)?.warm?.map((id) => [id, memberId]) ?? [],
+      ),
+    );
     // The sticky assignor sees each outline as one topic, with a partition for each task.
     const tasks = new Map<string, number>();
     const owners = new Map<string, string[][]>();
@@ -116,6 +172,8 @@ export class TaskAssignor implements SharingAssignor {
     const claimOf = ({ memberId, subscription }: AssignorMember): Claim => {
       const local = new Set(reports.get(memberId)?.local);
       const claims = (name: string, task: number, owning: readonly string[]): boolean => {
+        const warmer = warmers.get(taskId(outlines.get(name)?.sources ?? [], task));
+        if (warmer !== undefined) return warmer === memberId;
         if (owning.length > 0) return owning.includes(memberId);
         const hasState = outlines
           .get(name)
@@ -133,19 +191,29 @@ export class TaskAssignor implements SharingAssignor {
       }));
       return { generationId: subscription.generationId, partitions };
     };
-    const candidates = members.map((member) => {
+    const candidates = staying.map((member) => {
       const topics = (reports.get(member.memberId) as Report).outlines.map(nameOf);
       return { ...member, subscription: { ...member.subscription, topics } };
     });
     const builder = new AssignmentBuilder(members);
+    this.#awaited = new Map(members.map(({ memberId }) => [memberId, []]));
     for (const [memberId, wanted] of assignSticky(tasks, candidates, claimOf)) {
+      const { warm } = reports.get(memberId) as Report;
       for (const { partitions, topic: name } of wanted) {
-        // A task that moves is withheld until its owner has revoked it and rejoined.
-        const free = partitions.filter((task) =>
-          owners.get(name)?.[task]?.every((id) => id === memberId),
-        );
-        for (const topic of (outlines.get(name) as Outline).sources) {
-          for (const task of free) builder.add(memberId, topic, task);
+        const { sources } = outlines.get(name) as Outline;
+        for (const task of partitions) {
+          const owning = owners.get(name)?.[task] ?? [];
+          if (owning.every((id) => id === memberId)) {
+            for (const topic of sources) builder.add(memberId, topic, task);
+            continue;
+          }
+          // A task that moves is withheld until its owner has revoked it and rejoined.
+          this.#awaited.get(memberId)?.push(taskId(sources, task));
+          if (warm === undefined || warm.includes(taskId(sources, task))) continue;
+          for (const topic of sources) {
+            const keeper = keeperOf(members, reports, { name, topic, task });
+            if (keeper !== undefined) builder.add(keeper, topic, task);
+          }
         }
       }
     }
@@ -154,13 +222,15 @@ export class TaskAssignor implements SharingAssignor {
 
   share(members: readonly AssignorMember[], assignments: Assignments): Uint8Array {
     const peers = members.map((member): Peer => {
-      const { outlines, url } = reportOf(member);
+      const { isLeaving, outlines, url } = reportOf(member);
       const partitions = assignments.get(member.memberId) ?? [];
       return {
         instanceId: member.groupInstanceId ?? "",
         url,
         version: versionOf(outlines),
         partitions,
+        awaited: this.#awaited.get(member.memberId) ?? [],
+        isLeaving,
       };
     });
     return utf8(JSON.stringify(peers));
@@ -169,7 +239,7 @@ export class TaskAssignor implements SharingAssignor {
   onShared(shared: Uint8Array): boolean {
     this.#peers = parsed(shared, parsePeers) ?? [];
     const { outlines, url } = this.#report();
-    const own = this.#peers.find(({ instanceId }) => instanceId === this.#instanceId);
+    const own = this.#own;
     this.isCurrent = own === undefined || own.version === versionOf(outlines);
     const old = versionOf(
       outlines.map(({ sources, stores }) => ({
@@ -181,7 +251,7 @@ export class TaskAssignor implements SharingAssignor {
     );
     this.hasOldPeer =
       old !== versionOf(outlines) && this.#peers.some(({ version }) => version === old);
-    return own?.url === url && this.isCurrent;
+    return own?.url === url && this.isCurrent && own.isLeaving !== true;
   }
 }
 
@@ -195,6 +265,21 @@ function ownersOf(
       sources.some((topic) => contains(subscription.ownedPartitions, topic, task)),
     )
     .map(({ memberId }) => memberId);
+}
+
+/**
+ * The owner that may go on running a partition for now. One that has restarted as another version may
+ * not, because it would skip the updates of stores that the task has had so far.
+ */
+function keeperOf(
+  members: readonly AssignorMember[],
+  reports: ReadonlyMap<string, Report>,
+  { name, task, topic }: { readonly name: string; readonly topic: string; readonly task: number },
+): string | undefined {
+  const [owner = "", ...others] = ownersOf(members, [topic], task);
+  const { isCurrent = false, outlines } = reports.get(owner) ?? NO_REPORT;
+  const mayRun = isCurrent || outlines.some((outline) => nameOf(outline) === name);
+  return mayRun && others.length === 0 ? owner : undefined;
 }
 
 /**

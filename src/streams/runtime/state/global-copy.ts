@@ -47,6 +47,18 @@ export class GlobalCopy {
     }
   }
 
+  /** Resolves when the copy has every record that was committed before the call. */
+  async catchUp(signal: AbortSignal): Promise<void> {
+    const clients = this.#clients;
+    const { id, partitions } = await clients.describe(this.#topic, signal);
+    const numbers = partitions.map(({ partition }) => partition);
+    await this.restorer.reach(
+      id,
+      await clients.highWatermarks(this.#topic, numbers, signal),
+      signal,
+    );
+  }
+
   /** Waits while the copy is being restored. */
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     for (;;) {

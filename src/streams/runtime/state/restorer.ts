@@ -1,5 +1,6 @@
 /** Reads topics into their local copies. */
 import { abortable } from "../../../client/abort.ts";
+import { ChangeSignal } from "../../../client/change-signal.ts";
 import type { PartitionState } from "../../../client/consumer/core/partition-state.ts";
 import { hasUntaken } from "../../../client/consumer/partition-feed.ts";
 import { abortedError } from "../../../client/errors.ts";
@@ -17,6 +18,9 @@ export class Restorer {
   readonly #clients: Clients;
   readonly #copy: TopicCopy;
   readonly #reading = new Map<PartitionState, number>();
+  /** The copy's checkpoint moves when a write begins. */
+  readonly #writes = new Set<Promise<void>>();
+  readonly #written = new ChangeSignal();
   /** By the wall clock, because the monotonic one stops while a machine is suspended. */
   #contactMs = 0;
 
@@ -58,6 +62,18 @@ export class Restorer {
       const message = `cannot keep ${topic.name} in stateDir: ${copy.failure.message}`;
       throw new OttlaError("DIRECTORY_DAMAGED", message, { cause, field: "stateDir" });
     }
+  }
+
+  /** Resolves when `read` has brought the copy of that topic up to `ends`. */
+  async reach(topicId: string, ends: readonly LogEnd[], signal: AbortSignal): Promise<void> {
+    const isBehind = ({ offset, partition }: LogEnd): boolean => {
+      const { checkpoint } = this.#copy;
+      const position =
+        checkpoint?.topicId === topicId ? checkpoint.positions[partition] : undefined;
+      return (position?.offset ?? 0) < offset;
+    };
+    while (ends.some(isBehind)) await abortable(this.#written.next, signal);
+    await Promise.allSettled(this.#writes);
   }
 
   /** The cluster has answered. After a long absence, only `restore` lets the copy follow again. */
@@ -140,7 +156,10 @@ export class Restorer {
       if (offset === end || !hasUntaken(state)) wallMs = clients.wallMs();
       const rows = records.filter((record) => record.offset < end);
       const positions = { ...copy.checkpoint?.positions, [partition]: { offset, wallMs } };
-      await copy.write(rows, { topicId, rewindEpoch, positions });
+      const write = copy.write(rows, { topicId, rewindEpoch, positions });
+      this.#writes.add(write);
+      await write.finally(() => this.#writes.delete(write));
+      this.#written.notify();
       if (Number.isFinite(end)) clients.restoredRecords += rows.length;
     }
   }

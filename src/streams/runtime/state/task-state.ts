@@ -60,6 +60,10 @@ export class TaskState implements StateReader {
     return this.#all().reduce((sum, { restorer }) => sum + restorer.remaining, 0);
   }
 
+  get changelogRecords(): number {
+    return this.#all().reduce((sum, { end }) => sum + end, 0);
+  }
+
   getMany(store: string, keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     return (this.#stores.get(store) as Store).local.getMany(keys);
   }

@@ -1,5 +1,6 @@
 import type { Scenario } from "../scenario.ts";
 import { CONTINUITY_SCENARIOS } from "./continuity.ts";
+import { HANDOVER_SCENARIOS } from "./handover.ts";
 import { MISTAKE_SCENARIOS } from "./mistakes.ts";
 import { PROCESSING_SCENARIOS } from "./processing.ts";
 import { PROGRESS_SCENARIOS } from "./progress.ts";
@@ -14,6 +15,7 @@ export const STREAMS_SCENARIOS: readonly Scenario[] = [
   ...CONTINUITY_SCENARIOS,
   ...REPLAY_SCENARIOS,
   ...ROLLBACK_SCENARIOS,
+  ...HANDOVER_SCENARIOS,
   ...MISTAKE_SCENARIOS,
   ...PROCESSING_SCENARIOS,
   ...PROGRESS_SCENARIOS,

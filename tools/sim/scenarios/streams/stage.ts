@@ -145,6 +145,16 @@ export class Stage {
     network.setQuality(links, { minMs: 1, meanMs: 0, bytesPerSecond });
   }
 
+  limitDownload(machine: string, bytesPerSecond: number): void {
+    const links = [[this.#cluster.broker(1).node.name, machine] as const];
+    this.#cluster.network.setQuality(links, { minMs: 1, meanMs: 0, bytesPerSecond });
+  }
+
+  /** Returns a function that lets the machine reach the broker again. */
+  cutOff(machine: string): () => void {
+    return this.#cluster.network.cut([[machine, this.#cluster.broker(1).node.name]], "reset");
+  }
+
   /** Suspends a machine. Returns a function that resumes it. */
   freeze(machine: string): () => void {
     const node = this.#nodes.get(machine) as SimNode;

@@ -210,6 +210,7 @@ export type {
   DeadLettersOptions,
   QueueDeadLetter,
   QueueDescription,
+  QueueGivenUpRange,
   QueuePartitionDescription,
   RedriveOptions,
   RedriveResult,

@@ -116,11 +116,15 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
       { width: 12 },
     ),
     lines(
-      "Lost jobs",
+      "Lost and given-up jobs",
       [
         {
           expr: `max by (group) (ottla_share_queue_lost_records{${C}}) or vector(0)`,
-          legend: "{{group}}",
+          legend: "{{group}} lost",
+        },
+        {
+          expr: `max by (group) (ottla_share_queue_given_up_records{${C}}) or vector(0)`,
+          legend: "{{group}} given up",
         },
       ],
       { width: 12 },

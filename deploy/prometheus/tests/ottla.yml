@@ -970,6 +970,27 @@ tests:
               summary: "Queue mail has lost unfinished jobs"
               description: "Retention, compaction or DeleteRecords removed them within the last hour."
               runbook: "docs/runbook.md#ottlaqueuelostjobs"
+  - name: "a queue with the problem jobs-given-up"
+    interval: 15s
+    input_series:
+      - series: 'ottla_share_queue_problem{group="mail",stuck="false",reason="jobs-given-up",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '1x160'
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: OttlaQueueGaveUpJobs
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: OttlaQueueGaveUpJobs
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              group: mail
+              reason: jobs-given-up
+              cluster: ottla
+            exp_annotations:
+              summary: "Queue mail has given up jobs without a dead letter"
+              description: "They were rejected or ran out of attempts within the last hour."
+              runbook: "docs/runbook.md#ottlaqueuegaveupjobs"
   - name: "a schedule with the problem unauthorized"
     interval: 15s
     input_series:

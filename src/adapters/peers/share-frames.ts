@@ -3,6 +3,7 @@
 import type { Buffer } from "node:buffer";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
 import type {
+  GivenUpJobs,
   JobLosses,
   SharePartitionState,
   StoredDeliveryState,
@@ -96,6 +97,7 @@ function callOf(call: ottla.internal.v1.ShareCall.$Properties): ShareCall {
 }
 
 function toWire({
+  givenUp,
   losses,
   lockingBrokerEpoch,
   ranges,
@@ -106,6 +108,7 @@ function toWire({
     startOffset,
     lockingBrokerEpoch: lockingBrokerEpoch ?? null,
     losses: losses ?? null,
+    givenUp: givenUp ? { ...givenUp, ranges: [...givenUp.ranges] } : null,
     receipts: [...receipts],
     ranges: ranges.map((range) => ({
       firstOffset: range.firstOffset,
@@ -124,6 +127,7 @@ function toWire({
 }
 
 function fromWire({
+  givenUp,
   losses,
   lockingBrokerEpoch,
   ranges,
@@ -154,5 +158,17 @@ function fromWire({
     ...(typeof lockingBrokerEpoch === "number" ? { lockingBrokerEpoch } : {}),
     ...(losses ? { losses: { ...noLosses(0), ...(losses as Partial<JobLosses>) } } : {}),
     ...(receipts?.length ? { receipts } : {}),
+    ...(givenUp ? { givenUp: givenUpFrom(givenUp) } : {}),
+  };
+}
+
+function givenUpFrom({ lastAtMs, ranges }: ottla.internal.v1.GivenUpJobs.$Properties): GivenUpJobs {
+  return {
+    lastAtMs: lastAtMs ?? 0,
+    ranges: (ranges ?? []).map(({ count, firstOffset, lastOffset }) => ({
+      firstOffset: firstOffset ?? 0,
+      lastOffset: lastOffset ?? 0,
+      count: count ?? 0,
+    })),
   };
 }

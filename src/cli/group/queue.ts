@@ -18,7 +18,7 @@ import {
 } from "../common.ts";
 import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
 import { withRegistry } from "../schema/connection.ts";
-import { adaptAdvice } from "../suggestions.ts";
+import { adaptAdvice, adaptExamples } from "../suggestions.ts";
 import { decodedLetters, printLetters, readableLetters } from "./dead-letters.ts";
 
 type Options = ClusterOptions & OutputOptions;
@@ -143,17 +143,16 @@ async function withQueues<Result>(
 
 async function printQueue(queue: QueueDescription): Promise<void> {
   const { dead, deadLetterTopic, groupId, lastErrors, partitions, paused, workers } = queue;
-  const summary = [
-    shownGroup(groupId),
-    paused ? "paused" : queue.problems.some(({ stuck }) => stuck) ? "stuck" : "running",
-    workers,
-    dead,
-    deadLetterTopic ?? "-",
-    queue.lost ?? "-",
-  ];
-  await writeLine(
-    formatTable(["QUEUE", "STATE", "WORKERS", "DEAD", "DEAD-LETTER-TOPIC", "LOST"], [summary]),
-  );
+  const summary = {
+    QUEUE: shownGroup(groupId),
+    STATE: paused ? "paused" : queue.problems.some(({ stuck }) => stuck) ? "stuck" : "running",
+    WORKERS: workers,
+    DEAD: dead,
+    "DEAD-LETTER-TOPIC": deadLetterTopic ?? "-",
+    LOST: queue.lost ?? "-",
+    "GIVEN-UP": queue.givenUp ?? "-",
+  };
+  await writeLine(formatTable(Object.keys(summary), [Object.values(summary)]));
   for (const { message, reason, remedy, stuck } of queue.problems) {
     await writeLine(
       `\n${stuck ? "Stuck" : "Warning"} (${reason}): ${printable(message)}\n  ${adaptAdvice(remedy)}`,
@@ -167,6 +166,7 @@ async function printQueue(queue: QueueDescription): Promise<void> {
     each.delayed,
   ]);
   await writeLine(`\n${formatTable(["TOPIC", "PARTITION", "WAITING", "ACTIVE", "DELAYED"], jobs)}`);
+  await printGivenUp(queue.givenUpRanges);
   if (lastErrors.length === 0) return;
   const errors = lastErrors.map((each) => [
     `${each.partition}:${each.offset}`,
@@ -175,4 +175,23 @@ async function printQueue(queue: QueueDescription): Promise<void> {
     printable(each.reason),
   ]);
   await writeLine(`\n${formatTable(["LETTER", "TOPIC", "DELIVERIES", "ERROR"], errors)}`);
+}
+
+async function printGivenUp(ranges: QueueDescription["givenUpRanges"]): Promise<void> {
+  const example = ranges.at(-1);
+  if (example === undefined) return;
+  const rows = ranges.map((each) => [
+    each.topic,
+    each.partition,
+    each.firstOffset,
+    each.lastOffset + 1,
+    each.count,
+  ]);
+  const { firstOffset, lastOffset, partition, topic } = example;
+  const read = `ottla consume ${topic} --partition ${partition} --from ${firstOffset} --until ${lastOffset + 1} --output json`;
+  await writeLine(`\n${formatTable(["TOPIC", "PARTITION", "FROM", "UNTIL", "GIVEN-UP"], rows)}`);
+  await writeLine(
+    "\nTo run the jobs of a row again, write them to their topic again. Every group of the topic gets the copies.",
+  );
+  await writeLine(adaptExamples(`  $ ${read} | ottla produce ${topic} --input json`));
 }

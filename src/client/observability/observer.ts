@@ -111,6 +111,12 @@ export class Observer {
       this.#later(`${name} listener`, () => listener(event as never));
   }
 
+  /** For what the application must learn even without a logger. It then becomes a process warning. */
+  alert(message: string): void {
+    if (this.#logger === undefined) this.#diagnostics.warn(message);
+    else this.#later("logger", () => this.#log("warn", this.#identity, message));
+  }
+
   close(): void {
     this.metrics?.close();
     this.metrics = undefined;

@@ -58,7 +58,10 @@ const RULES: readonly (readonly [names: RegExp, rule: Rule])[] = [
     ],
   ],
   [/^idempotencykey$/, ["never", OWN_ADVICE.deduplication]],
-  [/^(?:priority|lifo)$/, ["never", "jobs have no priorities; use a topic for each priority"]],
+  [
+    /^(?:priority|lifo)$/,
+    ["never", "use a topic for each priority, and give the QueueConsumer byPriority: true"],
+  ],
   [
     /^(?:(?:max)?attempts|backoff(?:ms)?)$/,
     ["never", "set retry: { attempts, backoffMs } in QueueConsumer.run()"],

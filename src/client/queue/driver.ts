@@ -9,7 +9,12 @@ import type { ClientStream } from "../cluster/transport.ts";
 import type { Deserializers } from "../consumer/decoding.ts";
 import { closedError, errorFrom } from "../errors.ts";
 import { WakeTimer } from "../wake-timer.ts";
-import type { HeldRecord, Outcome, QueuePartition } from "./core/held-record.ts";
+import {
+  type HeldRecord,
+  isSkipped,
+  type Outcome,
+  type QueuePartition,
+} from "./core/held-record.ts";
 import { QueueCore } from "./core/queue-core.ts";
 import { Inbox, type Outage, type Taken } from "./inbox.ts";
 import { Legacy } from "./legacy.ts";
@@ -41,6 +46,8 @@ export class QueueDriver<Key, Value> {
   /** Releases a record that could not be decoded. A run replaces it, to apply its own backoff. */
   retryUndecoded = (record: HeldRecord, error: OttlaError): void =>
     this.releaseAfter(record, error.message, doubledDelayMs(record, RETRY_DELAY_MS));
+  /** Called for a job that this worker has given up, and that gets no dead letter. */
+  onGivenUp: (record: HeldRecord) => void = () => undefined;
   readonly #cluster: ClusterClient;
   readonly #options: ResolvedQueueOptions;
   readonly #inbox: Inbox<Key, Value>;
@@ -66,11 +73,11 @@ export class QueueDriver<Key, Value> {
     this.#wake = new WakeTimer(cluster.environment.timers, () => this.#step());
     this.membership = new Membership(cluster, options);
     const { requestTimeoutMs } = cluster.options;
-    const { maxProcessingMs, prefetch } = options;
+    const { maxProcessingMs, prefetch, priorities } = options;
     const { random } = cluster.environment;
     const firstOutcomeId = random.below(2 ** 26) * 2 ** 26 + random.below(2 ** 26);
     this.core = new QueueCore(
-      { firstOutcomeId, maxProcessingMs, prefetch, requestTimeoutMs },
+      { firstOutcomeId, maxProcessingMs, prefetch, priorities, requestTimeoutMs },
       {
         send: (brokerId, calls) => this.#send(brokerId, calls),
         closeStream: (brokerId) => {
@@ -91,6 +98,7 @@ export class QueueDriver<Key, Value> {
     this.#inbox = new Inbox({
       cluster,
       locks: this.core.locks,
+      priorities,
       deserializers: { ...deserializers, signal: this.#stopping.signal },
       settle: this.settle,
       releaseAfter: this.releaseAfter,
@@ -311,6 +319,7 @@ export class QueueDriver<Key, Value> {
     delivery?.onEnded();
     if (error !== undefined && this.core.longBlock) this.core.longBlock.hasLostLocks = true;
     if (outcome === undefined) return;
+    if (error === undefined && isSkipped(record)) this.onGivenUp(record);
     if (error === undefined) this.#cluster.observer.metrics?.onAcknowledged(place.topic, outcome);
     else if (delivery?.isLost === false) this.report("acknowledge", record, error);
   }

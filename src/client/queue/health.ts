@@ -1,5 +1,6 @@
 /** Finds what stops a queue consumer or its queue, for `status()`, and reports each finding once. */
 import { OttlaError } from "../../core/model/errors.ts";
+import { QUEUE_REASONS } from "../../core/model/queue-problems.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { type ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
 import type { TopicPartition } from "../consumer/types.ts";
@@ -17,6 +18,8 @@ export interface QueueStatus extends ClientStatus {
   readonly runningJobs: number;
   /** How long the oldest of them has run, in ms; 0 if there is none. */
   readonly oldestRunningMs: number;
+  /** Jobs that this worker has rejected or failed on their last attempt, and that got no dead letter. */
+  readonly givenUpJobs: number;
   /** Whether an operator has paused the queue. */
   readonly paused: boolean;
   /** What delays jobs and may be intended, such as a slow job or a pause. It leaves `healthy` true. */
@@ -40,6 +43,7 @@ type Driver = Pick<
   | "legacy"
   | "membership"
   | "missingTopics"
+  | "onGivenUp"
   | "stopping"
 >;
 
@@ -66,11 +70,20 @@ export class QueueHealth {
   /** In how many checks in a row each finding was made. */
   #seen = new Map<string, number>();
   #timer: Timer | undefined;
+  #givenUpCount = 0;
+  #hasAlerted = false;
 
   constructor(cluster: ClusterClient, driver: Driver, options: ResolvedQueueOptions) {
     this.#cluster = cluster;
     this.#driver = driver;
     this.#options = options;
+    driver.onGivenUp = (record) => {
+      this.#givenUpCount++;
+      const why = record.outcome === "reject" ? "it was rejected" : "its last attempt failed";
+      this.#alert(
+        `The job in ${recordName(record)} was given up, because ${why}: ${record.reason}.`,
+      );
+    };
   }
 
   start(): void {
@@ -104,6 +117,7 @@ export class QueueHealth {
       oldestRunningMs: Math.round(
         jobs.reduce((most, { sinceMs }) => Math.max(most, nowMs - sinceMs), 0),
       ),
+      givenUpJobs: this.#givenUpCount,
       paused: core.isPaused,
       warnings: texts(false),
     };
@@ -148,6 +162,10 @@ export class QueueHealth {
         "messages that loops left unsettled several times are kept apart, so a batch or pool may not fill; use run() with eachBatch, or save partial batches after a timeout and release the message that fails";
       findings.push({ text, isProblem: false });
     }
+    if (core.lacksPriorities) {
+      const text = "byPriority needs brokers of release 0.6.0 or later, so the topics take turns";
+      findings.push({ text, isProblem: false });
+    }
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
     if (stopping.aborted && jobs.length > 0) {
       findings.push({
@@ -168,8 +186,22 @@ export class QueueHealth {
     return findings;
   }
 
+  #alert(what: string): void {
+    if (this.#hasAlerted) return;
+    this.#hasAlerted = true;
+    const { remedy } = QUEUE_REASONS["jobs-given-up"];
+    this.#cluster.observer.alert(
+      `Queue ${this.#options.groupId} skips failed jobs. ${what} ${remedy}`,
+    );
+  }
+
   /** Reports a finding at its second check, because one check may fall into an ordinary election. */
   #report(): void {
+    // Only the broker knows of a job that was given up for killing its workers.
+    const givenUp = this.#driver.membership.problems.find(
+      ({ reason }) => reason === "jobs-given-up",
+    );
+    if (givenUp !== undefined) this.#alert(givenUp.message);
     const seen = new Map<string, number>();
     for (const { record, text, key = text } of this.#findings(this.#jobs())) {
       const count = (this.#seen.get(key) ?? 0) + 1;

@@ -34,6 +34,8 @@ export interface Outage {
 export interface InboxOptions<Key, Value> extends Settler {
   readonly cluster: ClusterClient;
   readonly locks: Locks;
+  /** Topics, the most urgent first. */
+  readonly priorities?: readonly string[] | undefined;
   readonly deserializers: Deserializers<Key, Value>;
   readonly retry: (record: HeldRecord, error: OttlaError) => void;
   readonly onChange: () => void;
@@ -171,9 +173,14 @@ export class Inbox<Key, Value> {
   }
 
   #offer(ready: Ready<Key, Value>): void {
-    this.#ready.push(ready);
+    const { cluster, locks, priorities } = this.#options;
+    if (priorities === undefined) this.#ready.push(ready);
+    else {
+      const rankOf = ({ record }: Ready<Key, Value>) => priorities.indexOf(record.place.topic);
+      const before = this.#ready.findLastIndex((each) => rankOf(each) <= rankOf(ready));
+      this.#ready.splice(before + 1, 0, ready);
+    }
     this.#match();
-    const { cluster, locks } = this.#options;
     if (this.#ready.length > this.#takers.length) locks.keepAhead(ready.record, cluster.nowMs());
     this.#options.onChange();
   }

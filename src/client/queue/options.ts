@@ -56,6 +56,11 @@ interface QueueSettings<Key, Value> extends ClientOptions, QueueGroupOptions {
   /** The share group. */
   readonly groupId: string;
   readonly topics: readonly string[];
+  /**
+   * With true, `topics` are in order of priority: a free handler takes a job of a topic only while the
+   * earlier ones have none. Default: the topics take turns.
+   */
+  readonly byPriority?: boolean | undefined;
   /** Decodes bytes, and may be async. A record that it throws for is rejected. */
   readonly keyDeserializer?: AsyncDeserializer<Key> | undefined;
   /** Decodes bytes, and may be async. A record that it throws for is rejected. */
@@ -124,6 +129,8 @@ type QueueHandler<Key, Value> =
 export interface ResolvedQueueOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
+  /** `topics`, if their order counts. */
+  readonly priorities: readonly string[] | undefined;
   readonly prefetch: number;
   /** Infinity if there is no limit. */
   readonly maxProcessingMs: number;
@@ -148,6 +155,7 @@ const KNOWN: KnownKeys<QueueSettings<unknown, unknown>> = {
   ...CLIENT_OPTION_KEYS,
   groupId: true,
   topics: true,
+  byPriority: true,
   keyDeserializer: true,
   valueDeserializer: true,
   prefetch: true,
@@ -179,6 +187,7 @@ export function queueOptions<Key, Value>(options: QueueSettings<Key, Value>): Re
   checkClientOptions(options);
   checkOptional("keyDeserializer", options.keyDeserializer, "function");
   checkOptional("valueDeserializer", options.valueDeserializer, "function");
+  checkOptional("byPriority", options.byPriority, "boolean");
   const { groupId, maxProcessingMs, prefetch, slowProcessingMs, topics } = options;
   const most = LIMITS.groupIdCharacters;
   if (typeof groupId !== "string" || groupId === "" || groupId.length > most) {
@@ -191,6 +200,7 @@ export function queueOptions<Key, Value>(options: QueueSettings<Key, Value>): Re
   return {
     groupId,
     topics: [...new Set(topics)],
+    priorities: options.byPriority === true ? [...new Set(topics)] : undefined,
     prefetch: integerOption("prefetch", prefetch, 0, { min: 0, max: RECORDS_COUNT }),
     maxProcessingMs: integerOption("maxProcessingMs", maxProcessingMs, Infinity, { min: 1 }),
     slowProcessingMs: integerOption("slowProcessingMs", slowProcessingMs, 300_000, { min: 1 }),

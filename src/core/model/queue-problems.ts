@@ -54,6 +54,9 @@ export const QUEUE_REASONS = {
   "jobs-lost": warns(
     "Send the jobs again from their source. Raise the topic's retention or share.retention.hold.ms.",
   ),
+  "jobs-given-up": warns(
+    "While the topic has them, ottla queue describe shows how to run them again. To keep such jobs, set the workers' deadLetterTopic.",
+  ),
 } as const;
 
 export type QueueReason = keyof typeof QUEUE_REASONS;

@@ -25,6 +25,8 @@ export interface AcknowledgementBatch {
   readonly isUncounted?: boolean | undefined;
   /** The application left the released records without an outcome. With `start`, it takes one such time back. */
   readonly isUnsettled?: boolean | undefined;
+  /** The count with which the member got the records. A lock that a new leader has restored may be older. */
+  readonly deliveryCount?: number | undefined;
 }
 
 export interface AcquiredRange {
@@ -75,7 +77,7 @@ export function acknowledgementsProblem(
 
 /** Consecutive offsets with the same type. */
 export interface AcknowledgementRun
-  extends Pick<AcknowledgementBatch, "delayMs" | "isUncounted" | "isUnsettled"> {
+  extends Pick<AcknowledgementBatch, "delayMs" | "deliveryCount" | "isUncounted" | "isUnsettled"> {
   readonly first: Offset;
   readonly last: Offset;
   readonly type: number;
@@ -90,6 +92,7 @@ export function runsOf(batches: readonly AcknowledgementBatch[]): Acknowledgemen
     types,
     reason,
     delayMs,
+    deliveryCount,
     isUncounted,
     isUnsettled,
   } of batches) {
@@ -104,6 +107,7 @@ export function runsOf(batches: readonly AcknowledgementBatch[]): Acknowledgemen
         type,
         reason,
         delayMs,
+        deliveryCount,
         isUncounted,
         isUnsettled,
       });

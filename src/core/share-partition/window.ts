@@ -92,6 +92,8 @@ export class ShareWindow {
   settings: WindowSettings;
   /** Called for unfinished offsets that `batch` does not hold or, without it, that have left the log. */
   onSkipped: (span: Span, batch: LogBatch | undefined, wasDelivered: boolean) => void = () => {};
+  /** Called for records that are given up without a dead letter. */
+  onDiscarded: (span: Span) => void = () => {};
   readonly #ranges: Ranges;
   readonly #count: (event: WindowEvent, recordsCount: number) => void;
   #version = 0;
@@ -473,6 +475,8 @@ export class ShareWindow {
 
   #apply(range: Range, run: AcknowledgementRun, nowMs: number, wallMs: number | undefined): void {
     const { type, reason, isUncounted } = run;
+    const knownCount = Math.min(run.deliveryCount ?? 0, this.settings.deliveryCountLimit);
+    range.deliveryCount = Math.max(range.deliveryCount, knownCount);
     switch (type) {
       case ACKNOWLEDGE.renew:
         this.#count("renewed", sizeOf(range));
@@ -571,6 +575,7 @@ export class ShareWindow {
     range.state = this.settings.deadLetterTopic === "" ? "archived" : "archiving";
     range.reason = shortened(reason);
     range.sinceVersion = ++this.#version;
+    if (range.state === "archived") this.onDiscarded(range);
   }
 
   #tidy(): void {

@@ -194,7 +194,11 @@ async function describeShareOffsets(
     problems: [...(result.problems ?? [])],
     workers: result.workersCount ?? 0,
     diagnosed: result.problems !== undefined,
-    partitions: result.partitions.map((one) => ({ ...one, error: errorMessage(one.error) })),
+    partitions: result.partitions.map((one) => ({
+      ...one,
+      givenUp: [...(one.givenUp ?? [])],
+      error: errorMessage(one.error),
+    })),
   };
 }
 

@@ -116,7 +116,9 @@ class ShareStream {
       forgotten = this.#partitions.filter((each) => !kept.has(keyOf(each)));
       this.#partitions = named;
     }
+    const order = checkCount("topic_order", fetch.topicOrder, ENTRIES_COUNT);
     this.#fetch = this.#options.broker.shareFetch({
+      priorities: order.length === 0 ? undefined : { order, count: fetch.topicsCount ?? 0 },
       partitions: named.map((each) => ({ ...each, acknowledgements: [] })),
       forgotten,
       maxWaitMs,
@@ -203,5 +205,6 @@ function acknowledgementOf(range: ottla.v1.ShareAcknowledgement.$Properties): Ac
     delayMs: range.delayMs || undefined,
     isUncounted: range.uncounted || undefined,
     isUnsettled: range.unsettled || undefined,
+    deliveryCount: range.deliveryCount || undefined,
   };
 }

@@ -1,6 +1,7 @@
 /** Describes and pauses a queue, for the SDK and the HTTP API alike. */
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { type QueueProblem, queueProblem } from "../../../core/model/queue-problems.ts";
+import { givenUpCount } from "../../../core/model/share-state.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { CallOptions } from "../../admin/types.ts";
 import { DEAD_LETTER_KEY } from "../options.ts";
@@ -8,8 +9,9 @@ import { type LetterPage, letterPage, type PageRequest } from "./letter-pages.ts
 import { type Backlog, backlogsOf, letterOf, type QueueClients } from "./letters.ts";
 import type { QueueDeadLetter, QueueDescription } from "./types.ts";
 
-type Jobs = Pick<QueueDescription, "workers" | "partitions" | "lost" | "problems">;
+type Jobs = Pick<QueueDescription, "workers" | "partitions" | "problems" | keyof typeof UNCOUNTED>;
 
+const UNCOUNTED = { lost: null, givenUp: null, givenUpRanges: [] } as const;
 const PAUSED_KEY = "share.paused";
 const LAST_ERRORS = 10;
 /** Longer than a failover. Operators describe a queue during an outage, and should not wait for long. */
@@ -95,7 +97,11 @@ async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise
       });
     if (problems !== null) {
       const lost = offsets.reduce((sum, { lostCount }) => sum + lostCount, 0);
-      return { workers, partitions, lost, problems };
+      const givenUpRanges = offsets.flatMap(({ givenUp = [], partition, topic }) =>
+        givenUp.map((range) => ({ topic, partition, ...range })),
+      );
+      const givenUp = givenUpCount(givenUpRanges);
+      return { workers, partitions, lost, givenUp, givenUpRanges, problems };
     }
     // Older brokers report no problems, but these two are plain to see.
     const plain: QueueProblem[] = [];
@@ -103,11 +109,11 @@ async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise
     else if (workers === 0 && partitions.some(({ waiting }) => waiting)) {
       plain.push(queueProblem("no-workers", "Jobs are waiting, and the queue has no worker."));
     }
-    return { workers, partitions, lost: null, problems: plain };
+    return { workers, partitions, ...UNCOUNTED, problems: plain };
   } catch (thrown) {
     const message = `The group's coordinator is unavailable, so workers and jobs cannot be counted: ${outageOf(thrown)}.`;
     const problems = [queueProblem("coordinator-unavailable", message)];
-    return { workers: 0, partitions: [], lost: null, problems };
+    return { workers: 0, partitions: [], ...UNCOUNTED, problems };
   }
 }
 

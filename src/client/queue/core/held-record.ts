@@ -89,11 +89,14 @@ export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Rang
     const unsettled = kind === "start" ? record.isPresumedHung : record.unsettled;
     const type = TYPES[kind === "outcome" ? (record.outcome ?? "release") : kind];
     const reason = kind === "outcome" ? record.reason : "";
+    const hasFailed = type === TYPES.release || type === TYPES.reject;
+    const deliveryCount = hasFailed ? record.deliveryCount : 0;
     const last = ranges.at(-1);
     const isAlike =
       last?.type === type &&
       last.reason === reason &&
       last.delayMs === delayMs &&
+      last.deliveryCount === deliveryCount &&
       last.uncounted === uncounted &&
       last.unsettled === unsettled;
     if (isAlike && last.lastOffset === offset - 1) last.lastOffset = offset;
@@ -104,11 +107,18 @@ export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Rang
         type,
         reason,
         delayMs,
+        deliveryCount,
         uncounted,
         unsettled,
       });
   }
   return ranges;
+}
+
+/** Whether the record's outcome gives it up without a dead letter. */
+export function isSkipped({ isLastDelivery, outcome, terms, uncounted }: HeldRecord): boolean {
+  const isExhausted = outcome === "release" && isLastDelivery && !uncounted;
+  return terms.skipsFailed && (outcome === "reject" || isExhausted);
 }
 
 export function recordName({ offset, place }: HeldRecord): string {

@@ -12,7 +12,15 @@ const WAIT_MS = 1_000;
  * the client check metadata.
  */
 export const STALL_MS = 500;
-const OPENING = { partitions: [], maxRecords: 0, maxWaitMs: 0, watch: false, skipIsolated: false };
+const OPENING = {
+  partitions: [],
+  maxRecords: 0,
+  maxWaitMs: 0,
+  watch: false,
+  skipIsolated: false,
+  topicOrder: [],
+  topicsCount: 0,
+};
 
 export interface PartitionState extends QueuePartition {
   leader: BrokerId;
@@ -29,6 +37,9 @@ export interface FetchPlan {
   readonly credit: number;
   readonly partitions: readonly PartitionState[];
   readonly skipIsolated: boolean;
+  /** With priorities: all topic ids in their order, and how many of them the fetch is for. */
+  readonly topicOrder: readonly string[];
+  readonly topicsCount: number;
 }
 
 export interface Fetch extends FetchPlan {
@@ -52,6 +63,8 @@ export class LeaderStream {
   isInterrupted = false;
   /** Whether the last fetch used all its credit, or found records ready. */
   hasBacklog = true;
+  /** With priorities and a backlog: the index of its most urgent topic. */
+  rank = 0;
   /** False until the broker has said so on this stream. */
   servesWorkers = false;
   /** Whether the broker stopped answering on an open stream, and has answered on none since. */
@@ -112,7 +125,7 @@ export class LeaderStream {
 
   /** Replaces a watch that is in flight. */
   startFetch(plan: FetchPlan, nowMs: number): void {
-    const { credit, mode, partitions, skipIsolated } = plan;
+    const { credit, mode, partitions, skipIsolated, topicOrder, topicsCount } = plan;
     const id = this.#newId();
     const maxWaitMs = mode === "take" ? 0 : WAIT_MS;
     const stallAtMs = nowMs + maxWaitMs + this.#stallMs;
@@ -129,6 +142,8 @@ export class LeaderStream {
         maxWaitMs,
         watch: mode === "watch",
         skipIsolated,
+        topicOrder,
+        topicsCount,
       },
     });
   }

@@ -3,6 +3,8 @@
  *
  * An acquired record is withheld from other members, so credit is scarce. Leaders with a backlog
  * share the credit, and answer at once. A leader without a backlog gets a watch, which locks nothing.
+ * With priorities, only the leaders with the most urgent backlog get credit, and each other leader
+ * watches for jobs that are more urgent than its own.
  */
 
 import { groupBy } from "../../../core/base/group-by.ts";
@@ -30,7 +32,10 @@ const FULL_MS = 25;
 /** Errors of a stream that opening another one cannot cure. */
 const FATAL = new Set(["UNSUPPORTED_VERSION", "INVALID_GROUP_ID", "INVALID_REQUEST"]);
 
-export type QueueCoreOptions = LockOptions & OutboxOptions;
+export interface QueueCoreOptions extends LockOptions, OutboxOptions {
+  /** Topics, the most urgent first. Default: all are alike. */
+  readonly priorities?: readonly string[] | undefined;
+}
 
 /** The core calls these during its own methods. They must not call the core. */
 export interface QueueEffects extends LockEvents {
@@ -57,6 +62,8 @@ export class QueueCore {
     | undefined;
   /** Whether an operator has paused the group. */
   isPaused = false;
+  /** Whether the last leader that gave records was too old to know priorities. */
+  lacksPriorities = false;
   readonly #options: QueueCoreOptions;
   readonly #effects: QueueEffects;
   readonly #outbox: Outbox;
@@ -65,6 +72,7 @@ export class QueueCore {
   readonly #leaders = new Map<BrokerId, LeaderStream>();
   #byLeader = new Map<BrokerId, PartitionState[]>();
   #assigned: readonly PartitionState[] = [];
+  #topicOrder: readonly string[] = [];
   #wakeAtMs = NEVER;
   #fullSinceMs: number | undefined;
   #recoveredAtMs = 0;
@@ -100,6 +108,7 @@ export class QueueCore {
     const awaited = new Set(this.#isStopped ? [] : this.#assigned);
     const moved = new Set<QueuePartition>();
     const topicIds = new Map(partitions.map(({ topic, topicId }) => [topic, topicId]));
+    this.#topicOrder = this.#options.priorities?.map((topic) => topicIds.get(topic) ?? "") ?? [];
     for (const [key, state] of this.#partitions) {
       state.isAwaited = awaited.has(state);
       const isRecreated = (topicIds.get(state.topic) ?? state.topicId) !== state.topicId;
@@ -175,7 +184,10 @@ export class QueueCore {
     }
     leader.isInterrupted = false;
     // A distant leader's watch may be replaced before each of its answers arrives.
-    if (response.readyCount > 0) leader.hasBacklog = true;
+    if (response.readyCount > 0) {
+      leader.hasBacklog = true;
+      leader.rank = response.readyRank ?? 0;
+    }
     const { fetch } = leader;
     if (fetch?.id !== response.correlationId) return [];
     const { partitions, ...terms } = response;
@@ -190,7 +202,15 @@ export class QueueCore {
     }
     const count = acquired.reduce((sum, { records }) => sum + records.length, 0);
     if (fetch.credit > 0) leader.hasBacklog = count >= fetch.credit || response.readyCount > 0;
-    if (count > 0) this.#lockDurationMs = terms.lockDurationMs;
+    const rank = response.readyRank ?? undefined;
+    if (fetch.mode === "take" && rank !== undefined) {
+      leader.hasBacklog = rank < fetch.topicOrder.length;
+      leader.rank = rank;
+    }
+    if (count > 0) {
+      this.#lockDurationMs = terms.lockDurationMs;
+      this.lacksPriorities = fetch.topicOrder.length > 1 && rank === undefined;
+    }
     this.isPaused = response.paused;
     return acquired.filter(({ records }) => records.length > 0);
   }
@@ -377,6 +397,8 @@ export class QueueCore {
   #fetchAll(missing: number, nowMs: number): void {
     this.#fullSinceMs = missing > 0 ? undefined : (this.#fullSinceMs ?? nowMs);
     const skipIsolated = this.locks.isolation.isFull;
+    const topicOrder = this.#topicOrder;
+    const [bestRank = NEVER, secondRank = topicOrder.length - 1] = this.#backlogRanks();
     let free = missing;
     const backlogs: [LeaderStream, PartitionState[]][] = [];
     for (const leader of this.#leaders.values()) {
@@ -392,19 +414,35 @@ export class QueueCore {
       else if (fetch?.mode === "wait") {
         if (missing === 0 || !leader.fetches(partitions)) leader.stopFetch();
       } else if (this.#isAvailable(leader, nowMs)) {
-        if (leader.hasBacklog && missing > 0) backlogs.push([leader, partitions]);
-        else
-          this.#watch(leader, { mode: "watch", credit: missing, partitions, skipIsolated }, nowMs);
+        const { hasBacklog, rank } = leader;
+        if (hasBacklog && missing > 0 && rank <= bestRank) backlogs.push([leader, partitions]);
+        else {
+          const credit = hasBacklog ? 0 : missing;
+          const topicsCount = hasBacklog ? rank : topicOrder.length;
+          const plan = { credit, partitions, skipIsolated, topicOrder, topicsCount };
+          this.#watch(leader, { mode: "watch", ...plan }, nowMs);
+        }
       }
     }
     for (const [index, [leader, partitions]] of backlogs.entries()) {
       if (free <= 0) break;
       const credit = Math.ceil(free / (backlogs.length - index));
       free -= credit;
-      leader.startFetch({ mode: "take", credit, partitions, skipIsolated }, nowMs);
+      const plan = { credit, partitions, skipIsolated, topicOrder, topicsCount: secondRank + 1 };
+      leader.startFetch({ mode: "take", ...plan }, nowMs);
       this.#leaders.delete(leader.brokerId);
       this.#leaders.set(leader.brokerId, leader);
     }
+  }
+
+  /** Ascending. A leader that fails or is silent holds up no other. */
+  #backlogRanks(): number[] {
+    if (this.#topicOrder.length === 0) return [];
+    return [...this.#leaders.values()]
+      .filter(({ failure, fetch, hasBacklog }) => hasBacklog && !failure && !fetch?.isStalled)
+      .filter(({ brokerId }) => this.#byLeader.get(brokerId)?.some(({ failure }) => !failure))
+      .map(({ rank }) => rank)
+      .sort((left, right) => left - right);
   }
 
   /** A silent leader's watch is not replaced again and again, because it would never time out. */
@@ -427,8 +465,10 @@ export class QueueCore {
         ? isFull && this.locks.count === 0
         : (fetch.credit === 0) === isFull &&
           fetch.skipIsolated === plan.skipIsolated &&
+          fetch.topicsCount === plan.topicsCount &&
           leader.fetches(plan.partitions);
-    if (isCurrent || this.#isBefore((this.#fullSinceMs ?? -NEVER) + FULL_MS, nowMs)) return;
+    const dueMs = plan.topicsCount > 0 ? nowMs : (this.#fullSinceMs ?? -NEVER) + FULL_MS;
+    if (isCurrent || this.#isBefore(dueMs, nowMs)) return;
     leader.startFetch(plan, nowMs);
   }
 }

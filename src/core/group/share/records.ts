@@ -15,6 +15,7 @@ import { OttlaError } from "../../model/errors.ts";
 import { type LeaderEpoch, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type {
+  GivenUpJobs,
   JobLosses,
   SharePartitionId,
   SharePartitionState,
@@ -76,6 +77,8 @@ const STATES: readonly StoredDeliveryState[] = [
   "archiving",
   "archived",
 ];
+/** The tagged field of a state that has given-up jobs. */
+const GIVEN_UP_TAG = 0;
 /** Stored instead of the index of `available`. The range then ends with its delay. */
 const DELAYED = 4;
 
@@ -102,7 +105,7 @@ export function stateRecord(id: SharePartitionId, value: ShareStateValue | null)
   writer.int32(id.partition);
   let version = value !== null && needsLocksVersion(value) ? LOCKS_VERSION : VALUE_VERSION;
   if (value?.copiedAtMs !== undefined) version = COPIED_VERSION;
-  return { key: writer.toBytes(), value: encodeValue(value, writeState, version) };
+  return { key: writer.toBytes(), value: encodeValue(value, writeState, version, writeStateTags) };
 }
 
 export function stateEpochRecord(stateEpoch: number): ProposedRecord {
@@ -135,7 +138,8 @@ export function decodeShareRecord(
       return { type: "member", groupId, memberId, value: decodeValue(value, readMember) };
     }
     const id = { groupId, topicId: reader.string(), partition: reader.int32() };
-    return { type: "state", ...id, value: decodeValue(value, readState, COPIED_VERSION) };
+    const state = decodeValue(value, readState, COPIED_VERSION, readStateTags);
+    return { type: "state", ...id, value: state };
   } catch (thrown) {
     if (!(thrown instanceof MalformedFrame)) throw thrown;
     const message = `a record of a share group is unreadable: ${thrown.message}`;
@@ -177,12 +181,13 @@ function encodeValue<Value>(
   value: Value | null,
   write: (writer: WireWriter, value: Value, version: number) => void,
   version = VALUE_VERSION,
+  writeTags = (writer: WireWriter, _value: Value): void => writer.uvarint(0),
 ): Uint8Array | null {
   if (value === null) return null;
   const writer = scratch.reset();
   writer.int16(version);
   write(writer, value, version);
-  writer.uvarint(0);
+  writeTags(writer, value);
   return writer.toBytes();
 }
 
@@ -190,6 +195,7 @@ function decodeValue<Value>(
   bytes: Uint8Array | null,
   read: (reader: WireReader, version: number) => Value,
   newestVersion = VALUE_VERSION,
+  readTags?: (reader: WireReader, value: Value) => Value,
 ): Value | null {
   if (bytes === null) return null;
   const reader = new WireReader(bytes);
@@ -199,6 +205,7 @@ function decodeValue<Value>(
     throw new OttlaError("UNSUPPORTED_FOR_MESSAGE_FORMAT", message);
   }
   const value = read(reader, version);
+  if (readTags !== undefined) return readTags(reader, value);
   reader.skipTags();
   return value;
 }
@@ -276,6 +283,36 @@ function readState(reader: WireReader, version: number): ShareStateValue {
   const lengthMs = reader.uvarint();
   if (lengthMs === 0) return { ...value, state };
   return { ...value, state, longestDelay: { lengthMs, lastOffset: reader.int64() } };
+}
+
+function writeStateTags(writer: WireWriter, { state: { givenUp } }: ShareStateValue): void {
+  writer.uvarint(givenUp === undefined ? 0 : 1);
+  if (givenUp === undefined) return;
+  const from = writer.beginTag(GIVEN_UP_TAG);
+  writer.int64(givenUp.lastAtMs);
+  writer.compactCount(givenUp.ranges.length);
+  for (const { count, firstOffset, lastOffset } of givenUp.ranges)
+    for (const number of [firstOffset, lastOffset, count]) writer.int64(number);
+  writer.endTag(from);
+}
+
+function readStateTags(reader: WireReader, value: ShareStateValue): ShareStateValue {
+  let givenUp: GivenUpJobs | undefined;
+  for (let left = reader.uvarint(); left > 0; left--) {
+    const tag = reader.uvarint();
+    const end = reader.tagEnd();
+    if (tag === GIVEN_UP_TAG) {
+      const lastAtMs = reader.int64();
+      const ranges = readList(reader, () => ({
+        firstOffset: reader.int64(),
+        lastOffset: reader.int64(),
+        count: reader.int64(),
+      }));
+      givenUp = { ranges, lastAtMs };
+    }
+    reader.skipTo(end);
+  }
+  return givenUp === undefined ? value : { ...value, state: { ...value.state, givenUp } };
 }
 
 function writeLosses(writer: WireWriter, losses: JobLosses | undefined): void {

@@ -11,6 +11,7 @@ import { isReadOnly } from "../../../core/metadata/mirrors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueProblem } from "../../../core/model/queue-problems.ts";
+import { givenUpCount } from "../../../core/model/share-state.ts";
 import { diagnose } from "../../../core/queue/diagnose.ts";
 import { liveWorkersCount } from "../../../core/queue/live-workers.ts";
 import type { TopicStarts } from "../../../core/queue/messages.ts";
@@ -39,6 +40,7 @@ export interface QueueMonitorOptions {
 interface Health {
   readonly problems: readonly QueueProblem[];
   readonly lostCount: number;
+  readonly givenUpCount: number;
 }
 
 const INSPECT_MS = 5_000;
@@ -122,7 +124,8 @@ export class QueueMonitor {
     );
     const partitions = known.map((one) => {
       const report = reports.get(one.id);
-      return { ...one, report, losses: report?.jobs?.losses ?? one.stored?.state.losses };
+      const { givenUp, losses } = report?.jobs ?? one.stored?.state ?? {};
+      return { ...one, report, losses, givenUp };
     });
     const isCompacted =
       image.topicIds.has(dead) && configOf(dead).cleanupPolicy.includes("compact");
@@ -143,7 +146,8 @@ export class QueueMonitor {
       deadLetterTopic: isMissing ? "missing" : isCompacted ? "compacted" : "usable",
     });
     const lostCount = partitions.reduce((sum, { losses }) => sum + (losses?.count ?? 0), 0);
-    this.#note(group, { problems, lostCount });
+    const givenUp = givenUpCount(partitions.flatMap((one) => one.givenUp?.ranges ?? []));
+    this.#note(group, { problems, lostCount, givenUpCount: givenUp });
     const workersCount = liveWorkersCount(
       group.members.values(),
       settings,
@@ -183,6 +187,7 @@ export class QueueMonitor {
       if (health === undefined) continue;
       const group = one.id;
       set("ottla_share_queue_lost_records", { group }, health.lostCount);
+      set("ottla_share_queue_given_up_records", { group }, health.givenUpCount);
       const reasons = new Map(health.problems.map(({ reason, stuck }) => [reason, `${stuck}`]));
       if (!reasons.has("jobs-lost")) {
         set("ottla_share_queue_problem", { group, reason: "jobs-lost", stuck: "false" }, 0);

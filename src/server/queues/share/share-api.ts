@@ -73,6 +73,8 @@ export interface ShareFetchRequest extends ShareAcknowledgeRequest {
   /** Acquires nothing, and completes with `readyCount`. With `maxRecords` 0 it waits for an error. */
   readonly isWatch?: boolean | undefined;
   readonly skipsIsolated?: boolean | undefined;
+  /** See `ShareFetch.topic_order` in ottla.proto. Default: the partitions take turns. */
+  readonly priorities?: { readonly order: readonly string[]; readonly count: number } | undefined;
   readonly memory?: FetchMemory | undefined;
 }
 
@@ -98,8 +100,12 @@ export interface ShareResult {
   readonly lockGraceMs?: number;
   readonly paused?: boolean;
   readonly forbidsRenewals?: boolean;
+  /** The group has no dead-letter topic. */
+  readonly skipsFailed?: boolean;
   /** Of a watch: about how many records it could have acquired. */
   readonly readyCount?: number;
+  /** With `priorities`: the index of the first topic that may have ready records. */
+  readonly readyRank?: number;
   /** The request's partitions, and the session's other partitions that have records or an error. */
   readonly partitions: readonly SharePartitionResult[];
 }

@@ -36,6 +36,8 @@ export interface ShareFetchOptions {
 export const LONGEST_WAIT_MS = 300_000;
 /** Reads of one partition in a round. It bounds the time spent on aborted or removed records. */
 const READS_PER_ROUND = 16;
+/** How long later topics wait for a partition of an earlier one that is preparing. A worker waits 500 ms. */
+const PREPARING_MS = 300;
 
 export class ShareFetch {
   readonly #ports: Ports;
@@ -44,7 +46,14 @@ export class ShareFetch {
   readonly #watched = new Set<SharePartition>();
   readonly #wakers = new Set<TopicPartition>();
   readonly #offering: SharePartition[] = [];
+  /** By topic id. Empty without priorities. */
+  readonly #ranks: ReadonlyMap<string, number>;
+  readonly #targets: readonly TopicPartition[];
+  readonly #patientUntilMs: number;
   #readyCount = 0;
+  /** The last round has found nothing more in the topics before this one. */
+  #passedRank = 0;
+  #awaitsPreparing = false;
   #isFinished = false;
   #isWoken = false;
   #resume: (() => void) | undefined;
@@ -53,11 +62,33 @@ export class ShareFetch {
     this.#ports = ports;
     this.#options = options;
     const waitMs = Math.min(Math.max(0, options.request.maxWaitMs), LONGEST_WAIT_MS);
-    this.#deadlineMs = ports.clock.monotonicMs() + waitMs;
+    const nowMs = ports.clock.monotonicMs();
+    const { priorities } = options.request;
+    this.#deadlineMs = nowMs + waitMs;
+    this.#patientUntilMs = nowMs + PREPARING_MS;
+    this.#ranks = new Map(priorities?.order.map((topicId, rank) => [topicId, rank]));
+    this.#targets = priorities
+      ? options.targets.toSorted((left, right) => this.#rankOf(left) - this.#rankOf(right))
+      : options.targets;
   }
 
   get readyCount(): number {
     return this.#readyCount;
+  }
+
+  /** The first topic that may have ready records. It reads no log, so a topic that had none is left out. */
+  readyRank(): number {
+    const { partitions, request, settings } = this.#options;
+    const claim = this.#claim(1);
+    const first = this.#targets.find((id) => {
+      const partition = partitions.peek(request.groupId, id);
+      if (this.#rankOf(id) < this.#passedRank) return false;
+      if (partition === undefined || partition.isPreparing) return true;
+      const offset = partition.deliverable()?.nextOffset(claim, 0) ?? Infinity;
+      partition.changed();
+      return offset < partition.pages.endOffset(settings.isolationLevel);
+    });
+    return first === undefined ? (request.priorities?.order.length ?? 0) : this.#rankOf(first);
   }
 
   /** The member has fetched again or is gone, so other members may be told of its records. */
@@ -78,13 +109,16 @@ export class ShareFetch {
       while (!this.#isFinished) {
         this.#isWoken = false;
         const results = await this.#round();
-        const leftMs = this.#deadlineMs - clock.monotonicMs();
+        const untilMs = this.#awaitsPreparing ? this.#patientUntilMs : this.#deadlineMs;
+        const leftMs = untilMs - clock.monotonicMs();
         if (results.length > 0 || this.#readyCount > 0 || leftMs <= 0) return results;
         if (this.#isWoken) {
           await timers.yield();
           continue;
         }
-        const timer = timers.after(leftMs, () => this.finish());
+        const timer = timers.after(leftMs, () =>
+          this.#awaitsPreparing ? this.#wake() : this.finish(),
+        );
         await new Promise<void>((resolve) => {
           this.#resume = resolve;
         });
@@ -103,26 +137,20 @@ export class ShareFetch {
   };
 
   async #round(): Promise<SharePartitionResult[]> {
-    const { request, owner, partitions, settings, holding } = this.#options;
+    const { request, partitions } = this.#options;
+    const { groupId, maxRecords, memory, checkTopic, priorities } = request;
     // One record wakes every idle worker's watch, so each looks only at the partitions that woke it.
-    const isPartial = request.isWatch === true && this.#wakers.size > 0;
-    const targets = isPartial ? [...this.#wakers] : this.#options.targets;
+    const isPartial = request.isWatch === true && this.#wakers.size > 0 && !priorities;
+    const targets = isPartial ? [...this.#wakers] : this.#targets;
     this.#wakers.clear();
-    const { groupId, maxRecords, isRecordLimitStrict, memory, checkTopic } = request;
-    const claim = new Claim({
-      owner,
-      maxRecords,
-      maxBytes: Math.min(request.maxBytes, memory?.freeBytes() ?? Infinity),
-      isRecordLimitStrict,
-      batchSize: request.batchSize,
-      deliveryCountLimit: settings.deliveryCountLimit,
-      isWorker: request.isWorker === true,
-      isKafkaClient: request.isKafkaClient,
-      holding,
-    });
+    const wantedCount = priorities ? Math.max(1, maxRecords) : maxRecords;
+    const claim = this.#claim(wantedCount);
     const results: SharePartitionResult[] = [];
+    const isPatient = priorities && this.#ports.clock.monotonicMs() < this.#patientUntilMs;
+    let ranksCount = priorities?.count ?? Infinity;
+    this.#awaitsPreparing = false;
     for (const id of targets) {
-      const isServed = maxRecords > 0 && (claim.isFull || this.#readyCount >= maxRecords);
+      const isServed = wantedCount > 0 && (claim.isFull || this.#readyCount >= wantedCount);
       if (isServed || this.#isFinished) break;
       const partition = partitions.open(groupId, id, checkTopic);
       if (!(partition instanceof SharePartition)) {
@@ -132,14 +160,42 @@ export class ShareFetch {
       this.#watched.add(partition);
       partition.waiting.add(this.#wake);
       if (request.isWorker === true) partition.admitWorkers();
-      if (this.#nextOffset(partition, claim, 0) === undefined) continue;
-      const result = await this.#acquire(id, partition, claim);
-      if (result !== undefined) results.push(result);
+      const rank = this.#rankOf(id);
+      if (rank >= ranksCount) continue;
+      if (this.#readyCount === 0) this.#passedRank = rank;
+      if (this.#nextOffset(partition, claim, 0) !== undefined) {
+        const result = await this.#acquire(id, partition, claim);
+        if (result !== undefined) results.push(result);
+      } else if (isPatient && partition.isPreparing) {
+        this.#awaitsPreparing = true;
+        ranksCount = rank + 1;
+      }
     }
+    if (!claim.isFull && this.#readyCount === 0 && !this.#awaitsPreparing && !this.#isFinished)
+      this.#passedRank = ranksCount;
     const bytesCount = results.reduce((sum, { batches }) => sum + bytesOf(batches), 0);
     memory?.hold(bytesCount);
     memory?.handOver(bytesCount);
     return results;
+  }
+
+  #rankOf({ topicId }: TopicPartition): number {
+    return this.#ranks.get(topicId) ?? 0;
+  }
+
+  #claim(maxRecords: number): Claim {
+    const { holding, owner, request, settings } = this.#options;
+    return new Claim({
+      owner,
+      maxRecords,
+      maxBytes: Math.min(request.maxBytes, request.memory?.freeBytes() ?? Infinity),
+      isRecordLimitStrict: request.isRecordLimitStrict,
+      batchSize: request.batchSize,
+      deliveryCountLimit: settings.deliveryCountLimit,
+      isWorker: request.isWorker === true,
+      isKafkaClient: request.isKafkaClient,
+      holding,
+    });
   }
 
   #nextOffset(partition: SharePartition, claim: Claim, floor: Offset): Offset | undefined {
@@ -167,6 +223,11 @@ export class ShareFetch {
       if (offset === undefined) break;
       const batches = pages.from(offset, settings.isolationLevel);
       if (batches !== undefined && request.isWatch === true) {
+        // A member without credit gets no offer, which would make a free member wait.
+        if (request.maxRecords === 0) {
+          this.#readyCount++;
+          break;
+        }
         const count = partition.offer(claim, request.maxRecords - this.#readyCount);
         if (count > 0) this.#offering.push(partition);
         this.#readyCount += count;

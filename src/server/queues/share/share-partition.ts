@@ -177,6 +177,12 @@ export class SharePartition implements LeaderListener {
     return window;
   }
 
+  /** Whether deliveries wait only for the coordinator's answer. */
+  get isPreparing(): boolean {
+    if (this.#window === undefined) return !this.#isReadOnly();
+    return this.#committedVersion < this.#requiredVersion;
+  }
+
   /**
    * Pauses deliveries until the coordinator has confirmed the state epoch. The offsets of a group
    * are reset while it is empty, so a new member may find a window that is out of date.
@@ -411,12 +417,13 @@ export class SharePartition implements LeaderListener {
     this.#locksDueMs = Infinity;
     this.#watch.log();
     if (!storesLocks(this.#context.image())) return window.stored();
-    const { losses } = this.#watch;
+    const { givenUp, losses } = this.#watch;
     const receipts = this.#receipts.stored(this.#commits.length);
     return {
       lockingBrokerEpoch: this.#lockingBrokerEpoch,
       receipts,
       losses,
+      givenUp,
       ...window.stored(true),
     };
   }
@@ -486,7 +493,7 @@ export class SharePartition implements LeaderListener {
       // A new leader would choose a later start, and skip the records that were delivered from this one.
       if (isNew) window.touch();
       this.#window = window;
-      this.#watch.loaded(window, state.losses);
+      this.#watch.loaded(window, state);
       this.#stateEpoch = stateEpoch;
       this.#confirmedAtMs = this.#context.ports.clock.monotonicMs();
       this.#requiredVersion = window.version;
@@ -614,6 +621,7 @@ export class SharePartition implements LeaderListener {
         // Writes after the end share one sequence number, so they must all have the same state.
         if (this.#ended !== undefined) break;
         window.archive(spans);
+        if (!isWanted) for (const span of spans) this.#watch.discarded(span);
         this.#watch.attempted("letters", undefined);
         failures = 0;
         this.changed();

@@ -109,7 +109,9 @@ export class ShareService implements ShareApi {
     session.fetch = fetch;
     const done = acknowledged.then(async (result): Promise<ShareResult> => {
       const fetched = await fetch.run();
-      return { readyCount: fetch.readyCount, ...merged(result, fetched) };
+      const { readyCount } = fetch;
+      const all = { readyCount, ...merged(result, fetched) };
+      return request.priorities ? { readyRank: fetch.readyRank(), ...all } : all;
     });
     done.catch((error: unknown) => this.#ports.fatal("a share fetch failed", error));
     return { done, finish: () => fetch.finish() };
@@ -246,6 +248,7 @@ export class ShareService implements ShareApi {
       deliveryCountLimit: settings.deliveryCountLimit,
       paused: settings.isPaused,
       forbidsRenewals: !settings.isRenewalEnabled,
+      skipsFailed: settings.deadLetterTopic === "",
       keepsDelays: storesDueTimes(image),
       keepsLocks: storesLocks(image),
       partitions,

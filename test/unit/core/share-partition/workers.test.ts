@@ -144,3 +144,25 @@ test.each([
   window.expire(deadlineMs);
   expect(window.lockedCount).toBe(keptCount);
 });
+
+test("a release of a later delivery counts as that one, at a leader that knows only the first", () => {
+  const old = windowOver(log);
+  const first = take(old, 1);
+  const stored = old.stored(true);
+  old.acknowledge("a", as(release, first), 0);
+  const second = take(old, 1);
+  const next = windowOver(log, {}, stored);
+  expect(next.acknowledge("a", as(release, second), 0)).toBeUndefined();
+  expect(take(next, 1)).toMatchObject([{ firstOffset: 0, deliveryCount: 3 }]);
+});
+
+test("given-up jobs are stored with the state", () => {
+  const givenUp = {
+    lastAtMs: 7,
+    ranges: [{ firstOffset: 2 ** 40, lastOffset: 2 ** 41, count: 3 }],
+  };
+  const state = { startOffset: 0, ranges: [], givenUp };
+  const value = { stateEpoch: 1, leaderEpoch: 2, sequence: 3, state };
+  const record = stateRecord({ groupId: "g", topicId: "t", partition: 0 }, value);
+  expect(decodeShareRecord(record.key, record.value).value).toEqual(value);
+});

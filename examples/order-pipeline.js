@@ -1,5 +1,5 @@
 // Reads orders from "new-orders" and writes an invoice for each to "invoices". An order that is
-// invalid, or whose invoice fails three times, goes to the dead-letter topic "rejected-orders".
+// invalid, or whose invoice fails for an hour, goes to the dead-letter topic "rejected-orders".
 // SIGINT or SIGTERM starts a graceful shutdown.
 //
 // An order's offset is committed only after its output is acknowledged, so no order is lost. After a
@@ -44,7 +44,7 @@ try {
       await producer.send({ topic: "invoices", key, value: JSON.stringify({ totalCents: value }) });
       console.log(`invoiced ${key}`);
     },
-    retry: { attempts: 3 },
+    retry: { attempts: 15, backoffMs: 1_000, maxBackoffMs: 900_000 },
     deadLetter: {
       topic: "rejected-orders",
       onSent: ({ raw }) => console.log(`rejected ${raw.key}`),

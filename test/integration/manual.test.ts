@@ -366,6 +366,28 @@ describe("examples", () => {
     expect(new Set(sent()).size).toBe(sent().length);
   });
 
+  it("a job's status shows its progress, result and cancellation", async () => {
+    const submit = node("examples/job-status/submit.js");
+    await eventually("both jobs wait", () => submit.lines.length >= 2);
+    const worker = node("examples/job-status/worker.js");
+    await submit.succeeded();
+    const statusesOf = (name: string) =>
+      submit.lines
+        .filter((line) => line.startsWith(name))
+        .map((line) => JSON.parse(line.slice(name.length + 2)));
+    const [daily, yearly] = [statusesOf("daily"), statusesOf("yearly")];
+    expect([daily[0], daily.at(-1).result]).toEqual([
+      { state: "waiting" },
+      expect.stringMatching(/^daily-.*pdf$/),
+    ]);
+    expect(yearly.slice(-2)).toEqual([
+      { state: "running", progress: expect.any(Number) },
+      { state: "cancelled" },
+    ]);
+    worker.child.kill("SIGINT");
+    await worker.succeeded();
+  });
+
   it("the order pipeline invoices each order once across a graceful restart", async () => {
     await command("topic create new-orders --partitions 3");
     const keys = Array.from({ length: 200 }, (_, index) => `order-${index}`);

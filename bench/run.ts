@@ -37,6 +37,7 @@ import { remote } from "./workloads/remote/remote.ts";
 import { smallBackups } from "./workloads/remote/small-backups.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
 import { sdkBuilds } from "./workloads/sdk-builds.ts";
+import { consumerCrash, streamsDeploy, urgentJob } from "./workloads/services/services.ts";
 import { simulation } from "./workloads/simulation.ts";
 import { slowBroker } from "./workloads/slow-broker.ts";
 import {
@@ -64,7 +65,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -170,6 +171,9 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "streams-loop": () => streamsBacklog(Number(options.scale), "loop"),
   "streams-restart": () => streamsRestart(Number(options.scale)),
   "streams-keys": () => streamsKeys(Number(options.scale)),
+  "streams-deploy": () => streamsDeploy(runs, Number(options.scale)),
+  "consumer-crash": () => consumerCrash(runs),
+  "urgent-job": () => urgentJob(runs),
   large: () => large(runs, 40 * Number(options.scale)),
   slope: () => memorySlope(Number(options.gigabytes)),
   ...Object.fromEntries(NETWORK_WORKLOADS.map((name) => [name, () => acrossHosts(name, sizing)])),

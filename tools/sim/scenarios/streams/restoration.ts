@@ -55,7 +55,7 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
 
   streamsScenario(
     "interrupted-restore",
-    "a rebalance and a power loss interrupt a restoration",
+    "a close and a power loss interrupt a restoration",
     async (stage) => {
       const one = await begin(stage, 2);
       const abort = await stage.leaveOpen(CHANGELOG, [0, 1]);
@@ -66,12 +66,14 @@ export const RESTORATION_SCENARIOS: readonly Scenario[] = [
       await stage.until(() => two.app.status().records.restored > 0, true);
       assert(two.app.status().tasks.every(({ restoreLag }) => restoreLag > 0));
       const three = stage.start("three");
-      const states = ({ app }: Running) => app.status().tasks.map(({ state }) => state);
-      await stage.until(() => [two, three].map(states), [["restoring"], ["restoring"]]);
-      await three.app.close();
-      two.node.losePower();
+      await stage.until(() => three.app.status().warmUps.length, 1);
+      void two.app.close();
+      const states = () => three.app.status().tasks.map(({ state }) => state);
+      await stage.until(states, ["restoring", "restoring"]);
+      await stage.sleep(500);
+      three.node.losePower();
       await abort();
-      stage.start("two");
+      stage.start("three");
       await stage.send("in", "a", 4);
       await stage.outputIs(1, 3, 7);
     },

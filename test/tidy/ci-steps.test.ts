@@ -11,8 +11,10 @@ function stepsOf(list: string): string[] {
   return [...lines].flatMap(([, names = ""]) => names.split(" "));
 }
 
-it("--all has every step once, except the two that a longer step includes", () => {
-  expect([...stepsOf("full_list"), "scenarios", "network"].sort()).toEqual([...steps].sort());
+it("--all has every step once, except those that a longer step includes", () => {
+  expect([...stepsOf("full_list"), "scenarios", "chaos", "network"].sort()).toEqual(
+    [...steps].sort(),
+  );
 });
 
 it.each([

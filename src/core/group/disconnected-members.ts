@@ -1,7 +1,7 @@
 /**
- * The members whose client has closed its connection, and which asked to leave in that case. Such a
- * member is removed if it has not reconnected a short time after another member was heard. While a proxy
- * is down, no member is heard, so the group is as it was when the proxy returns.
+ * The members whose client has closed its connection, and which asked to leave in that case. They are
+ * removed if they have not reconnected a short time after another member was heard. Each closed connection
+ * starts that wait anew, so a proxy that goes down leaves the group as it is, in whatever order it closes them.
  */
 import { DeadlineQueue, type Timed } from "../coordinator/deadline-queue.ts";
 
@@ -10,45 +10,48 @@ export const RECONNECT_MS = 5_000;
 /** The default session timeout. A member that is still listed then has expired anyway. */
 const LONGEST_MS = 45_000;
 
-export interface DisconnectedMember extends Timed {
+export interface Disconnected extends Timed {
   readonly groupId: string;
-  readonly memberId: string;
+  readonly memberIds: Set<string>;
 }
 
 export class DisconnectedMembers {
-  readonly #byGroup = new Map<string, Map<string, DisconnectedMember>>();
-  readonly #deadlines = new DeadlineQueue<DisconnectedMember>();
+  readonly #byGroup = new Map<string, Disconnected>();
+  readonly #deadlines = new DeadlineQueue<Disconnected>();
 
   get nextDeadlineMs(): number {
     return this.#deadlines.nextMs;
   }
 
   add(groupId: string, memberId: string, nowMs: number): void {
-    this.remove(groupId, memberId);
-    const member = { groupId, memberId, deadlineMs: Infinity, queuedMs: Infinity };
-    this.#byGroup.set(groupId, (this.#byGroup.get(groupId) ?? new Map()).set(memberId, member));
-    this.#deadlines.set(member, nowMs + LONGEST_MS);
+    const fresh = {
+      groupId,
+      memberIds: new Set<string>(),
+      deadlineMs: Infinity,
+      queuedMs: Infinity,
+    };
+    const group = this.#byGroup.get(groupId) ?? fresh;
+    group.memberIds.add(memberId);
+    this.#byGroup.set(groupId, group);
+    this.#deadlines.set(group, nowMs + LONGEST_MS);
   }
 
   remove(groupId: string, memberId: string): void {
-    const members = this.#byGroup.get(groupId);
-    const member = members?.get(memberId);
-    if (members === undefined || member === undefined) return;
-    this.#deadlines.set(member, Infinity);
-    members.delete(memberId);
-    if (members.size === 0) this.#byGroup.delete(groupId);
+    const group = this.#byGroup.get(groupId);
+    if (!group?.memberIds.delete(memberId) || group.memberIds.size > 0) return;
+    this.#deadlines.set(group, Infinity);
+    this.#byGroup.delete(groupId);
   }
 
   /** A member of the group reaches the coordinator, and could take over. */
   onHeard(groupId: string, nowMs: number): void {
-    for (const member of this.#byGroup.get(groupId)?.values() ?? []) {
-      this.#deadlines.set(member, Math.min(member.deadlineMs, nowMs + RECONNECT_MS));
-    }
+    const group = this.#byGroup.get(groupId);
+    if (group) this.#deadlines.set(group, Math.min(group.deadlineMs, nowMs + RECONNECT_MS));
   }
 
-  takeDue(nowMs: number): DisconnectedMember | undefined {
-    const member = this.#deadlines.pop(nowMs);
-    if (member !== undefined) this.remove(member.groupId, member.memberId);
-    return member;
+  takeDue(nowMs: number): Disconnected | undefined {
+    const group = this.#deadlines.pop(nowMs);
+    if (group !== undefined) this.#byGroup.delete(group.groupId);
+    return group;
   }
 }

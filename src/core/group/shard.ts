@@ -41,7 +41,7 @@ import { type ClassicGroups, ConsumerGroups } from "./consumer/consumer-groups.t
 import type { ConsumerEnvironment } from "./consumer/environment.ts";
 import type { ConsumerGroup } from "./consumer/group.ts";
 import { commitRefusal, fetchRefusal, offsetOwner } from "./consumer/offsets.ts";
-import { type DisconnectedMember, DisconnectedMembers } from "./disconnected-members.ts";
+import { type Disconnected, DisconnectedMembers } from "./disconnected-members.ts";
 import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
@@ -217,7 +217,7 @@ export class GroupShard implements StateMachine {
     for (;;) {
       const due = this.#disconnected.takeDue(now.monotonicMs);
       if (due === undefined) break;
-      this.#removeMember(due, now);
+      this.#removeDisconnected(due, now);
     }
     for (const kind of this.#kinds) kind.tick(now);
     this.proposals.expireAnswers();
@@ -608,8 +608,9 @@ export class GroupShard implements StateMachine {
     this.proposals.answerAfter(afterSequence, answer);
   }
 
-  #removeMember({ groupId, memberId }: DisconnectedMember, now: Now): void {
-    const request = { groupId, members: [{ memberId, groupInstanceId: null }] };
+  #removeDisconnected({ groupId, memberIds }: Disconnected, now: Now): void {
+    const members = [...memberIds].map((memberId) => ({ memberId, groupInstanceId: null }));
+    const request = { groupId, members };
     const consumer = this.#consumers?.get(groupId);
     const group = this.#groups.get(groupId);
     if (consumer !== undefined) this.#consumers?.classicMembers(now).leave(consumer, request);

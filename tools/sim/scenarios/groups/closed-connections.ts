@@ -5,7 +5,7 @@ import type { Scenario } from "../scenario.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
 import { settle } from "../script/scripted-transactions.ts";
 
-const SHAPE = { overrides: { "group.initial.rebalance.delay.ms": "0" } };
+const SHAPE = { properties: { "group.initial.rebalance.delay.ms": "0" } };
 
 async function join(script: Script, name: string, more: Partial<ConsumerOptions> = {}) {
   const { node, options } = processOn(script.cluster, name);
@@ -75,19 +75,22 @@ const restart = scenario(
 
 const proxy = scenario(
   "members-behind-a-proxy",
-  "connections are reset, one member's or all, and brokers restart; the group does not rebalance",
+  "connections are reset, one member's or all in turn, and brokers restart; the group does not rebalance",
   SHAPE,
   async (script) => {
     const [owner, other] = await pair(script, () => ({}));
     const { network } = script.cluster;
-    const both = [...owner.links, ...other.links];
-    for (const [links, downMs] of [
-      [owner.links, 2_000],
-      [both, 15_000],
+    for (const [members, downMs] of [
+      [[owner], 2_000],
+      [[owner, other], 15_000],
     ] as const) {
-      const heal = network.cut(links, "reset");
+      const heals: (() => void)[] = [];
+      for (const { links } of members) {
+        heals.push(network.cut(links, "reset"));
+        await script.wait(200);
+      }
       await script.wait(downMs);
-      heal();
+      for (const heal of heals) heal();
       await script.wait(8_000);
       script.expectEqual(`after ${downMs} ms`, [owner.events, other.events], [[], []]);
     }

@@ -92,6 +92,7 @@ export class Task {
   /** The write of the last commit's rows. The next transaction's batches run meanwhile. */
   #storing: Promise<void> = Promise.resolve();
   #doubts = 0;
+  #hasRecordedGaps = false;
   /** Whether more than time has changed since the last commit, or the task has yet to make one. */
   #hasProgress = true;
   /** Set if watermarks have advanced since the last batch. Once shared, this instance's readers have them. */
@@ -516,8 +517,11 @@ export class Task {
   }
 
   async #restore(signal: AbortSignal): Promise<void> {
-    const { feed } = this.#parts;
+    const { feed, topics } = this.#parts;
     const committed = await restoreTask(this.#parts, this, this.#state, signal);
+    // No other version has run a task that only restarts. One that is warming up has missed nothing yet.
+    if (!this.#hasRecordedGaps) await abortable(topics.recordGaps(committed), signal);
+    this.#hasRecordedGaps = true;
     this.committed = committed.filter(({ offset }) => offset >= 0);
     this.#hasProgress = true;
     this.#passedTime = undefined;

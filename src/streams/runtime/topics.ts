@@ -205,7 +205,7 @@ export class Topics {
     await (withCommits ? this.check(signal) : this.kept.report(signal));
   });
 
-  /** A task calls it before it processes. Rejects if one of its stores cannot continue after a gap. */
+  /** A task calls it before it first processes. Rejects if one of its stores cannot continue after a gap. */
   readonly recordGaps = sharedCalls<readonly Committed[]>(async (tasks) => {
     const inputs = tasks.flat();
     for (const { message, store } of inputs.flatMap((each) =>

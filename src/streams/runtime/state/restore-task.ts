@@ -57,7 +57,6 @@ export async function restoreTask(
       "set the group's offsets if no new keyBy or input has moved keys to other partitions",
     );
   }
-  await abortable(topics.recordGaps(inputs), signal);
   return inputs;
 }
 

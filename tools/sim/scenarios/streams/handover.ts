@@ -1,6 +1,6 @@
 /** Tasks move only when their next instance has restored them. */
 import assert from "node:assert/strict";
-import { Topology } from "../../../../src/streams/index.ts";
+import { type StreamsOptions, Topology } from "../../../../src/streams/index.ts";
 import type { Scenario } from "../scenario.ts";
 import { numbers, type Running, type Stage, SUM, streamsScenario } from "./stage.ts";
 
@@ -25,11 +25,15 @@ function tasksOf({ app }: Running): number {
   return app.status().tasks.filter(({ state }) => state === "running").length;
 }
 
-async function startWithState(stage: Stage, topology: Topology): Promise<Running> {
+async function startWithState(
+  stage: Stage,
+  topology: Topology,
+  options: Partial<StreamsOptions> = {},
+): Promise<Running> {
   await stage.create(2, "in");
   const records = Array.from({ length: KEYS_COUNT }, (_, at) => ({ key: `k${at}`, value: "0" }));
   await stage.producer.sendBatch("in", records);
-  const first = stage.start("one", topology);
+  const first = stage.start("one", topology, options);
   await stage.until(() => first.app.status().records.processed, KEYS_COUNT);
   return first;
 }
@@ -59,6 +63,38 @@ const warmUp = streamsScenario(
     stage.limitDownload("two", 2 * SLOW_BYTES_PER_SECOND);
     await expectResults(stage, old, () => fresh.app.status().ready);
     assert.deepEqual([old, fresh].map(tasksOf), [0, 2]);
+  },
+);
+
+const addedJoin = streamsScenario(
+  "added-join",
+  "the old owner restarts its task while a version with one more join warms up; the join is not outdated",
+  async (stage) => {
+    const tables = (hasJoin: boolean): Topology => {
+      const topology = new Topology();
+      const left = topology.table(numbers("in"));
+      left.toStream().filter(Boolean).to(numbers("out"));
+      const sums = { name: "both", value: SUM.value };
+      if (hasJoin) left.join(topology.table(numbers("more")), SUM.add, sums);
+      return topology;
+    };
+    await stage.create(2, "more");
+    const old = await startWithState(stage, tables(false), { transactionTimeoutMs: 1_000 });
+    const fresh = stage.start("two", tables(true));
+    stage.limitDownload("two", SLOW_BYTES_PER_SECOND);
+    await stage.until(() => fresh.app.status().warmUps.length, 2);
+    await stage.send("in", "a", 1);
+    await stage.sleep(50);
+    // The old owner's open transaction times out, which restarts its task.
+    const resume = stage.freeze("one");
+    await stage.sleep(2_000);
+    resume();
+    await stage.until(() => stage.output, [1]);
+    await stage.send("in", "a", 2);
+    await stage.until(() => fresh.error ?? fresh.app.status().ready, true);
+    await stage.send("more", "a", 10);
+    await stage.until(() => fresh.get("a", "both"), 12);
+    assert.equal(old.error, undefined);
   },
 );
 
@@ -144,6 +180,7 @@ const deadInstance = streamsScenario(
 
 export const HANDOVER_SCENARIOS: readonly Scenario[] = [
   warmUp,
+  addedJoin,
   handover,
   lateHandover,
   olderOwner,

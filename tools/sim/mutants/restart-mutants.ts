@@ -54,6 +54,14 @@ export const RESTART_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "witness-counts-after-its-disconnection",
+    file: "src/core/group/disconnected-members.ts",
+    find: "set(group, nowMs + LONGEST_MS)",
+    replace: "set(group, Math.min(group.deadlineMs, nowMs + LONGEST_MS))",
+    scenario: "members-behind-a-proxy",
+    seeds: "cluster",
+  },
+  {
     name: "reconnected-member-leaves",
     file: "src/core/group/shard.ts",
     find: "this.#disconnected.remove(groupId, memberId);",
@@ -70,6 +78,14 @@ export const RESTART_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "verification-creates-no-coordinator",
+    file: "src/server/coordinator/transactions/transaction-coordinator.ts",
+    find: "if (refusal === undefined && topic === undefined)",
+    replace: "if (false)",
+    scenario: "transaction-of-another-cluster",
+    seeds: "cluster",
+  },
+  {
     name: "streams-task-moves-cold",
     file: ASSIGNOR,
     find: "if (keeper !== undefined) builder.add(keeper, topic, task);",
@@ -83,6 +99,14 @@ export const RESTART_MUTANTS: readonly Mutant[] = [
     find: "const mayRun = isCurrent ||",
     replace: "const mayRun = true || isCurrent ||",
     scenario: "streams-older-owner",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-restart-opens-a-gap",
+    file: "src/streams/runtime/task.ts",
+    find: "this.#hasRecordedGaps = true;",
+    replace: "",
+    scenario: "streams-added-join",
     seeds: "cluster",
   },
   {

@@ -11,7 +11,11 @@ import {
 } from "./clients/idle-producer.ts";
 import { kafkaListener } from "./clients/kafka-listener.ts";
 import { producerFlood } from "./clients/producer-flood.ts";
-import { producerIdBlocks, producerOfAnotherCluster } from "./clients/producer-id-blocks.ts";
+import {
+  producerIdBlocks,
+  producerOfAnotherCluster,
+  transactionOfAnotherCluster,
+} from "./clients/producer-id-blocks.ts";
 import { retryAfterTruncation } from "./clients/retry-after-truncation.ts";
 import { SCHEDULE_ROUTING_SCENARIOS } from "./clients/schedule-routing.ts";
 import { SCHEDULE_SCENARIOS } from "./clients/schedules.ts";
@@ -167,6 +171,7 @@ export const SCENARIOS: readonly Scenario[] = [
   producerOfDeletedRecords,
   producerIdBlocks,
   producerOfAnotherCluster,
+  transactionOfAnotherCluster,
   recreatedTopic,
   retentionBelowHighWatermark,
   crashLoop,

@@ -19,7 +19,7 @@ export interface MarkerTransport {
 
 /** The coordinator as partition leaders see it. */
 export interface PartitionVerifier {
-  /** Where to send a verification, by this broker's metadata. It does not create the topic. */
+  /** Where to send a verification, by this broker's metadata. It does not wait for a missing topic. */
   coordinatorOf(transactionalId: string): FoundTransactionCoordinator;
   /**
    * Runs on the coordinator's broker, and never rejects. It settles when the record that adds the

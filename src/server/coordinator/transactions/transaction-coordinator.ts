@@ -154,8 +154,12 @@ export class TransactionCoordinator implements TransactionApi, PartitionVerifier
 
   coordinatorOf(transactionalId: string): FoundTransactionCoordinator {
     const topic = topicByName(this.#options.image(), TRANSACTION_STATE_TOPIC);
+    const refusal = this.#check(transactionalId);
+    // A producer that has outlived its cluster writes without looking for a coordinator first.
+    if (refusal === undefined && topic === undefined)
+      void this.#ensure(newTransactionStateTopic(this.#options.config));
     const found =
-      this.#check(transactionalId) ??
+      refusal ??
       (topic === undefined
         ? unavailable(`${TRANSACTION_STATE_TOPIC} does not exist yet`)
         : this.#runtime.coordinatorOf(topic, transactionalId));

@@ -1,7 +1,10 @@
 /** R21: if two producers shared an id, one's records would be dropped as the other's retries. */
+import { utf8 } from "../../../../src/core/base/bytes.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
+import { BatchBuilder } from "../../../../src/core/record/records.ts";
+import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { startSite } from "../../mirrors/sites.ts";
-import { scenario } from "../script/script.ts";
+import { scenario, TOPIC } from "../script/script.ts";
 import { IDS_COUNT } from "../script/scripted-clients.ts";
 import { settle } from "../script/scripted-transactions.ts";
 
@@ -52,5 +55,30 @@ export const producerOfAnotherCluster = scenario(
       "of the old cluster",
       "of the new cluster",
     ]);
+  },
+);
+
+export const transactionOfAnotherCluster = scenario(
+  "transaction-of-another-cluster",
+  "a transactional producer writes to a cluster that has had no transaction; it soon learns that it is unknown",
+  {},
+  async (script) => {
+    const write = async (): Promise<string | undefined> => {
+      const builder = new BatchBuilder(256);
+      builder.append({ timestamp: 0, key: null, value: utf8("old"), headers: [] });
+      const identity = { producerId: 7, producerEpoch: 0, baseSequence: 0, transactional: true };
+      const writing = script.broker(script.leader).running!.api.produce({
+        topic: TOPIC,
+        partition: 0,
+        batch: builder.seal({ codec: "none", crc32c, ...identity }),
+        acks: -1,
+        timeoutMs: 2_000,
+        transaction: { transactionalId: "t", version: 2 },
+      });
+      return (await settle(script, "the write is answered", writing)).error?.code;
+    };
+    await write();
+    await script.wait(2_000);
+    script.expectEqual("the retry's error", await write(), "INVALID_PRODUCER_ID_MAPPING");
   },
 );

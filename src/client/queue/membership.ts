@@ -1,5 +1,5 @@
 /** Keeps a member in its share group, and reports its assignment. */
-import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { uuidFrom } from "../../core/model/ids.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { CoordinatorLink } from "../cluster/coordinator-link.ts";
@@ -79,6 +79,10 @@ export class Membership {
         const error = toOttlaError(thrown);
         if (error.code === "UNKNOWN_MEMBER_ID" || error.code === "FENCED_MEMBER_EPOCH") {
           this.#epoch = JOIN_EPOCH;
+        } else if (error.code === "GROUP_ID_NOT_FOUND" && this.#epoch !== JOIN_EPOCH) {
+          this.#checkNewGroup();
+          this.#epoch = JOIN_EPOCH;
+          hasSettings = false;
         } else if (!this.#isTransient(error)) throw error;
         waitMs = retryDelayMs(cluster.nowMs() - this.#failed(error), RETRY);
       }
@@ -115,6 +119,14 @@ export class Membership {
       },
       options,
     );
+  }
+
+  /** The group is gone. Throws unless a new one would get the jobs that were sent meanwhile. */
+  #checkNewGroup(): void {
+    const { groupConfigs, groupId } = this.#options;
+    if (groupConfigs.get("share.auto.offset.reset") === "earliest") return;
+    const message = `the group ${groupId} was deleted or the cluster was wiped, and a new group would skip the jobs that were sent since; start the worker with autoOffsetReset: "earliest"`;
+    throw new OttlaError("GROUP_ID_NOT_FOUND", message);
   }
 
   /** Returns when the failures began. */

@@ -61,7 +61,7 @@ const CONFIRM_MS = 5_000;
  *
  * The consumer joins its group at the first `run` or loop. These end at `close`. They throw only
  * errors that retrying cannot cure, such as NO_BROKER_REACHABLE (no broker was ever reached),
- * GROUP_ID_NOT_FOUND (the group is of another type), INVALID_CONFIG or a denied request.
+ * GROUP_ID_NOT_FOUND (the group is of another type, or gone), INVALID_CONFIG or a denied request.
  */
 export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   implements AsyncDisposable, AsyncIterable<QueueMessage<Key, Value>>

@@ -49,6 +49,7 @@ export class RebalanceSteps {
   readonly #cluster: ClusterClient;
   readonly #options: GroupDriverOptions;
   readonly #offsets: GroupOffsets;
+  readonly #firstTopicIds = new Map<string, string>();
   #steps: GroupStep[] = [];
   #stepping = false;
   /** Incremented each time partitions are lost. A step that is in progress then stops. */
@@ -167,9 +168,11 @@ export class RebalanceSteps {
     const { autoOffsetReset, fetching } = this.#options;
     const losses = this.#losses;
     const offsets = await this.#committedWithRetries(flatten(partitions), losses);
+    const recreated = autoOffsetReset === "latest" ? await this.#recreated(topics, offsets) : [];
     if (losses !== this.#losses || this.#parts.closing.aborted) return;
     const states = offsets.map(({ leaderEpoch, offset, partition, topic, topicId }) => {
-      const reset = autoOffsetReset === "earliest" ? "beginning" : "end";
+      const reset =
+        autoOffsetReset === "earliest" || recreated.includes(topic) ? "beginning" : "end";
       const start = offset < 0 ? reset : offset;
       const state = fetching.core.add(topic, partition, start, offset < 0 ? NONE : leaderEpoch);
       fetching.core.hold(state);
@@ -194,6 +197,33 @@ export class RebalanceSteps {
     // If the subscription has changed since the join, another assignment follows.
     if (topics === this.#core.member.subscribedTopics) this.isAssigned = true;
     fetching.touch();
+  }
+
+  /**
+   * The topics whose id has changed since this consumer first saw them, as after a wipe of the cluster.
+   * All their records are new to it.
+   */
+  async #recreated(
+    subscribed: readonly string[],
+    offsets: readonly FetchedOffsetMessage[],
+  ): Promise<readonly string[]> {
+    const { cache } = this.#cluster;
+    const names = new Set([...subscribed, ...offsets.map(({ topic }) => topic)]);
+    const known = this.#firstTopicIds;
+    for (const name of known.keys()) if (!names.has(name)) known.delete(name);
+    const uncommitted = new Set(offsets.flatMap(({ offset, topic }) => (offset < 0 ? topic : [])));
+    const doubtful = [...uncommitted].filter((name) => known.has(name) || !cache.topic(name));
+    const { requestTimeoutMs: timeoutMs } = this.#cluster.options;
+    const options = { allowAutoTopicCreation: false, signal: this.#parts.closing, timeoutMs };
+    // The cache may still describe the earlier topic.
+    if (doubtful.length > 0) await this.#cluster.refresh(doubtful, options).catch(() => undefined);
+    for (const { offset, topic, topicId } of offsets)
+      if (offset >= 0 && topicId !== "" && !known.has(topic)) known.set(topic, topicId);
+    for (const name of names) {
+      const id = known.get(name) ?? cache.topic(name)?.id;
+      if (id !== undefined) known.set(name, id);
+    }
+    return doubtful.filter((name) => known.get(name) !== cache.topic(name)?.id);
   }
 
   /** Fetches the committed offsets, and retries until it succeeds or the partitions are lost. */

@@ -1,0 +1,81 @@
+/** Clients that outlive their cluster, and meet an empty one at the same address. */
+import { expect, test } from "vitest";
+import { Admin, Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
+import { type Simulation, simulate } from "../../src/simulation/index.ts";
+
+const topic = "orders";
+const cluster = { brokers: 1, topics: [{ name: topic, partitions: 1 }], checkDeterminism: false };
+
+async function send(sim: Simulation, value: string) {
+  await using producer = new Producer(sim.clientOptions);
+  await producer.send({ topic, value });
+}
+
+async function wipe(sim: Simulation) {
+  await sim.killBroker(1);
+  await sim.runFor(5_000);
+  await sim.wipeBroker(1);
+  await sim.startBroker(1);
+  await using admin = new Admin(sim.clientOptions);
+  await admin.createTopics([{ name: topic, partitions: 1 }]);
+  await send(sim, "new");
+}
+
+test.each(["classic", "consumer"] as const)(
+  "a %s member that started at the end reads the new topic from its beginning",
+  async (groupProtocol) => {
+    await simulate(cluster, async (sim) => {
+      await send(sim, "skipped");
+      const consumer = new Consumer({ ...sim.clientOptions, groupId: "g", groupProtocol });
+      const values: string[] = [];
+      await consumer.subscribe({ topics: [topic] });
+      void consumer.run({
+        eachMessage: ({ value }) => void values.push(String(value)),
+        onError: () => "skip",
+      });
+      await sim.runFor(1_000);
+      await send(sim, "old");
+      await sim.until(() => values.length === 1);
+      await wipe(sim);
+      await sim.runFor(20_000);
+      expect(values).toEqual(["old", "new"]);
+      await consumer.close();
+    });
+  },
+);
+
+async function workerOf(sim: Simulation, options: object) {
+  const queue = new QueueConsumer({
+    ...sim.clientOptions,
+    groupId: "q",
+    topics: [topic],
+    ...options,
+  });
+  const values: string[] = [];
+  const ended = queue
+    .run({ eachMessage: ({ value }) => void values.push(String(value)) })
+    .then(() => "closed", String);
+  await sim.runFor(3_000);
+  await send(sim, "old");
+  await sim.until(() => values.length === 1);
+  return { queue, values, ended };
+}
+
+test("a worker with autoOffsetReset earliest joins a new group, with its settings", async () => {
+  await simulate(cluster, async (sim) => {
+    const { queue, values } = await workerOf(sim, { autoOffsetReset: "earliest" });
+    await wipe(sim);
+    await sim.until(() => values.length === 2);
+    expect(values).toEqual(["old", "new"]);
+    await queue.close();
+  });
+});
+
+test("any other worker stops, and says why", async () => {
+  await simulate(cluster, async (sim) => {
+    const { ended, queue } = await workerOf(sim, {});
+    await wipe(sim);
+    expect(await ended).toMatch(/cluster was wiped, and a new group would skip .* "earliest"/);
+    await queue.close();
+  });
+});

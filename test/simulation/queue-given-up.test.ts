@@ -84,6 +84,19 @@ test("a worker's logger hears of a job that another worker gave up", async () =>
   });
 });
 
+test("a range starts at the first job that the topic still has", async () => {
+  await simulate(cluster, async (sim) => {
+    const { queue } = await workerOf(sim, 10);
+    void queue.run({ eachMessage: ({ offset, reject }) => offset !== 2 && reject("invalid") });
+    await sim.until(() => queue.status().givenUpJobs === 9);
+    await new Admin(sim.clientOptions).deleteRecords([{ topic, partition: 0, beforeOffset: 6 }]);
+    expect(await new QueueAdmin(sim.clientOptions).describe(topic)).toMatchObject({
+      givenUp: 9,
+      givenUpRanges: [{ firstOffset: 6, lastOffset: 9, count: 4 }],
+    });
+  });
+});
+
 test("the manual's retries outlast an hour's outage", async () => {
   await simulate({ ...cluster, brokers: 1, maxVirtualMs: 7_200_000 }, async (sim) => {
     const { queue } = await workerOf(sim, 3);
@@ -93,6 +106,7 @@ test("the manual's retries outlast an hour's outage", async () => {
       retry: { attempts: 15, backoffMs: 1_000, maxBackoffMs: 900_000 },
       eachMessage: () => (Date.now() < endMs ? failing() : doneCount++),
     });
+    await sim.runFor(2_000);
     while (doneCount + queue.status().givenUpJobs < 3) await sim.skip(60_000);
     expect(doneCount).toBe(3);
   });

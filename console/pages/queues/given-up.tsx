@@ -46,6 +46,13 @@ export function GivenUp({ queue: { givenUpRanges } }: { queue: Queue }): VNode |
       <Card title="Run them again" padded>
         <p class="soft">
           Write the jobs of a row to their topic again. Every group of the topic gets the copies.
+          {givenUpRanges.some((row) => row.count <= row.lastOffset - row.firstOffset) && (
+            <strong>
+              {" "}
+              A row with fewer jobs than offsets also holds finished jobs, which would run a second
+              time.
+            </strong>
+          )}
         </p>
         <Command line={`${read} | ${ottla("produce", [topic], { input: "json" })}`} />
       </Card>

@@ -9,6 +9,7 @@ import type {
   QueueAdmin,
   QueueDescription,
 } from "../../client/index.ts";
+import { count } from "../../core/base/text.ts";
 import {
   type ClusterOptions,
   type OutputOptions,
@@ -194,4 +195,12 @@ async function printGivenUp(ranges: QueueDescription["givenUpRanges"]): Promise<
     "\nTo run the jobs of a row again, write them to their topic again. Every group of the topic gets the copies.",
   );
   await writeLine(adaptExamples(`  $ ${read} | ottla produce ${topic} --input json`));
+  const finished = ranges.reduce(
+    (sum, each) => sum + each.lastOffset + 1 - each.firstOffset - each.count,
+    0,
+  );
+  if (finished === 0) return;
+  await writeLine(
+    `Warning: the rows also hold ${count(finished, "offset")} of jobs that may have finished. Those would run a second time.`,
+  );
 }

@@ -7,7 +7,7 @@ import type { CallOptions } from "../../admin/types.ts";
 import { DEAD_LETTER_KEY } from "../options.ts";
 import { type LetterPage, letterPage, type PageRequest } from "./letter-pages.ts";
 import { type Backlog, backlogsOf, letterOf, type QueueClients } from "./letters.ts";
-import type { QueueDeadLetter, QueueDescription } from "./types.ts";
+import type { QueueDeadLetter, QueueDescription, QueueGivenUpRange } from "./types.ts";
 
 type Jobs = Pick<QueueDescription, "workers" | "partitions" | "problems" | keyof typeof UNCOUNTED>;
 
@@ -35,6 +35,29 @@ export async function describeQueue(
   ]);
   const problems = [...jobs.problems, ...letters.problems];
   return { groupId, paused, ...jobs, deadLetterTopic, ...letters, problems };
+}
+
+/** Cuts off what retention has removed, so that each range can be read. */
+async function withinLogs(
+  admin: Admin,
+  ranges: readonly QueueGivenUpRange[],
+): Promise<readonly QueueGivenUpRange[]> {
+  if (ranges.length === 0) return [];
+  const queries = new Map(
+    ranges.map(({ partition, topic }) => [
+      `${topic} ${partition}`,
+      { topic, partition, offset: "beginning" } as const,
+    ]),
+  );
+  // A partition without a leader is among the queue's problems, and its ranges stay whole.
+  const starts = await admin.listOffsets([...queries.values()], PATIENT).catch(() => []);
+  return ranges.flatMap((range) => {
+    const { count, lastOffset, partition, topic } = range;
+    const start = starts.find((each) => each.topic === topic && each.partition === partition);
+    const firstOffset = Math.max(range.firstOffset, start?.offset ?? 0);
+    const length = lastOffset + 1 - firstOffset;
+    return length > 0 ? [{ ...range, firstOffset, count: Math.min(count, length) }] : [];
+  });
 }
 
 async function lettersOf(
@@ -97,11 +120,11 @@ async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise
       });
     if (problems !== null) {
       const lost = offsets.reduce((sum, { lostCount }) => sum + lostCount, 0);
-      const givenUpRanges = offsets.flatMap(({ givenUp = [], partition, topic }) =>
+      const ranges = offsets.flatMap(({ givenUp = [], partition, topic }) =>
         givenUp.map((range) => ({ topic, partition, ...range })),
       );
-      const givenUp = givenUpCount(givenUpRanges);
-      return { workers, partitions, lost, givenUp, givenUpRanges, problems };
+      const givenUpRanges = await withinLogs(admin, ranges);
+      return { workers, partitions, lost, givenUp: givenUpCount(ranges), givenUpRanges, problems };
     }
     // Older brokers report no problems, but these two are plain to see.
     const plain: QueueProblem[] = [];

@@ -73,7 +73,7 @@ export interface QueueDescription {
   readonly lost: number | null;
   /** Jobs that were rejected or ran out of attempts, and have no dead letter. Null if unknown. */
   readonly givenUp: number | null;
-  /** Where those jobs are, in at most ten ranges for each partition. */
+  /** Where those that the topics still have are, in at most ten ranges for each partition. */
   readonly givenUpRanges: readonly QueueGivenUpRange[];
   /** What stops the queue, followed by warnings. */
   readonly problems: readonly QueueProblem[];

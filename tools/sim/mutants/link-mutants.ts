@@ -113,4 +113,20 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     scenario: "snapshot-crosses-a-thin-link",
     seeds: "cluster",
   },
+  {
+    name: "take-ignores-a-pending-confirmation",
+    file: "src/server/queues/share/share-fetch.ts",
+    find: "const isPatient = request.isWorker &&",
+    replace: "const isPatient = priorities &&",
+    scenario: "distant-worker",
+    seeds: "cluster",
+  },
+  {
+    name: "failed-lookup-keeps-its-leader",
+    file: "src/client/consumer/core/fetch-core.ts",
+    find: "state.leaderSuspect = error.retriable;",
+    replace: "",
+    scenario: "lookup-at-stopped-leader",
+    seeds: "cluster",
+  },
 ];

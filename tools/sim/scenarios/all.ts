@@ -3,6 +3,7 @@
 import { ACL_SCENARIOS } from "./clients/acls.ts";
 import { BACKOFF_SCENARIOS } from "./clients/consumer-backoff.ts";
 import { DEDUPLICATION_SCENARIOS } from "./clients/deduplication.ts";
+import { DISTANT_CLIENT_SCENARIOS } from "./clients/distant-clients.ts";
 import { idempotence } from "./clients/idempotence.ts";
 import {
   idleProducer,
@@ -188,6 +189,7 @@ export const SCENARIOS: readonly Scenario[] = [
   commitThatNobodyHas,
   ...CONSUMER_GROUP_SCENARIOS,
   ...CLOSED_CONNECTION_SCENARIOS,
+  ...DISTANT_CLIENT_SCENARIOS,
   crashAmidACleaning,
   cleaningBelowHighWatermark,
   compactedTransactions,

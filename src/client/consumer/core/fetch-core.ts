@@ -248,6 +248,8 @@ export class FetchCore {
     state.lookup = 0;
     if ("error" in result) {
       const { error } = result;
+      // No stream reports that the broker of a lookup is gone.
+      state.leaderSuspect = error.retriable;
       if (error.retriable) this.#retryLater(state, error, nowMs);
       else this.#fail(state, error);
       return;

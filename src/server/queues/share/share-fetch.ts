@@ -36,7 +36,10 @@ export interface ShareFetchOptions {
 export const LONGEST_WAIT_MS = 300_000;
 /** Reads of one partition in a round. It bounds the time spent on aborted or removed records. */
 const READS_PER_ROUND = 16;
-/** How long later topics wait for a partition of an earlier one that is preparing. A worker waits 500 ms. */
+/**
+ * How long a worker's fetch, and its later topics, wait for a partition that is preparing. A distant worker's
+ * next fetch could find it preparing again. The worker itself waits 500 ms.
+ */
 const PREPARING_MS = 300;
 
 export class ShareFetch {
@@ -146,7 +149,7 @@ export class ShareFetch {
     const wantedCount = priorities ? Math.max(1, maxRecords) : maxRecords;
     const claim = this.#claim(wantedCount);
     const results: SharePartitionResult[] = [];
-    const isPatient = priorities && this.#ports.clock.monotonicMs() < this.#patientUntilMs;
+    const isPatient = request.isWorker && this.#ports.clock.monotonicMs() < this.#patientUntilMs;
     let ranksCount = priorities?.count ?? Infinity;
     this.#awaitsPreparing = false;
     for (const id of targets) {

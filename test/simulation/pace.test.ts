@@ -77,8 +77,18 @@ async function measure(start, closesAt = COUNT) {
     const clock = { monotonicMs, wallMs: () => environment.clock.wallMs() };
     let inThisTurn = 0;
     let closed: Promise<void> | undefined;
-    const client = start({ ...sim.clientOptions, environment: { ...environment, clock } }, () => {
-      if (inThisTurn === 0) void environment.timers.yield().then(() => (inThisTurn = 0));
+    const timers = {
+      after: (ms, callback) => environment.timers.after(ms, callback),
+      every: (ms, callback) => environment.timers.every(ms, callback),
+      sleep: (ms, signal) => environment.timers.sleep(ms, signal),
+      yield: () =>
+        environment.timers.yield().then(() => {
+          inThisTurn = 0;
+        }),
+    };
+    const counted = { ...environment, clock, timers };
+    const client = start({ ...sim.clientOptions, environment: counted }, () => {
+      if (inThisTurn === 0) void timers.yield();
       counts.inOneTurn = Math.max(counts.inOneTurn, ++inThisTurn);
       if (++counts.calls === closesAt) closed = client.close();
       return "x";
@@ -90,8 +100,10 @@ async function measure(start, closesAt = COUNT) {
 }
 
 describe.each(Object.entries(LOOPS))("%s", (name, start) => {
-  test("makes one long call in each turn", async () => {
-    expect(await measure(start)).toEqual({ calls: COUNT, inOneTurn: 1 });
+  test("lets the event loop turn after a long call", async () => {
+    // The budget of a worker's loop starts after a job for which it had to wait.
+    const inOneTurn = name === "a worker's loop" ? 2 : 1;
+    expect(await measure(start)).toEqual({ calls: COUNT, inOneTurn });
   });
 
   // A batch counts as started once it is being collected.

@@ -28,7 +28,7 @@ export interface LocalTable<Key, Value> extends AsyncDisposable {
   ready(): Promise<void>;
   /**
    * Resolves when the table has every record that was committed before this call, so that `get` then
-   * sees your own write. It asks the brokers, and rejects with REQUEST_TIMED_OUT after `requestTimeoutMs`.
+   * sees your own write. After `ready`, it asks the brokers, and waits at most `requestTimeoutMs`.
    */
   catchUp(): Promise<void>;
   /** Returns the key's value without asking a broker. It first waits for `ready`. */

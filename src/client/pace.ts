@@ -23,13 +23,16 @@ export class Pace {
   /** When the first call since the last turn was made. */
   #sinceMs: number | undefined;
   #renewed: Promise<void> = Promise.resolve();
-  #lastInLine: Promise<void> = Promise.resolve();
+  readonly #line: (() => void)[] = [];
+  #isServing = false;
+  #isClosed = false;
 
   constructor(host: PaceHost) {
     this.#host = host;
   }
 
   isSpent(nowMs: number = this.#host.clock.monotonicMs()): boolean {
+    if (this.#isClosed) return false;
     if (this.#sinceMs !== undefined) return nowMs - this.#sinceMs >= BUDGET_MS;
     this.#sinceMs = nowMs;
     this.#renewed = this.#renew(nowMs);
@@ -38,11 +41,25 @@ export class Pace {
 
   /** Callers continue in order, one in each turn. Together, their calls could block for long again. */
   next(): Promise<void> {
-    this.#lastInLine = this.#lastInLine.then(async () => {
-      do await this.#renewed;
-      while (this.isSpent());
+    return new Promise((resolve) => {
+      this.#line.push(resolve);
+      if (!this.#isServing) void this.#serve();
     });
-    return this.#lastInLine;
+  }
+
+  /** No loop waits any more, so each ends before a timer of the application can meet the closed client. */
+  close(): void {
+    this.#isClosed = true;
+    for (const resume of this.#line.splice(0)) resume();
+  }
+
+  async #serve(): Promise<void> {
+    this.#isServing = true;
+    while (this.#line.length > 0) {
+      await this.#renewed;
+      if (!this.isSpent()) this.#line.shift()?.();
+    }
+    this.#isServing = false;
   }
 
   async #renew(sinceMs: number): Promise<void> {

@@ -121,3 +121,30 @@ test.each([
   expect(calls).toBe(COUNT);
   expect(inOneTurn).toBeLessThanOrEqual(most);
 });
+
+test.each([
+  ["a consumer's", consuming],
+  ["a worker's", working],
+])("%s loop that is pausing ends at close, before any timer", async (_name, starting) => {
+  await simulate(small, async (sim) => {
+    await new Producer(sim.clientOptions).sendBatch("in", Array(COUNT).fill({ value: "x" }));
+    const { environment } = sim.clientOptions;
+    const events: string[] = [];
+    let blockedMs = 0;
+    const monotonicMs = () => environment.clock.monotonicMs() + blockedMs;
+    const clock = { monotonicMs, wallMs: () => environment.clock.wallMs() };
+    starting(async (client) => {
+      let count = 0;
+      for await (const message of client) {
+        void message.ack?.();
+        if (++count !== 5) continue;
+        blockedMs = 1_000;
+        environment.timers.after(5, () => void client.close());
+        environment.timers.after(10, () => events.push("timer"));
+      }
+      events.push("end");
+    })({ ...sim.clientOptions, environment: { ...environment, clock } }, undefined);
+    await sim.until(() => events.length === 2);
+    expect(events).toEqual(["end", "timer"]);
+  });
+});

@@ -62,6 +62,7 @@ export class Iterators<Key, Value> {
   /** Ends every iterator at its next step. */
   close(): void {
     this.#closed = true;
+    this.#parts.cluster.pace.close();
   }
 
   /** While a concurrent run is in progress, messages left in the shared cursor go to its workers. */

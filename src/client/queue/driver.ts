@@ -187,6 +187,7 @@ export class QueueDriver<Key, Value> {
     this.#stopping.abort();
     this.#metadataTimer?.cancel();
     this.#inbox.cancel(undefined);
+    this.#cluster.pace.close();
     this.touch();
   }
 

@@ -219,11 +219,12 @@ export class RebalanceSteps {
     if (doubtful.length > 0) await this.#cluster.refresh(doubtful, options).catch(() => undefined);
     for (const { offset, topic, topicId } of offsets)
       if (offset >= 0 && topicId !== "" && !known.has(topic)) known.set(topic, topicId);
-    for (const name of names) {
-      const id = known.get(name) ?? cache.topic(name)?.id;
-      if (id !== undefined) known.set(name, id);
-    }
-    return doubtful.filter((name) => known.get(name) !== cache.topic(name)?.id);
+    return [...names].filter((name) => {
+      const id = cache.topic(name)?.id;
+      if (!id) return false;
+      if (!known.has(name)) known.set(name, id);
+      return known.get(name) !== id;
+    });
   }
 
   /** Fetches the committed offsets, and retries until it succeeds or the partitions are lost. */

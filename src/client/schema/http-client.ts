@@ -34,6 +34,8 @@ export class HttpClient {
   readonly #secure: http.Agent;
   /** The URL that answered last. */
   #current = 0;
+  /** The requests that wait for a connection: how to fail each, and its URL. */
+  readonly #queued = new Map<(error: Error) => void, URL>();
 
   constructor(settings: HttpSettings) {
     this.#settings = settings;
@@ -137,11 +139,24 @@ export class HttpClient {
         },
       });
       const fail = (error: Error): void => {
+        this.#queued.delete(fail);
         reject(error);
         request.destroy();
       };
-      request.once("timeout", () => fail(new Error(`no response within ${requestTimeoutMs} ms`)));
-      request.on("error", fail).once("response", (response) => {
+      // Each request that waits for a connection to a silent host would take as long again.
+      const failAll = (error: Error): void => {
+        for (const [other, { origin }] of this.#queued) if (origin === url.origin) other(error);
+        fail(error);
+      };
+      this.#queued.set(fail, url);
+      request.once("socket", () => this.#queued.delete(fail));
+      request.once("timeout", () =>
+        failAll(new Error(`no response within ${requestTimeoutMs} ms`)),
+      );
+      request.on("error", (error: NodeJS.ErrnoException) =>
+        error.code === "ETIMEDOUT" ? failAll(error) : fail(error),
+      );
+      request.once("response", (response) => {
         const chunks: Buffer[] = [];
         let bytes = 0;
         response.on("data", (chunk: Buffer) => {

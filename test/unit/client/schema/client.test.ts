@@ -36,6 +36,15 @@ describe("SchemaRegistry", () => {
     },
   );
 
+  it("sends the requests that wait for a silent URL's connections to the next one", async () => {
+    const silent = await fakeRegistry(() => "hang");
+    const working = await fakeRegistry(() => [200, ["a"]]);
+    const registry = new SchemaRegistry({ url: [silent.url, working.url], requestTimeoutMs: 500 });
+    await Promise.all(Array.from({ length: 40 }, () => registry.subjects()));
+    expect(silent.requests.length).toBeLessThanOrEqual(8);
+    expect(working.requests.length).toBeGreaterThanOrEqual(40);
+  });
+
   it("waits for a response as long as its bytes arrive", async () => {
     const server = createServer(async (_request, response) => {
       for (let count = 0; count < 25; count++) {

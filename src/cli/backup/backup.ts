@@ -1,5 +1,6 @@
 /** `ottla backup ...`: makes, lists and verifies restore points. */
 import type { Command } from "commander";
+import { DEADLINE_MS } from "../../adapters/object-store/store-calls.ts";
 import type { BackupStatus, BackupVerification, RestorePoint } from "../../client/index.ts";
 import { EXIT } from "../../main/exit-codes.ts";
 import {
@@ -30,10 +31,13 @@ interface ReadOptions extends Options {
   readonly clusterId?: string;
 }
 
+/** It outlasts a broker's call to a silent store, so that the error names the store. */
+const TIMEOUT_MS = DEADLINE_MS + 15_000;
+
 export function registerBackup(program: Command): void {
   const backup = program.command("backup").description("create, list and verify backups");
   const command = (name: string, description: string, help: string): Command =>
-    withOutput(withCluster(backup.command(name).description(description))).addHelpText(
+    withOutput(withCluster(backup.command(name).description(description), TIMEOUT_MS)).addHelpText(
       "after",
       help,
     );

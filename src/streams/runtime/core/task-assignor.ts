@@ -268,7 +268,7 @@ function ownersOf(
 }
 
 /**
- * The owner that may go on running a partition for now. One that has restarted as another version may
+ * The owner that may keep a partition during a warm-up. One that has restarted as another version may
  * not, because it would skip the updates of stores that the task has had so far.
  */
 function keeperOf(

@@ -1,5 +1,6 @@
 /** Writes with acks=all to brokers that are far from each other, but close to the producers. */
 
+import { constants, setPriority } from "node:os";
 import { inTurn, type Side } from "../../in-turn.ts";
 import { createTopic } from "../../peers/kafka-requests.ts";
 import { Kload } from "../../peers/kload.ts";
@@ -32,8 +33,11 @@ type Shape = (typeof SHAPES)[number];
 export async function distantReplicas(site: Site): Promise<Figure[]> {
   const { network, runs, scale } = site;
   const kafka = await startKafka(site, KAFKA_PROPERTIES);
-  await warmUp(kafka, WARM_UP_SECONDS.kafka * scale);
   const ottla = await startOttla(site);
+  // librdkafka spins while it waits for an acknowledgement. Twelve producers would take most of the
+  // CPU, and leave more to the system with more threads. They inherit this priority.
+  setPriority(constants.priority.PRIORITY_LOW);
+  await warmUp(kafka, WARM_UP_SECONDS.kafka * scale);
   await warmUp(ottla, WARM_UP_SECONDS.ottla * scale);
   const figures: Figure[] = [];
   for (const roundTripMs of ROUND_TRIPS_MS) {

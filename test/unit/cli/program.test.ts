@@ -1,6 +1,7 @@
 /** The command line as a whole: nouns, verbs, help, exit codes; nothing that needs a cluster. */
 import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
+import { DEADLINE_MS } from "../../../src/adapters/object-store/store-calls.ts";
 import { completionNodes, completionScript } from "../../../src/cli/completion.ts";
 import { formatError, formatTable, UsageError } from "../../../src/cli/output.ts";
 import { makeProgram } from "../../../src/cli/program.ts";
@@ -49,6 +50,15 @@ describe("the program", () => {
   it("has every noun and verb", () => {
     expect(paths).toEqual(expect.arrayContaining(PATHS));
   });
+
+  it.each(["create", "list", "verify"])(
+    "lets backup %s outlast a call to a silent store",
+    (verb) => {
+      const backup = makeProgram().commands.find((command) => command.name() === "backup");
+      const command = backup.commands.find((each) => each.name() === verb);
+      expect(command.opts().timeoutMs).toBeGreaterThan(DEADLINE_MS);
+    },
+  );
 
   it.each(PATHS)("describes %s with examples", (path) => {
     const command = path.split(" ").reduce((parent, name) => {

@@ -278,7 +278,9 @@ test("a worker names a block that cost its locks, and keeps its concurrency", as
     const worker = sim.process("worker", ({ clientOptions }) => {
       const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
       queue = new QueueConsumer({ ...clientOptions, ...group });
-      const eachMessage = () => new Promise((done) => ++startsCount && setTimeout(done, 10_000));
+      // A handler that returned at the thaw could finish its job before the next delivery starts.
+      const eachMessage = ({ signal }) =>
+        new Promise((done) => ++startsCount && signal.addEventListener("abort", done));
       return queue.run({ concurrency: 8, retry: { attempts: 1 }, eachMessage });
     });
     await sim.until(() => startsCount === 8);

@@ -1,7 +1,7 @@
 /**
- * The members whose client has closed its connection, and which asked to leave in that case. They are
- * removed if they have not reconnected a short time after another member was heard. Each closed connection
- * starts that wait anew, so a proxy that goes down leaves the group as it is, in whatever order it closes them.
+ * The members whose client has closed its connection, and which asked to leave in that case. Such a
+ * member is removed after a short time in which another member, a witness, stayed connected. A proxy
+ * that goes down leaves no witness, in whatever order it closes the connections.
  */
 import { DeadlineQueue, type Timed } from "../coordinator/deadline-queue.ts";
 
@@ -10,48 +10,77 @@ export const RECONNECT_MS = 5_000;
 /** The default session timeout. A member that is still listed then has expired anyway. */
 const LONGEST_MS = 45_000;
 
-export interface Disconnected extends Timed {
+/** Both maps have the time since when, by member id, oldest first. */
+interface WatchedGroup extends Timed {
   readonly groupId: string;
-  readonly memberIds: Set<string>;
+  readonly disconnected: Map<string, number>;
+  readonly witnesses: Map<string, number>;
+}
+
+export interface Disconnected {
+  readonly groupId: string;
+  readonly memberIds: readonly string[];
 }
 
 export class DisconnectedMembers {
-  readonly #byGroup = new Map<string, Disconnected>();
-  readonly #deadlines = new DeadlineQueue<Disconnected>();
+  readonly #byGroup = new Map<string, WatchedGroup>();
+  readonly #deadlines = new DeadlineQueue<WatchedGroup>();
 
   get nextDeadlineMs(): number {
     return this.#deadlines.nextMs;
   }
 
   add(groupId: string, memberId: string, nowMs: number): void {
-    const fresh = {
+    const group = this.#byGroup.get(groupId) ?? {
       groupId,
-      memberIds: new Set<string>(),
+      disconnected: new Map(),
+      witnesses: new Map(),
       deadlineMs: Infinity,
       queuedMs: Infinity,
     };
-    const group = this.#byGroup.get(groupId) ?? fresh;
-    group.memberIds.add(memberId);
     this.#byGroup.set(groupId, group);
-    this.#deadlines.set(group, nowMs + LONGEST_MS);
+    group.witnesses.delete(memberId);
+    if (!group.disconnected.has(memberId)) group.disconnected.set(memberId, nowMs);
+    this.#schedule(group);
   }
 
+  /** The member has reconnected, or left. */
   remove(groupId: string, memberId: string): void {
     const group = this.#byGroup.get(groupId);
-    if (!group?.memberIds.delete(memberId) || group.memberIds.size > 0) return;
-    this.#deadlines.set(group, Infinity);
-    this.#byGroup.delete(groupId);
+    if (group === undefined) return;
+    group.disconnected.delete(memberId);
+    group.witnesses.delete(memberId);
+    this.#schedule(group);
   }
 
-  /** A member of the group reaches the coordinator, and could take over. */
-  onHeard(groupId: string, nowMs: number): void {
+  /** The member reaches the coordinator, and could take over. */
+  onHeard(groupId: string, memberId: string, nowMs: number): void {
     const group = this.#byGroup.get(groupId);
-    if (group) this.#deadlines.set(group, Math.min(group.deadlineMs, nowMs + RECONNECT_MS));
+    if (group === undefined || memberId === "") return;
+    if (group.witnesses.has(memberId) || group.disconnected.has(memberId)) return;
+    group.witnesses.set(memberId, nowMs);
+    this.#schedule(group);
   }
 
   takeDue(nowMs: number): Disconnected | undefined {
     const group = this.#deadlines.pop(nowMs);
-    if (group !== undefined) this.#byGroup.delete(group.groupId);
-    return group;
+    if (group === undefined) return undefined;
+    const due = [...group.disconnected].filter(([, sinceMs]) => dueMs(group, sinceMs) <= nowMs);
+    const memberIds = due.map(([memberId]) => memberId);
+    for (const memberId of memberIds) group.disconnected.delete(memberId);
+    this.#schedule(group);
+    return { groupId: group.groupId, memberIds };
   }
+
+  #schedule(group: WatchedGroup): void {
+    const [sinceMs] = group.disconnected.values();
+    this.#deadlines.set(group, sinceMs === undefined ? Infinity : dueMs(group, sinceMs));
+    if (sinceMs === undefined) this.#byGroup.delete(group.groupId);
+  }
+}
+
+function dueMs({ witnesses }: WatchedGroup, sinceMs: number): number {
+  const [witnessedMs] = witnesses.values();
+  if (witnessedMs === undefined) return sinceMs + LONGEST_MS;
+  return Math.max(sinceMs, witnessedMs) + RECONNECT_MS;
 }

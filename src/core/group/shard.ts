@@ -245,11 +245,16 @@ export class GroupShard implements StateMachine {
   onDisconnected(groupId: string, memberId: string, now: Now): void {
     const classic = this.#groups.get(groupId);
     const isMember = classic?.members.has(memberId) ?? false;
-    if (!isMember && this.#consumers?.leavesWhenClosed(groupId, memberId) !== true) return;
+    if (!isMember && this.#consumers?.leavesWhenClosed(groupId, memberId) !== true) {
+      this.#disconnected.remove(groupId, memberId);
+      return;
+    }
     this.#disconnected.add(groupId, memberId, now.monotonicMs);
     // The other members answer the notice with a heartbeat, unless they wait for a rebalance to end.
-    if (isMember && classic?.state !== "Stable") this.onHeard(groupId, now);
-    else this.#rebalancing.add(groupId);
+    this.#rebalancing.add(groupId);
+    for (const { id, joinToken, syncToken } of classic?.members.values() ?? []) {
+      if ((joinToken ?? syncToken) !== undefined) this.onHeard({ groupId, memberId: id }, now);
+    }
   }
 
   onConnected(groupId: string, memberId: string): void {
@@ -257,15 +262,15 @@ export class GroupShard implements StateMachine {
   }
 
   /** A join or a heartbeat of either protocol has arrived. */
-  onHeard(groupId: string, now: Now): void {
-    this.#disconnected.onHeard(groupId, now.monotonicMs);
+  onHeard({ groupId, memberId }: Pick<Heartbeat, "groupId" | "memberId">, now: Now): void {
+    this.#disconnected.onHeard(groupId, memberId, now.monotonicMs);
   }
 
   // Calls of members.
 
   join(token: Token, request: JoinGroup, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
-    this.onHeard(request.groupId, now);
+    this.onHeard(request, now);
     const consumer = this.#consumers?.get(request.groupId);
     if (consumer !== undefined) {
       const invalid = sessionRefusal(this.#config, request);
@@ -314,7 +319,7 @@ export class GroupShard implements StateMachine {
 
   heartbeat(token: Token, request: Heartbeat, now: Now): void {
     this.proposals.nowMs = now.monotonicMs;
-    this.onHeard(request.groupId, now);
+    this.onHeard(request, now);
     const consumer = this.#consumers?.get(request.groupId);
     if (consumer !== undefined) {
       const result = this.kind(ConsumerGroups).classicMembers(now).heartbeat(consumer, request);
@@ -609,7 +614,7 @@ export class GroupShard implements StateMachine {
   }
 
   #removeDisconnected({ groupId, memberIds }: Disconnected, now: Now): void {
-    const members = [...memberIds].map((memberId) => ({ memberId, groupInstanceId: null }));
+    const members = memberIds.map((memberId) => ({ memberId, groupInstanceId: null }));
     const request = { groupId, members };
     const consumer = this.#consumers?.get(groupId);
     const group = this.#groups.get(groupId);

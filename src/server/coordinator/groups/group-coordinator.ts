@@ -217,7 +217,7 @@ export class GroupCoordinator implements GroupApi {
       levelRefusal(this.#options.image());
     if (error !== undefined || "code" in shard) return refusedHeartbeat(error as GroupError);
     return await shard.submit((groups, token, now) => {
-      groups.onHeard(request.groupId, now);
+      groups.onHeard(request, now);
       groups.kind(ConsumerGroups).heartbeat(token, request, now, shard.writeRefusal);
     }, refusedHeartbeat);
   }

@@ -1,5 +1,5 @@
 /** The SDK's members leave their group soon after their connection closes, unless they reconnect. */
-import { Consumer, type ConsumerOptions } from "../../../../src/client/index.ts";
+import { Admin, Consumer, type ConsumerOptions } from "../../../../src/client/index.ts";
 import { processOn } from "../../backups/restored-cluster.ts";
 import type { Scenario } from "../scenario.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
@@ -21,7 +21,8 @@ async function join(script: Script, name: string, more: Partial<ConsumerOptions>
     [name, broker.name] as const,
     [broker.name, name] as const,
   ]);
-  return { node, events, links, owns: () => consumer.assignment().length > 0 };
+  const memberId = consumer.groupMetadata()?.memberId ?? "";
+  return { node, options, memberId, events, links, owns: () => consumer.assignment().length > 0 };
 }
 
 /** Returns the member that has the topic's only partition, and then the other. */
@@ -42,6 +43,30 @@ function death(groupProtocol: "classic" | "consumer"): Scenario {
       const [owner, other] = await pair(script, () => ({ groupProtocol }));
       owner.node.crash();
       await script.until("the other member has the partition", other.owns, 7_000);
+    },
+  );
+}
+
+function crashLoop(groupProtocol: "classic" | "consumer"): Scenario {
+  return scenario(
+    `${groupProtocol}-member-in-a-crash-loop`,
+    "a process dies again soon after each start; the first death still costs only seconds",
+    SHAPE,
+    async (script) => {
+      const [owner, other] = await pair(script, () => ({ groupProtocol }));
+      owner.node.crash();
+      for (const name of ["second", "third"]) {
+        const { node, options } = processOn(script.cluster, name);
+        const consumer = new Consumer({ ...options, groupId: "g", groupProtocol });
+        void consumer.subscribe({ topics: [TOPIC] });
+        await script.wait(3_000);
+        node.crash();
+      }
+      const describing = new Admin(other.options).describeGroups(["g"]);
+      const [group] = await settle(script, "the group is described", describing);
+      const memberIds = group?.members.map((member) => member.memberId) ?? [];
+      script.expect("the healthy member is there", memberIds.includes(other.memberId));
+      script.expect("the first is gone", !memberIds.includes(owner.memberId));
     },
   );
 }
@@ -106,6 +131,8 @@ const proxy = scenario(
 export const CLOSED_CONNECTION_SCENARIOS: readonly Scenario[] = [
   death("classic"),
   death("consumer"),
+  crashLoop("classic"),
+  crashLoop("consumer"),
   patience("static", (groupInstanceId) => ({ groupInstanceId })),
   patience("with-timeout", () => ({ sessionTimeoutMs: 45_000 })),
   restart,

@@ -32,6 +32,7 @@ import { Deliveries } from "./core/unacknowledged.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ConsumerDriver } from "./driver.ts";
 import { GroupDriver } from "./group/driver.ts";
+import { noteTopicIds } from "./group/metadata.ts";
 import type { RebalanceCallbacks } from "./group/rebalance-steps.ts";
 import { Iterators } from "./iterators.ts";
 import { type MessageBatch, MessageReader } from "./message-reader.ts";
@@ -348,7 +349,10 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   groupMetadata(): GroupMetadata | undefined {
     const group = this.#group;
     if (group === undefined || group.core.member.generationId === NONE) return undefined;
-    return group.metadata(group.core.member);
+    const metadata = group.metadata(group.core.member);
+    const states = this.#driver.core.states().filter(({ isTopicGuessed }) => !isTopicGuessed);
+    noteTopicIds(metadata, states);
+    return metadata;
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<Message<Key, Value>> {

@@ -2,6 +2,7 @@
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import type { CommitOffsetMessage } from "../../cluster/messages.ts";
+import { notedTopicId } from "../../consumer/group/metadata.ts";
 import { arrayOf, int32, integer, object, optional, string } from "../../shapes.ts";
 import type { ProducerRecord, RecordInput, SendOptions } from "../records.ts";
 import type { RecordMetadata } from "../send-jobs.ts";
@@ -91,17 +92,18 @@ export class OpenTransaction<Key, Value> implements Transaction<Key, Value> {
   readonly sendOffsets: Transaction["sendOffsets"] = (offsets, group) => {
     if (this.#isSealed) throw endedError();
     try {
-      const commits = parseOffsets(offsets, "offsets").map((each) => ({
-        ...each,
-        metadata: each.metadata ?? "",
-        leaderEpoch: NONE,
-        topicId: "",
-      }));
+      const parsed = parseOffsets(offsets, "offsets");
       if (group === undefined) {
         const message =
           "group is undefined; expected groupMetadata() of a consumer that is in its group";
         throw new OttlaError("ILLEGAL_GENERATION", message, { field: "group" });
       }
+      const commits = parsed.map((each) => ({
+        ...each,
+        metadata: each.metadata ?? "",
+        leaderEpoch: NONE,
+        topicId: notedTopicId(group, each.topic, each.partition),
+      }));
       this.addOffsets(commits, parseGroup(group, "group"));
     } catch (thrown) {
       this.fail(toOttlaError(thrown));

@@ -11,8 +11,9 @@ async function send(sim: Simulation, value: string) {
   await producer.send({ topic, value });
 }
 
-async function wipe(sim: Simulation) {
+async function wipe(sim: Simulation, meanwhile?: () => Promise<void>) {
   await sim.killBroker(1);
+  await meanwhile?.();
   await sim.runFor(5_000);
   await sim.wipeBroker(1);
   await sim.startBroker(1);
@@ -77,5 +78,70 @@ test("any other worker stops, and says why", async () => {
     await wipe(sim);
     expect(await ended).toMatch(/cluster was wiped, and a new group would skip .* "earliest"/);
     await queue.close();
+  });
+});
+
+async function memberOf(sim: Simulation, options: object, subscription: object, values: string[]) {
+  const consumer = new Consumer({ ...sim.clientOptions, groupId: "g", ...options });
+  await consumer.subscribe(subscription);
+  void consumer.run({
+    eachMessage: ({ value }) => void values.push(String(value)),
+    onError: () => "skip",
+  });
+  return consumer;
+}
+
+test.each([
+  ["classic", { topics: [topic] }],
+  ["consumer", { topics: [topic] }],
+  ["consumer", { pattern: "ord.*" }],
+])("so does a spare %s member of %j", async (groupProtocol, subscription) => {
+  await simulate(cluster, async (sim) => {
+    const values: string[] = [];
+    const one = await memberOf(sim, { groupProtocol }, subscription, values);
+    const two = await memberOf(sim, { groupProtocol }, subscription, values);
+    await sim.runFor(6_000);
+    const [owner, spare] = one.assignment().length > 0 ? [one, two] : [two, one];
+    await wipe(sim, () => owner.close({ timeoutMs: 0 }).catch(() => undefined));
+    await sim.runFor(20_000);
+    expect(values).toEqual(["new"]);
+    await spare.close();
+  });
+});
+
+test.each(["classic", "consumer"])(
+  "so does a %s member whose RegExp matched nothing for a while",
+  async (groupProtocol) => {
+    await simulate(cluster, async (sim) => {
+      const values: string[] = [];
+      const options = { groupProtocol, metadataMaxAgeMs: 10_000 };
+      const consumer = await memberOf(sim, options, { pattern: /^ord/ }, values);
+      await using admin = new Admin(sim.clientOptions);
+      await admin.deleteTopics([topic]);
+      await sim.runFor(60_000);
+      await admin.createTopics([{ name: topic, partitions: 1 }]);
+      await send(sim, "new");
+      await sim.runFor(20_000);
+      expect(values).toEqual(["new"]);
+      await consumer.close();
+    });
+  },
+);
+
+test("a transaction's offsets do not reach a later topic of the same name", async () => {
+  await simulate(cluster, async (sim) => {
+    await send(sim, "old");
+    const options = { groupId: "g", groupProtocol: "consumer", autoOffsetReset: "earliest" };
+    await using consumer = new Consumer({ ...sim.clientOptions, ...options });
+    await using producer = new Producer({ ...sim.clientOptions, transactionalId: "t" });
+    await using admin = new Admin(sim.clientOptions);
+    await consumer.subscribe({ topics: [topic] });
+    await consumer.messages().next();
+    const group = consumer.groupMetadata();
+    await admin.deleteTopics([topic]);
+    await admin.createTopics([{ name: topic, partitions: 1 }]);
+    const offsets = [{ topic, partition: 0, offset: 1 }];
+    const committing = producer.transaction((tx) => tx.sendOffsets(offsets, group));
+    await expect(committing).rejects.toThrow(/aborted: .*topic orders has the id/);
   });
 });

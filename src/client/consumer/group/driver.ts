@@ -13,6 +13,7 @@ import { GroupEvents } from "../../observability/group-events.ts";
 import { WakeTimer } from "../../wake-timer.ts";
 import { CoordinatorSession } from "./coordinator-session.ts";
 import { GroupCore } from "./core/group-core.ts";
+import { FirstTopicIds } from "./first-topic-ids.ts";
 import type { GroupMetadata } from "./metadata.ts";
 import { GroupOffsets } from "./offsets.ts";
 import type { GroupDriverOptions, GroupParts } from "./parts.ts";
@@ -66,7 +67,9 @@ export class GroupDriver {
     const newMemberId = () => uuidFrom(cluster.environment.random.bytes(16));
     const consumer = protocol === "consumer" ? { newMemberId, remoteAssignor } : undefined;
     this.core = new GroupCore(options.core, consumer);
+    const firstTopicIds = new FirstTopicIds();
     this.#topics = new TopicWatch(cluster, {
+      firstTopicIds,
       maxAgeMs: options.metadataMaxAgeMs,
       signal: this.#closing.signal,
       onTopics: (names, counts, request) => {
@@ -86,6 +89,7 @@ export class GroupDriver {
       options,
       core: this.core,
       events: this.#events,
+      firstTopicIds,
       closing: this.#closing.signal,
       touch: () => this.touch(),
       report: (error) => this.#report(error),
@@ -123,12 +127,9 @@ export class GroupDriver {
     if (!this.isSubscribed) this.rebalance.isAssigned = false;
     this.#leaving = false;
     this.#subscribing = what instanceof RegExp;
-    if (what instanceof RegExp) this.#topics.follow(what);
-    else {
-      this.#topics.follow(undefined);
-      if (typeof what === "string") this.#subscribeTo([], what);
-      else this.#subscribeTo(what);
-    }
+    this.#topics.follow(what);
+    if (typeof what === "string") this.#subscribeTo([], what);
+    else if (!(what instanceof RegExp)) this.#subscribeTo(what);
     this.touch();
   }
 

@@ -40,6 +40,11 @@ export interface RebalanceCallbacks {
   readonly onLost?: RebalanceCallback;
 }
 
+interface Starts {
+  readonly offsets: readonly FetchedOffsetMessage[];
+  readonly recreated: ReadonlySet<string>;
+}
+
 export class RebalanceSteps {
   callbacks: RebalanceCallbacks = {};
   /** Set when an assignment for the current subscription has been applied. */
@@ -49,7 +54,6 @@ export class RebalanceSteps {
   readonly #cluster: ClusterClient;
   readonly #options: GroupDriverOptions;
   readonly #offsets: GroupOffsets;
-  readonly #firstTopicIds = new Map<string, string>();
   #steps: GroupStep[] = [];
   #stepping = false;
   /** Incremented each time partitions are lost. A step that is in progress then stops. */
@@ -167,12 +171,11 @@ export class RebalanceSteps {
   async #assign({ partitions, topics }: GroupStep): Promise<void> {
     const { autoOffsetReset, fetching } = this.#options;
     const losses = this.#losses;
-    const offsets = await this.#committedWithRetries(flatten(partitions), losses);
-    const recreated = autoOffsetReset === "latest" ? await this.#recreated(topics, offsets) : [];
-    if (losses !== this.#losses || this.#parts.closing.aborted) return;
+    const starts = await this.#starts(partitions, losses);
+    if (starts === undefined || losses !== this.#losses || this.#parts.closing.aborted) return;
+    const { offsets, recreated } = starts;
     const states = offsets.map(({ leaderEpoch, offset, partition, topic, topicId }) => {
-      const reset =
-        autoOffsetReset === "earliest" || recreated.includes(topic) ? "beginning" : "end";
+      const reset = autoOffsetReset === "earliest" || recreated.has(topic) ? "beginning" : "end";
       const start = offset < 0 ? reset : offset;
       const state = fetching.core.add(topic, partition, start, offset < 0 ? NONE : leaderEpoch);
       fetching.core.hold(state);
@@ -199,45 +202,31 @@ export class RebalanceSteps {
     fetching.touch();
   }
 
-  /**
-   * The topics whose id has changed since this consumer first saw them, as after a wipe of the cluster.
-   * All their records are new to it.
-   */
-  async #recreated(
-    subscribed: readonly string[],
-    offsets: readonly FetchedOffsetMessage[],
-  ): Promise<readonly string[]> {
-    const { cache } = this.#cluster;
-    const names = new Set([...subscribed, ...offsets.map(({ topic }) => topic)]);
-    const known = this.#firstTopicIds;
-    for (const name of known.keys()) if (!names.has(name)) known.delete(name);
-    const uncommitted = new Set(offsets.flatMap(({ offset, topic }) => (offset < 0 ? topic : [])));
-    const doubtful = [...uncommitted].filter((name) => known.has(name) || !cache.topic(name));
-    const { requestTimeoutMs: timeoutMs } = this.#cluster.options;
-    const options = { allowAutoTopicCreation: false, signal: this.#parts.closing, timeoutMs };
-    // The cache may still describe the earlier topic.
-    if (doubtful.length > 0) await this.#cluster.refresh(doubtful, options).catch(() => undefined);
+  /** The topics that were created again, as after a wipe of the cluster. All their records are new. */
+  async #recreated(offsets: readonly FetchedOffsetMessage[]): Promise<ReadonlySet<string>> {
+    const { closing: signal, cluster, firstTopicIds } = this.#parts;
     for (const { offset, topic, topicId } of offsets)
-      if (offset >= 0 && topicId !== "" && !known.has(topic)) known.set(topic, topicId);
-    return [...names].filter((name) => {
-      const id = cache.topic(name)?.id;
-      if (!id) return false;
-      if (!known.has(name)) known.set(name, id);
-      return known.get(name) !== id;
-    });
+      if (offset >= 0) firstTopicIds.see(topic, topicId);
+    if (this.#options.autoOffsetReset !== "latest") return new Set();
+    const names = [...new Set(offsets.flatMap(({ offset, topic }) => (offset < 0 ? topic : [])))];
+    const { requestTimeoutMs: timeoutMs } = cluster.options;
+    // The cache may still describe the earlier topic.
+    if (names.length > 0)
+      await cluster.refresh(names, { allowAutoTopicCreation: false, signal, timeoutMs });
+    return new Set(
+      names.filter((name) => firstTopicIds.see(name, cluster.cache.topic(name)?.id ?? "")),
+    );
   }
 
-  /** Fetches the committed offsets, and retries until it succeeds or the partitions are lost. */
-  async #committedWithRetries(
-    partitions: readonly TopicPartitionMessage[],
-    losses: number,
-  ): Promise<readonly FetchedOffsetMessage[]> {
+  /** Finds where the partitions start, and retries until it succeeds or they are lost. */
+  async #starts(partitions: PartitionLists, losses: number): Promise<Starts | undefined> {
     for (;;) {
       try {
-        return await this.#offsets.committed(partitions);
+        const offsets = await this.#offsets.committed(flatten(partitions));
+        return { offsets, recreated: await this.#recreated(offsets) };
       } catch (thrown) {
         const error = toOttlaError(thrown);
-        if (losses !== this.#losses || this.#parts.closing.aborted) return [];
+        if (losses !== this.#losses || this.#parts.closing.aborted) return undefined;
         if (!error.retriable) this.#parts.report(error);
         await this.#cluster.environment.timers.sleep(OFFSETS_RETRY_MS, this.#parts.closing);
       }

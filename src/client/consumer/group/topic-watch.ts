@@ -1,5 +1,5 @@
 /**
- * Watches the partition counts of topics, and the topics that match a pattern. It refreshes them on
+ * Watches the ids and partition counts of topics, and the topics that match a pattern. It refreshes them on
  * request and after `maxAgeMs`.
  */
 
@@ -11,8 +11,10 @@ import { type ClusterClient, RETRY_LIMITS } from "../../cluster/cluster-client.t
 import { retryDelayMs } from "../../cluster/core/retry-delay.ts";
 import { UnknownTopics } from "../../cluster/core/unknown-topics.ts";
 import { errorFrom, isDenied } from "../../errors.ts";
+import type { FirstTopicIds } from "./first-topic-ids.ts";
 
 export interface TopicWatchOptions {
+  readonly firstTopicIds: FirstTopicIds;
   readonly maxAgeMs: number;
   readonly signal: AbortSignal;
   /**
@@ -42,6 +44,8 @@ export class TopicWatch {
   readonly #options: TopicWatchOptions;
   readonly #unknownTopics = new UnknownTopics();
   #pattern: RegExp | undefined;
+  /** Any topic may match a pattern, also one that only the broker evaluates. */
+  #listsAll = false;
   #names: readonly string[] = [];
   #request: number | undefined;
   /** The last request that was answered. */
@@ -63,18 +67,18 @@ export class TopicWatch {
     return this.#pattern;
   }
 
-  follow(pattern: RegExp | undefined): void {
+  /** A string is a pattern for the broker. */
+  follow(what: readonly string[] | RegExp | string): void {
     // The `g` and `y` flags would make `test` stateful.
     this.#pattern =
-      pattern === undefined
-        ? undefined
-        : new RegExp(pattern.source, pattern.flags.replace(/[gy]/g, ""));
-    if (pattern !== undefined) this.refreshNow();
+      what instanceof RegExp ? new RegExp(what.source, what.flags.replace(/[gy]/g, "")) : undefined;
+    this.#listsAll = !Array.isArray(what);
+    if (this.#listsAll) this.refreshNow();
   }
 
   /** Stops refreshing until the next `follow` or `watch`. */
   stop(): void {
-    this.#pattern = undefined;
+    this.follow([]);
     this.#names = [];
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -135,12 +139,12 @@ export class TopicWatch {
         { timeoutMs: this.#cluster.options.requestTimeoutMs, signal, hedge: true },
       );
       this.#cluster.remember(response);
-      for (const { error, name } of response.topics) {
-        if (error === null) this.#see(name, counts);
+      for (const { error, id, name } of response.topics) {
+        if (error === null) this.#see(name, id, counts);
         else refusals.set(name, errorFrom(error));
       }
     };
-    if (pattern !== undefined) await ask([], true);
+    if (this.#listsAll) await ask([], true);
     // Ask for unlisted topics by name, because a broker that is starting may return an incomplete
     // list.
     const others = names.filter((name) => !counts.has(name));
@@ -173,7 +177,8 @@ export class TopicWatch {
     onTopics(meant, counts, request);
   }
 
-  #see(name: string, counts: Map<string, number>): void {
+  #see(name: string, id: string, counts: Map<string, number>): void {
+    this.#options.firstTopicIds.see(name, id);
     this.#unknownTopics.forget(name);
     this.#keep(name, counts);
   }
@@ -185,7 +190,7 @@ export class TopicWatch {
 
   #again(delayMs: number): void {
     this.#timer?.cancel();
-    if (this.#pattern === undefined && this.#names.length === 0) return;
+    if (!this.#listsAll && this.#names.length === 0) return;
     this.#timer = this.#cluster.environment.timers.after(delayMs, () => this.refreshNow());
   }
 }

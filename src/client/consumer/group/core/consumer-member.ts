@@ -55,8 +55,6 @@ const NO_TOPICS: readonly string[] = [];
 const NOTHING: Assignment = [];
 
 export class ConsumerMember implements Membership {
-  /** The coordinator watches the topics. */
-  readonly watchedTopics = NO_TOPICS;
   readonly #options: ConsumerMemberOptions;
   readonly #calls: SessionCalls;
   readonly #polls: PollTimer;
@@ -119,6 +117,11 @@ export class ConsumerMember implements Membership {
 
   get subscribedTopics(): readonly string[] {
     return this.#isSubscribed ? this.#subscription.topics : NO_TOPICS;
+  }
+
+  /** The coordinator watches their partition counts, but the member needs their ids. */
+  get watchedTopics(): readonly string[] {
+    return this.subscribedTopics;
   }
 
   get failure(): OttlaError | undefined {

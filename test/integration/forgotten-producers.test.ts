@@ -81,3 +81,28 @@ it("a producer continues after an unclean election", { timeout: TIMEOUT_MS }, as
   });
   expect([await send(topic), await send(topic)]).toEqual(["0", "1"]);
 });
+
+it("a producer continues after its cluster was wiped", { timeout: TIMEOUT_MS }, async () => {
+  await using own = await startCluster({ brokers: 1 });
+  const kafka = new Kafka({ brokers: [...own.kafkaBootstrapServers], logLevel: logLevel.NOTHING });
+  const old = kafka.producer({ idempotent: true, retry: { retries: 30, maxRetryTime: 500 } });
+  const write = async () =>
+    (await old.send({ topic: "wiped", messages: [{ value: "x" }] }))[0]?.baseOffset;
+  const create = async () => {
+    const ownAdmin = kafka.admin();
+    await ownAdmin.createTopics({ topics: [{ topic: "wiped", numPartitions: 1 }] });
+    await ownAdmin.disconnect();
+  };
+  await create();
+  await old.connect();
+  try {
+    expect([await write(), await write()]).toEqual(["0", "1"]);
+    await own.killBroker(1);
+    await own.wipeBroker(1);
+    await own.startBroker(1);
+    await create();
+    expect([await write(), await write()]).toEqual(["0", "1"]);
+  } finally {
+    await old.disconnect();
+  }
+});

@@ -50,7 +50,7 @@ class RefusedBatches {
     }
     const refusal = code === "UNKNOWN_PRODUCER_ID" ? this.#refusals.get(key) : undefined;
     if (refusal?.lastSequence !== header.baseSequence - 1) return failed;
-    if (!refusal.mayBeSplit) return produce({ followsRefusal: true, ...one });
+    if (!refusal.mayBeSplit) return produce({ startsAnywhere: true, ...one });
     // Every client retries after this error, in the order of its sequences, so the parts come first.
     refusal.mayBeSplit = false;
     const message = "the producer's previous batch was too large; send this one again";

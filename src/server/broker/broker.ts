@@ -188,6 +188,7 @@ export class Broker implements ListenerApi, BrokerAccess {
     });
     const { links, permissions, permits } = this.#partitionTransactions;
     this.#produceService = new ProduceService(ports, {
+      nextProducerId: () => image().nextProducerId,
       permits,
       clockJumpMs: () => ports.clock.unconfirmedJumpMs,
       partitions: this.#partitions,

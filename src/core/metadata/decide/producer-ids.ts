@@ -18,6 +18,11 @@ export function skipProducerIds(nextProducerId: number, seed: number): number {
   return nextProducerId + PRODUCER_IDS_SKIP + ((seed >>> 0) * PRODUCER_IDS_SKIP) / 2 ** 32;
 }
 
+/** Whether the id is too far from those that this cluster gives out to be a new producer's. */
+export function isDistantProducerId(id: number, nextProducerId: number): boolean {
+  return Math.abs(id - nextProducerId) > 2 ** 30;
+}
+
 export function decideAllocateProducerIds(
   image: MetadataImage,
   { brokerId, brokerEpoch }: AllocateProducerIds,

@@ -29,8 +29,8 @@ export interface ProduceOne {
    * For clients that recover with a new producer id, and so keep their order and write no duplicates.
    */
   readonly refuseForgotten?: boolean;
-  /** The producer has given up its earlier batches, so it may start above sequence 0. */
-  readonly followsRefusal?: boolean;
+  /** The producer has given up its earlier batches, or sent them to another cluster. */
+  readonly startsAnywhere?: boolean;
   /** Dead letters hold jobs that their own topic accepted, so `max.message.bytes` does not apply. */
   readonly isLetters?: boolean | undefined;
   /** Required with a transactional batch, and ignored with any other. */

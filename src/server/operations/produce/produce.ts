@@ -2,6 +2,7 @@
 
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import { isDistantProducerId } from "../../../core/metadata/decide/producer-ids.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
 import { internalTopic } from "../../../core/model/internal-topics.ts";
@@ -34,6 +35,8 @@ export interface ProduceServiceOptions {
   readonly partitions: Partitions;
   /** A jump of the clock that is not confirmed yet. */
   readonly clockJumpMs?: () => number;
+  /** From the metadata. */
+  readonly nextProducerId?: () => number;
   readonly traffic: Traffic;
   /** Without it, transactional batches are refused. */
   readonly permits?: AppendPermits;
@@ -98,6 +101,7 @@ export class ProduceService {
   readonly #partitions: Partitions;
   readonly #traffic: Traffic;
   readonly #clockJumpMs: (() => number) | undefined;
+  readonly #nextProducerId: (() => number) | undefined;
   readonly #permits: AppendPermits | undefined;
   readonly #validator: BatchValidator;
   readonly #gate: CommitGate;
@@ -121,6 +125,7 @@ export class ProduceService {
     this.#partitions = options.partitions;
     this.#traffic = options.traffic;
     this.#clockJumpMs = options.clockJumpMs;
+    this.#nextProducerId = options.nextProducerId;
     this.#permits = options.permits;
     this.#validator = new BatchValidator(ports);
     this.#gate = new CommitGate(ports);
@@ -407,6 +412,12 @@ export class ProduceService {
     return this.#repeated(leader, one, sent, duplicate, startedMs);
   }
 
+  /** Such a producer continues its sequence, as on Kafka. The SDK takes a new id instead. */
+  #isOfAnotherCluster({ refuseForgotten }: ProduceOne, { header }: Batch): boolean {
+    if (refuseForgotten === true || header.producerId < 0) return false;
+    return isDistantProducerId(header.producerId, this.#nextProducerId?.() ?? header.producerId);
+  }
+
   #place(
     leader: LeaderReplica,
     one: ProduceOne,
@@ -417,7 +428,8 @@ export class ProduceService {
     const { acks, topic } = one;
     const short = acks === -1 && leader.underMinIsr;
     if (!short) leader.log.producers.admit(batch.header.producerId, this.#ports.clock.wallMs());
-    const duplicate = short ? repeatedBatch(leader, one, batch) : checkSequence(leader, one, batch);
+    const checked = this.#isOfAnotherCluster(one, batch) ? { ...one, startsAnywhere: true } : one;
+    const duplicate = (short ? repeatedBatch : checkSequence)(leader, checked, batch);
     if (duplicate !== undefined) return this.#repeated(leader, one, batch, duplicate, startedMs);
     // If the brokers' disks fill together, that is why the followers have left the ISR.
     if (short) throw leader.log.diskFull ?? notEnoughReplicas(leader, one);
@@ -550,7 +562,7 @@ function checkSequence(
   one: ProduceOne,
   batch: Batch,
 ): DuplicateBatch | undefined {
-  const mayStart = one.followsRefusal === true && !isTransactional(batch.header);
+  const mayStart = one.startsAnywhere === true && !isTransactional(batch.header);
   if (mayStart && log.producers.get(batch.header.producerId) === undefined) return undefined;
   return isTransactional(batch.header)
     ? log.producers.checkTransactional(batch.header, transactionOf(one).version)

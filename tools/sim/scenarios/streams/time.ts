@@ -51,14 +51,15 @@ export const TIME_SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       await create(stage, 2, "in");
       const topology = pipeline((input) => counted(rekeyed(input), 3_000));
-      const both = ["one", "two"].map((name) => stage.start(name, topology));
-      const tasks = () => both.map(({ app }) => app.status().tasks);
-      await stage.until(() => tasks().map(({ length }) => length), [2, 2]);
+      // With one task each, the other upstream task and the window outlive the crash.
+      const all = ["one", "two", "three", "four"].map((name) => stage.start(name, topology));
+      const tasks = () => all.map(({ app }) => app.status().tasks);
+      await stage.until(() => tasks().map(({ length }) => length), [1, 1, 1, 1]);
       await write(stage, "in", 0, [10, 110]);
       await stage.outputIs(1);
-      const readsKey = ({ inputs, partition }: TaskStatus): boolean =>
-        partition === 0 && inputs[0]!.topic !== "in";
-      both[tasks().findIndex((each) => !each.some(readsKey))]!.node.crash();
+      const isUpstream = ({ inputs, partition }: TaskStatus): boolean =>
+        partition === 1 && inputs[0]!.topic === "in";
+      all[tasks().findIndex((each) => each.some(isUpstream))]!.node.crash();
       for (const partition of [0, 1]) await write(stage, "in", partition, [120, 210, 310]);
       await stage.outputIs(1, 3, 2, 2);
     },

@@ -4,9 +4,10 @@
  */
 
 import { constants } from "node:fs";
-import { access, readdir, stat, statfs } from "node:fs/promises";
+import { access, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { existingAncestor, isMissing } from "../adapters/disk/durable-directory.ts";
+import { spaceOf } from "../adapters/disk/file-system-space.ts";
 import { OPEN_FILES_LEAST, openFilesLimit } from "../adapters/system/open-files.ts";
 import { requireNode } from "../adapters/system/runtime.ts";
 import { type ErrorCode, OttlaError } from "../core/model/errors.ts";
@@ -41,10 +42,7 @@ export const thisMachine: Machine = {
     return openFilesLimit();
   },
   userId: process.getuid?.(),
-  async freeBytes(path) {
-    const { bavail, bsize } = await statfs(path);
-    return bavail * bsize;
-  },
+  freeBytes: async (path) => (await spaceOf(path)).freeBytes,
 };
 
 /**

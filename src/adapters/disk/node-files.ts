@@ -1,16 +1,16 @@
-import { readdir, readFile, stat, statfs } from "node:fs/promises";
+import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { FileLock, Files, Inodes, JournalFile, SlotFile } from "../../ports/files.ts";
 import { briefFiles } from "./brief-files.ts";
 import { remove, rename as renameFile } from "./busy-files.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import {
-  existingAncestor,
   isMissing,
   makeDurableDirectory,
   storageError,
   syncDirectory,
 } from "./durable-directory.ts";
+import { spaceOf } from "./file-system-space.ts";
 import { holdSpace } from "./held-space.ts";
 import { createJournalFile } from "./journal-file.ts";
 import { DRAFT_NAME, replaceFile } from "./replace-file.ts";
@@ -101,8 +101,7 @@ class NodeFiles implements Files {
 
   async freeBytes(path: string): Promise<number> {
     try {
-      const { bavail, bsize } = await statfs(await existingAncestor(path));
-      return bavail * bsize;
+      return (await spaceOf(path)).freeBytes;
     } catch (thrown) {
       throw storageError(thrown, `cannot read the free space of ${path}`);
     }
@@ -110,8 +109,7 @@ class NodeFiles implements Files {
 
   async totalBytes(path: string): Promise<number> {
     try {
-      const { blocks, bsize } = await statfs(await existingAncestor(path));
-      return blocks * bsize;
+      return (await spaceOf(path)).totalBytes;
     } catch (thrown) {
       throw storageError(thrown, `cannot read the size of the file system of ${path}`);
     }
@@ -119,9 +117,9 @@ class NodeFiles implements Files {
 
   async inodes(path: string): Promise<Inodes | undefined> {
     try {
-      const { files, ffree } = await statfs(await existingAncestor(path));
+      const { inodesCount: totalCount, freeInodesCount: freeCount } = await spaceOf(path);
       // Btrfs reports no inodes at all, and some network file systems more free ones than they have.
-      return files > 0 && ffree <= files ? { freeCount: ffree, totalCount: files } : undefined;
+      return totalCount > 0 && freeCount <= totalCount ? { freeCount, totalCount } : undefined;
     } catch (thrown) {
       throw storageError(thrown, `cannot read the free inodes of ${path}`);
     }

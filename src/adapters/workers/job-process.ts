@@ -3,12 +3,15 @@
  * them, and can exit when the broker has gone.
  */
 import { Worker } from "node:worker_threads";
+import { closeInheritedFiles } from "../leveldb/inherited-files.ts";
 import type { JobReport } from "./job-worker.ts";
 
 const CHECK_MS = 10;
 /** For Node itself, a job's input and its buffers. */
 const BESIDES_HEAP_MB = 128;
 const LARGE_MB = 192;
+
+closeInheritedFiles();
 
 const [file = "", heap = ""] = process.argv.slice(2);
 const heapMb = Number(heap);

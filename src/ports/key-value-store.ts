@@ -94,14 +94,17 @@ export interface KeyValueStore {
   iterate(range: KeyRange): EntryIterator;
   /**
    * Indexes some of the entries from `gte` on, without a gap. Undefined if the first value can be
-   * read only through the store.
+   * read only through the open store.
    */
   index?(gte: Uint8Array): Promise<StoreIndex | undefined>;
   close(): Promise<void>;
 }
 
-/** Writes to an append-only store with the same guarantees, but holds no file and almost no memory. */
-export interface StoreAppender extends Pick<KeyValueStore, "write" | "close"> {
+/**
+ * Writes to an append-only store with the same guarantees, but holds no file and almost no memory. It
+ * can index only the newest entries.
+ */
+export interface StoreAppender extends Pick<KeyValueStore, "write" | "index" | "close"> {
   /** The store should be opened before it gets more writes. */
   readonly isFull?: boolean;
 }
@@ -141,9 +144,13 @@ export interface KeyValueStores {
   open(path: string, options?: StoreOptions): Promise<KeyValueStore>;
   /**
    * Undefined if the store must be opened instead. Never rejects. It takes no lock, so the caller must
-   * keep the store closed until the appender is.
+   * keep the store closed until the appender is. It creates a store only if asked to, and only in an
+   * empty directory that exists.
    */
-  openAppender?(path: string): Promise<StoreAppender | undefined>;
+  openAppender?(
+    path: string,
+    options?: Pick<StoreOptions, "createIfMissing">,
+  ): Promise<StoreAppender | undefined>;
   /**
    * Merges some of the small files of an append-only store. Its entries stay the same, also after a
    * crash or a rejection. It takes no lock, so the caller must keep the store closed meanwhile.

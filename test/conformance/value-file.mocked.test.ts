@@ -198,7 +198,7 @@ test("a run of values that the file lost while open ends where the file does", a
 test("an index reads large and tiny values after the store has closed, up to one in LevelDB", async () => {
   const path = fresh();
   const store = await levelStores.open(path, { appendOnly: true });
-  const puts = [put(1), put(2, 8), put(3), put(4), put(6), put(7, 5_000), put(8)];
+  const puts = [put(1), put(2, 8), put(3), put(4), put(6), put(7, 4_000), put(8)];
   await store.write(puts, { sync: true });
   await store.write([{ type: "delete", key: keyOf(3) }, put(4, 70_000)], { sync: true });
   const expected = await lengths(store);

@@ -10,9 +10,8 @@ import type { JournalFile } from "../../ports/files.ts";
 import { rename } from "./busy-files.ts";
 import { storageError, syncDirectory } from "./durable-directory.ts";
 import { open } from "./open-file.ts";
+import { WRITES_SYNC } from "./write-all.ts";
 
-/** On macOS O_DSYNC leaves the data in the drive's cache, and Windows has no such flag. */
-const WRITES_SYNC = process.platform === "linux";
 /**
  * Linux caches a file in pieces as large as the writes that made it, and each sync walks the whole
  * piece that changed. After one large write, small appends take about twice the CPU time.

@@ -55,15 +55,23 @@ export function decodeWriteAheadLog(bytes: Uint8Array): WriteAheadLog {
 }
 
 /** The changes in a write-ahead log before its first bad byte, oldest first. */
-export function* decodeChanges(bytes: Uint8Array): Generator<WriteOperation> {
-  for (const fragments of recordsOf(bufferOf(bytes)).records) {
+export function decodeChanges(bytes: Uint8Array): {
+  readonly changes: readonly WriteOperation[];
+  readonly intactBytes: number;
+} {
+  const { records, intactBytes } = recordsOf(bufferOf(bytes));
+  const changes: WriteOperation[] = [];
+  for (const fragments of records) {
     const fields = new FieldReader(fragments, WRITE_HEADER_BYTES);
     while (fields.hasMore) {
-      yield fields.number() === CHANGE_TAGS.put
-        ? { type: "put", key: fields.bytes(), value: fields.bytes() }
-        : { type: "delete", key: fields.bytes() };
+      changes.push(
+        fields.number() === CHANGE_TAGS.put
+          ? { type: "put", key: fields.bytes(), value: fields.bytes() }
+          : { type: "delete", key: fields.bytes() },
+      );
     }
   }
+  return { changes, intactBytes };
 }
 
 /** Reads varints, and bytes that follow their length. */

@@ -17,6 +17,7 @@ import { promisify } from "node:util";
 import type { WriteOperation } from "../../ports/key-value-store.ts";
 import { rename } from "../disk/busy-files.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
+import { isUncreated } from "./level-creation.ts";
 import { damagedError } from "./level-errors.ts";
 import {
   decodeChanges,
@@ -25,13 +26,12 @@ import {
   type WriteAheadLog,
 } from "./level-format.ts";
 import { Manifest } from "./level-manifest.ts";
+import { checkUnlocked } from "./level-upkeep.ts";
 
 /** It costs less CPU per call than the one in `fs/promises`. */
 const readFile = promisify(readFileWithCallback);
 
 const [LOG, SAVED, DAMAGED, KEPT] = ["log", "log.saved", "log.damaged", "log.kept"];
-/** A new database creates none of these before `CURRENT`. */
-const DATA_NAME = /^(\d+\.(log|ldb|sst).*|values)$/;
 
 interface FoundLog extends WriteAheadLog {
   readonly number: number;
@@ -53,9 +53,9 @@ export class LevelRecovery {
   /** The numbers of the `.damaged` files. */
   readonly #damaged: Set<number>;
 
-  private constructor(path: string, names: readonly string[]) {
+  private constructor(path: string, names: readonly string[], isNew: boolean) {
     this.#path = path;
-    this.isNew = !names.includes("CURRENT");
+    this.isNew = isNew;
     this.#damaged = new Set(numbersOf(names, DAMAGED));
   }
 
@@ -68,21 +68,25 @@ export class LevelRecovery {
     onChecked: (manifest: Manifest) => Promise<void>,
   ): Promise<LevelRecovery> {
     const names = await namesIn(path);
-    const recovery = new LevelRecovery(path, names);
-    if (!recovery.isNew) {
-      const manifest = await Manifest.read(path, names);
-      await recovery.#checkLogIsThere(names, manifest);
-      await onChecked(manifest);
-      await recovery.#saveLogs(names, manifest);
-    } else if (names.some((name) => DATA_NAME.test(name))) {
-      throw damagedError(path, "CURRENT is missing");
+    const recovery = new LevelRecovery(path, names, await isUncreated(path, names));
+    if (recovery.isNew) {
+      if (!names.includes("CURRENT")) return recovery;
+      await checkUnlocked(path);
+      await unlink(`${path}/CURRENT`);
+      return recovery;
     }
+    if (!names.includes("CURRENT")) throw damagedError(path, "CURRENT is missing");
+    const manifest = await Manifest.read(path, names);
+    await recovery.#checkLogIsThere(names, manifest);
+    await onChecked(manifest);
+    await recovery.#saveLogs(names, manifest);
     return recovery;
   }
 
   /** For a database without data. */
   static async skip(path: string): Promise<LevelRecovery> {
-    return new LevelRecovery(path, await namesIn(path));
+    const names = await namesIn(path);
+    return new LevelRecovery(path, names, !names.includes("CURRENT"));
   }
 
   /** See `KeyValueStore.hasLostWrites`. */
@@ -125,7 +129,7 @@ export class LevelRecovery {
   async #findMissingWrite(database: OpenDatabase): Promise<string | undefined> {
     const latest = new Map<string, WriteOperation>();
     for (const log of this.#logs.toSorted((a, b) => a.lastSequence - b.lastSequence)) {
-      for (const change of decodeChanges(log.bytes)) {
+      for (const change of decodeChanges(log.bytes).changes) {
         latest.set(Buffer.from(change.key).toString("latin1"), change);
       }
     }

@@ -41,8 +41,8 @@ import { LevelRecovery, numbersOf } from "./level-recovery.ts";
 import { keepUp } from "./level-upkeep.ts";
 import { type Opening, RotatingStore } from "./rotating-store.ts";
 import { mergeTables } from "./table-merge.ts";
-import { EXTERNAL_VALUE_BYTES, isPointer, pointedBytes, ValueFile } from "./value-file.ts";
-import { indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
+import { isPointer, pointedBytes, ValueFile } from "./value-file.ts";
+import { INDEX_ENTRIES_COUNT, indexable, type StoredEntry, ValueIndex } from "./value-index.ts";
 
 const WRITE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** Fewer, larger tables: batches come in key order, so that tables are moved, never merged. */
@@ -53,9 +53,9 @@ const OPEN_FILES = 64;
 const CACHE_BYTES = 512 * 1024;
 /** The most that an iterator reads ahead, plus one entry. */
 const ITERATOR_BYTES = 256 * 1024;
-/** Enough for 128 large batches with their time entries, in about 9 KB. */
-const INDEX_ENTRIES_COUNT = 255;
 const RECOVERY_ATTEMPTS_COUNT = 2;
+/** See `writeTo`. */
+const CHAINED_VALUE_BYTES = 8 * 1024;
 
 type LevelDatabase = Level<Uint8Array, Uint8Array>;
 type LevelIterator = ReturnType<typeof iterate>;
@@ -135,10 +135,10 @@ async function openOnce(
     await level.open();
     const ignored = await recovery.confirm(level);
     if (ignored !== undefined) return ignored;
-    // LevelDB syncs its files, but syncs the directory only with each new manifest.
-    if (isNew) await syncDirectory(path);
     // Nothing reads the previous opening's info log, which takes an inode and may be large.
-    else await unlink(`${path}/LOG.old`).catch(() => undefined);
+    if (!isNew) await unlink(`${path}/LOG.old`).catch(() => undefined);
+    // LevelDB has renamed `CURRENT` and deleted the old manifest, and syncs neither change.
+    await syncDirectory(path);
     const appendOnly = options.appendOnly ?? false;
     store = new LevelStore(level, await ValueFile.open(path), { path, appendOnly, recovery });
     return store;
@@ -261,7 +261,7 @@ class LevelStore implements Opening {
     const iterator = this.iterate({ gte });
     try {
       const entries = await this.#run(iterator.indexable());
-      return entries.length === 0 ? undefined : new ValueIndex(entries, this.#values.readDetached);
+      return entries.length === 0 ? undefined : new ValueIndex(entries, this.#values.detached());
     } finally {
       await iterator.close();
     }
@@ -532,7 +532,7 @@ async function writeTo(
     const options = { sync, keyEncoding: "view", valueEncoding: "view" };
     return level.put(first.key, first.value, options);
   }
-  if (operations.some((each) => each.type === "put" && each.value.length >= EXTERNAL_VALUE_BYTES)) {
+  if (operations.some((each) => each.type === "put" && each.value.length >= CHAINED_VALUE_BYTES)) {
     return level.batch(operations.map(levelOperation), { sync });
   }
   const batch = level.batch();

@@ -29,7 +29,7 @@ export async function keepUp(
 }
 
 /** This opening always fails, after LevelDB has tried its lock and before it reads anything. */
-async function checkUnlocked(path: string): Promise<void> {
+export async function checkUnlocked(path: string): Promise<void> {
   const { location, release } = await levelPath(path);
   try {
     await new Level(location, { createIfMissing: false, errorIfExists: true }).open();

@@ -16,14 +16,11 @@ import type { Allocate, Entry, NextOptions, WriteOperation } from "../../ports/k
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 import { open } from "../disk/open-file.ts";
 import { SharedDescriptor } from "../disk/shared-descriptor.ts";
+import { after, writeAll } from "../disk/write-all.ts";
 
 export const VALUES_NAME = "values";
-/**
- * Values of at least this size go to the value file if they total `EXTERNAL_WRITE_BYTES` in one
- * write. Below that total, a second sync costs more than LevelDB's copies.
- */
-export const EXTERNAL_VALUE_BYTES = 8 * 1024;
-const EXTERNAL_WRITE_BYTES = 64 * 1024;
+/** Values of at least this size go to the value file. A smaller one is not worth a second sync. */
+const EXTERNAL_VALUE_BYTES = 4 * 1024;
 /** A pointer is these arbitrary bytes, followed by the value's position and length. */
 const MARK = Uint8Array.of(0x93, 0x1f, 0xc5, 0x7a, 0xe8, 0x0b, 0x5d, 0xb6);
 const OFFSET_AT = 8;
@@ -32,9 +29,8 @@ const POINTER_BYTES = 24;
 /** Neighboring values share a buffer of up to this size, so one value pins little memory. */
 const SHARED_BYTES = 256 * 1024;
 
-/** These cost less CPU per call than the methods of `FileHandle`. */
+/** It costs less CPU per call than the method of `FileHandle`. */
 const readv = promisify(fs.readv);
-const writev = promisify(fs.writev);
 
 /** Replaces the pointers among the entries' values with what they point to. */
 export type ValueReader = (
@@ -68,12 +64,6 @@ export function placeValues(
   appendOnly: boolean,
   endBytes: number,
 ): { readonly placed: readonly WriteOperation[]; readonly values: readonly Uint8Array[] } {
-  let largeBytes = 0;
-  for (const each of operations) {
-    const size = valueBytes(each);
-    if (size >= EXTERNAL_VALUE_BYTES) largeBytes += size;
-  }
-  const takesLarge = appendOnly && largeBytes >= EXTERNAL_WRITE_BYTES;
   const values: Uint8Array[] = [];
   let at = endBytes;
   const placed = operations.map((each): WriteOperation => {
@@ -81,7 +71,7 @@ export function placeValues(
     const { key, rest } = each;
     const size = valueBytes(each);
     const parts = [each.value, ...(rest ?? [])];
-    if (!takesLarge || size < EXTERNAL_VALUE_BYTES) {
+    if (!appendOnly || size < EXTERNAL_VALUE_BYTES) {
       const value = rest === undefined ? each.value : Buffer.concat(parts);
       if (!isPointer(value)) return { type: "put", key, value };
     }
@@ -158,31 +148,44 @@ export class ValueFile {
     this.#hasUnsynced = false;
   }
 
-  readonly read: ValueReader = (entries, options) => this.#read(this.#file?.fd, entries, options);
+  readonly read: ValueReader = (entries, options) =>
+    resolve(this.#file?.fd, { file: this.#shared, endBytes: this.#endBytes }, entries, options);
 
-  /** Like `read`, but it has a descriptor of its own, so it outlives `close`. */
-  readonly readDetached: ValueReader = (entries, options) =>
-    this.#shared.use((fd) => this.#read(fd, entries, options));
-
-  async #read(
-    fd: number | undefined,
-    entries: readonly Entry[],
-    options?: NextOptions,
-  ): Promise<readonly Entry[]> {
-    const pointers = entries.map(({ value }) => value).filter(isPointer);
-    const values = await readValues(fd, this.#endBytes, pointers, options?.allocate);
-    let next = 0;
-    return entries.map((entry) => {
-      if (entry.value !== pointers[next]) return entry;
-      const [key, value] = [entry.key, values[next++] as Uint8Array];
-      if (options?.wantsPlaces !== true) return { key, value };
-      return { key, value, place: { file: this.#shared, at: pointedAt(entry.value) } };
-    });
+  /** Reads the values that the file has now. It outlives `close`. */
+  detached(): ValueReader {
+    return detachedReader({ file: this.#shared, endBytes: this.#endBytes });
   }
 
   async close(): Promise<void> {
     await this.#file?.close();
   }
+}
+
+interface Source {
+  readonly file: SharedDescriptor;
+  readonly endBytes: number;
+}
+
+/** A reader that holds the file only briefly. */
+export function detachedReader(source: Source): ValueReader {
+  return (entries, options) => source.file.use((fd) => resolve(fd, source, entries, options));
+}
+
+async function resolve(
+  fd: number | undefined,
+  { file, endBytes }: Source,
+  entries: readonly Entry[],
+  options?: NextOptions,
+): Promise<readonly Entry[]> {
+  const pointers = entries.map(({ value }) => value).filter(isPointer);
+  const values = await readValues(fd, endBytes, pointers, options?.allocate);
+  let next = 0;
+  return entries.map((entry) => {
+    if (entry.value !== pointers[next]) return entry;
+    const [key, value] = [entry.key, values[next++] as Uint8Array];
+    if (options?.wantsPlaces !== true) return { key, value };
+    return { key, value, place: { file, at: pointedAt(entry.value) } };
+  });
 }
 
 async function openExisting(path: string): Promise<FileHandle | undefined> {
@@ -272,36 +275,10 @@ function uninitialized(sizeBytes: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
 }
 
-/** What remains of `parts` after their first `bytes`. Empty if no byte remains. */
-function after(parts: readonly Uint8Array[], bytes: number): readonly Uint8Array[] {
-  let skipped = bytes;
-  for (const [index, part] of parts.entries()) {
-    if (skipped < part.length) return [part.subarray(skipped), ...parts.slice(index + 1)];
-    skipped -= part.length;
-  }
-  return [];
-}
-
 function pointerOf(at: number, length: number): Uint8Array {
   const pointer = new Uint8Array(POINTER_BYTES);
   pointer.set(MARK);
   writeInt64(pointer, OFFSET_AT, at);
   writeInt32(pointer, LENGTH_AT, length);
   return pointer;
-}
-
-/** Returns the end. The system may write fewer bytes than requested when the disk is nearly full. */
-export async function writeAll(
-  fd: number,
-  values: readonly Uint8Array[],
-  begin: number,
-): Promise<number> {
-  let at = begin;
-  let left = values;
-  while (left.length > 0) {
-    const { bytesWritten } = await writev(fd, left, at);
-    at += bytesWritten;
-    left = after(left, bytesWritten);
-  }
-  return at;
 }

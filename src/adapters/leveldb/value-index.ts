@@ -4,7 +4,9 @@ import { concatBytes } from "../../core/base/bytes.ts";
 import type { Entry, EntryIterator, StoreIndex } from "../../ports/key-value-store.ts";
 import { isPointer, pointedBytes, type ValueReader } from "./value-file.ts";
 
-/** The index holds values up to this size itself: pointers, time entries and transaction markers. */
+/** Enough for 128 large batches with their time entries, in about 9 KB. */
+export const INDEX_ENTRIES_COUNT = 255;
+/** An index of an open database holds values up to this size itself: pointers, time entries and transaction markers. */
 const HELD_VALUE_BYTES = 128;
 /** The memory of an index's objects. */
 const OVERHEAD_BYTES = 1_024;

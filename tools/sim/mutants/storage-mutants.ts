@@ -205,7 +205,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "reader-gets-an-appender",
     file: "src/server/storage/segments/store-pool.ts",
-    find: "(!onlyWrites || pooled.appender.isFull === true)",
+    find: "(!mayAppend || pooled.appender.isFull === true)",
     replace: "pooled.appender.isFull === true",
     scenario: "closed-segment-appends",
     seeds: "log",

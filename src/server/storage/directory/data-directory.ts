@@ -35,7 +35,9 @@ const LOCK_TIMEOUT_MS = 2_000;
 const LOCK_RETRY_MS = 100;
 
 /** Enough to keep the thread pool busy while some wait for a write of the states. */
-const OPENING_WRITES_COUNT = 32;
+const OVERFLOW_WRITES_COUNT = 32;
+/** They must keep up with the journal, but leave it some of the pool's eight threads. */
+const BACKGROUND_WRITES_COUNT = 6;
 /** Each takes a file descriptor, to sync the parent directory. */
 const CREATIONS_COUNT = 128;
 
@@ -52,7 +54,8 @@ export class DataDirectory implements LogDirectory {
   readonly marks: DurableMarks;
   readonly journal: Journal;
   readonly drive: DriveHealth;
-  readonly openingWrites = new Semaphore(OPENING_WRITES_COUNT);
+  readonly overflowWrites = new Semaphore(OVERFLOW_WRITES_COUNT);
+  readonly backgroundWrites = new Semaphore(BACKGROUND_WRITES_COUNT);
   isStoringJournal = false;
   /** Limits how many directories of new replicas are made at once. */
   readonly creations = new Semaphore(CREATIONS_COUNT);
@@ -202,14 +205,18 @@ export class DataDirectory implements LogDirectory {
     this.#unmeasuredBytes = 0;
     this.#measuring = true;
     try {
-      const freeBytes = await this.#ports.files.freeBytes(this.path);
-      this.#inodes = await this.#ports.files.inodes?.(this.path);
+      const { files } = this.#ports;
+      const [freeBytes, inodes] = await Promise.all([
+        files.freeBytes(this.path),
+        files.inodes?.(this.path),
+      ]);
+      this.#inodes = inodes;
       const { reserveBytes } = this.#options;
       const full =
         this.lacksInodes || freeBytes < (this.#full ? reserveBytes * RESUME_FACTOR : reserveBytes);
       if (full !== this.#full) {
-        const inodes = this.#inodes && { freeInodes: this.#inodes.freeCount };
-        const report = { directory: this.path, freeBytes, reserveBytes, ...inodes };
+        const free = inodes && { freeInodes: inodes.freeCount };
+        const report = { directory: this.path, freeBytes, reserveBytes, ...free };
         if (full) this.#ports.logger.warn("disk is full: appends are refused", report);
         else this.#ports.logger.info("disk has free space again", report);
       }

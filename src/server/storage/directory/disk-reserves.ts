@@ -28,7 +28,7 @@ export class DiskReserves {
     const { mergeTables } = ports.stores;
     const stores: Required<KeyValueStores> = {
       open: this.#openStore.bind(this),
-      openAppender: async (path) => ports.stores.openAppender?.(path),
+      openAppender: async (...given) => ports.stores.openAppender?.(...given),
       mergeTables: mergeTables && ((path) => this.#spend(path, "logs", () => mergeTables(path))),
       openCountMax: ports.stores.openCountMax,
       pathCharactersMax: ports.stores.pathCharactersMax,

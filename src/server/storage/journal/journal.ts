@@ -34,6 +34,8 @@ import { SpareFiles } from "./spare-files.ts";
 
 /** The journal's limit is divided into this many files. */
 const FILES_COUNT = 16;
+/** Above this share of its limit, the oldest files are emptied. The rest is for writes meanwhile. */
+const CROWDED_SHARE = 3 / 4;
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 /** A file is emptied at this age, so that it does not keep deleted records for long. */
 const FILE_AGE_MS = 30 * 60_000;
@@ -341,7 +343,7 @@ export class Journal {
   }
 
   #isCrowded(): boolean {
-    return 2 * this.#load() > this.#maxBytes;
+    return this.#load() > this.#maxBytes * CROWDED_SHARE;
   }
 
   #isOld(writtenMs: number): boolean {

@@ -179,7 +179,10 @@ export class LevelPartitionLog implements PartitionLog {
         directory.journal.read(key, from, limits)
       );
     };
-    return cached() ?? this.#reads.retrying(async () => cached() ?? this.#reads.read(from, limits));
+    // Looking for the journaled batches in the segment would open its database.
+    const stored = (): Promise<readonly Batch[]> =>
+      this.#reads.read(from, { ...limits, upTo: Math.min(limits.upTo, this.storedEndOffset) });
+    return cached() ?? this.#reads.retrying(async () => cached() ?? stored());
   }
 
   locate(from: Offset, limits: ReadLimits): readonly FileRange[] | undefined {
@@ -315,10 +318,10 @@ export class LevelPartitionLog implements PartitionLog {
 
   /** Moves the log's batches from the journal to its segment. A failure takes the log offline. */
   leaveJournal(): Promise<void> {
-    return this.#writer.leaveJournal();
+    return this.#writer.exclusively(() => this.#writer.storeJournaled());
   }
 
-  /** As `leaveJournal`, for a busy log: appends go on meanwhile, and its database stays open. */
+  /** See `LogWriter.relieveJournal`. */
   relieveJournal(): Promise<void> {
     return this.#writer.relieveJournal();
   }

@@ -35,8 +35,10 @@ export interface LogDirectory {
   readonly states: ReplicaStates;
   readonly marks: DurableMarks;
   readonly journal: Journal;
-  /** Limits the appends that must first open their segment. */
-  readonly openingWrites: Semaphore;
+  /** Limits the appends that go to their segment because the journal is full. */
+  readonly overflowWrites: Semaphore;
+  /** Limits the writes to segments that no client waits for. */
+  readonly backgroundWrites: Semaphore;
   /** One of the logs is moving its journaled batches to its segment in the background. */
   isStoringJournal: boolean;
   /** Free space is below the reserve: nothing may be appended. */
@@ -76,7 +78,7 @@ export interface SharedResources {
   readonly checked: CheckedBatches;
   /** Called when a log is configured for compaction. */
   readonly onCompacted: () => void;
-  /** Called with the size of each batch that is appended to a compacted log. */
-  readonly onDirtied: (bytes: number) => void;
+  /** Called with the size of each batch that is appended. */
+  readonly onAppended: (bytes: number, isCompacted: boolean) => void;
   readonly jobHoldMs: (replica: ReplicaName, endOffset: number) => number;
 }

@@ -79,6 +79,8 @@ export interface LevelLogsOptions {
 }
 
 export class LevelLogs implements Logs {
+  /** The batches that all logs have taken since the start. */
+  appendedCount = 0;
   readonly cleanShutdownEpoch: BrokerEpoch;
   readonly reserves: DiskReserves;
   readonly #ports: Ports;
@@ -131,7 +133,10 @@ export class LevelLogs implements Logs {
       checked: new CheckedBatches(),
       jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
       onCompacted: () => this.#cleaner.begin(),
-      onDirtied: (bytes) => this.#cleaner.onDirtied(bytes),
+      onAppended: (bytes, isCompacted) => {
+        this.appendedCount++;
+        if (isCompacted) this.#cleaner.onDirtied(bytes);
+      },
     };
     const resizesJournals = options.journalMaxBytes === undefined;
     this.#slots = new ReplicaSlots(ports, directories, { resizesJournals });

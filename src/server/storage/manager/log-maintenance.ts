@@ -5,7 +5,6 @@
 
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
-import { Semaphore } from "../../concurrency/semaphore.ts";
 import type { DataDirectory } from "../directory/data-directory.ts";
 import type { DiskReserves } from "../directory/disk-reserves.ts";
 import type { Quarantine } from "../directory/quarantine.ts";
@@ -21,20 +20,10 @@ import { TableSweeper } from "./table-sweeper.ts";
 const TICK_MS = 1_000;
 /** Idle logs and databases are checked once in this many ticks. */
 const SLOW_TICKS_COUNT = 5;
-/**
- * How many idle logs are marked clean at once. Each has its own fsync, and they share one for the
- * states.
- */
-const SETTLING_AT_ONCE_COUNT = 32;
-/** Few, so that the thread pool stays free for the writes that clients wait for. */
-const LEAVING_JOURNAL_AT_ONCE_COUNT = 2;
-/** A log with this much in the journal is busy, and would soon open its database again. */
-const BUSY_LOG_BYTES = 64 * 1024;
-/** Busy logs must keep up with the journal, but leave it some of the pool's eight threads. */
-const RELIEVING_AT_ONCE_COUNT = 6;
+/** How many logs leave the journal, or are marked clean, at once. They share the fsync of their states. */
+const LOGS_AT_ONCE_COUNT = 32;
 /** How long a graceful shutdown drains the journals. The next start reads what is left. */
 const DRAIN_MS = 1_000;
-const DRAINING_AT_ONCE_COUNT = 8;
 
 export class LogMaintenance {
   readonly #ports: Ports;
@@ -46,7 +35,6 @@ export class LogMaintenance {
   readonly #slots: ReplicaSlots;
   readonly #shared: SharedResources;
   readonly #producers: ProducerTrimmer;
-  readonly #leaving = new Semaphore(LEAVING_JOURNAL_AT_ONCE_COUNT);
   readonly sweeper: TableSweeper;
   #tickTimer: Timer | undefined;
   #ticksCount = 0;
@@ -86,8 +74,11 @@ export class LogMaintenance {
     const { clock } = this.#ports;
     const deadlineMs = clock.monotonicMs() + DRAIN_MS;
     const keys = this.#directories.flatMap(({ full, journal }) => (full ? [] : journal.replicas()));
-    await inParallel(keys, DRAINING_AT_ONCE_COUNT, async (key) => {
-      if (clock.monotonicMs() < deadlineMs) await this.#leaveJournal(key);
+    await inParallel(keys, LOGS_AT_ONCE_COUNT, async (key) => {
+      if (clock.monotonicMs() >= deadlineMs) return;
+      const left = this.#slots.get(key)?.log?.leaveJournal();
+      // A failure has already taken the log offline.
+      await left?.catch(() => undefined);
     });
   }
 
@@ -127,7 +118,7 @@ export class LogMaintenance {
     if (!slow) return;
     this.#reserves.grow();
     this.sweeper.wake();
-    await inParallel([...this.#slots.values()], SETTLING_AT_ONCE_COUNT, async ({ log }) => {
+    await inParallel([...this.#slots.values()], LOGS_AT_ONCE_COUNT, async ({ log }) => {
       // A failure has already taken the log offline.
       await log?.settleIfIdle().catch(() => undefined);
     });
@@ -153,22 +144,12 @@ export class LogMaintenance {
       const worker = async (): Promise<void> => {
         for (const key of overdue) {
           if (this.#closed || directory.full) return;
-          if ((directory.journal.heldBy(key)?.memoryBytes ?? 0) >= BUSY_LOG_BYTES) {
-            await this.#slots.get(key)?.log?.relieveJournal();
-          } else await this.#leaving.run(() => this.#leaveJournal(key));
+          // The batches of a log that is offline or not open stay in the journal until it is loaded.
+          await this.#slots.get(key)?.log?.relieveJournal();
         }
       };
-      await Promise.all(Array.from({ length: RELIEVING_AT_ONCE_COUNT }, worker));
+      await Promise.all(Array.from({ length: LOGS_AT_ONCE_COUNT }, worker));
     }
-  }
-
-  /** The batches of a log that is offline or not open stay in the journal until it is loaded. */
-  async #leaveJournal(key: string): Promise<void> {
-    // A failure has already taken the log offline.
-    await this.#slots
-      .get(key)
-      ?.log?.leaveJournal()
-      .catch(() => undefined);
   }
 
   /** Takes all logs of a directory offline, because its states or marks cannot be written. */

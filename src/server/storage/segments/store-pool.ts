@@ -3,8 +3,8 @@
  * write buffers share one budget. A database is never closed while in use, nor used once closing
  * has begun, because the native store could crash the process.
  *
- * While the pool is full, a write to a closed database goes through an appender. Writers to thousands
- * of partitions would otherwise close each other's databases all the time.
+ * A closed database is written, and its newest entries are read, through an appender. Thousands of
+ * partitions would otherwise close each other's databases all the time.
  */
 import { assert } from "../../../core/base/assert.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
@@ -14,6 +14,7 @@ import type {
   KeyValueStores,
   MergedTables,
   StoreAppender,
+  StoreIndex,
   WriteOperation,
 } from "../../../ports/key-value-store.ts";
 import type { Logger } from "../../../ports/logger.ts";
@@ -91,12 +92,6 @@ export class StorePool {
     return this.#stores.size - this.#unopenedCount;
   }
 
-  /** Whether the database or its appender is open, or about to be. */
-  has(path: string): boolean {
-    const pooled = this.#stores.get(path);
-    return pooled !== undefined && pooled.closing === undefined;
-  }
-
   /**
    * Runs `work` with the database at `path`, which stays open until it settles. Rejects with CLOSED
    * if the segment is gone. Long work calls `progressed`, or it looks like a stuck disk.
@@ -120,15 +115,22 @@ export class StorePool {
     );
   }
 
+  /** See `StoreAppender`. Undefined while the database is open, because it can then be read. */
+  async closedIndex(path: string, use: StoreUse, gte: Uint8Array): Promise<StoreIndex | undefined> {
+    const pooled = this.#stores.get(path);
+    if (pooled !== undefined && pooled.appender === undefined) return undefined;
+    return await this.#use(path, use, true, async (store) => store.index?.(gte));
+  }
+
   async #use<Store extends StoreAppender, Result>(
     path: string,
     use: StoreUse,
-    onlyWrites: boolean,
+    mayAppend: boolean,
     work: (store: Store, progressed: () => void) => Promise<Result>,
   ): Promise<Result> {
     let pooled = this.#stores.get(path);
     for (;;) {
-      if (pooled?.appender !== undefined && (!onlyWrites || pooled.appender.isFull === true)) {
+      if (pooled?.appender !== undefined && (!mayAppend || pooled.appender.isFull === true)) {
         pooled.closing ??= this.#finish(path, pooled);
       }
       const busy = this.#gates.get(path) ?? this.#merges.get(path) ?? pooled?.closing;
@@ -137,7 +139,7 @@ export class StorePool {
       pooled = this.#stores.get(path);
     }
     if (use.isGone?.() === true) throw new OttlaError("CLOSED", `${path} is gone`);
-    if (pooled === undefined) pooled = this.#open(path, use, onlyWrites);
+    if (pooled === undefined) pooled = this.#open(path, use, mayAppend);
     pooled.usersCount++;
     pooled.active = use.active;
     try {
@@ -208,12 +210,13 @@ export class StorePool {
     return await merge;
   }
 
-  /** Closes the databases that have not been used recently. */
+  /** Closes the databases that have not been used recently. An active segment keeps its appender. */
   async closeIdle(): Promise<void> {
     const nowMs = this.#ports.clock.monotonicMs();
     const closing: Promise<void>[] = [];
     for (const [path, pooled] of this.#stores) {
       if (pooled.usersCount > 0 || pooled.closing !== undefined) continue;
+      if (pooled.active && pooled.appender !== undefined) continue;
       const idleMs = pooled.active ? IDLE_ACTIVE_MS : IDLE_SEALED_MS;
       if (nowMs - pooled.lastUsedMs >= idleMs) closing.push(this.close(path));
     }
@@ -224,20 +227,19 @@ export class StorePool {
     await Promise.all([...this.#stores.keys()].map((path) => this.close(path)));
   }
 
-  #open(path: string, use: StoreUse, onlyWrites: boolean): PooledStore {
-    const share = Math.floor(WRITE_BUFFERS_BYTES / (this.#stores.size + 1));
+  #open(path: string, use: StoreUse, mayAppend: boolean): PooledStore {
+    const share = Math.floor(WRITE_BUFFERS_BYTES / (this.openCount + 1));
     const writeBufferBytes = use.active
       ? Math.min(WRITE_BUFFER_BYTES_MAX, Math.max(WRITE_BUFFER_BYTES_MIN, share))
       : WRITE_BUFFER_BYTES_MIN;
     const { stores } = this.#ports;
-    const mayAppend = onlyWrites && this.#freeCount <= 0;
     const openStore = (): Promise<KeyValueStore> => {
       this.#unopenedCount--;
       this.#enforceOpenLimit();
       return stores.open(path, { writeBufferBytes, createIfMissing: use.create, appendOnly: true });
     };
     const openAppender = async (): Promise<StoreAppender> => {
-      const appender = await stores.openAppender?.(path);
+      const appender = await stores.openAppender?.(path, { createIfMissing: use.create });
       pooled.appender = appender;
       return appender ?? openStore();
     };

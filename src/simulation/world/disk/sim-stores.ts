@@ -19,6 +19,8 @@ import type { SimDisk } from "./sim-disk.ts";
 import { type StoreState, withFlippedBit } from "./store-state.ts";
 
 const INDEX_ENTRIES_COUNT = 16;
+/** Few, so that writes often reach an open store too. */
+const APPENDED_WRITES_COUNT = 24;
 
 export class SimStores implements KeyValueStores {
   readonly #incarnation: Incarnation;
@@ -32,17 +34,29 @@ export class SimStores implements KeyValueStores {
   }
 
   /** Unlike an opening, this makes no earlier write durable. */
-  openAppender(path: string): Promise<StoreAppender | undefined> {
+  openAppender(
+    path: string,
+    { createIfMissing = false }: Pick<StoreOptions, "createIfMissing"> = {},
+  ): Promise<StoreAppender | undefined> {
     const incarnation = this.#incarnation;
     const { disk } = incarnation.node;
-    const opening = disk.read(incarnation, "appender open", () => {
-      const state = disk.store(path, false);
+    const opening = disk.read(incarnation, "appender open", (): StoreAppender | undefined => {
+      if (createIfMissing) disk.refuseIfFull(`create ${path}`);
+      const state = disk.store(path, createIfMissing);
       if (state.isOpen) incarnation.world.fail("an appender's store is closed", path);
-      if (state.damaged) return undefined;
-      state.isOpen = true;
+      const isFull = (): boolean => state.writesSinceOpeningCount >= APPENDED_WRITES_COUNT;
+      if (state.damaged || state.hasLostWrites || isFull()) return undefined;
+      state.openedToAppend();
       disk.appendersCount++;
       const store = new SimStore(incarnation, disk, state, path);
-      return { write: store.write.bind(store), close: store.close.bind(store) };
+      return {
+        get isFull() {
+          return isFull();
+        },
+        write: (...given) => store.write(...given),
+        index: async (gte) => (state.isAfterTables(gte) ? await store.index(gte) : undefined),
+        close: () => store.close(),
+      };
     });
     return opening.catch(() => undefined);
   }

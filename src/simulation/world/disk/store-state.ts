@@ -74,6 +74,9 @@ export class StoreState {
   readonly #valuesSynced = new WeakSet<readonly WriteOperation[]>();
   readonly #versions: Version[] = [];
   #appendOnly = false;
+  /** The last key at the last opening. */
+  #tablesEnd: Uint8Array | undefined;
+  writesSinceOpeningCount = 0;
   /** What it says of syncs is not true. */
   lying = false;
   isOpen = false;
@@ -156,6 +159,7 @@ export class StoreState {
 
   begin(operations: readonly WriteOperation[], sync = false): void {
     this.#inFlight.push(operations);
+    this.writesSinceOpeningCount++;
     if (sync && !this.lying) this.#valuesSynced.add(operations);
   }
 
@@ -186,8 +190,20 @@ export class StoreState {
   opened({ appendOnly }: { readonly appendOnly: boolean }): void {
     this.isOpen = true;
     this.#appendOnly = appendOnly;
+    this.#tablesEnd = this.#entries.at(-1)?.key;
+    this.writesSinceOpeningCount = 0;
     if (this.lying) this.#claimedCount = this.#journal.length;
     else this.#startWal();
+  }
+
+  openedToAppend(): void {
+    this.isOpen = true;
+    this.#appendOnly = true;
+  }
+
+  /** Whether all entries from `key` on were written since the last opening. */
+  isAfterTables(key: Uint8Array): boolean {
+    return this.#tablesEnd === undefined || compareBytes(key, this.#tablesEnd) > 0;
   }
 
   closed(): void {

@@ -12,13 +12,16 @@ const calls = vi.hoisted((): string[] => []);
 vi.mock("node:fs", async (original) => {
   const actual = await original<typeof import("node:fs")>();
   const names = new Map<number, string>();
+  const syncing = new Map<number, boolean>();
   const open = (path, flags, done) =>
     actual.open(path, flags, (error, fd) => {
       names.set(fd, path.split(/[./]/).at(-1));
+      syncing.set(fd, (flags & (actual.constants.O_DSYNC ?? 0)) !== 0);
       done(error, fd);
     });
   const writev = (fd, parts, at, done) => {
     calls.push(`write ${names.get(fd)}`);
+    if (syncing.get(fd)) calls.push(`sync ${names.get(fd)}`);
     actual.writev(fd, parts, at, (error, bytesWritten) => done(error, { bytesWritten }));
   };
   const fdatasync = (fd, done) => {
@@ -105,8 +108,12 @@ test("a write replaces a value that is already in a table", async () => {
 test("values are synced before their pointers are written, those of earlier writes too", async () => {
   const { appender } = await closed();
   calls.length = 0;
-  await appender.write([put(1, LARGE)], SYNC);
-  expect(calls.splice(0)).toEqual(["write values", "sync values", "write log", "sync log"]);
+  for (const _ of [1, 2]) {
+    await appender.write([put(1, LARGE)], SYNC);
+    expect(calls.splice(0)).toEqual(["write values", "sync values", "write log", "sync log"]);
+  }
+  await appender.write([put(1, 1)], SYNC);
+  expect(calls.splice(0)).toEqual(["write log", "sync log"]);
   await appender.write([put(2, LARGE)], { sync: false });
   await appender.write([put(3, 1)], SYNC);
   expect(calls).toEqual(["write values", "write log", "sync values", "write log", "sync log"]);
@@ -130,12 +137,85 @@ test("a long log must be opened, which empties it", async () => {
   const { path, appender } = await closed();
   for (const key of [1, 2, 3]) {
     expect(appender.isFull).toBe(false);
-    await appender.write([put(key, 50_000)], SYNC);
+    await appender.write(new Array(12).fill(put(key, 4_000)), SYNC);
   }
   expect(appender.isFull).toBe(true);
   expect(await levelStores.openAppender(path)).toBeUndefined();
-  expect(await sizesIn(path)).toEqual([LARGE, 50_000, 50_000, 50_000]);
+  expect(await sizesIn(path)).toEqual([LARGE, 4_000, 4_000, 4_000]);
   expect(await levelStores.openAppender(path)).toBeDefined();
+});
+
+test("it creates a database that LevelDB opens, but only if asked to", async () => {
+  const path = fs.mkdtempSync(`${root}/`);
+  expect(await levelStores.openAppender(path)).toBeUndefined();
+  const appender = await levelStores.openAppender(path, { createIfMissing: true });
+  await appender.write([put(1, LARGE), put(2, 2)], SYNC);
+  await (await levelStores.openAppender(path)).write([put(3, LARGE)], SYNC);
+  expect(await sizesIn(path)).toEqual([LARGE, 2, LARGE]);
+});
+
+test.each([
+  ["an empty log alone", { "000003.log": "" }],
+  ["a torn CURRENT", { "000003.log": "", "MANIFEST-000002": "any", CURRENT: "\0\0\0" }],
+  ["LevelDB's unsynced manifest", { "MANIFEST-000001": "", CURRENT: "MANIFEST-000001\n" }],
+])("a creation that left %s begins again, unless there is data", async (_, files) => {
+  const torn = (more = {}) => {
+    const path = fs.mkdtempSync(`${root}/`);
+    for (const [name, content] of Object.entries({ ...files, ...more })) {
+      fs.writeFileSync(`${path}/${name}`, content);
+    }
+    return path;
+  };
+  const path = torn();
+  expect(await levelStores.openAppender(path, { createIfMissing: true })).toBeUndefined();
+  expect(await sizesIn(path)).toEqual([]);
+  for (const name of ["000003.log", "000005.ldb", "values"]) {
+    const damaged = torn({ [name]: "data" });
+    await expect(levelStores.open(damaged)).rejects.toMatchObject({ code: "DIRECTORY_DAMAGED" });
+    expect(fs.readFileSync(`${damaged}/${name}`, "utf8")).toBe("data");
+  }
+});
+
+test("an index has what LevelDB has, or there is none", async () => {
+  const change = fc.tuple(fc.nat(9), fc.option(fc.constantFrom(5, 5_000)));
+  const writes = fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 4 });
+  let indexedCount = 0;
+  const property = fc.asyncProperty(writes, writes, fc.nat(9), async (older, newer, first) => {
+    const write = async (store, all) => {
+      for (const changes of all) {
+        const operations = changes.map(([key, bytes]) =>
+          bytes === null ? { type: "delete", key: Uint8Array.of(key) } : put(key, bytes),
+        );
+        await store.write(operations, { sync: false });
+      }
+    };
+    const { path, store } = await created();
+    await write(store, older);
+    await store.close();
+    // This opening turns the older writes into a table.
+    await sizesIn(path);
+    const appender = await levelStores.openAppender(path);
+    await write(appender, newer);
+    const range = { gte: Uint8Array.of(first) };
+    const index = await appender.index(range.gte);
+    if (index === undefined) return;
+    indexedCount++;
+    const opened = await levelStores.open(path);
+    const all = (source) => source.iterate(range).next(100, Number.POSITIVE_INFINITY);
+    expect(await all(index)).toEqual(await all(opened));
+    await opened.close();
+  });
+  await fc.assert(property, { seed: 90, numRuns: 60 });
+  expect(indexedCount).toBeGreaterThan(5);
+}, 60_000);
+
+test("a log that was damaged since is not indexed", async () => {
+  const { path, appender } = await closed();
+  await appender.write([put(1, LARGE)], SYNC);
+  await appender.write([{ type: "delete", key: Uint8Array.of(1) }, put(2, 2)], SYNC);
+  expect((await appender.index(Uint8Array.of(1))).lastKey).toEqual(Uint8Array.of(2));
+  fs.truncateSync(logOf(path), fs.statSync(logOf(path)).size - 1);
+  expect(await appender.index(Uint8Array.of(1))).toBeUndefined();
 });
 
 test.runIf(fs.existsSync("/dev/full"))("no write follows a failed one", async () => {

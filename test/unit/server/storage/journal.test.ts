@@ -170,11 +170,11 @@ describe("writing", () => {
     expect(await offsetsOf(await restart())).toEqual([0, 1, 2]);
   });
 
-  test("the journal stays within its limit, and closes the databases that it fills", async () => {
+  test("the journal stays within its limit, and opens no database", async () => {
     const logs = await start(20_000);
-    for (const partition of upTo(15)) {
-      // Ten logs fill half of the journal.
-      if (partition <= 10) expect(segmentsCount()).toBe(0);
+    for (const partition of upTo(20)) {
+      // Fifteen logs fill three quarters of the journal.
+      if (partition <= 15) expect(segmentsCount()).toBe(0);
       await written(logs, 1, { partition });
     }
     await memory.ports.timers.sleep(TICKS_MS);
@@ -200,10 +200,10 @@ describe("writing", () => {
     const logs = await start();
     const log = await written(logs, 384);
     const { stores } = memory.ports;
-    const open = stores.open.bind(stores);
+    const open = stores.openAppender.bind(stores);
     const gate = { resume: () => {}, fail: (_error: Error) => {} };
     const opened = new Promise<void>((resume, fail) => Object.assign(gate, { resume, fail }));
-    stores.open = (...given) => opened.then(() => open(...given));
+    stores.openAppender = (...given) => opened.then(() => open(...given));
     for (const _ of upTo(10)) {
       appendRecords(log, 1);
       await log.flush();
@@ -341,16 +341,21 @@ describe("reuse", () => {
     expect(waiting()).toEqual([]);
   });
 
-  test("busy logs make space in large steps, and keep their databases open", async () => {
+  test("logs make space without opening their databases, and a crash leaves none to verify", async () => {
     const logs = await start(2 ** 21);
     const all = await Promise.all(upTo(8).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
     const open = vi.spyOn(memory.ports.stores, "open");
     for (const _ of upTo(40)) {
       for (const log of all) appendRecords(log, 1, { valueBytes: 16_000 });
       await Promise.all(all.map((log) => log.flush()));
+      await memory.ports.timers.sleep(100);
     }
-    expect(open).toHaveBeenCalledTimes(8);
-    const again = await restart();
+    expect(segmentsCount()).toBe(8);
+    for (const partition of upTo(8)) expect(await offsetsOf(logs, partition)).toEqual(upTo(40));
+    expect(open).not.toHaveBeenCalled();
+    memory.restart("power loss");
+    const again = await LevelLogs.open(memory.ports, { brokerId: 1, logDirs: ["/data"] });
+    expect((await again.recover()).verified).toBe(0);
     for (const partition of upTo(8)) expect(await offsetsOf(again, partition)).toEqual(upTo(40));
   });
 });

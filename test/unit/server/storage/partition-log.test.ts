@@ -542,12 +542,14 @@ describe("idle logs", () => {
     expect(await isInMemory(499)).toBe(true);
   });
 
-  test("a log that was never written opens no database; an idle one closes it", async () => {
+  test("a write opens no database; an idle log closes the one that a search opened", async () => {
     const { logs, log } = await openLog();
     const none = logs.openDatabasesCount();
     expect(none).toBe(1);
     appendRecords(log, 3);
     await log.flush();
+    expect(logs.openDatabasesCount()).toBe(1);
+    await log.firstHeader(log.segments[0]);
     expect(logs.openDatabasesCount()).toBe(2);
     await memory.ports.timers.sleep(150_000);
     expect(logs.openDatabasesCount()).toBe(1);

@@ -485,6 +485,8 @@ describe("storage errors", () => {
     await logs.close({ cleanShutdownEpoch: 3 });
     memory.restart();
     const after = await start({ segmentBytes: 1_000 });
+    // A read that fails without the database is repeated with it.
+    disk.arm("read-error");
     disk.arm("read-error");
     await expect(after.log.read(3, END)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     const again = await after.logs.open(REPLICA, TOPIC_CONFIG);
@@ -560,6 +562,7 @@ describe("storage errors", () => {
     memory.restart();
     const { log: after, logs } = await start();
     disk.arm("read-error");
+    disk.arm("read-error");
     await expect(after.read(3, END)).rejects.toMatchObject({ code: "KAFKA_STORAGE_ERROR" });
     disk.arm("read-error", { path: "/data/broker" });
     for (let tries = 0; tries < 3; tries++) {
@@ -618,10 +621,14 @@ describe("storage errors", () => {
   test("a read that cannot open a database on a full disk takes no replica offline", async () => {
     const { logs, log } = await start({ segmentBytes: 300 });
     appendRecords(log, 10);
+    await log.flush();
+    // This opens the first segment, whose batches are then in a table.
+    await log.checkStored(0, 1);
     await logs.close({ cleanShutdownEpoch: undefined });
     memory.restart();
     const { log: after } = await start({ segmentBytes: 300 });
     memory.node.disk.full = true;
+    expect(await after.read(9, END)).toHaveLength(1);
     await expect(after.read(0, END)).rejects.toMatchObject({ code: "DISK_FULL" });
     expect(after.failure).toBeUndefined();
     memory.node.disk.full = false;

@@ -5,12 +5,13 @@
  */
 
 import { assert } from "../../../../core/base/assert.ts";
+import { equalBytes } from "../../../../core/base/bytes.ts";
 import type { FileRange } from "../../../../core/base/file-range.ts";
 import { OttlaError, toOttlaError } from "../../../../core/model/errors.ts";
 import type { LeaderEpoch, Offset } from "../../../../core/model/ids.ts";
 import { type Batch, lastOffset } from "../../../../core/record/batch.ts";
 import { splitRuns } from "../../../../core/record/runs.ts";
-import type { KeyValueStore } from "../../../../ports/key-value-store.ts";
+import type { KeyValueStore, StoreIndex } from "../../../../ports/key-value-store.ts";
 import type { ReadLimits } from "../../log-api.ts";
 import { readSegment, type SegmentLimits } from "../../segments/batch-reader.ts";
 import { parseStoredBatches } from "../../segments/entries.ts";
@@ -24,7 +25,7 @@ import type { SegmentIndexes } from "./segment-indexes.ts";
 
 const CHUNK_ENTRIES_COUNT = 4_096;
 /** Smaller batches are always inside the database. */
-const INDEXED_BATCH_BYTES = 8 * 1024;
+const INDEXED_BATCH_BYTES = 4 * 1024;
 
 /** See `readSegment`. */
 interface Read {
@@ -111,15 +112,23 @@ export class StoredReads {
   /** Undefined without an index, and after any error. The database then decides what is wrong. */
   async #readIndexed({ segment, from, limits, known }: Read): Promise<Batch[] | undefined> {
     const { context, indexes } = this.#source;
-    const index = indexes.find(segment, endOf(known) ?? from);
-    if (index === undefined) return undefined;
+    const next = endOf(known) ?? from;
     try {
+      const index = indexes.find(segment, next) ?? (await this.#indexClosed(segment, next));
+      if (index === undefined) return undefined;
       const { crc32c } = context.ports.codecs;
       return await context.pending.watch(readSegment(index, from, limits, crc32c, known));
     } catch {
       indexes.drop(segment);
       return undefined;
     }
+  }
+
+  async #indexClosed(segment: Segment, from: Offset): Promise<StoreIndex | undefined> {
+    const { context, indexes } = this.#source;
+    const index = await context.pool.closedIndex(segment.path, useOf(segment), batchKey(from));
+    if (index !== undefined) indexes.add(segment, from, index);
+    return index;
   }
 
   /** Reads through the database, and indexes the large batches that the reader will want next. */
@@ -178,10 +187,12 @@ export class StoredReads {
     const { context, segments } = this.#source;
     const segment = segments().findLast(({ baseOffset }) => baseOffset < end);
     if (segment === undefined) return true;
+    const key = batchKey(end - 1);
     try {
-      const last = await context.pool.use(segment.path, useOf(segment), (store) =>
-        store.get(batchKey(end - 1)),
-      );
+      const index = await context.pool.closedIndex(segment.path, useOf(segment), key);
+      const [first] = (await index?.iterate({ gte: key }).next(1, 1)) ?? [];
+      if (first !== undefined && equalBytes(first.key, key)) return true;
+      const last = await context.pool.use(segment.path, useOf(segment), (store) => store.get(key));
       return last !== undefined || segment.isGone;
     } catch (error) {
       if (segment.isGone) return true;

@@ -78,6 +78,7 @@ export class LogWriter {
   #storing: Promise<void> | undefined;
   #lastAppendMs: number;
   #hasTransactions = false;
+  #isEndChecked = false;
   #cachedWritesCount = 0;
 
   /** `onDurable` is called after `durableEndOffset` has advanced. */
@@ -187,8 +188,7 @@ export class LogWriter {
       this.#queue.shift();
       return this.#seal(next.segment, next.checkpoint);
     }
-    const isOpen = this.#context.pool.has(next.segment.path);
-    return isOpen ? this.#writeToSegment(WRITE_BYTES) : this.#writeToClosedSegment();
+    return this.#suitsJournal() ? this.#writePastJournal() : this.#writeToSegment(WRITE_BYTES);
   }
 
   /** Writes the journaled batches to their segment. Other parts call this within `exclusively`. */
@@ -197,24 +197,12 @@ export class LogWriter {
   }
 
   /**
-   * Stores the journaled batches because the journal needs the space. A log that was not using its
-   * database is then marked clean and closes it again, so that memory and recovery time do not grow
-   * with the number of logs.
+   * Stores journaled batches because the journal needs the space, while appends go on. The log is clean
+   * afterwards if that was all of it, so that recovery time does not grow with the number of logs.
    */
-  leaveJournal(): Promise<void> {
-    return this.exclusively(async () => {
-      const wasClean = this.#state.head.cleanEnd !== null;
-      await this.storeJournaled();
-      if (!wasClean) return;
-      await this.#becomeClean();
-      void this.#context.pool.close(this.#state.layout.active.path);
-    });
-  }
-
-  /** Stores journaled batches because the journal needs the space, while appends go on. */
   async relieveJournal(): Promise<void> {
     await this.#serial.run(async () => {
-      if (this.#health.isUsable) void this.#storeInBackground();
+      if (this.#health.isUsable) void this.#storeInBackground(true);
     });
     await this.#storing;
   }
@@ -277,7 +265,7 @@ export class LogWriter {
     }
     this.#hasTransactions ||= isTransactional(header);
     const timeIndex = state.add(batch, nowMs);
-    if (state.isCompacted) this.#shared.onDirtied(bytes.length);
+    this.#shared.onAppended(bytes.length, state.isCompacted);
     this.#queue.push({ type: "batch", batch, segment, timeIndex });
   }
 
@@ -312,6 +300,10 @@ export class LogWriter {
   }
 
   #fitsJournal(): boolean {
+    return this.#suitsJournal() && this.#context.directory.journal.hasSpace;
+  }
+
+  #suitsJournal(): boolean {
     const { directory, key } = this.#context;
     const { journal } = directory;
     const next = this.#queue.peek();
@@ -323,8 +315,7 @@ export class LogWriter {
       // The journal's sync does not cover earlier writes to the segment.
       this.flushedEnd === this.#writtenEnd &&
       this.#queue.bytes < JOURNAL_WRITE_BYTES &&
-      !reaches(journal.heldBy(key), JOURNALED_MAX) &&
-      journal.hasSpace
+      !reaches(journal.heldBy(key), JOURNALED_MAX)
     );
   }
 
@@ -356,22 +347,25 @@ export class LogWriter {
     const { directory, key } = this.#context;
     if (directory.isStoringJournal || !reaches(directory.journal.heldBy(key), STORE_AT)) return;
     directory.isStoringJournal = true;
-    void this.#storeInBackground().finally(() => {
+    void this.#storeInBackground(false).finally(() => {
       directory.isStoringJournal = false;
     });
   }
 
   /** Moves journaled batches to the segment, while appends go on to the journal. Never rejects. */
-  async #storeInBackground(): Promise<void> {
+  async #storeInBackground(mayClean: boolean): Promise<void> {
     const { directory, key, ports } = this.#context;
     const held = directory.journal.heldBy(key);
     if (held === undefined || this.#storing !== undefined) return;
     // Followers and consumers are about to read the uncommitted batches, so a few may stay in memory.
     const committedCount = held.countBelow(this.#state.savedHighWatermark);
-    this.#storing = this.#writeToSegment(
-      0,
-      2 * committedCount > held.count ? committedCount : held.count,
-    )
+    const count = 2 * committedCount > held.count ? committedCount : held.count;
+    const isWhole = count === held.count && this.#queue.isEmpty;
+    const checkpoint = mayClean && isWhole ? this.#state.takeCheckpoint() : undefined;
+    this.#storing = this.#writeToSegment(0, count)
+      .then(async () => {
+        if (checkpoint !== undefined && this.#health.isUsable) await this.#commitClean(checkpoint);
+      })
       .catch((error: unknown) => {
         if (error instanceof AssertionError) ports.fatal(`log writer of ${key} failed`, error);
         else this.#health.fail(error);
@@ -383,11 +377,11 @@ export class LogWriter {
   }
 
   /**
-   * When the journal is full, thousands of logs may get here at once. Each one that opens its segment
+   * When the journal is full, thousands of logs may get here at once. Each one that writes its segment
    * frees space in the journal, so those that waited try the journal again.
    */
-  async #writeToClosedSegment(): Promise<void> {
-    const fitsJournal = await this.#context.directory.openingWrites.run(async () => {
+  async #writePastJournal(): Promise<void> {
+    const fitsJournal = await this.#context.directory.overflowWrites.run(async () => {
       if (!this.#health.isUsable) return false;
       if (this.#fitsJournal()) return true;
       await this.#writeToSegment(WRITE_BYTES);
@@ -427,7 +421,9 @@ export class LogWriter {
     const sync =
       syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
     const startedMs = ports.clock.monotonicMs();
-    await pool.append(segment.path, operations, { sync, create: true });
+    const write = (): Promise<void> =>
+      pool.append(segment.path, operations, { sync, create: true });
+    await (journaledCount === undefined ? write() : directory.backgroundWrites.run(write));
     directory.journal.release(key, end);
     if (this.#health.failure !== undefined) return;
     observeWrite(ports, startedMs, sync);
@@ -517,11 +513,13 @@ export class LogWriter {
     const syncsEveryWrite = isStrict(state.config) || undefined;
     state.head = { ...state.head, cleanEnd: null, inheritedProducersBelow, syncsEveryWrite };
     await directory.states.commit([{ type: "head", replica: key, head: state.head }]);
+    if (this.#isEndChecked) return;
     const end = this.storedEnd;
     if (!(await this.#reads.reach(end))) {
       const message = `the log closed at offset ${end} lost its last batch`;
       throw new OttlaError("KAFKA_STORAGE_ERROR", message);
     }
+    this.#isEndChecked = true;
   }
 
   async #becomeClean(): Promise<void> {
@@ -531,13 +529,19 @@ export class LogWriter {
     await this.#writeBarrier();
     // The checkpoint is taken in the same turn that finds the queue empty and the log fsynced.
     if (!this.#queue.isEmpty || this.flushedEnd !== state.logEndOffset) return;
+    await this.#commitClean(state.takeCheckpoint());
+  }
+
+  /** The segments end at the checkpoint, and are fsynced. */
+  async #commitClean(checkpoint: Checkpoint): Promise<void> {
     const { directory, key } = this.#context;
+    const state = this.#state;
     const head: ReplicaHead = {
       ...state.head,
-      cleanEnd: state.logEndOffset,
+      cleanEnd: checkpoint.offset,
       syncsEveryWrite: undefined,
     };
-    const changes = state.storing(state.takeCheckpoint());
+    const changes = state.storing(checkpoint);
     state.head = head;
     await directory.states.commit([...changes, { type: "head", replica: key, head }]);
   }

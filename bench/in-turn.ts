@@ -1,9 +1,14 @@
-/** Measures two sides one after the other. */
+/** Measures sides one after the other. */
 import { settle } from "./peers/programs.ts";
 import type { Figure } from "./report.ts";
 
 /** A name, and a function that measures a rate in MB/s. */
 export type Side = readonly [name: string, measure: () => Promise<number>];
+
+/** Every second round is reversed, so that a steady drift of the machine cancels out. */
+export function orderOf<Item>(items: readonly Item[], round: number): readonly Item[] {
+  return round % 2 === 1 ? items : [...items].reverse();
+}
 
 /** Returns both rates and their ratio. Every second run reverses the order. */
 export async function inTurn(

@@ -35,6 +35,7 @@ const WARM_SECONDS = { paired: 12, peers: 1_200 } as const;
 /** Names that stand for several rows with `--peers`. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   everyday: ["batches", "singles", "read-batches", "read-singles"],
+  thousands: ["thousands-16k", "thousands-1k", "read-thousands-16k", "read-thousands-1k"],
   idle: ["start"],
   throughput: ["bulk", "small", "flush"],
   consume: ["backlog"],

@@ -34,7 +34,7 @@ import {
   wait,
 } from "./programs.ts";
 import { publish } from "./publish.ts";
-import { hasJit, loadsOf, sampleAll, warmFully, warmOnce } from "./rounds.ts";
+import { hasJit, loadsOf, PRIMING_SECONDS, sampleAll, warmFully, warmOnce } from "./rounds.ts";
 import { FRESH_ROWS, LOAD_NAMES, needsJava, PAIRED_ROWS } from "./rows.ts";
 import { type Generators, Subject } from "./subject.ts";
 import { curvesTable, jsonOf, ratiosTable } from "./tables.ts";
@@ -65,7 +65,7 @@ export interface PeersOptions extends WarmUpLimits {
 export const PEERS: readonly string[] = ["kafka", "nats", "baseline"];
 export const PEERS_ROWS: readonly string[] = [...PAIRED_ROWS, "start", "kill-coordinator", "kill"];
 export const DEFAULT_PEERS_ROWS = PEERS_ROWS.filter(
-  (name) => !["flush", "kill", "new-groups"].includes(name),
+  (name) => !["flush", "kill", "new-groups", "burst"].includes(name) && !name.includes("thousands"),
 );
 
 /** An idle machine uses less of its CPU than this. */
@@ -201,7 +201,7 @@ function estimateSeconds(
     const expected = Math.min(limitOf(side, options), usual);
     total += side === "kafka" ? 20 : 3;
     total += count > 0 && hasJit({ side }) ? Math.max(pass, expected) : pass;
-    total += rounds * count * (seconds + SAMPLE_OVERHEAD_SECONDS);
+    total += rounds * count * (PRIMING_SECONDS + seconds + SAMPLE_OVERHEAD_SECONDS);
   }
   for (const [name, row] of Object.entries(FRESH_ROWS)) {
     if (only.includes(name)) total += row.seconds * scale;

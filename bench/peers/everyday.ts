@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { type Build, startOttla } from "./clusters.ts";
 import { createTopic, type Leader, leadersOf } from "./kafka-requests.ts";
 import type { Transfer } from "./kload.ts";
-import { deviceBytes, settle } from "./programs.ts";
+import { deviceBytes, settle, wait } from "./programs.ts";
 import { followLive } from "./readers/live-readers.ts";
-import { repeatProduce } from "./repeater.ts";
+import { type Repeated, repeatProduce } from "./repeater.ts";
 import type { Measured, SampleOptions, Subject } from "./subject.ts";
 
 const PARTITIONS = 100;
@@ -13,6 +13,7 @@ const PARTITIONS = 100;
 const TOPIC_BYTES = 600e6;
 /** About 1 GB, so that the part that is still in the journal at either end matters little. */
 const DEVICE_BATCHES = 600;
+const QUIET_MS = 120_000;
 
 export interface Shape {
   readonly name: string;
@@ -48,12 +49,16 @@ export const SINGLES: Shape = {
   backlogBatches: 4_000,
 };
 
-/** Samples share a topic, so the work that a broker defers is not deleted with each sample. */
+/**
+ * Samples share a topic, so the work that a broker defers is not deleted with each sample. With
+ * `isKept`, the next sample is sure to have the same one.
+ */
 export async function writeSample(
   subject: Subject,
   shape: Shape,
   { seconds, scale }: SampleOptions,
-): Promise<Measured<Transfer>> {
+  isKept = false,
+): Promise<Measured<Repeated>> {
   const { addresses } = subject.cluster;
   const topic = await subject.topic(shape.name, { partitions: PARTITIONS }, (name) =>
     fill(addresses, name, shape, Math.ceil(shape.primingBatches * scale)),
@@ -64,8 +69,20 @@ export async function writeSample(
   const measured = await subject.measure(() =>
     shape.isFollowed ? followLive(topic, leaders, write) : write(),
   );
-  await subject.countBytes(shape.name, measured.result.records * shape.valueBytes, TOPIC_BYTES);
+  const mostBytes = isKept ? Number.POSITIVE_INFINITY : TOPIC_BYTES;
+  await subject.countBytes(shape.name, measured.result.records * shape.valueBytes, mostBytes);
   return measured;
+}
+
+/** A sample of `BATCHES` after two minutes without writes, and the one that follows it. */
+export async function burstSamples(
+  subject: Subject,
+  options: SampleOptions,
+): Promise<readonly [first: Measured<Repeated>, next: Measured<Repeated>]> {
+  await writeSample(subject, BATCHES, options, true);
+  if (!subject.isWarmingUp) await wait(QUIET_MS * options.scale);
+  const first = await writeSample(subject, BATCHES, options, true);
+  return [first, await writeSample(subject, BATCHES, options)];
 }
 
 export async function readSample(

@@ -1,8 +1,9 @@
 /** What the HTTP APIs cost a broker that never gets a request for them. */
+
+import { orderOf } from "../in-turn.ts";
 import { type Build, startBuild } from "./clusters.ts";
 import type { Readings } from "./comparison.ts";
 import { residentMegabytes, wait } from "./programs.ts";
-import { orderOf } from "./rounds.ts";
 
 const IDLE_MS = 500;
 

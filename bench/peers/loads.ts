@@ -2,10 +2,11 @@
 
 import { natsLoad } from "./clusters.ts";
 import type { Readings, Side } from "./comparison.ts";
-import { BATCHES, readSample, repeatRead, SINGLES, writeSample } from "./everyday.ts";
+import { BATCHES, burstSamples, readSample, repeatRead, SINGLES, writeSample } from "./everyday.ts";
 import { type Latency, latencyOf, type Transfer, transferOf } from "./kload.ts";
 import { grpcReadersSample, readersSample, VALUE_BYTES } from "./readers/backlog-readers.ts";
 import type { Measured, SampleOptions, Subject } from "./subject.ts";
+import { RECORD_BYTES, readThousands, writeThousands } from "./thousands.ts";
 
 export const KILO_BYTES = 1_024;
 const SMALL_BYTES = 100;
@@ -18,6 +19,8 @@ const NEVER = "9223372036854775807";
 export interface Load {
   readonly sides: readonly Side[];
   readonly needsJava?: true;
+  /** No short run of the load precedes a sample. */
+  readonly isUnprimed?: true;
   /** The first reading is the one that the warm-up watches. */
   sample(subject: Subject, options: SampleOptions): Promise<Readings>;
 }
@@ -94,6 +97,17 @@ export const LOADS = {
       };
     },
   },
+  burst: {
+    sides: KAFKA_PROTOCOL,
+    isUnprimed: true,
+    async sample(subject, options) {
+      const [first, next] = await burstSamples(subject, options);
+      const [burst, burstCpu] = transferFigures(first, BATCHES.valueBytes);
+      const [, awakeCpu] = transferFigures(next, BATCHES.valueBytes);
+      const [burstP99, awakeP99] = [first.result.p99Ms, next.result.p99Ms];
+      return { burst, burstCpu, burstP99, awakeCpu, awakeP99 };
+    },
+  },
   live: {
     sides: KAFKA_PROTOCOL,
     async sample(subject, options) {
@@ -128,6 +142,10 @@ export const LOADS = {
       return { readSingles, readSinglesCpu };
     },
   },
+  "thousands-16k": thousandsWrite(16),
+  "thousands-1k": thousandsWrite(1),
+  "read-thousands-16k": thousandsRead(16),
+  "read-thousands-1k": thousandsRead(1),
   backlog: {
     sides: KAFKA_PROTOCOL,
     async sample(subject, { seconds, scale }) {
@@ -204,6 +222,28 @@ export const LOADS = {
   },
 } satisfies Readonly<Record<string, Load>>;
 export type LoadName = keyof typeof LOADS;
+
+function thousandsWrite(kibibytes: 1 | 16): Load {
+  return {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, options) {
+      const measured = await writeThousands(subject, kibibytes, options);
+      const [rate, cpu] = transferFigures(measured, RECORD_BYTES);
+      return { [`thousands${kibibytes}`]: rate, [`thousandsCpu${kibibytes}`]: cpu };
+    },
+  };
+}
+
+function thousandsRead(kibibytes: 1 | 16): Load {
+  return {
+    sides: KAFKA_PROTOCOL,
+    async sample(subject, options) {
+      const measured = await readThousands(subject, kibibytes, options);
+      const [rate, cpu] = transferFigures(measured, RECORD_BYTES);
+      return { [`readThousands${kibibytes}`]: rate, [`readThousandsCpu${kibibytes}`]: cpu };
+    },
+  };
+}
 
 function bulk(
   subject: Subject,

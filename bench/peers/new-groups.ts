@@ -2,6 +2,7 @@
 import { Admin, QueueConsumer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
+import { orderOf } from "../in-turn.ts";
 import { assignmentStall } from "./assignment-stall.ts";
 import { type Build, startKafka } from "./clusters.ts";
 import { type Readings, SIDES } from "./comparison.ts";
@@ -9,7 +10,6 @@ import { JavaLoad } from "./java-load.ts";
 import type { Journal } from "./journal.ts";
 import { createTopic } from "./kafka-requests.ts";
 import { compilerSeconds, settle, wait } from "./programs.ts";
-import { orderOf } from "./rounds.ts";
 import { launcherOf } from "./toolchain.ts";
 
 const QUEUE = "jobs";

@@ -3,13 +3,14 @@
  * partitions at once, or the same data 300 partitions at a time. Each read follows a restart. Then a
  * producer writes the same amount to all partitions, or to 300.
  */
+
+import { orderOf } from "../in-turn.ts";
 import { type Build, startBuild } from "./clusters.ts";
 import type { Readings } from "./comparison.ts";
 import { createTopic } from "./kafka-requests.ts";
 import { Kload } from "./kload.ts";
 import { KILO_BYTES } from "./loads.ts";
 import { settle } from "./programs.ts";
-import { orderOf } from "./rounds.ts";
 import { kloadProgram } from "./toolchain.ts";
 
 const TOPIC = "old";

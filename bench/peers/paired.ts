@@ -1,12 +1,13 @@
 /** `npm run bench -- --only ROW --baseline DIR`: this build against another, in alternation. */
 import { writeFileSync } from "node:fs";
+import { orderOf } from "../in-turn.ts";
 import { type Build, startOttla } from "./clusters.ts";
 import { type Comparison, FIGURES, type FigureName, rowsOf, type Side } from "./comparison.ts";
 import { JavaLoad } from "./java-load.ts";
 import { Journal } from "./journal.ts";
 import type { LoadName } from "./loads.ts";
 import { endOnSignals } from "./programs.ts";
-import { orderOf, sampleAll, warmOnce } from "./rounds.ts";
+import { sampleAll, warmOnce } from "./rounds.ts";
 import { FRESH_ROWS, LOAD_NAMES, needsJava } from "./rows.ts";
 import { type Generators, Subject } from "./subject.ts";
 import { jsonOf, ratiosTable } from "./tables.ts";

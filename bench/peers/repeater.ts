@@ -1,6 +1,6 @@
 /**
- * A load generator that takes little CPU: each connection encodes one Produce request and repeats
- * it. Requests have acks=all, and are neither idempotent nor compressed.
+ * A load generator that takes little CPU: each connection encodes its Produce requests once and repeats
+ * them in turn. Requests have acks=all, and are neither idempotent nor compressed.
  */
 
 import { connect, type Socket } from "node:net";
@@ -18,8 +18,10 @@ const RECEIVED = new Uint8Array(65_536);
 
 export interface Repetition {
   readonly topic: string;
-  /** One for each connection. Its request has a batch for each of these partitions. */
+  /** One for each connection, which writes to each of these partitions in turn. */
   readonly targets: readonly Leader[];
+  /** A request has one batch for each of up to so many partitions. Default: for all of its target. */
+  readonly requestBatches?: number | undefined;
   readonly batchRecords: number;
   readonly valueBytes: number;
   /** Requests per connection. */
@@ -28,11 +30,16 @@ export interface Repetition {
   readonly until: { readonly seconds: number } | { readonly requests: number };
 }
 
+export interface Repeated extends Transfer {
+  /** From sending a request to its response. */
+  readonly p99Ms: number;
+}
+
 /**
  * Returns the acknowledged records, and the time from the first request to the last response.
  * Rejects on any error code, closed connection or timeout.
  */
-export async function repeatProduce(load: Repetition): Promise<Transfer> {
+export async function repeatProduce(load: Repetition): Promise<Repeated> {
   const { topic, targets, batchRecords, inFlight, until } = load;
   const batch = batchOf(batchRecords, load.valueBytes);
   const greeting = concatBytes(
@@ -43,43 +50,56 @@ export async function repeatProduce(load: Repetition): Promise<Transfer> {
       ...HEADER,
     }),
   );
-  const opened: (readonly [Connection, Uint8Array, number])[] = [];
+  const opened: (readonly [Connection, readonly Request[]])[] = [];
   try {
     // A burst of connections would overflow the broker's accept queue, and stall for a second.
     for (const { address, partitions } of targets) {
       const connection = new Connection(address);
-      opened.push([connection, requestOf(topic, partitions, batch), partitions.length]);
+      const size = load.requestBatches ?? partitions.length;
+      const requests = Array.from({ length: Math.ceil(partitions.length / size) }, (_, index) =>
+        requestOf(topic, partitions.slice(index * size, (index + 1) * size), batch),
+      );
+      opened.push([connection, requests]);
       await connection.repeat(
-        greeting,
+        [{ bytes: greeting, batches: 0 }],
         1,
         (sent) => sent < 1,
         () => undefined,
       );
     }
     let records = 0;
+    const timesMs: number[] = [];
     const began = performance.now();
     const wantsMore = (sent: number): boolean =>
       "requests" in until ? sent < until.requests : performance.now() - began < until.seconds * 1e3;
     await Promise.all(
-      opened.map(([connection, request, batches]) =>
-        connection.repeat(request, inFlight, wantsMore, (response) => {
+      opened.map(([connection, requests]) =>
+        connection.repeat(requests, inFlight, wantsMore, (response, { batches }, timeMs) => {
+          timesMs.push(timeMs);
           checkAcknowledged(response, topic, batches);
           records += batches * batchRecords;
         }),
       ),
     );
     const seconds = (performance.now() - began) / 1e3;
-    return { records, seconds };
+    const p99Ms = timesMs.sort((a, b) => a - b)[Math.floor(timesMs.length * 0.99)] ?? Number.NaN;
+    return { records, seconds, p99Ms };
   } finally {
     for (const [connection] of opened) connection.close();
   }
 }
 
-function requestOf(name: string, partitions: readonly number[], records: Uint8Array): Uint8Array {
+interface Request {
+  readonly bytes: Uint8Array;
+  readonly batches: number;
+}
+
+function requestOf(name: string, partitions: readonly number[], records: Uint8Array): Request {
   const partitionData = partitions.map((index) => ({ index, records }));
   const topicData = [{ name, topicId: ZERO_UUID, partitionData }];
   const body = { transactionalId: null, acks: -1, timeoutMs: RESPONSE_MS / 2, topicData };
-  return concatBytes(encodeRequest({ api: "Produce", version: VERSION, body, ...HEADER }));
+  const parts = encodeRequest({ api: "Produce", version: VERSION, body, ...HEADER });
+  return { bytes: concatBytes(parts), batches: partitions.length };
 }
 
 function checkAcknowledged(frame: Uint8Array, topic: string, batches: number): void {
@@ -123,20 +143,25 @@ class Connection {
 
   /** Resolves when every request that was sent has its response. */
   repeat(
-    request: Uint8Array,
+    requests: readonly Request[],
     inFlight: number,
     wantsMore: (sent: number) => boolean,
-    onResponse: (frame: Uint8Array) => void,
+    onResponse: (frame: Uint8Array, request: Request, timeMs: number) => void,
   ): Promise<void> {
     const done = new Promise<void>((resolve) => {
       let sent = 0;
       let answered = 0;
+      const sentMs: number[] = [];
+      const requestAt = (turn: number) => requests[turn % requests.length] as Request;
       const send = (): void => {
-        for (; sent - answered < inFlight && wantsMore(sent); sent++) this.#socket.write(request);
+        for (; sent - answered < inFlight && wantsMore(sent); sent++) {
+          sentMs.push(performance.now());
+          this.#socket.write(requestAt(sent).bytes);
+        }
         if (answered === sent) resolve();
       };
       this.#onResponse = (frame) => {
-        onResponse(frame);
+        onResponse(frame, requestAt(answered), performance.now() - (sentMs.shift() as number));
         answered++;
         send();
       };

@@ -1,14 +1,12 @@
 /** Warms clusters up, and samples them in alternating order. */
+import { orderOf } from "../in-turn.ts";
 import { SIDES } from "./comparison.ts";
 import type { Journal } from "./journal.ts";
 import { LOADS, type Load, type LoadName } from "./loads.ts";
 import type { SampleOptions, Subject } from "./subject.ts";
 import { type WarmUpLimits, warmUp } from "./warm-up.ts";
 
-/** Every second round is reversed, so that a steady drift of the machine cancels out. */
-export function orderOf<Item>(items: readonly Item[], round: number): readonly Item[] {
-  return round % 2 === 1 ? items : [...items].reverse();
-}
+export const PRIMING_SECONDS = 2;
 
 export function loadsOf({ side }: Pick<Subject, "side">, names: readonly LoadName[]): LoadName[] {
   return names.filter((name) => (LOADS[name] as Load).sides.includes(side));
@@ -28,12 +26,17 @@ export async function sampleAll(
   const { journal, round } = options;
   for (const subject of orderOf(subjects, round)) {
     if (loadsOf(subject, [name]).length === 0) continue;
-    subject.isWarmingUp = false;
     // That cluster reports figures of its own, which count as Ottla's.
     const side = subject.side === "sendfile" ? "ottla" : subject.side;
-    await journal.attempt(`${SIDES[subject.side]}, ${name}, round ${round}`, async () =>
-      journal.add(side, round, await LOADS[name].sample(subject, options), subject.generatorShare),
-    );
+    await journal.attempt(`${SIDES[subject.side]}, ${name}, round ${round}`, async () => {
+      const load: Load = LOADS[name];
+      // The cluster has rested while the others were sampled.
+      subject.isWarmingUp = true;
+      const seconds = Math.min(options.seconds, PRIMING_SECONDS);
+      if (load.isUnprimed !== true) await load.sample(subject, { ...options, seconds });
+      subject.isWarmingUp = false;
+      journal.add(side, round, await load.sample(subject, options), subject.generatorShare);
+    });
   }
 }
 

@@ -11,6 +11,7 @@ import { newGroupsRow } from "./new-groups.ts";
 import { oldData } from "./old-data.ts";
 import { manyPartitions } from "./partitions.ts";
 import { secureRow } from "./secure.ts";
+import { partitionsCpu } from "./thousands.ts";
 import type { WarmUpLimits } from "./warm-up.ts";
 
 const HTTP_COST_PAIRS = 7;
@@ -54,6 +55,13 @@ export const FRESH_ROWS: Readonly<Record<string, FreshRow>> = {
     seconds: 240,
     async run({ journal, side, round, ...rest }) {
       if (round === 1) await oldData(rest, (each, readings) => journal.add(side, each, readings));
+    },
+  },
+  "partitions-cpu": {
+    seconds: 300,
+    async run({ journal, side, round, ...rest }) {
+      if (round > 1) return;
+      await partitionsCpu(rest, (each, readings) => journal.add(side, each, readings));
     },
   },
   "start-cluster": {

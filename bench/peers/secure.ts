@@ -10,6 +10,7 @@ import { Admin as OttlaAdmin } from "../../src/client/index.ts";
 import { brokerFiles } from "../../src/main/security/layout.ts";
 import type { Cluster, ClusterSecurity } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
+import { orderOf } from "../in-turn.ts";
 import { type Build, startBuild, startKafka } from "./clusters.ts";
 import type { Readings } from "./comparison.ts";
 import type { Journal } from "./journal.ts";
@@ -24,7 +25,6 @@ import {
   withReaders,
 } from "./readers/backlog-readers.ts";
 import type { Login } from "./readers/kafka-link.ts";
-import { orderOf } from "./rounds.ts";
 import { type SampleOptions, Subject } from "./subject.ts";
 import { kloadProgram, launcherOf } from "./toolchain.ts";
 import { type WarmUpLimits, warmUp } from "./warm-up.ts";

@@ -1,7 +1,7 @@
 /** One SDK producer and one SDK consumer at full speed: RF 3, acks=all with fsync, six partitions. */
 import { Admin, Consumer, Producer } from "../../src/client/index.ts";
 import { startCluster } from "../../src/testing/index.ts";
-import { orderOf } from "../peers/rounds.ts";
+import { orderOf } from "../in-turn.ts";
 import type { Figure } from "../report.ts";
 
 const PARTITIONS = 6;

@@ -6,11 +6,11 @@ import { KafkaLink } from "./kafka-link.ts";
 const GROUPS_COUNT = 10;
 
 /** The time runs until every group has read all that `write` has written. */
-export async function followLive(
+export async function followLive<Result extends Transfer>(
   topic: string,
   leaders: readonly Leader[],
-  write: () => Promise<Transfer>,
-): Promise<Transfer> {
+  write: () => Promise<Result>,
+): Promise<Result> {
   const links: KafkaLink[] = [];
   const read = { records: 0, lastMs: 0 };
   let wantedCount = Infinity;
@@ -32,12 +32,13 @@ export async function followLive(
         following.push(follow().catch((thrown: unknown) => (failure ??= thrown)));
       }
     }
-    const { records, seconds } = await write();
+    const written = await write();
+    const { records, seconds } = written;
     const writtenMs = performance.now();
     wantedCount = GROUPS_COUNT * records;
     await Promise.race(following);
     if (failure) throw failure;
-    return { records, seconds: seconds + Math.max(0, read.lastMs - writtenMs) / 1e3 };
+    return { ...written, seconds: seconds + Math.max(0, read.lastMs - writtenMs) / 1e3 };
   } finally {
     for (const link of links) link.close();
   }

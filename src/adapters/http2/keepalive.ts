@@ -27,7 +27,7 @@ export function keepAlive(session: Http2Session, socket: Socket, timing: Keepali
       if (error === null) silentMs = 0;
     });
   };
-  const checks = setInterval(() => {
+  const stop = checkEvery(checkMs, () => {
     const now = trafficOf(socket);
     // Node does not read while a write is unfinished, but only a live peer lets that write advance.
     const hasTaken = before.unsentBytes > 0 && now.unsentBytes !== before.unsentBytes;
@@ -42,8 +42,28 @@ export function keepAlive(session: Http2Session, socket: Socket, timing: Keepali
       } else if (silentMs >= idleMs && silentMs < idleMs + checkMs) ping();
     }
     before = now;
-  }, checkMs).unref();
-  socket.once("close", () => clearInterval(checks));
+  });
+  socket.once("close", stop);
+}
+
+/** By period. The connections share a timer, so that they wake an idle process together. */
+const CHECKS = new Map<number, { readonly all: Set<() => void>; readonly timer: NodeJS.Timeout }>();
+
+/** Returns the function that stops the checks. */
+function checkEvery(periodMs: number, check: () => void): () => void {
+  const checkAll = (): void => {
+    for (const each of all) each();
+  };
+  const { all, timer } = CHECKS.get(periodMs) ?? {
+    all: new Set<() => void>(),
+    timer: setInterval(checkAll, periodMs).unref(),
+  };
+  CHECKS.set(periodMs, { all: all.add(check), timer });
+  return () => {
+    if (!all.delete(check) || all.size > 0) return;
+    clearInterval(timer);
+    CHECKS.delete(periodMs);
+  };
 }
 
 /** The internals of Node. A TLS socket's handle has the TCP handle as its parent. */

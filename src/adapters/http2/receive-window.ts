@@ -10,6 +10,8 @@ export const WINDOW_BYTES = { least: 65_535, most: 8 * 1024 * 1024 } as const;
 /** The last second is counted in two halves. On a very long link, a half must outlast a round trip. */
 const PERIOD_MS = { least: 500, most: 2_000 };
 const PERIOD_ROUND_TRIPS = 1.5;
+/** Fewer bytes change no window, so heartbeats alone seldom start a timer. */
+const UNTIMED_BYTES = 4 * 1024;
 /** A smaller change is not worth a message. */
 const STEP = 1.25;
 /** Node destroys a session that has ten unconfirmed settings. */
@@ -65,7 +67,7 @@ export class ReceiveWindow {
 
   count(bytes: number): void {
     this.#receivedBytes += bytes;
-    this.#timer ??= this.#startPeriod();
+    if (this.#receivedBytes >= UNTIMED_BYTES) this.#timer ??= this.#startPeriod();
     if (this.#receivedBytes >= this.#growsAtBytes) this.#resize();
   }
 

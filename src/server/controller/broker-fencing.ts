@@ -2,11 +2,13 @@
  * Decides during one term which brokers may lead. It fences dead brokers, relieves those whose
  * storage is stuck, unfences those that are back, and elects leaders for their partitions.
  */
+
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { decideFenceBrokers } from "../../core/metadata/decide/brokers/fence-brokers.ts";
 import { decideStuckBroker } from "../../core/metadata/decide/brokers/stuck-broker.ts";
 import { decideUnfenceBroker } from "../../core/metadata/decide/brokers/unfence-broker.ts";
 import { decideReconcile } from "../../core/metadata/decide/partitions/reconcile.ts";
+import { restingGapMs } from "../../core/metadata/heartbeat-pace.ts";
 import type { MetadataImage, TopicImage } from "../../core/metadata/image.ts";
 import { LogEnds } from "../../core/metadata/log-ends.ts";
 import type { MetadataRecord } from "../../core/metadata/records.ts";
@@ -48,8 +50,6 @@ export interface ChangeOutcomes {
  * dead.
  */
 export const PARTITIONS_PER_DECISION = 20_000;
-/** Brokers that die together miss their heartbeats at different moments, and a tick checks them. */
-const TOGETHER_HEARTBEATS = 1.5;
 
 export class BrokerFencing {
   readonly #ports: Ports;
@@ -110,8 +110,9 @@ export class BrokerFencing {
     const dead = this.#deadAt(nowMs);
     this.#deadSinceMs = dead.size === 0 ? undefined : (this.#deadSinceMs ?? nowMs);
     if (this.#deadSinceMs === undefined || !this.#options.log.isBestConnected()) return;
-    const { heartbeatIntervalMs } = this.#options.config;
-    const togetherMs = this.#deadSinceMs + TOGETHER_HEARTBEATS * heartbeatIntervalMs;
+    const { config } = this.#options;
+    // Brokers that die together miss their heartbeats at different moments, and a tick checks them.
+    const togetherMs = this.#deadSinceMs + restingGapMs(config) + config.heartbeatIntervalMs / 2;
     if (nowMs < togetherMs && this.#deadAt(togetherMs, nowMs).size > dead.size) return;
     this.#deadSinceMs = undefined;
     this.#fence(dead);

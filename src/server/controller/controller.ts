@@ -62,7 +62,7 @@ interface Session {
   heartbeat: Heartbeat | undefined;
 }
 
-const TICK_MS = 100;
+const TICK_MS = 125;
 /** A tick that is this late means that this process stalled, not that the brokers were silent. */
 const STALL_MS = 200;
 /** Node's timers can fire this much early. A dead broker would then be fenced a tick later. */

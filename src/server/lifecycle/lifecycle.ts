@@ -170,6 +170,8 @@ export class Lifecycle {
         }),
         ...this.#condition(),
       }),
+      writesCount: () => logs.appendedCount,
+      onAnswer: (voter, tookMs) => this.#peerWatch.onHeartbeatAnswer(voter, tookMs),
       onActiveStatus: ({ reportStorage, setAside = [] }) => {
         if (reportStorage && this.#replicasStarted) sendStorageReport();
         this.#setAside = setAside;

@@ -1,7 +1,10 @@
 /**
  * Measures the other brokers for this broker's heartbeats: how long they take to answer a ping and
- * to replicate a write, and which of them cannot be reached.
+ * to replicate a write, and which of them cannot be reached. A voter's answer to a heartbeat serves
+ * as its answer to a ping, if both would take the same connection.
  */
+import type { VoterAddress } from "../../core/config/broker-config.ts";
+import { endpointOf } from "../../core/metadata/image.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import { type PeerReport, usualWaitMs, type Wait } from "../../core/model/set-aside.ts";
@@ -17,8 +20,7 @@ export interface PeerWatchOptions extends Peers {
   readonly replicas: Pick<ReplicaManager, "takeWaits" | "fetchBrokenSinceMs" | "outflow">;
 }
 
-/** Not a round number, so that the pings do not keep step with a periodic pause. */
-const TICK_MS = 470;
+const TICK_MS = 500;
 /** In a larger cluster the peers take turns, which bounds the pings and the size of a heartbeat. */
 const PEERS_PER_TICK_COUNT = 4;
 const UNREACHABLE_MS = 2_000;
@@ -34,6 +36,8 @@ const PING: CallProtocol<"offsets", undefined, boolean> = {
 
 interface Pings {
   isInFlight: boolean;
+  /** It has answered a heartbeat since its last turn. */
+  isHeard: boolean;
   /** When the first ping after the last answer was sent. */
   unansweredSinceMs: number | undefined;
   /** The longest of these counts, because most pings miss a short pause. */
@@ -74,6 +78,15 @@ export class PeerWatch {
   roundTripMs(id: BrokerId): number {
     const latest = this.#peers.get(id)?.latest ?? [];
     return latest.length === 0 ? 0 : Math.min(...latest.map(({ tookMs }) => tookMs));
+  }
+
+  onHeartbeatAnswer({ id, host, port }: VoterAddress, tookMs: number): void {
+    const { image, interBrokerListenerName } = this.#options;
+    const pings = this.#peers.get(id);
+    const endpoint = endpointOf(image().brokers.get(id), interBrokerListenerName);
+    if (pings === undefined || endpoint?.host !== host || endpoint.port !== port) return;
+    pings.isHeard = true;
+    this.#noteAnswer(pings, this.#ports.clock.monotonicMs() - tookMs);
   }
 
   close(): void {
@@ -118,7 +131,12 @@ export class PeerWatch {
     for (const id of peers.keys()) if (!ids.includes(id)) peers.delete(id);
     for (const id of ids) {
       if (!peers.has(id))
-        peers.set(id, { isInFlight: false, unansweredSinceMs: undefined, latest: [] });
+        peers.set(id, {
+          isInFlight: false,
+          isHeard: false,
+          unansweredSinceMs: undefined,
+          latest: [],
+        });
     }
     const turn = new Map([...peers].slice(0, PEERS_PER_TICK_COUNT));
     for (const [id, pings] of turn) {
@@ -131,15 +149,20 @@ export class PeerWatch {
   }
 
   async #ping(id: BrokerId, pings: Pings): Promise<void> {
-    if (pings.isInFlight) return;
+    const { isHeard } = pings;
+    pings.isHeard = false;
+    if (pings.isInFlight || isHeard) return;
     const { clock } = this.#ports;
     const sentMs = clock.monotonicMs();
     pings.unansweredSinceMs ??= sentMs;
     pings.isInFlight = true;
     const isAnswered = await this.#channel.call(id, undefined);
     pings.isInFlight = false;
-    if (!isAnswered) return;
-    const nowMs = clock.monotonicMs();
+    if (isAnswered) this.#noteAnswer(pings, sentMs);
+  }
+
+  #noteAnswer(pings: Pings, sentMs: number): void {
+    const nowMs = this.#ports.clock.monotonicMs();
     const all = [...pings.latest, { sentMs, tookMs: nowMs - sentMs }];
     pings.latest = all.filter((ping) => nowMs - ping.sentMs <= UNREACHABLE_MS);
     pings.unansweredSinceMs = undefined;

@@ -13,6 +13,7 @@ import type {
   ItemError,
   RegisterBroker,
 } from "../../core/metadata/commands.ts";
+import { isAtRest, restingGapMs } from "../../core/metadata/heartbeat-pace.ts";
 import { type ErrorCode, OttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, IncarnationId, LogIndex, Term } from "../../core/model/ids.ts";
 import { NONE } from "../../core/model/ids.ts";
@@ -22,7 +23,7 @@ import type { AgreedTimeFile } from "./agreed-time-file.ts";
 import { ClockCheck } from "./clock-check.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { readIndex } from "./read-index.ts";
-import { type Heartbeat, VoterLink } from "./voter-link.ts";
+import { type Heartbeat, VoterLink, type VoterLinkOptions } from "./voter-link.ts";
 
 export interface ControllerSessionOptions {
   readonly brokerId: BrokerId;
@@ -44,6 +45,9 @@ export interface ControllerSessionOptions {
     Heartbeat,
     "type" | "brokerId" | "incarnationId" | "brokerEpoch" | "wantShutdown"
   >;
+  /** A count that grows with each write. Default: the broker is never at rest. */
+  readonly writesCount?: () => number;
+  readonly onAnswer?: VoterLinkOptions["onAnswer"];
   /** Called for each status of the active controller. */
   readonly onActiveStatus?: (status: NonNullable<VoterLink["status"]>) => void;
   /** Called for each status in which a voter asks for a test write. */
@@ -103,6 +107,10 @@ export class ControllerSession {
   #onMayShutDown: (() => void) | undefined;
   #ticker: Timer | undefined;
   #lastTickMs = 0;
+  /** Undefined after a heartbeat was left out. */
+  #lastSent:
+    | { readonly heartbeat: Heartbeat; readonly writesCount?: number | undefined }
+    | undefined;
   #closed = false;
 
   constructor(ports: Ports, options: ControllerSessionOptions) {
@@ -125,6 +133,7 @@ export class ControllerSession {
       clocks: this.#options.clock.exchange(),
       heartbeat: () => this.#heartbeat(),
       onStatus: (changed) => this.#onStatus(changed),
+      onAnswer: this.#options.onAnswer,
     });
     this.#links.push(link);
     if (this.#ticker !== undefined && !this.#closed) link.open();
@@ -158,8 +167,7 @@ export class ControllerSession {
 
   /** Sends heartbeats immediately. Call it when the state that they report has changed. */
   sendHeartbeats(): void {
-    if (this.#closed) return;
-    for (const link of this.#links) link.sendHeartbeat();
+    if (!this.#closed) this.#send(this.#heartbeat());
   }
 
   /**
@@ -287,7 +295,9 @@ export class ControllerSession {
     this.#lastTickMs = nowMs;
     if (!stalled) {
       for (const link of this.#links) link.dropIfSilent(this.#allowedSilenceMs(link));
-      this.sendHeartbeats();
+      const heartbeat = this.#heartbeat();
+      if (this.#maySkip(heartbeat)) this.#lastSent = undefined;
+      else this.#send(heartbeat);
       return;
     }
     for (const link of this.#links) link.excuseSilence(lateMs);
@@ -296,6 +306,21 @@ export class ControllerSession {
     this.#ports.timers.yield().then(
       () => this.sendHeartbeats(),
       (error: unknown) => this.#ports.fatal("a heartbeat failed", error),
+    );
+  }
+
+  #send(heartbeat: Heartbeat): void {
+    this.#lastSent = { heartbeat, writesCount: this.#options.writesCount?.() };
+    for (const link of this.#links) link.sendHeartbeat(heartbeat);
+  }
+
+  #maySkip(heartbeat: Heartbeat): boolean {
+    const [options, last, status] = [this.#options, this.#lastSent, this.#active()?.status];
+    if (last?.writesCount === undefined || status === undefined) return false;
+    return (
+      restingGapMs(options) > options.heartbeatIntervalMs &&
+      last.writesCount === options.writesCount?.() &&
+      isAtRest(heartbeat, last.heartbeat, status, options)
     );
   }
 

@@ -58,11 +58,13 @@ export interface RaftDriverOptions extends ConfiguredVotersOptions, SnapshotSett
   readonly stateMachine: MetadataStateMachine;
 }
 
-const HEARTBEAT_MS = 200;
-/** A tick this late means that the event loop stalled and input is waiting to be read. */
-const STALL_MS = 250;
+const HEARTBEAT_MS = 250;
+/** The timer passes several ticks at once, so that an idle process wakes less often. */
+const TIMER_MS = 125;
+/** A timer this late means that the event loop stalled and input is waiting to be read. */
+const STALL_MS = 200;
 /**
- * A leader sends a heartbeat every 200 ms and each is answered, so a stream that is silent for this
+ * A leader sends a heartbeat every 250 ms and each is answered, so a stream that is silent for this
  * long is dead even if its keepalives succeed. The timeout must cover the largest message on a slow
  * link, because an interrupted message is resent from its start.
  */
@@ -84,6 +86,7 @@ export class RaftDriver implements MetadataLog {
   readonly #campaigns: EarlyCampaigns;
   readonly #reach: RaftReach;
   readonly #turns: OncePerTurn;
+  readonly #timerMs: number;
   readonly #tickTimer: Timer;
   #raft: Raft;
   #clusterId: ClusterId | undefined;
@@ -165,7 +168,8 @@ export class RaftDriver implements MetadataLog {
     this.#recovering = false;
     this.#openedMs = ports.clock.monotonicMs();
     this.#lastTickMs = this.#openedMs;
-    this.#tickTimer = ports.timers.every(TICK_MS, () => this.#onTick());
+    this.#timerMs = Math.max(TICK_MS, Math.min(TIMER_MS, options.electionTimeoutMs / 8));
+    this.#tickTimer = ports.timers.every(this.#timerMs, () => this.#onTick());
   }
 
   /**
@@ -385,7 +389,7 @@ export class RaftDriver implements MetadataLog {
     if (!this.#loggedNoLeader && nowMs - this.#openedMs >= NO_LEADER_WARNING_MS)
       this.#logWhyNoLeader();
     if (this.#membership !== "joined") return;
-    if (elapsedMs >= STALL_MS || this.#recovering) {
+    if (elapsedMs >= this.#timerMs + STALL_MS || this.#recovering) {
       // A write may have completed during the stall, so the stall does not count as disk latency.
       const writing = this.#writing;
       if (writing !== undefined) writing.sinceMs = Math.min(nowMs, writing.sinceMs + elapsedMs);

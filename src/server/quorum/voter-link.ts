@@ -33,6 +33,8 @@ export interface VoterLinkOptions {
   readonly heartbeat: () => Heartbeat;
   /** Called when a status arrives, or when the stream ends and the status is cleared. */
   readonly onStatus: (link: VoterLink) => void;
+  /** Called with the round trip of each heartbeat. */
+  readonly onAnswer?: ((voter: VoterAddress, tookMs: number) => void) | undefined;
 }
 
 /** The initial and maximum reconnect backoff. The delay doubles after each failure. */
@@ -80,10 +82,10 @@ export class VoterLink {
     this.sendHeartbeat();
   }
 
-  sendHeartbeat(): void {
-    const { clocks, heartbeat } = this.#options;
+  sendHeartbeat(heartbeat: Heartbeat = this.#options.heartbeat()): void {
+    const { clocks } = this.#options;
     const roundTripMs = this.#roundTripsMs.length > 0 ? Math.min(...this.#roundTripsMs) : undefined;
-    this.#stream?.send({ roundTripMs, ...clocks.stamp(), ...heartbeat() });
+    this.#stream?.send({ roundTripMs, ...clocks.stamp(), ...heartbeat });
   }
 
   /**
@@ -135,10 +137,13 @@ export class VoterLink {
     this.#lastHeardMs = this.#ports.clock.monotonicMs();
     this.#backOffMs = RECONNECT_FIRST_MS;
     if (message.type === "status") {
+      // A status that the voter sends unasked repeats its last echo.
+      const isAnswer = message.echoMs !== this.#status?.echoMs;
       this.#status = message;
-      if (message.echoMs) {
+      if (message.echoMs && isAnswer) {
         const tookMs = Math.max(0, Math.floor(this.#lastHeardMs) - message.echoMs);
         this.#roundTripsMs = [...this.#roundTripsMs, tookMs].slice(-ROUND_TRIPS_COUNT);
+        this.#options.onAnswer?.(this.voter, tookMs);
       }
       this.#options.clocks.receive(this.voter.id, message);
       this.#options.onStatus(this);

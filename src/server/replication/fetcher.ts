@@ -21,8 +21,10 @@ import type { Ports } from "../../ports/ports.ts";
 import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import type { FollowerReplica, LogChange } from "./follower-replica.ts";
 
-/** Both ends send a message at least this often, so that silence means that the peer is gone. */
-export const STREAM_KEEPALIVE_MS = 500;
+/** Both ends of a stream check it this often. */
+export const STREAM_CHECK_MS = 500;
+/** An idle end sends a message at every second check, so that silence means that the peer is gone. */
+export const STREAM_IDLE_MS = 600;
 export const STREAM_SILENCE_MS = 2_500;
 const SILENCE_LONGEST_MS = 30_000;
 
@@ -82,7 +84,7 @@ export class ReplicationFetcher {
     this.#options = options;
     this.#report = new OncePerTurn(ports, () => this.#sendReport());
     this.#lastTickMs = ports.clock.monotonicMs();
-    this.#keepalive = ports.timers.every(STREAM_KEEPALIVE_MS, () => this.#tick());
+    this.#keepalive = ports.timers.every(STREAM_CHECK_MS, () => this.#tick());
     this.#open();
   }
 
@@ -171,7 +173,7 @@ export class ReplicationFetcher {
   #tick(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     // After a process stall, timers fire before sockets are read.
-    const stalled = nowMs - this.#lastTickMs > 2 * STREAM_KEEPALIVE_MS;
+    const stalled = nowMs - this.#lastTickMs > 2 * STREAM_CHECK_MS;
     this.#lastTickMs = nowMs;
     const stream = this.#stream;
     if (stream === undefined || stalled) return;
@@ -183,7 +185,7 @@ export class ReplicationFetcher {
       this.#silenceMs = Math.min(this.#silenceMs * 2, SILENCE_LONGEST_MS);
       stream.close();
       this.#onEnd(`no message received for ${nowMs - this.#lastHeardMs} ms`);
-    } else if (nowMs - this.#lastSentMs >= STREAM_KEEPALIVE_MS) {
+    } else if (nowMs - this.#lastSentMs >= STREAM_IDLE_MS) {
       this.#report.schedule();
     }
   }

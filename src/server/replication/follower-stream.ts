@@ -27,7 +27,7 @@ import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { OncePerTurn } from "../concurrency/once-per-turn.ts";
-import { STREAM_KEEPALIVE_MS, STREAM_SILENCE_MS } from "./fetcher.ts";
+import { STREAM_CHECK_MS, STREAM_IDLE_MS, STREAM_SILENCE_MS } from "./fetcher.ts";
 import type { LeaderReplica } from "./leader-replica.ts";
 import { type FeedOwner, PartitionFeed } from "./partition-feed.ts";
 import type { ReplicationQuotas } from "./quotas.ts";
@@ -115,7 +115,7 @@ export class FollowerStream implements FeedOwner {
     this.#lastSentMs = nowMs;
     this.#lastHeardMs = nowMs;
     this.#lastTickMs = nowMs;
-    this.#keepalive = ports.timers.every(STREAM_KEEPALIVE_MS, () => this.#tick());
+    this.#keepalive = ports.timers.every(STREAM_CHECK_MS, () => this.#tick());
     this.#stream.onMessage = (message) => {
       if (!this.#closed) this.#onMessage(message);
     };
@@ -205,11 +205,11 @@ export class FollowerStream implements FeedOwner {
   #tick(): void {
     const nowMs = this.ports.clock.monotonicMs();
     // After a process stall, timers fire before sockets are read.
-    const stalled = nowMs - this.#lastTickMs > 2 * STREAM_KEEPALIVE_MS;
+    const stalled = nowMs - this.#lastTickMs > 2 * STREAM_CHECK_MS;
     this.#lastTickMs = nowMs;
     if (stalled) return;
     if (nowMs - this.#lastHeardMs > STREAM_SILENCE_MS) this.close();
-    else if (nowMs - this.#lastSentMs >= STREAM_KEEPALIVE_MS && this.#writable) this.#frame([]);
+    else if (nowMs - this.#lastSentMs >= STREAM_IDLE_MS && this.#writable) this.#frame([]);
   }
 
   #onMessage(message: ReplicationUp): void {

@@ -39,6 +39,7 @@ test("arriving data keeps a session whose pings get no answer, and the sender is
     vi.advanceTimersByTime(TIMING.checkMs);
   }
   expect([ping.mock.calls.length, socket.destroyed]).toEqual([20, false]);
+  socket.emit("close");
 });
 
 test.each([
@@ -52,6 +53,18 @@ test.each([
   expect(socket.destroy).not.toHaveBeenCalled();
   vi.advanceTimersByTime(TIMING.checkMs + TIMING.idleMs + TIMING.timeoutMs);
   expect(socket.destroy).toHaveBeenCalled();
+  socket.emit("close");
+});
+
+test("connections share one timer, which ends with the last of them", () => {
+  const sockets = [new EventEmitter(), new EventEmitter()];
+  for (const socket of sockets) keepAlive({ ping: () => true }, socket, TIMING);
+  const counts = sockets.map((socket) => {
+    const count = vi.getTimerCount();
+    socket.emit("close");
+    return count;
+  });
+  expect([...counts, vi.getTimerCount()]).toEqual([1, 1, 0]);
 });
 
 test("Node still reports the bytes of an unfinished write", async () => {

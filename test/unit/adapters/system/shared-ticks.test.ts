@@ -15,26 +15,26 @@ function timesOf(periodsMs: number[], gapMs = 0) {
   return { running, times };
 }
 
-test("periods end at the nearest tick, unless they are no whole number of ticks", () => {
-  const { times } = timesOf([200, 250, 250, 470], 20);
+test("periods end together, unless they are no whole number of ticks", () => {
+  const { times } = timesOf([250, 250, 500, 470], 60);
   vi.advanceTimersByTime(500);
-  expect(times).toEqual([[200, 400], [250, 500], [300, 550], [530]]);
+  expect(times).toEqual([[250, 500], [250, 500], [500], [650]]);
 });
 
-test("after a stall, a timer runs once", () => {
-  const { times } = timesOf([250]);
-  vi.setSystemTime(10_000);
-  vi.advanceTimersByTime(300);
-  expect(times).toEqual([[10_050, 10_300]]);
+test("after a stall, each timer that is due runs once", () => {
+  const { times } = timesOf([250, 500, 2_000]);
+  vi.setSystemTime(1_000);
+  vi.advanceTimersByTime(375);
+  expect(times).toEqual([[1_125, 1_250], [1_125], []]);
 });
 
 test("the interval ends with the last timer", () => {
-  const { running, times } = timesOf([50, 100]);
+  const { running, times } = timesOf([125, 250]);
   expect(vi.getTimerCount()).toBe(1);
   running[0].cancel();
   running[0].cancel();
-  vi.advanceTimersByTime(100);
-  expect(times).toEqual([[], [100]]);
+  vi.advanceTimersByTime(250);
+  expect(times).toEqual([[], [250]]);
   running[1].cancel();
   expect(vi.getTimerCount()).toBe(0);
 });

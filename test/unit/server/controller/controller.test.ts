@@ -230,6 +230,8 @@ async function brokerOfVeryMany() {
   return { only, ledCount };
 }
 
+const TICK_MS = 125;
+
 describe("the first controller of a cluster", () => {
   it("writes version, cluster id and min.insync.replicas before anything else", async () => {
     start({ "min.insync.replicas": "3" });
@@ -438,7 +440,7 @@ describe("fencing", () => {
       await settle();
     }
     expect(fenced(1)).toBe(false);
-    await run(100, only);
+    await run(TICK_MS, only);
     expect(ledCount()).toBe(21_000);
   });
 
@@ -456,7 +458,7 @@ describe("fencing", () => {
     log.fall();
     log.lead();
     await settle();
-    await run(100, only);
+    await run(TICK_MS, only);
     expect(ledCount()).toBe(21_000);
   });
 });

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { startCluster } from "../../src/testing/index.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { RawClient, rawBatch } from "../../tools/support/raw-client.ts";
+import { RawKafkaClient } from "../../tools/support/raw-kafka-client.ts";
 
 const TIMEOUT_MS = 90_000;
 
@@ -104,5 +105,30 @@ it("a producer continues after its cluster was wiped", { timeout: TIMEOUT_MS }, 
     expect([await write(), await write()]).toEqual(["0", "1"]);
   } finally {
     await old.disconnect();
+  }
+});
+
+it("other records under a used sequence are no retry", { timeout: TIMEOUT_MS }, async () => {
+  const name = "reused";
+  await createTopic(name, [1]);
+  await send(name);
+  const raw = new RawKafkaClient(cluster.portsOf(1).kafkaPort);
+  /** Returns the error code, or else the offset. Each batch has new timestamps. */
+  const produce = async (baseSequence: number, value: string) => {
+    const began = Date.now();
+    await eventually("the clock moves", () => Date.now() > began);
+    const records = rawBatch([{ value }], { producerId: 999, producerEpoch: 0, baseSequence });
+    const topicData = [{ name, partitionData: [{ index: 0, records }] }];
+    const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData };
+    const [answer] = (await raw.ask("Produce", 9, request)).responses[0].partitionResponses;
+    return answer.errorCode === 0 ? answer.baseOffset : `error ${answer.errorCode}`;
+  };
+  try {
+    expect([await produce(32, "b"), await produce(32, "b")]).toEqual([1, 1]);
+    expect(await produce(32, "a")).toBe("error 45");
+    for (let sequence = 33; sequence < 40; sequence++) await produce(sequence, "later");
+    expect([await produce(33, "a"), await produce(39, "later")]).toEqual(["error 45", 8]);
+  } finally {
+    raw.socket.destroy();
   }
 });

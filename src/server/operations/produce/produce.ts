@@ -29,6 +29,7 @@ import { BatchValidator } from "./batch-validator.ts";
 import { CommitGate } from "./commit-gate.ts";
 import { InFlightLimit } from "./in-flight-limit.ts";
 import type { Admitted, ProduceOne, ProduceResult, ProduceTransaction } from "./produce-api.ts";
+import { hasOtherRecords, reusedSequence } from "./retry-check.ts";
 import { WaitingBatches } from "./waiting-batches.ts";
 
 export interface ProduceServiceOptions {
@@ -455,15 +456,23 @@ export class ProduceService {
   #repeated(
     leader: LeaderReplica,
     one: ProduceOne,
-    { header }: Batch,
+    batch: Batch,
     { baseOffset, lastOffset }: DuplicateBatch,
     startedMs: number,
   ): Promise<ProduceResult> {
     const placed = { leader, one, baseOffset, endOffset: lastOffset + 1, startedMs };
     const stamps = leader.config.messageTimestampType === "LogAppendTime";
-    const written = stamps ? leader.log.producers.get(header.producerId)?.batches : undefined;
-    const first = written?.find((batch) => batch.baseOffset === baseOffset);
-    return this.#wait({ ...placed, logAppendTimeMs: first?.timestamp ?? NONE });
+    const written = stamps ? leader.log.producers.get(batch.header.producerId)?.batches : undefined;
+    const first = written?.find((each) => each.baseOffset === baseOffset);
+    // A batch before the last five cannot be compared, and this producer's sequence has just been upset.
+    if (baseOffset < 0 && this.#isOfAnotherCluster(one, batch)) throw reusedSequence(batch);
+    const result = this.#wait({ ...placed, logAppendTimeMs: first?.timestamp ?? NONE });
+    // The SDK reuses no sequence, and an admitted batch is not stored as it was sent.
+    if (baseOffset < 0 || one.refuseForgotten === true || one.admit !== undefined) return result;
+    const compared = hasOtherRecords(this.#ports, leader.log, baseOffset, batch);
+    return Promise.all([result, compared]).then(([acknowledged, isOther]) =>
+      isOther ? this.#failed(leader, one, reusedSequence(batch)) : acknowledged,
+    );
   }
 
   #wait(placed: PlacedProduce): Promise<ProduceResult> {

@@ -1,7 +1,8 @@
 /**
  * The members whose client has closed its connection, and which asked to leave in that case. Such a
  * member is removed after a short time in which another member, a witness, stayed connected. A proxy
- * that goes down leaves no witness, in whatever order it closes the connections.
+ * that goes down leaves no witness, in whatever order it closes the connections, because only a member
+ * whose own closing is reported can be one.
  */
 import { DeadlineQueue, type Timed } from "../coordinator/deadline-queue.ts";
 
@@ -22,9 +23,17 @@ export interface Disconnected {
   readonly memberIds: readonly string[];
 }
 
+/** Whether it would be reported if the member's client closed its connection. */
+export type IsWatched = (groupId: string, memberId: string) => boolean;
+
 export class DisconnectedMembers {
   readonly #byGroup = new Map<string, WatchedGroup>();
   readonly #deadlines = new DeadlineQueue<WatchedGroup>();
+  readonly #isWatched: IsWatched;
+
+  constructor(isWatched: IsWatched) {
+    this.#isWatched = isWatched;
+  }
 
   get nextDeadlineMs(): number {
     return this.#deadlines.nextMs;
@@ -58,6 +67,7 @@ export class DisconnectedMembers {
     const group = this.#byGroup.get(groupId);
     if (group === undefined || memberId === "") return;
     if (group.witnesses.has(memberId) || group.disconnected.has(memberId)) return;
+    if (!this.#isWatched(groupId, memberId)) return;
     group.witnesses.set(memberId, nowMs);
     this.#schedule(group);
   }

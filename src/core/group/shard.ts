@@ -41,7 +41,7 @@ import { type ClassicGroups, ConsumerGroups } from "./consumer/consumer-groups.t
 import type { ConsumerEnvironment } from "./consumer/environment.ts";
 import type { ConsumerGroup } from "./consumer/group.ts";
 import { commitRefusal, fetchRefusal, offsetOwner } from "./consumer/offsets.ts";
-import { type Disconnected, DisconnectedMembers } from "./disconnected-members.ts";
+import { type Disconnected, DisconnectedMembers, type IsWatched } from "./disconnected-members.ts";
 import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
@@ -71,6 +71,7 @@ export interface ShardConfig extends MembershipConfig, OffsetsConfig {
 
 export class GroupShard implements StateMachine {
   readonly proposals: ProposalQueue<Answer>;
+  isWatched: IsWatched = () => false;
   readonly #config: ShardConfig;
   readonly #consumers: ConsumerGroups | undefined;
   readonly #membership: Membership;
@@ -78,7 +79,7 @@ export class GroupShard implements StateMachine {
   readonly #groups = new GroupTable();
   readonly #kinds: GroupKind[] = [];
   readonly #deadlines = new DeadlineQueue<Session | Group>();
-  readonly #disconnected = new DisconnectedMembers();
+  readonly #disconnected = new DisconnectedMembers((...member) => this.isWatched(...member));
   readonly #rebalancing = new Set<string>();
   #rebalancedCount = 0;
 

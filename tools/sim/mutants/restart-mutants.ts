@@ -54,6 +54,14 @@ export const RESTART_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "unwatched-member-is-a-witness",
+    file: "src/core/group/disconnected-members.ts",
+    find: "    if (!this.#isWatched(groupId, memberId)) return;\n",
+    replace: "",
+    scenario: "mixed-members-behind-a-proxy",
+    seeds: "cluster",
+  },
+  {
     name: "witness-counts-after-its-disconnection",
     file: "src/core/group/disconnected-members.ts",
     find: "group.witnesses.delete(memberId);\n    if (",

@@ -23,6 +23,7 @@ import { createGroups, type GroupKindsOptions } from "./group-kinds.ts";
 export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
   readonly onShareGroups?: (() => void) | undefined;
   readonly onRebalancing: (groupId: string) => void;
+  readonly isWatched: GroupShard["isWatched"];
   /** Returns undefined if the topic does not exist. */
   readonly topicIdOf: (topic: string) => TopicId | undefined;
 }
@@ -43,9 +44,9 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   #working = false;
 
   constructor(ports: Ports, context: ShardContext, options: GroupCoordinatorShardOptions) {
-    const { config } = options;
+    const { config, isWatched } = options;
     super(ports, context, {
-      createMachine: () => createGroups(ports, options),
+      createMachine: () => Object.assign(createGroups(ports, options), { isWatched }),
       appendLingerMs: config.appendLingerMs,
       compression: config.offsetsTopicCompression,
       loadBufferBytes: config.offsetsLoadBufferBytes,

@@ -118,6 +118,7 @@ export class GroupCoordinator implements GroupApi {
           image,
           onShareGroups: options.onShareGroups,
           onRebalancing: (groupId) => this.#notifyWatchers(groupId),
+          isWatched: (groupId, memberId) => this.#isWatched(groupId, memberId),
           topicIdOf: (topic) => image().topicIds.get(topic),
         }),
     });
@@ -376,9 +377,13 @@ export class GroupCoordinator implements GroupApi {
         this.#watchers.delete(groupId);
       }
       // The end of an old connection may be noticed long after the member has opened another.
-      if (hasClientClosed && memberId !== undefined && ![...watchers.values()].includes(memberId))
+      if (hasClientClosed && memberId !== undefined && !this.#isWatched(groupId, memberId))
         shard()?.onDisconnected(groupId, memberId);
     };
+  }
+
+  #isWatched(groupId: string, memberId: string): boolean {
+    return [...(this.#watchers.get(groupId)?.values() ?? [])].includes(memberId);
   }
 
   /** The shard of a group, for the calls of other kinds of group. It may still be loading. */

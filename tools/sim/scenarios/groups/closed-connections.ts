@@ -128,6 +128,33 @@ const proxy = scenario(
   },
 );
 
+const mixed = scenario(
+  "mixed-members-behind-a-proxy",
+  "a proxy closes a default member's connection and then that of one with a timeout; neither is removed",
+  SHAPE,
+  async (script) => {
+    const members = [
+      await join(script, "one"),
+      await join(script, "two", { sessionTimeoutMs: 45_000 }),
+    ];
+    await script.wait(6_000);
+    const heals: (() => void)[] = [];
+    for (const { events, links } of members) {
+      events.length = 0;
+      heals.push(script.cluster.network.cut(links, "reset"));
+      await script.wait(200);
+    }
+    await script.wait(10_000);
+    for (const heal of heals) heal();
+    await script.wait(8_000);
+    script.expectEqual(
+      "rebalances",
+      members.flatMap(({ events }) => events),
+      [],
+    );
+  },
+);
+
 export const CLOSED_CONNECTION_SCENARIOS: readonly Scenario[] = [
   death("classic"),
   death("consumer"),
@@ -137,4 +164,5 @@ export const CLOSED_CONNECTION_SCENARIOS: readonly Scenario[] = [
   patience("with-timeout", () => ({ sessionTimeoutMs: 45_000 })),
   restart,
   proxy,
+  mixed,
 ];

@@ -145,3 +145,53 @@ test("a transaction's offsets do not reach a later topic of the same name", asyn
     await expect(committing).rejects.toThrow(/aborted: .*topic orders has the id/);
   });
 });
+
+test("a spare member reads a topic from its beginning that it never saw before the wipe", async () => {
+  await simulate({ ...cluster, topics: [] }, async (sim) => {
+    const values: string[] = [];
+    const spare = await memberOf(sim, { groupProtocol: "consumer" }, { pattern: "ord.*" }, values);
+    await wipe(sim);
+    await sim.runFor(20_000);
+    expect(values).toEqual(["new"]);
+    await spare.close();
+  });
+});
+
+/** A classic member holds a message while its topic is created again, and its fetcher has noticed. */
+async function withOldMessage(check: (parts: object) => Promise<void>) {
+  await simulate(cluster, async (sim) => {
+    for (const value of ["first", "old"]) await send(sim, value);
+    const options = { groupId: "g", autoOffsetReset: "earliest", enableAutoCommit: false };
+    await using consumer = new Consumer({ ...sim.clientOptions, ...options });
+    await using producer = new Producer({ ...sim.clientOptions, transactionalId: "t" });
+    await using admin = new Admin(sim.clientOptions);
+    await consumer.subscribe({ topics: [topic] });
+    const messages = consumer.messages();
+    for (const _ of [0, 1]) await messages.next();
+    await admin.deleteTopics([topic]);
+    await admin.createTopics([{ name: topic, partitions: 1 }]);
+    for (const value of ["new", "newer"]) await send(sim, value);
+    await sim.until(() => consumer.position({ topic, partition: 0 }) === 0);
+    await check({ consumer, producer, messages, offsets: [{ topic, partition: 0, offset: 2 }] });
+  });
+}
+
+test("a seek back to an old message starts the new topic from its beginning", () =>
+  withOldMessage(async ({ consumer, messages }) => {
+    consumer.seek({ topic, partition: 0, offset: 1 });
+    expect(String((await messages.next()).value.value)).toBe("new");
+    consumer.seek({ topic, partition: 0, offset: 1 });
+    expect(String((await messages.next()).value.value)).toBe("newer");
+  }));
+
+test("the commit of an old message is refused", () =>
+  withOldMessage(async ({ consumer, offsets }) => {
+    await expect(consumer.commit(offsets)).rejects.toMatchObject({ code: "UNKNOWN_TOPIC_ID" });
+  }));
+
+test("so is a transaction's, with a late copy of the group's metadata", () =>
+  withOldMessage(async ({ consumer, producer, offsets }) => {
+    const group = { ...consumer.groupMetadata() };
+    const committing = producer.transaction((tx) => tx.sendOffsets(offsets, group));
+    await expect(committing).rejects.toThrow(/aborted: .*topic orders has the id/);
+  }));

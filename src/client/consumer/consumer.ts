@@ -32,7 +32,7 @@ import { Deliveries } from "./core/unacknowledged.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ConsumerDriver } from "./driver.ts";
 import { GroupDriver } from "./group/driver.ts";
-import { noteTopicIds } from "./group/metadata.ts";
+import { forgetTopicIds, noteTopicIds } from "./group/metadata.ts";
 import type { RebalanceCallbacks } from "./group/rebalance-steps.ts";
 import { Iterators } from "./iterators.ts";
 import { type MessageBatch, MessageReader } from "./message-reader.ts";
@@ -226,13 +226,21 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     return this.#driver.core.states().map(({ partition, topic }) => ({ topic, partition }));
   }
 
-  /** Moves a partition's position. Records that were fetched and not delivered are dropped. */
+  /**
+   * Moves a partition's position. Records that were fetched and not delivered are dropped. If the topic
+   * was created again since the last message, an offset stands for the new topic's beginning.
+   */
   seek(target: TopicPartition & { readonly offset: StartOffset }): void {
     checkTopicPartition("target", target);
     checkStart(target.offset);
     const state = this.#state(target);
     this.#deliveries.forget(state);
-    this.#driver.core.seek(state, target.offset);
+    const { deliveredTopicId, failed, topicId } = state;
+    // A failed partition has reported the new topic, so the application knows which one it means.
+    if (failed) state.deliveredTopicId = "";
+    const isReplaced = !failed && deliveredTopicId !== "" && deliveredTopicId !== topicId;
+    const isOutdated = isReplaced && typeof target.offset === "number";
+    this.#driver.core.seek(state, isOutdated ? "beginning" : target.offset);
     this.#driver.touch();
   }
 
@@ -318,7 +326,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       // The leader epoch is unknown for an offset that has not been read.
       const isRead = state?.position !== undefined && offset <= state.position;
       const leaderEpoch = isRead ? state.consumedEpoch : NONE;
-      const topicId = state?.topicId ?? "";
+      const topicId = state?.deliveredTopicId || (state?.topicId ?? "");
       return { state, commit: { topic, topicId, partition, offset, leaderEpoch, metadata } };
     });
     await group.offsets.commit(commits.map(({ commit }) => commit));
@@ -350,8 +358,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const group = this.#group;
     if (group === undefined || group.core.member.generationId === NONE) return undefined;
     const metadata = group.metadata(group.core.member);
-    const states = this.#driver.core.states().filter(({ isTopicGuessed }) => !isTopicGuessed);
-    noteTopicIds(metadata, states);
+    noteTopicIds(this, metadata, this.#driver.core.states());
     return metadata;
   }
 
@@ -457,6 +464,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     else if (group !== undefined) await this.#commitLast(group, leftMs);
     this.#closed = true;
     this.#group?.close();
+    forgetTopicIds(this);
     this.#driver.close();
     this.#cluster.close();
     // Wakes an `assign` that is still waiting for an offset.

@@ -462,6 +462,7 @@ function recordDelivery(delivery: Delivery, span: Span<unknown, unknown>, from: 
   delivery.from = from;
   delivery.epochBefore = state.consumedEpoch;
   state.consumedEpoch = batch.header.leaderEpoch;
+  state.deliveredTopicId = state.topicId;
 }
 
 /** Prefixes the error with the batch's partition and offset, unless it already has them. */

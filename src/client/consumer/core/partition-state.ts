@@ -70,6 +70,8 @@ export class PartitionState {
   topicId = "";
   /** True while `topicId` comes from metadata only and no fetch has confirmed it. */
   isTopicGuessed = false;
+  /** Id of the topic of the last delivered message; "" if there is none. The application's offsets refer to it. */
+  deliveredTopicId = "";
   leader: BrokerId = NONE;
   leaderEpoch: LeaderEpoch = NONE;
   leaderSuspect = false;

@@ -5,6 +5,13 @@ const TOPICS_COUNT = 100_000;
 
 export class FirstTopicIds {
   readonly #ids = new Map<string, string>();
+  #clusterId = "";
+
+  /** Notes the id, unless it has one. Returns whether that is another, so that every topic is new. */
+  seeCluster(id: string): boolean {
+    this.#clusterId ||= id;
+    return id !== "" && id !== this.#clusterId;
+  }
 
   /** Notes the id, unless the name has one. Returns whether the name first had another. */
   see(name: string, id: string): boolean {

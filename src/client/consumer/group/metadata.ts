@@ -15,18 +15,38 @@ export interface GroupMetadata {
 interface ReadPartition {
   readonly topic: string;
   readonly partition: number;
-  readonly topicId: string;
+  readonly deliveredTopicId: string;
 }
 
 /** The ids by `topic/partition`. They keep a transaction's offsets from a later topic of that name. */
 const TOPIC_IDS = new WeakMap<object, ReadonlyMap<string, string>>();
+/** What each open consumer has returned last. It stands in for a copy. */
+const LATEST = new Map<object, GroupMetadata>();
 
-export function noteTopicIds(group: GroupMetadata, partitions: readonly ReadPartition[]): void {
-  const ids = partitions.map((each) => [`${each.topic}/${each.partition}`, each.topicId] as const);
+export function noteTopicIds(
+  consumer: object,
+  group: GroupMetadata,
+  partitions: readonly ReadPartition[],
+): void {
+  const ids = partitions.map(
+    (each) => [`${each.topic}/${each.partition}`, each.deliveredTopicId] as const,
+  );
   TOPIC_IDS.set(group, new Map(ids));
+  LATEST.set(consumer, group);
 }
 
-/** "" unless `group` came from `groupMetadata()` of a consumer that was reading the partition. */
-export function notedTopicId(group: object, topic: string, partition: number): string {
-  return TOPIC_IDS.get(group)?.get(`${topic}/${partition}`) ?? "";
+export function forgetTopicIds(consumer: object): void {
+  LATEST.delete(consumer);
+}
+
+/** "" unless `group` is that of a consumer in this process, which has delivered from the partition. */
+export function notedTopicId(
+  group: { readonly memberId?: string | undefined },
+  topic: string,
+  partition: number,
+): string {
+  const noted = TOPIC_IDS.has(group)
+    ? group
+    : [...LATEST.values()].find(({ memberId }) => memberId === group.memberId);
+  return (noted && TOPIC_IDS.get(noted)?.get(`${topic}/${partition}`)) ?? "";
 }

@@ -210,9 +210,11 @@ export class RebalanceSteps {
     if (this.#options.autoOffsetReset !== "latest") return new Set();
     const names = [...new Set(offsets.flatMap(({ offset, topic }) => (offset < 0 ? topic : [])))];
     const { requestTimeoutMs: timeoutMs } = cluster.options;
+    if (names.length === 0) return new Set();
     // The cache may still describe the earlier topic.
-    if (names.length > 0)
-      await cluster.refresh(names, { allowAutoTopicCreation: false, signal, timeoutMs });
+    const options = { allowAutoTopicCreation: false, signal, timeoutMs };
+    const { clusterId } = await cluster.refresh(names, options);
+    if (firstTopicIds.seeCluster(clusterId)) return new Set(names);
     return new Set(
       names.filter((name) => firstTopicIds.see(name, cluster.cache.topic(name)?.id ?? "")),
     );

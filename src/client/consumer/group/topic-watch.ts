@@ -139,6 +139,7 @@ export class TopicWatch {
         { timeoutMs: this.#cluster.options.requestTimeoutMs, signal, hedge: true },
       );
       this.#cluster.remember(response);
+      this.#options.firstTopicIds.seeCluster(response.clusterId);
       for (const { error, id, name } of response.topics) {
         if (error === null) this.#see(name, id, counts);
         else refusals.set(name, errorFrom(error));

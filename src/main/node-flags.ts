@@ -7,8 +7,9 @@ import { spawnSync } from "node:child_process";
  * costs a collection every 6 MB and a third of the CPU. With this flag V8 plans for a heap of 256 MB
  * and frees young buffers by scavenging. The flag reserves no memory.
  *
- * `--max-semi-space-size`: a larger young generation is no faster here and stays resident (60 MB in
- * three idle brokers).
+ * `--max-semi-space-size`: the requests in flight should end before their second scavenge, which would
+ * move them and their buffers to the old generation. Newer versions of Node allow far more, which
+ * would stay resident.
  *
  * `--no-allocation-site-pretenuring`: after many small batches, V8 starts to allocate some objects
  * directly in the old generation. The buffers of large batches then stay until a full collection,
@@ -20,7 +21,7 @@ import { spawnSync } from "node:child_process";
  */
 export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
-  "--max-semi-space-size=4",
+  "--max-semi-space-size=16",
   "--no-allocation-site-pretenuring",
   "--no-parallel-scavenge",
   "--no-concurrent-array-buffer-sweeping",

@@ -4,6 +4,8 @@
  */
 const BUFFER_BYTES = 8 * 1024;
 const SHARED_BYTES_MAX = 2 * 1024;
+const ENCODER = new TextEncoder();
+const ENCODED = new Uint8Array(SHARED_BYTES_MAX);
 
 export class SmallBuffers {
   #buffer = new ArrayBuffer(0);
@@ -20,5 +22,11 @@ export class SmallBuffers {
     this.#usedBytes += size;
     copy.set(size === source.length ? source : source.subarray(0, size));
     return copy;
+  }
+
+  /** As `copy`, for the UTF-8 of `text`. */
+  encode(text: string): Uint8Array {
+    const { read, written } = ENCODER.encodeInto(text, ENCODED);
+    return read === text.length ? this.copy(ENCODED, written) : ENCODER.encode(text);
   }
 }

@@ -2,16 +2,16 @@
  * Small JSON values with their own CRC-32C. LevelDB does not verify what it reads, and a flipped
  * bit in a log start or a truncation intent must not be accepted as a valid number.
  */
-import { readUint32, text, utf8, writeInt32 } from "../../../core/base/bytes.ts";
+import { readUint32, text, writeInt32 } from "../../../core/base/bytes.ts";
+import { SmallBuffers } from "../../../core/base/small-buffers.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
 
 const CRC_BYTES = 4;
+const BUFFERS = new SmallBuffers();
 
 export function encodeChecked(value: unknown, crc32c: Crc32c): Uint8Array {
-  const body = utf8(JSON.stringify(value));
-  const out = new Uint8Array(CRC_BYTES + body.length);
-  out.set(body, CRC_BYTES);
-  writeInt32(out, 0, crc32c(body));
+  const out = BUFFERS.encode(" ".repeat(CRC_BYTES) + JSON.stringify(value));
+  writeInt32(out, 0, crc32c(out.subarray(CRC_BYTES)));
   return out;
 }
 

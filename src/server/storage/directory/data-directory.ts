@@ -36,8 +36,6 @@ const LOCK_RETRY_MS = 100;
 
 /** Enough to keep the thread pool busy while some wait for a write of the states. */
 const OVERFLOW_WRITES_COUNT = 32;
-/** They must keep up with the journal, but leave it some of the pool's eight threads. */
-const BACKGROUND_WRITES_COUNT = 6;
 /** Each takes a file descriptor, to sync the parent directory. */
 const CREATIONS_COUNT = 128;
 
@@ -55,7 +53,6 @@ export class DataDirectory implements LogDirectory {
   readonly journal: Journal;
   readonly drive: DriveHealth;
   readonly overflowWrites = new Semaphore(OVERFLOW_WRITES_COUNT);
-  readonly backgroundWrites = new Semaphore(BACKGROUND_WRITES_COUNT);
   isStoringJournal = false;
   /** Limits how many directories of new replicas are made at once. */
   readonly creations = new Semaphore(CREATIONS_COUNT);

@@ -14,6 +14,7 @@
  *   clean-shutdown                           broker epoch of a clean shutdown
  */
 import { text, utf8 } from "../../../core/base/bytes.ts";
+import { SmallBuffers } from "../../../core/base/small-buffers.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerEpoch, Offset } from "../../../core/model/ids.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
@@ -43,6 +44,7 @@ const LOAD_ENTRIES_COUNT = 1_000;
 const LOADS_AT_ONCE_COUNT = 4;
 const FORGOTTEN_AT_ONCE_COUNT = 8_192;
 const LOAD_BYTES = 1024 * 1024;
+const KEYS = new SmallBuffers();
 
 export interface LogCut {
   /** Everything at and above this offset is to be deleted. */
@@ -306,13 +308,14 @@ export class ReplicaStates {
     this.#unsavedHighWatermarks.set(replica, offset);
   }
 
-  async flushHighWatermarks(): Promise<void> {
+  /** Writes the high watermarks that have waited longest. Default: all. */
+  async flushHighWatermarks(mostCount: number = Number.POSITIVE_INFINITY): Promise<void> {
     if (this.#unsavedHighWatermarks.size === 0) return;
     const changes: StateChange[] = [];
     for (const [replica, offset] of this.#unsavedHighWatermarks) {
-      changes.push({ type: "high-watermark", replica, offset });
+      this.#unsavedHighWatermarks.delete(replica);
+      if (changes.push({ type: "high-watermark", replica, offset }) >= mostCount) break;
     }
-    this.#unsavedHighWatermarks.clear();
     await this.commit(changes);
   }
 
@@ -470,7 +473,7 @@ export class ReplicaStates {
   #operations(change: StateChange): readonly WriteOperation[] {
     const { replica } = change;
     const state = `s/${replica}/`;
-    const remove = (key: string): WriteOperation => ({ type: "delete", key: utf8(key) });
+    const remove = (key: string): WriteOperation => ({ type: "delete", key: KEYS.encode(key) });
     switch (change.type) {
       case "head":
         return [this.#put(`${state}head`, change.head)];
@@ -508,7 +511,7 @@ export class ReplicaStates {
   }
 
   #put(key: string, value: unknown): WriteOperation {
-    return { type: "put", key: utf8(key), value: encodeChecked(value, this.#options.crc32c) };
+    return { type: "put", key: KEYS.encode(key), value: encodeChecked(value, this.#options.crc32c) };
   }
 
   #apply(change: StateChange): void {

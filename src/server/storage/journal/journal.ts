@@ -90,7 +90,7 @@ interface Round {
 }
 
 export class Journal {
-  /** Called when a file has filled up and the journal is more than half full. */
+  /** Called when a file has filled up and the journal is crowded. */
   onCrowded: () => void = () => undefined;
   readonly #ports: Ports;
   readonly #options: JournalOptions;
@@ -182,6 +182,12 @@ export class Journal {
   /** Whether the journal takes batches. While it does not, logs write to their segments. */
   get hasSpace(): boolean {
     return this.#load() < this.#maxBytes;
+  }
+
+  /** 0 until the oldest files must be emptied, and 1 when the journal is full. */
+  get pressure(): number {
+    const share = this.hasSpace ? this.#load() / this.#maxBytes : 1;
+    return Math.max(0, (share - CROWDED_SHARE) / (1 - CROWDED_SHARE));
   }
 
   /** Replaces the limit that the journal was opened with. The size of its files stays the same. */
@@ -284,7 +290,7 @@ export class Journal {
 
   /**
    * Yields the replicas that should write their batches to their segments: those in the oldest
-   * files, for as long as the journal is more than half full or those files are too old.
+   * files, for as long as the journal is crowded or those files are too old.
    */
   *overdue(): Generator<string, void, undefined> {
     const isOld = ({ oldestMs }: FileUse): boolean => this.#isOld(oldestMs);
@@ -343,7 +349,7 @@ export class Journal {
   }
 
   #isCrowded(): boolean {
-    return this.#load() > this.#maxBytes * CROWDED_SHARE;
+    return this.#load() > CROWDED_SHARE * this.#maxBytes;
   }
 
   #isOld(writtenMs: number): boolean {

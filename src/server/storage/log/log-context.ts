@@ -37,8 +37,6 @@ export interface LogDirectory {
   readonly journal: Journal;
   /** Limits the appends that go to their segment because the journal is full. */
   readonly overflowWrites: Semaphore;
-  /** Limits the writes to segments that no client waits for. */
-  readonly backgroundWrites: Semaphore;
   /** One of the logs is moving its journaled batches to its segment in the background. */
   isStoringJournal: boolean;
   /** Free space is below the reserve: nothing may be appended. */

@@ -20,8 +20,15 @@ import { TableSweeper } from "./table-sweeper.ts";
 const TICK_MS = 1_000;
 /** Idle logs and databases are checked once in this many ticks. */
 const SLOW_TICKS_COUNT = 5;
+/** A tick stores this many high watermarks, or more if the rest would wait for over five seconds. */
+const WATERMARKS_COUNT = 256;
 /** How many logs leave the journal, or are marked clean, at once. They share the fsync of their states. */
 const LOGS_AT_ONCE_COUNT = 32;
+/**
+ * So few leave threads of the pool to the writes that clients wait for. More join as the journal fills,
+ * because the clients would otherwise wait for space.
+ */
+const RELIEVING_LEAST_COUNT = 6;
 /** How long a graceful shutdown drains the journals. The next start reads what is left. */
 const DRAIN_MS = 1_000;
 
@@ -93,6 +100,7 @@ export class LogMaintenance {
 
   async #work(): Promise<void> {
     const slow = this.#ticksCount++ % SLOW_TICKS_COUNT === 0;
+    const watermarksCount = Math.max(WATERMARKS_COUNT, this.#slots.size / SLOW_TICKS_COUNT);
     this.#shared.tailBudget.trimIdle();
     this.#shared.readAhead.trimIdle();
     this.#shared.checked.tick();
@@ -109,7 +117,7 @@ export class LogMaintenance {
         // If this fails for lack of space, the next tick retries. Each failed write of the states
         // would force a reopening.
         await (directory.full ? marked.catch(() => undefined) : marked);
-        if (!directory.full) await directory.states.flushHighWatermarks();
+        if (!directory.full) await directory.states.flushHighWatermarks(watermarksCount);
       } catch (error) {
         this.#failDirectory(directory, error);
       }
@@ -139,17 +147,25 @@ export class LogMaintenance {
 
   /** Keeps space free in the journals. It may take longer than a tick, so no tick waits for it. */
   async #relieveJournals(): Promise<void> {
-    for (const directory of this.#directories) {
-      const overdue = directory.journal.overdue();
-      const worker = async (): Promise<void> => {
-        for (const key of overdue) {
-          if (this.#closed || directory.full) return;
-          // The batches of a log that is offline or not open stay in the journal until it is loaded.
-          await this.#slots.get(key)?.log?.relieveJournal();
-        }
-      };
-      await Promise.all(Array.from({ length: LOGS_AT_ONCE_COUNT }, worker));
+    for (const directory of this.#directories) await this.#relieveJournal(directory);
+  }
+
+  async #relieveJournal(directory: DataDirectory): Promise<void> {
+    const { journal } = directory;
+    const running = new Set<Promise<void>>();
+    let onEnded = (): void => undefined;
+    for (const key of journal.overdue()) {
+      if (this.#closed || directory.full) break;
+      // The batches of a log that is offline or not open stay in the journal until it is loaded.
+      const relieved = this.#slots.get(key)?.log?.relieveJournal();
+      if (relieved === undefined) continue;
+      running.add(relieved);
+      void relieved.finally(() => running.delete(relieved) && onEnded());
+      while (running.size >= Math.max(RELIEVING_LEAST_COUNT, journal.pressure * LOGS_AT_ONCE_COUNT)) {
+        await new Promise<void>((resolve) => (onEnded = resolve));
+      }
     }
+    await Promise.all(running);
   }
 
   /** Takes all logs of a directory offline, because its states or marks cannot be written. */

@@ -58,6 +58,10 @@ export class ReplicaSlots {
     return this.#slots.get(key);
   }
 
+  get size(): number {
+    return this.#slots.size;
+  }
+
   values(): Iterable<ReplicaSlot> {
     return this.#slots.values();
   }

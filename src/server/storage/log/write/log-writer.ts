@@ -421,9 +421,7 @@ export class LogWriter {
     const sync =
       syncsAlways || journaled.length > 0 || isStrict(this.#state.config) || this.#flushes.isDue;
     const startedMs = ports.clock.monotonicMs();
-    const write = (): Promise<void> =>
-      pool.append(segment.path, operations, { sync, create: true });
-    await (journaledCount === undefined ? write() : directory.backgroundWrites.run(write));
+    await pool.append(segment.path, operations, { sync, create: true });
     directory.journal.release(key, end);
     if (this.#health.failure !== undefined) return;
     observeWrite(ports, startedMs, sync);

@@ -18,6 +18,8 @@ import { spawnSync } from "node:child_process";
  * `--no-parallel-scavenge` and `--no-concurrent-array-buffer-sweeping`: a scavenge takes about half
  * a millisecond, which is too short to share with other threads. The event loop would wait for
  * them, and they have a low priority (`v8-threads.ts`).
+ *
+ * `--no-memory-reducer`: see `resting-heap.ts`.
  */
 export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
@@ -25,6 +27,7 @@ export const NODE_FLAGS: readonly string[] = [
   "--no-allocation-site-pretenuring",
   "--no-parallel-scavenge",
   "--no-concurrent-array-buffer-sweeping",
+  "--no-memory-reducer",
 ];
 
 const CHECK_TIMEOUT_MS = 10_000;

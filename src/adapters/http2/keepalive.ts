@@ -15,11 +15,14 @@ export interface KeepaliveTiming {
   readonly timeoutMs: number;
 }
 
+/** A side that receives sends a ping once it has written nothing for this long. */
+const UNWRITTEN_MS = 1_000;
+
 /** `socket` is the session's own. Node keeps it open after `session.destroy()` until the peer reads. */
 export function keepAlive(session: Http2Session, socket: Socket, timing: KeepaliveTiming): void {
   const { checkMs, idleMs, timeoutMs } = timing;
   let before = trafficOf(socket);
-  let silentMs = 0;
+  let [silentMs, unwrittenMs] = [0, 0];
   const ping = (): void => {
     if (session.destroyed) return;
     session.ping((error) => {
@@ -31,9 +34,10 @@ export function keepAlive(session: Http2Session, socket: Socket, timing: Keepali
     const now = trafficOf(socket);
     // Node does not read while a write is unfinished, but only a live peer lets that write advance.
     const hasTaken = before.unsentBytes > 0 && now.unsentBytes !== before.unsentBytes;
+    unwrittenMs = now.writtenBytes === before.writtenBytes ? unwrittenMs + checkMs : 0;
     if (hasTaken || now.readBytes !== before.readBytes) {
       silentMs = 0;
-      if (!hasTaken && now.writtenBytes === before.writtenBytes) ping();
+      if (!hasTaken && unwrittenMs >= UNWRITTEN_MS) ping();
     } else {
       silentMs += checkMs;
       if (silentMs >= idleMs + timeoutMs) {

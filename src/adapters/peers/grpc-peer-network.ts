@@ -2,7 +2,7 @@
  * Streams between brokers over gRPC, with one bidirectional call for each stream. The calls to a peer
  * share an HTTP/2 connection, but replication has its own. The timeouts are chosen for fast failure
  * detection. A refused or broken connection ends its streams at once, and an unresponsive peer is
- * detected up to a second after the keepalive timeout.
+ * detected up to 1.5 s after the keepalive timeout.
  */
 import {
   type ChannelOptions,
@@ -49,8 +49,8 @@ const CLOSE_GRACE_MS = 1_000;
 const MESSAGE_SLACK_BYTES = 64 * 1024;
 const MESSAGE_BYTES_MAX = LIMITS.grpcMessageBytes + MESSAGE_SLACK_BYTES;
 const KEEPALIVE_TIMEOUT_MIN_MS = 2_000;
-/** An idle connection is pinged at every second check. Followers of 0.5.0 need a ping each second. */
-const KEEPALIVE_CHECK_MS = 500;
+/** Streams at rest carry a message each second, so their connection needs no ping. */
+const KEEPALIVE = { checkMs: 500, idleMs: 1_000 } as const;
 /** gRPC's default of one second is longer than a whole failover may take. */
 const RECONNECT_BACKOFF = { minMs: 50, maxMs: 200 };
 
@@ -79,7 +79,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
    */
   constructor(logger: Logger, meter: Pick<Meter, "count">, sessionTimeoutMs = 0) {
     const timeoutMs = Math.max(KEEPALIVE_TIMEOUT_MIN_MS, sessionTimeoutMs);
-    this.#keepalive = { checkMs: KEEPALIVE_CHECK_MS, idleMs: KEEPALIVE_CHECK_MS, timeoutMs };
+    this.#keepalive = { ...KEEPALIVE, timeoutMs };
     this.#logger = logger;
     this.#meter = meter;
   }

@@ -6,6 +6,7 @@ import { toOttlaError } from "../../core/model/errors.ts";
 import { brokerExitCodeOf, formatInOneLine } from "../../main/exit-codes.ts";
 import { limitHeapGrowth } from "../../main/heap-growth.ts";
 import { PROCESSES_MAX } from "../../main/machine/core/layout.ts";
+import { collectAtRest } from "../../main/resting-heap.ts";
 import type { RunBrokerOptions } from "../../main/run-broker.ts";
 import { lowerV8ThreadPriority } from "../../main/v8-threads.ts";
 import { integer } from "../arguments.ts";
@@ -60,6 +61,7 @@ Examples:
       try {
         // Code that is loaded before a V8 flag changes cannot be cached.
         limitHeapGrowth();
+        collectAtRest();
         process.exitCode = await (options.supervised ? runSupervised() : run(options));
       } catch (thrown) {
         const { code } = toOttlaError(thrown);

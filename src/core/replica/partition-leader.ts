@@ -388,6 +388,16 @@ export class PartitionLeader {
     return members;
   }
 
+  /** All replicas are in the ISR, connected and caught up, so time alone changes nothing. */
+  get isComplete(): boolean {
+    const { isr, replicas } = this.#state;
+    if (isr.length < replicas.length || this.#maximalIsr.length > isr.length) return false;
+    for (const { brokenSinceMs, durableEnd, lostTail } of this.#followers.values()) {
+      if (brokenSinceMs !== undefined || lostTail || durableEnd < this.#logEndOffset) return false;
+    }
+    return true;
+  }
+
   /** Why the last proposal leaves followers out. */
   get leaving(): readonly Leaving[] {
     return this.#leaving;

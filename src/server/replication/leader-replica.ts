@@ -351,6 +351,10 @@ export class LeaderReplica implements ReadableReplica {
     return members;
   }
 
+  get isComplete(): boolean {
+    return this.#core.isComplete;
+  }
+
   laggingMembers(nowMs: number): readonly BrokerId[] {
     return this.#core.laggingMembers(nowMs);
   }

@@ -75,6 +75,8 @@ export interface ReplicaManagerOptions {
 }
 
 const ISR_CHECK_MS = 500;
+/** After a change, complete ISRs are checked too for this long, because a proposal may have to wait. */
+const ALL_ISRS_MS = 10_000;
 const LAG_WARNING_MS = 15_000;
 /** While a disk is full, a lower retention applies this soon, and failed deletions are retried. */
 const FULL_DISK_CHECK_MS = 5_000;
@@ -121,6 +123,9 @@ export class ReplicaManager implements ReplicaOwner {
   readonly #jobThrottle = new JobThrottle();
   #slow: ReadonlySet<BrokerId> = new Set();
   #lastCheckMs = 0;
+  #checked: { readonly image?: MetadataImage | undefined; readonly untilMs: number } = {
+    untilMs: 0,
+  };
   /** The last retention check fell into a backup, and is repeated when that ends. */
   #isRetentionPostponed = false;
   #retaining = false;
@@ -554,10 +559,14 @@ export class ReplicaManager implements ReplicaOwner {
     const stalled = nowMs - this.#lastCheckMs > 2 * ISR_CHECK_MS;
     this.#lastCheckMs = nowMs;
     if (stalled) return;
+    // Only the metadata and the brokers that are set aside can change a complete ISR.
+    if (this.#image !== this.#checked.image || this.#slow.size > 0) {
+      this.#checked = { image: this.#image, untilMs: nowMs + ALL_ISRS_MS };
+    }
+    const checksAll = nowMs <= this.#checked.untilMs;
     for (const { leader, assignment } of this.hosts()) {
-      if (leader !== undefined && assignment.state.replicas.length > 1) {
-        this.#proposals.check(leader);
-      }
+      if (leader === undefined || assignment.state.replicas.length === 1) continue;
+      if (checksAll || !leader.isComplete) this.#proposals.check(leader);
     }
   }
 

@@ -31,7 +31,11 @@ test("a flag that this Node does not know is left out", () => {
 });
 
 test("a value that the operator chose is kept", () => {
-  const threadFlags = ["--no-parallel-scavenge", "--no-concurrent-array-buffer-sweeping"];
+  const threadFlags = [
+    "--no-parallel-scavenge",
+    "--no-concurrent-array-buffer-sweeping",
+    "--no-memory-reducer",
+  ];
   expect(restart({ env: { NODE_OPTIONS: "--max_semi_space_size=16" } })).toEqual([
     [
       "node",
@@ -44,7 +48,7 @@ test("a value that the operator chose is kept", () => {
   ]);
   const execArgv = ["--initial-old-space-size=64", "--allocation-site-pretenuring"];
   expect(restart({ execArgv })).toEqual([
-    ["node", "--max-semi-space-size=4", ...threadFlags, ...execArgv, "/ottla", "broker"],
+    ["node", "--max-semi-space-size=16", ...threadFlags, ...execArgv, "/ottla", "broker"],
   ]);
 });
 

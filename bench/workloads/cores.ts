@@ -81,7 +81,7 @@ export async function idleCpu(options: CoresOptions, baseline?: string): Promise
       name: `${name}, against the baseline`,
       unit: "x",
       values: own.map((value, run) => value / (other[run] ?? Number.NaN)),
-      note: "target: at most 0.5 against 0.4.0",
+      note: "target: at most 0.5 against 0.5.0",
     },
   ];
 }

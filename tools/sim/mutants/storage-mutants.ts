@@ -203,6 +203,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     seeds: "log",
   },
   {
+    name: "clean-with-batches-left-behind",
+    file: "src/server/storage/log/write/log-writer.ts",
+    find: "count === held.count && this.#queue.isEmpty;",
+    replace: "this.#queue.isEmpty;",
+    scenario: "journal-keeps-uncommitted",
+    seeds: "log",
+  },
+  {
     name: "reader-gets-an-appender",
     file: "src/server/storage/segments/store-pool.ts",
     find: "(!mayAppend || pooled.appender.isFull === true)",

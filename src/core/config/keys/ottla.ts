@@ -13,7 +13,7 @@ compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whet
 controlled.shutdown.max.ms | int | 30000 | 0.. | read-only | yes | Maximum time that a graceful shutdown waits for leadership transfers.
 internal.leveldb.rotation.bytes | int | 262144 | 1.. | read-only | yes | For tests: how much a database's manifest and info log grow before the broker reopens it.
 internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
-log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If unset, the limit grows to 24 KiB per replica, up to 256 MiB.
+log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If unset, the limit grows to 96 KiB per replica, up to 256 MiB.
 log.scrub.interval.ms | long | 86400000 | 1.. | cluster-wide | yes | Interval between background checks of all segments. The first starts within 30 s.
 log.scrub.io.max.bytes.per.second | long | 4194304 | 0.. | cluster-wide | yes | Read limit of the background check; 0 turns it off.
 max.producer.states | int | ~ | 100.. | read-only | yes | Limit for the producer states of all replicas on a broker; a producer has one in each partition that it writes to. Idle producers are evicted above half of it, and new producers wait at three quarters. By default, one for each 2 KiB of the heap limit, and at most 2,000,000.

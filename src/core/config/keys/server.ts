@@ -9,7 +9,7 @@ alter.log.dirs.replication.quota.window.size.seconds | int | 1 | 1.. | read-only
 auto.create.topics.enable | boolean | true | * | read-only | yes | Whether missing topics are auto-created.
 auto.leader.rebalance.enable | boolean | true | * | read-only | yes | Whether the controller automatically moves leadership back to preferred replicas.
 background.threads | int | 10 | 1.. | cluster-wide | no | Threads for background work.
-broker.heartbeat.interval.ms | int | 2000 | * | read-only | yes | Time between a broker's heartbeats to the controller.
+broker.heartbeat.interval.ms | int | 2000 | * | read-only | yes | Time between a broker's heartbeats to the controller. A broker at rest leaves out every second one, if the session timeout is at least eight times this.
 broker.id | int | -1 | * | read-only | yes | Older name of node.id.
 broker.rack | string | ~ | * | read-only | yes | Failure domain; a partition's replicas are spread over racks.
 broker.session.timeout.ms | int | 9000 | * | read-only | yes | A broker that sends no heartbeat for this long is fenced.

@@ -430,6 +430,15 @@ describe("fencing", () => {
     expect(partition().leader).toBe(2);
   });
 
+  it("takes resting brokers together whose last heartbeats were a whole gap apart", async () => {
+    const [first, second, third] = await cluster();
+    second.heartbeat();
+    await run(490, first);
+    third.heartbeat();
+    await run(3_000, first);
+    expect(partition()).toMatchObject({ isr: [1], elr: [2, 3] });
+  });
+
   it("goes on if a broker of very many partitions is well again before it is through", async () => {
     const { only, ledCount } = await brokerOfVeryMany();
     only.heartbeat({ wantFence: true });

@@ -99,6 +99,8 @@ let session: ControllerSession;
 let registeredAt: number[];
 /** When the write that is under way began; undefined: none is. */
 let writingSinceMs: number | undefined;
+/** Undefined: every look finds new writes. */
+let writesCount: number | undefined;
 
 function voter(id: number): Voter {
   return voters[id - 1] as Voter;
@@ -112,6 +114,7 @@ beforeEach(async () => {
   );
   registeredAt = [];
   writingSinceMs = undefined;
+  writesCount = undefined;
   for (const one of voters) {
     one.answer = (name) => ({
       body: name === "register-broker" ? { brokerEpoch: 7, index: 5 } : {},
@@ -143,6 +146,7 @@ beforeEach(async () => {
       wantFence:
         writingSinceMs !== undefined && broker.ports.clock.monotonicMs() - writingSinceMs > 2_000,
     }),
+    writesCount: () => writesCount ?? broker.ports.clock.monotonicMs(),
     onRegistered: (epoch, index) => registeredAt.push(epoch, index),
   });
 });
@@ -168,6 +172,24 @@ describe("heartbeats and registration", () => {
       expect(beats.at(-1)).toMatchObject({ brokerId: 9, brokerEpoch: 7, appliedIndex: 3 });
     }
     expect(voter(2).heard.some(({ type }) => type === "request")).toBe(false);
+  });
+
+  test("a broker at rest sends every second heartbeat, until it writes or asks for something", async () => {
+    await registered();
+    const countIn2s = async () => {
+      await broker.world.runFor(500);
+      const before = voter(2).heard.length;
+      await broker.world.runFor(2_000);
+      return voter(2).heard.length - before;
+    };
+    expect(await countIn2s()).toBe(8);
+    writesCount = 1;
+    expect(await countIn2s()).toBe(4);
+    writingSinceMs = -10_000;
+    expect(await countIn2s()).toBe(8);
+    writingSinceMs = undefined;
+    voter(1).active = false;
+    expect(await countIn2s()).toBe(8);
   });
 
   test("after a stall nothing counts as hung that has been done meanwhile", async () => {

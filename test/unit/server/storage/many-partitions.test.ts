@@ -212,7 +212,7 @@ test("new replicas go to the directory that deletions have emptied", async () =>
 });
 
 test("the default journal grows with the replicas, from 64 to 256 MiB", () => {
-  const mebibytes = [0, 2_000, 4_096, 50_000].map((count) => defaultJournalBytes(count) / 2 ** 20);
+  const mebibytes = [0, 500, 1_024, 50_000].map((count) => defaultJournalBytes(count) / 2 ** 20);
   expect(mebibytes).toEqual([64, 64, 96, 256]);
 });
 
@@ -224,10 +224,10 @@ test("a journal follows its directory's replicas, unless its limit is set", asyn
   expect(resize).not.toHaveBeenCalled();
 
   const logs = await start(["/data"]);
-  await Promise.all(upTo(2_800).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
-  expect(resize).toHaveBeenLastCalledWith(2_800 * 24 * 1024);
+  await Promise.all(upTo(700).map((one) => logs.open(replica(one), TOPIC_CONFIG)));
+  expect(resize).toHaveBeenLastCalledWith(700 * 96 * 1024);
   await logs.delete(replica(0));
-  expect(resize).toHaveBeenLastCalledWith(2_799 * 24 * 1024);
+  expect(resize).toHaveBeenLastCalledWith(699 * 96 * 1024);
 
   const journal = resize.mock.contexts.at(-1) as Journal;
   expect(journal.hasSpace).toBe(true);

@@ -142,6 +142,28 @@ const fillsUp = scenario(
   },
 );
 
+const uncommitted = scenario(
+  "journal-keeps-uncommitted",
+  "a log leaves the journal but for an uncommitted record, and loses power: it was not clean, and has the record",
+  { ...SHAPE, overrides: { journalMaxBytes: 5_000 } },
+  async (script) => {
+    const values = ["m0"];
+    await script.produce("m0");
+    do {
+      script.expect("A's committed records move to its segment", values.length < 24);
+      values.push(`m${values.length}`);
+      script.mute([B, C], [A]);
+      const sent = script.send(values.at(-1) as string);
+      await script.wait(1_100);
+      script.unmute([B, C], [A]);
+      script.expectEqual("the record is committed", await script.answer(sent), "acknowledged");
+    } while (journaledCount(script, A) > 1);
+    script.expectEqual("records in the journal", journaledCount(script, A), 1);
+    await restartAll(script);
+    script.expectEqual("every record is there", await script.everything(), values);
+  },
+);
+
 const backgroundStore = scenario(
   "journal-background-store",
   "records reach the journal while earlier ones move to the segment: all survive a power loss",
@@ -197,6 +219,7 @@ export const JOURNAL_SCENARIOS: readonly Scenario[] = [
   damage,
   failedWrite,
   fillsUp,
+  uncommitted,
   backgroundStore,
   reuse,
 ];

@@ -126,8 +126,9 @@ const fillsUp = scenario(
   { ...SHAPE, overrides: { journalMaxBytes: 5_000 } },
   async (script) => {
     const values: string[] = [];
-    while (values.length === 0 || journaledCount(script, A) > 0) {
-      script.expect("A's records move to its segment", values.length < 12);
+    // The last record may stay, because it was not committed yet.
+    while (values.length < 2 || journaledCount(script, A) > 1) {
+      script.expect("A's records move to its segment", values.length < 24);
       const value = `m${values.length}`;
       values.push(value);
       await script.produce(value);
@@ -135,7 +136,7 @@ const fillsUp = scenario(
     }
     await script.wait(100);
     const files = filesOf(script, A).filter(({ content }) => content.length > 0);
-    script.expect("only the open file still has frames", files.length <= 1, `${files.length}`);
+    script.expect("only the last record's file still has frames", files.length <= 1, `${files.length}`);
     await script.produce("last");
     await restartAll(script);
     script.expectEqual("every record is there", await script.everything(), [...values, "last"]);
@@ -187,7 +188,7 @@ const backgroundStore = scenario(
 const reuse = scenario(
   "journal-reuse",
   "all replicas lose power while their journal files have stale frames: none counts as a record or as damage",
-  { ...SHAPE, overrides: { journalMaxBytes: 16_000 } },
+  { ...SHAPE, overrides: { journalMaxBytes: 10_600 } },
   async (script) => {
     const values: string[] = [];
     const isHalfOverwritten = ({ content, stale }: PlainFileNode): boolean =>

@@ -511,7 +511,11 @@ export class ReplicaStates {
   }
 
   #put(key: string, value: unknown): WriteOperation {
-    return { type: "put", key: KEYS.encode(key), value: encodeChecked(value, this.#options.crc32c) };
+    return {
+      type: "put",
+      key: KEYS.encode(key),
+      value: encodeChecked(value, this.#options.crc32c),
+    };
   }
 
   #apply(change: StateChange): void {

@@ -161,7 +161,9 @@ export class LogMaintenance {
       if (relieved === undefined) continue;
       running.add(relieved);
       void relieved.finally(() => running.delete(relieved) && onEnded());
-      while (running.size >= Math.max(RELIEVING_LEAST_COUNT, journal.pressure * LOGS_AT_ONCE_COUNT)) {
+      while (
+        running.size >= Math.max(RELIEVING_LEAST_COUNT, journal.pressure * LOGS_AT_ONCE_COUNT)
+      ) {
         await new Promise<void>((resolve) => (onEnded = resolve));
       }
     }

@@ -136,7 +136,11 @@ const fillsUp = scenario(
     }
     await script.wait(100);
     const files = filesOf(script, A).filter(({ content }) => content.length > 0);
-    script.expect("only the last record's file still has frames", files.length <= 1, `${files.length}`);
+    script.expect(
+      "only the last record's file still has frames",
+      files.length <= 1,
+      `${files.length}`,
+    );
     await script.produce("last");
     await restartAll(script);
     script.expectEqual("every record is there", await script.everything(), [...values, "last"]);

@@ -157,6 +157,25 @@ test("a spare member reads a topic from its beginning that it never saw before t
   });
 });
 
+test("a later subscription in the new cluster starts at the end again", async () => {
+  await simulate(cluster, async (sim) => {
+    const values: string[] = [];
+    const consumer = await memberOf(sim, {}, { topics: [topic] }, values);
+    await wipe(sim);
+    await sim.until(() => values.length === 1);
+    await using admin = new Admin(sim.clientOptions);
+    await using producer = new Producer(sim.clientOptions);
+    await admin.createTopics([{ name: "other", partitions: 1 }]);
+    await producer.send({ topic: "other", value: "skipped" });
+    await consumer.subscribe({ topics: ["other"] });
+    await sim.runFor(1_000);
+    await producer.send({ topic: "other", value: "later" });
+    await sim.until(() => values.length > 1);
+    expect(values).toEqual(["new", "later"]);
+    await consumer.close();
+  });
+});
+
 /** A classic member holds a message while its topic is created again, and its fetcher has noticed. */
 async function withOldMessage(check: (parts: object) => Promise<void>) {
   await simulate(cluster, async (sim) => {

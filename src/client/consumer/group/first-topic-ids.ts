@@ -13,6 +13,11 @@ export class FirstTopicIds {
     return id !== "" && id !== this.#clusterId;
   }
 
+  /** A new subscription begins in whichever cluster answers next. */
+  forgetCluster(): void {
+    this.#clusterId = "";
+  }
+
   /** Notes the id, unless the name has one. Returns whether the name first had another. */
   see(name: string, id: string): boolean {
     if (id === "") return false;

@@ -73,6 +73,7 @@ export class TopicWatch {
     this.#pattern =
       what instanceof RegExp ? new RegExp(what.source, what.flags.replace(/[gy]/g, "")) : undefined;
     this.#listsAll = !Array.isArray(what);
+    this.#options.firstTopicIds.forgetCluster();
     if (this.#listsAll) this.refreshNow();
   }
 

@@ -30,6 +30,7 @@ export const clockJump = scenario(
       await script.wait(5_000);
     }
     script.expectEqual("no election, nobody fenced", [script.image.term, script.partition], before);
+    script.expect("there is a controller", script.controller >= 0);
     const { values } = await script.read();
     script.expectEqual("nothing was deleted", values.length, 2 + jumps.length);
   },

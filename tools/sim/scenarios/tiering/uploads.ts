@@ -32,7 +32,7 @@ const uploadFailovers = scenario(
   TIERED,
   async (script) => {
     const log = await uploadedLog(script);
-    const faults = { failPercent: 15, lostAnswerPercent: 10, hangPercent: 2, latePercent: 4 };
+    const faults = { failPercent: 25, lostAnswerPercent: 10, hangPercent: 2, latePercent: 4 };
     log.bucket.faults = { ...faults, delayMs: 50 };
     for (let round = 0; round < 4; round++) {
       await log.write(12, { pauseMs: 100 });

@@ -430,14 +430,18 @@ describe("fencing", () => {
     expect(partition().leader).toBe(2);
   });
 
-  it("takes resting brokers together whose last heartbeats were a whole gap apart", async () => {
-    const [first, second, third] = await cluster();
-    second.heartbeat();
-    await run(490, first);
-    third.heartbeat();
-    await run(3_000, first);
-    expect(partition()).toMatchObject({ isr: [1], elr: [2, 3] });
-  });
+  it.each([0, 30, 60, 90, 120])(
+    "takes resting brokers together, %i ms into a tick",
+    async (phaseMs) => {
+      const [first, second, third] = await cluster();
+      await run(phaseMs, first, second, third);
+      second.heartbeat();
+      await run(490, first);
+      third.heartbeat();
+      await run(3_000, first);
+      expect(partition()).toMatchObject({ isr: [1], elr: [2, 3] });
+    },
+  );
 
   it("goes on if a broker of very many partitions is well again before it is through", async () => {
     const { only, ledCount } = await brokerOfVeryMany();

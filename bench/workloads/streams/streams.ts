@@ -6,9 +6,8 @@ import { type Figure, numberText } from "../../report.ts";
 import { LIBRARIES, type Library, type Progress, partitionsOf, Stage } from "./stage.ts";
 
 const WINDOWED_RECORDS = 1_800_000;
-const TIMED_TURNS = 10;
-/** Far below the timeouts of the application that is frozen meanwhile. */
-const TURN_MS = 1_500;
+/** Several commits, because progress shows only once a second. */
+const SAMPLE_MS = 6_000;
 const KEY_BY_RECORDS = 900_000;
 const BACKLOG_RECORDS = 200_000;
 const WINDOWED_KEYS = 10_000;
@@ -36,7 +35,7 @@ export async function streamsRate(scale: number): Promise<Figure[]> {
   ];
 }
 
-/** The builds take turns on one backlog, each frozen while the other runs. Their first turns are not timed. */
+/** Both builds count one backlog at the same time, so a slow moment hits both. The first sample is not timed. */
 export async function streamsAgainst(baseline: string, scale: number): Promise<Figure[]> {
   const root = resolve(baseline);
   if (!existsSync(join(root, "dist/streams/index.js"))) {
@@ -46,29 +45,27 @@ export async function streamsAgainst(baseline: string, scale: number): Promise<F
   const count = Math.ceil(WINDOWED_RECORDS * scale);
   await stage.send(count, (index) => index % WINDOWED_KEYS);
   const rates: Record<"ours" | "baseline", number[]> = { ours: [], baseline: [] };
-  const turnsOf = async function* (name: string, build = {}): AsyncGenerator<number, undefined> {
-    const pid = stage.start(await stage.command("ottla", "windows", { name, ...build }));
-    for (let last: Progress = { count: 0, atMs: 0 }; ; ) {
-      // The transaction that was frozen does not count.
-      const first = await stage.committed(name, last.count + 1);
-      for (last = first; last.count < count && last.atMs < first.atMs + TURN_MS; )
-        last = await stage.committed(name, last.count + 1);
-      if (last.count >= count) return;
-      process.kill(pid, "SIGSTOP");
-      yield rateOf(first, last);
-      process.kill(pid, "SIGCONT");
-    }
+  stage.start(await stage.command("ottla", "windows", { name: "ours" }));
+  stage.start(await stage.command("ottla", "windows", { name: "baseline", root }));
+  const sample = async (name: string, from: Progress): Promise<Progress> => {
+    const untilMs = performance.now() + SAMPLE_MS;
+    let last = from;
+    while (last.count < count && last.atMs < untilMs)
+      last = await stage.committed(name, last.count + 1);
+    return last;
   };
-  const [ours, theirs] = [turnsOf("ours"), turnsOf("baseline", { root })];
-  for (let turn = 0; turn <= TIMED_TURNS; turn++) {
-    const [one, other] = [await ours.next(), await theirs.next()];
-    if (one.done || other.done) break;
-    if (turn === 0) continue;
-    rates.ours.push(one.value);
-    rates.baseline.push(other.value);
+  const start: Progress = { count: 0, atMs: 0 };
+  for (let [ours, theirs] = [start, start]; ; ) {
+    const [one, other] = await Promise.all([sample("ours", ours), sample("baseline", theirs)]);
+    if (one.count >= count || other.count >= count) break;
+    if (ours !== start) {
+      rates.ours.push(rateOf(ours, one));
+      rates.baseline.push(rateOf(theirs, other));
+    }
+    [ours, theirs] = [one, other];
   }
   if (rates.ours.length === 0)
-    throw new Error(`--scale is ${scale}, which is too little input for a timed turn`);
+    throw new Error(`--scale is ${scale}, which is too little input for a timed sample`);
   const values = rates.ours.map((rate, pair) => rate / rates.baseline[pair]!);
   return [
     { name: "windowed count, against the baseline", unit: "x", values },

@@ -10,6 +10,22 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "one-answer-serves-for-all-pings",
+    file: "src/server/lifecycle/peer-watch.ts",
+    find: "    pings.isHeard = false;\n",
+    replace: "",
+    scenario: "voters-at-rest",
+    seeds: "cluster",
+  },
+  {
+    name: "resting-isr-never-checked",
+    file: "src/server/replication/replica-manager.ts",
+    find: "checksAll || !leader.isComplete",
+    replace: "checksAll",
+    scenario: "isr-at-rest",
+    seeds: "cluster",
+  },
+  {
     name: "requests-wait-for-a-replaced-controller",
     file: "src/server/quorum/controller-session.ts",
     find: "this.#allowedSilenceMs(link)",

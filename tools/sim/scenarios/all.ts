@@ -45,6 +45,7 @@ import { QUEUE_WORKER_SCENARIOS } from "./groups/queue-workers.ts";
 import { QUEUE_SCENARIOS } from "./groups/queues.ts";
 import { rebalanceStorm } from "./groups/rebalance-storm.ts";
 import { zombieMember } from "./groups/zombie-member.ts";
+import { isrAtRest, votersAtRest } from "./quorum/at-rest.ts";
 import { clockJump } from "./quorum/clock-jump.ts";
 import { corruptedSnapshot } from "./quorum/corrupted-snapshot.ts";
 import { DISTANCE } from "./quorum/distance.ts";
@@ -144,6 +145,8 @@ export const SCENARIOS: readonly Scenario[] = [
   wipedVoter,
   oneWayVoter,
   partialPartition,
+  votersAtRest,
+  isrAtRest,
   ...FAILED_LINKS,
   ...DISTANCE,
   voteAndPowerLoss,

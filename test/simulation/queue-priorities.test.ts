@@ -29,11 +29,11 @@ async function setUp(sim: Simulation, leaders: number[][]) {
         topic,
         Array.from({ length }, (_, at) => ({ key: `${at}`, value: "job" })),
       ),
-    work(concurrency: number, options: object = {}) {
+    work(concurrency: number, options: object = {}, jobMs = JOB_MS) {
       const group = { groupId: "g", autoOffsetReset: "earliest", byPriority: true } as const;
       void new QueueConsumer({ ...sim.clientOptions, ...group, topics, ...options }).run({
         concurrency,
-        eachMessage: ({ topic }) => started.push(topic) && sim.runFor(JOB_MS),
+        eachMessage: ({ topic }) => started.push(topic) && sim.runFor(jobMs),
       });
     },
   };
@@ -60,7 +60,8 @@ describe.each(Object.entries(LAYOUTS))("with %s", (_, leaders) => {
     await simulate(options, async (sim) => {
       const { add, started, work } = await setUp(sim, leaders);
       await add("low", 3_000);
-      work(concurrency, { prefetch });
+      // An idle partition writes its state before it delivers, and a simulated fsync takes up to 72 ms.
+      work(concurrency, { prefetch }, 100);
       await sim.until(() => started.length > 10);
       for (const topic of ["high", "middle", "high"]) {
         await sim.runFor(1_517);

@@ -5,12 +5,13 @@ import { get, type IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { text } from "node:stream/consumers";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { BrokerConfig, Listener } from "../../core/config/broker-config.ts";
+import { refuse } from "../../core/config/refuse.ts";
 import { hasOnlyRole } from "../../core/config/roles.ts";
 import { tlsSettingsOf } from "../../core/config/security/tls-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { furtherBrokers } from "../../main/machine/core/layout.ts";
+import { formatListeners, furtherBrokers } from "../../main/machine/core/layout.ts";
 import { version } from "../../main/version.ts";
 import { integer } from "../arguments.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
@@ -19,6 +20,7 @@ import { type BrokerOptions, brokerConfig, withBrokerConfig } from "./broker-opt
 
 interface Options extends BrokerOptions, OutputOptions {
   readonly live: boolean;
+  readonly caughtUp?: boolean;
   readonly timeoutMs: number;
 }
 
@@ -30,6 +32,12 @@ export function registerHealth(program: Command): void {
   withOutput(withBrokerConfig(program.command("health")))
     .description("check whether the local broker is ready")
     .option("--live", "check liveness only; succeeds without a quorum", false)
+    .addOption(
+      new Option(
+        "--caught-up",
+        "also check that the replicas have caught up since the start",
+      ).conflicts("live"),
+    )
     .option(
       "--timeout-ms <n>",
       "response timeout in milliseconds",
@@ -46,23 +54,28 @@ which responds once the broker has become ready. With TLS it does not verify the
 certificate, and presents that certificate if the listener demands one. A controller-only node with
 neither listener counts as ready once its controller listener accepts connections.
 
-If ottla broker runs several processes, all of them must pass.
+If ottla broker runs several processes, all of them must pass. In a rolling restart, wait for
+--caught-up before you stop the next machine. That check needs an HTTP or HTTPS listener.
 
 Examples:
   $ ottla health --config broker.properties
+  $ ottla health --config broker.properties --caught-up
   $ ottla health --live`,
     )
     .action(async (options: Options) => {
-      const { config } = await brokerConfig(options);
-      const http = config.listeners.find(({ protocol }) => protocol === "HTTP");
+      const config = await configOf(options);
+      const http = config.listeners.find(isHttp);
       const kafka = config.listeners.find(({ protocol }) => protocol === "PLAINTEXT");
       const internal = config.listeners.find(({ protocol }) => protocol === "INTERNAL");
       const print = (status: string): Promise<void> =>
         options.output === "json" ? writeJson({ status }) : writeLine(status);
       if (http !== undefined) {
-        const path = options.live ? "/health/live" : "/health/ready";
+        const path = `/health/${options.live ? "live" : options.caughtUp ? "caught-up" : "ready"}`;
         const url = `${http.tls ? "https" : "http"}://${addressOf(http)}${path}`;
         await print(await ask(url, await connectTo(config, http), options.timeoutMs));
+      } else if (options.caughtUp) {
+        const allowed = "a list with an HTTP or HTTPS listener, which --caught-up needs";
+        refuse("listeners", formatListeners(config.listeners), allowed);
       } else if (kafka !== undefined) {
         for (const { listeners } of await brokersOfMachine(config)) {
           const own = listeners.find(({ name }) => name === kafka.name) as Listener;
@@ -77,6 +90,23 @@ Examples:
         throw new OttlaError("INVALID_CONFIG", message, { field: "listeners" });
       }
     });
+}
+
+function isHttp({ protocol }: Listener): boolean {
+  return protocol === "HTTP";
+}
+
+/** The systemd unit gives `log.dirs` only to the broker, and a check over HTTP does not need it. */
+async function configOf(options: Options): Promise<BrokerConfig> {
+  try {
+    return (await brokerConfig(options)).config;
+  } catch (thrown) {
+    const isAboutLogDirs = thrown instanceof OttlaError && thrown.field === "log.dirs";
+    if (!isAboutLogDirs || options.config === undefined) throw thrown;
+    const { config } = await brokerConfig({ ...options, set: ["log.dir=unused", ...options.set] });
+    if (!config.listeners.some(isHttp)) throw thrown;
+    return config;
+  }
 }
 
 async function brokersOfMachine(config: BrokerConfig): Promise<readonly BrokerConfig[]> {

@@ -40,6 +40,30 @@ it("a broker is asked for its health at any port", async () => {
   }
 });
 
+it("--caught-up fails for a broker that is ready but behind, and needs an HTTP listener", async () => {
+  let isBehind = true;
+  const server = createServer(({ url }, response) => {
+    const fails = isBehind && url?.startsWith("/health/caught-up");
+    response.writeHead(fails ? 503 : 200).end(fails ? "a replica is not in sync yet" : "ok");
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const listeners = `GRPC://127.0.0.1:1,HTTP://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const said = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  try {
+    expect(await health(listeners)).toBe(EXIT.DONE);
+    expect(await health(listeners, "--caught-up")).toBe(EXIT.UNREACHABLE);
+    expect(String(said.mock.lastCall?.[0])).toContain("not in sync yet");
+    isBehind = false;
+    expect(await health(listeners, "--caught-up")).toBe(EXIT.DONE);
+    expect(await health(listeners, "--caught-up", "--live")).toBe(EXIT.USAGE);
+    expect(await health("PLAINTEXT://127.0.0.1:1", "--caught-up")).toBe(EXIT.REFUSED);
+    expect(String(said.mock.lastCall?.[0])).toContain("HTTPS listener, which --caught-up needs");
+  } finally {
+    said.mockRestore();
+    server.close();
+  }
+});
+
 // All that a broker has which is configured for Kafka's image.
 it("a broker without HTTP is asked by Kafka's protocol", async () => {
   const ports = createNodePorts({ brokerId: 1, log: { level: "error" } });

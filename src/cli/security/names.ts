@@ -15,6 +15,10 @@ export function host(text: string): string {
   );
 }
 
+export function brokerIdOrHost(text: string): number | string {
+  return /^\s*\d{1,10}\s*$/.test(text) ? Number(text) : host(text);
+}
+
 export function hosts(text: string): readonly string[] {
   return split(text).map(host);
 }

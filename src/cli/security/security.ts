@@ -20,7 +20,16 @@ import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { writeJson, writeLine } from "../output.ts";
 import { adaptAdvice, ownCommand, shellWord } from "../suggestions.ts";
-import { certificateNames, clientName, clusterId, host, hosts, rack, racks } from "./names.ts";
+import {
+  brokerIdOrHost,
+  certificateNames,
+  clientName,
+  clusterId,
+  host,
+  hosts,
+  rack,
+  racks,
+} from "./names.ts";
 
 interface Options extends OutputOptions {
   readonly directory: string;
@@ -38,6 +47,9 @@ interface InitOptions extends Options {
 }
 
 const DAYS_MAX = 3_650;
+const ID_MAX = 2 ** 31 - 1;
+/** The file that deploy/systemd/ottla.service reads. */
+const UNIT_PROPERTIES = "/etc/ottla/broker.properties";
 
 const load = () => import("../../main/security/directory.ts");
 
@@ -45,12 +57,18 @@ export function registerSecurity(program: Command): void {
   const security = program
     .command("security")
     .description("create and renew the certificates and settings of a secure cluster");
-  const subcommand = (name: string, description: string, help: string): Command =>
+  const inDirectory = (name: string, description: string, help: string): Command =>
     withOutput(security.command(name))
       .description(description)
       .option("--directory <path>", "the security directory", "security")
-      .option("--days <n>", "validity of the certificates", integer(1, DAYS_MAX), CERTIFICATE_DAYS)
       .addHelpText("after", help);
+  const subcommand = (name: string, description: string, help: string): Command =>
+    inDirectory(name, description, help).option(
+      "--days <n>",
+      "validity of the certificates",
+      integer(1, DAYS_MAX),
+      CERTIFICATE_DAYS,
+    );
 
   subcommand(
     "init",
@@ -114,12 +132,33 @@ Examples:
     "add-broker",
     "write the certificate and settings of one more broker",
     `
+The broker gets the settings that the other brokers have in this directory, except those that belong
+to one node. If they differ, nothing is written: make them equal, or choose a broker with --like.
+The client files get the new address.
+
 Examples:
-  $ ottla security add-broker d.example.com`,
+  $ ottla security add-broker d.example.com
+  $ ottla security add-broker d.example.com --like 2`,
   )
     .argument("<host>", "the new broker's host", host)
     .option("--rack <rack>", "its rack, if the other brokers have racks", rack)
+    .option("--like <id>", "copy the settings of this broker only", integer(1, ID_MAX))
     .action(add);
+
+  inDirectory(
+    "remove-broker",
+    "remove a decommissioned broker or machine from the security directory",
+    `
+The broker gets no more certificates, the client files lose its address, and its id is never used
+again. The cluster does not change, so decommission the broker first. Its certificate is not revoked,
+and stays valid until it expires.
+
+Examples:
+  $ ottla security remove-broker c.example.com
+  $ ottla security remove-broker 3`,
+  )
+    .argument("<broker>", "a broker's id, or a host for all of its brokers", brokerIdOrHost)
+    .action(remove);
 }
 
 async function init(options: InitOptions): Promise<void> {
@@ -183,12 +222,34 @@ async function issue(name: string, { days, directory, output }: Options): Promis
 The principal is ${principal}. Grant it rights with ottla acl.`);
 }
 
-async function add(host: string, options: Options & { readonly rack?: string }): Promise<void> {
+async function add(
+  host: string,
+  options: Options & { readonly rack?: string; readonly like?: number },
+): Promise<void> {
   const { days, directory, output } = options;
   const { addBroker, issuedAt } = await load();
-  const id = await addBroker(directory, host, days, options.rack);
-  if (output === "json") return await writeJson({ id, ...issuedAt(brokerFiles(directory, id)) });
-  await writeLine(startStep(directory, readManifest(directory), id));
+  const notes: string[] = [];
+  const id = await addBroker(directory, host, days, options.rack, {
+    like: options.like,
+    onNote: (text) => notes.push(text),
+  });
+  if (output === "json") {
+    return await writeJson({ id, ...issuedAt(brokerFiles(directory, id)), notes });
+  }
+  await writeLine([...notes, startStep(directory, readManifest(directory), id)].join("\n"));
+}
+
+async function remove(which: number | string, options: Omit<Options, "days">): Promise<void> {
+  const removal = (await load()).removeBrokers(options.directory, which);
+  if (options.output === "json") return await writeJson(removal);
+  for (const { directory, expires, host, id } of removal.removed) {
+    const end = expires === null ? "it expires" : dayOf({ expires });
+    await writeLine(`Removed broker ${id} on ${host}. You can delete ${directory}.
+Its certificate is not revoked: until ${end}, anyone who has its key can connect as that broker.`);
+  }
+  await writeLine("Erase the machine's copy of the key and of the administrator's password.");
+  for (const path of removal.updatedFiles) await writeLine(`Updated the addresses in ${path}.`);
+  for (const text of removal.notes) await writeLine(text);
 }
 
 function startStep(directory: string, manifest: Manifest, id: number): string {
@@ -199,8 +260,12 @@ function startStep(directory: string, manifest: Manifest, id: number): string {
   const copy = isHere ? "" : `, after copying ${own.directory} to ${installed.directory} there`;
   const { processes = 1 } = manifest;
   const who = `${processes > 1 ? "brokers" : "broker"} ${brokerIdsOf(id, processes).join(", ")}`;
-  return `Start ${who} on ${manifest.hosts[id - 1]}${copy}:
+  const step = `Start ${who} on ${manifest.hosts[id - 1]}${copy}:
      ${paint("command", processes > 1 ? `${start} --processes ${processes}` : start)}`;
+  if (isHere || !installed.properties.startsWith("/etc/ottla/")) return step;
+  const variable = processes > 1 ? `, and set OTTLA_PROCESSES=${processes}` : "";
+  return `${step}
+   For the systemd unit, link ${UNIT_PROPERTIES} to that file${variable}.`;
 }
 
 /** `--profile` tells a path from a name by its separator. */
@@ -208,6 +273,6 @@ function profileWord(path: string): string {
   return shellWord(path === join(".", "ottla.json") ? `./${path}` : path);
 }
 
-function dayOf({ expires }: Issued): string {
+function dayOf({ expires }: Pick<Issued, "expires">): string {
   return expires.slice(0, "YYYY-MM-DD".length);
 }

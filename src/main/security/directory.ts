@@ -3,6 +3,8 @@ import { createPrivateKey, randomBytes, X509Certificate } from "node:crypto";
 import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { BrokerId } from "../../core/model/ids.ts";
+import { formatProperties } from "../local-cluster.ts";
+import { updateClientFiles } from "./client-files.ts";
 import {
   createFiles,
   manifestText,
@@ -12,6 +14,7 @@ import {
   replaceFiles,
   type Texts,
 } from "./files.ts";
+import { inheritSettings, staleVoterNotes } from "./inherited-settings.ts";
 import {
   type Credentials,
   createAuthority,
@@ -20,10 +23,10 @@ import {
   issueCertificate,
 } from "./issuer.ts";
 import { brokerFiles, type CertificateFiles, clientFiles, securityFiles } from "./layout.ts";
-import { checkMachines, withHost, withProcesses } from "./machines.ts";
+import { checkMachines, withHost, withoutBrokers, withProcesses } from "./machines.ts";
 import {
   bootstrapOf,
-  brokerPropertiesText,
+  brokerProperties,
   clientTexts,
   type Manifest,
   placeBrokers,
@@ -58,23 +61,30 @@ export async function initSecurity(
   const authority = await newAuthority(manifest.clusterId);
   const password = randomPassword();
   const brokers = placeBrokers(manifest);
-  const texts: (readonly [string, string])[] = [
+  const texts: (readonly [string, string | Buffer])[] = [
     [files.caKey, authority.key],
     [files.ca, authority.cert],
     [files.password, `${password}\n`],
     ...clientTexts(directory, bootstrapOf(brokers), { ca: authority.cert, password }),
   ];
-  for (const { id } of brokers) {
+  for (const broker of brokers) {
+    const { id } = broker;
     const own = brokerFiles(directory, id);
     texts.push(
       ...(await brokerCertificate({ directory, manifest, authority, days }, id)),
       [own.password, `${password}\n`],
-      [own.properties, brokerPropertiesText(manifest, id)],
+      [own.properties, formatProperties(brokerProperties(manifest, broker))],
     );
   }
   // A directory that exists may hold files that belong in Git.
   if (!existsSync(directory)) texts.push([join(directory, ".gitignore"), "*\n"]);
   createFiles(new Map([...texts, manifestText(directory, manifest)]));
+}
+
+export interface AddOptions {
+  /** The broker whose settings are copied. Default: all brokers, which must agree. */
+  readonly like?: BrokerId | undefined;
+  readonly onNote?: (text: string) => void;
 }
 
 /** The new broker is not a voter. Returns its id. */
@@ -83,20 +93,56 @@ export async function addBroker(
   host: string,
   days: number,
   rack?: string,
+  { like, onNote }: AddOptions = {},
 ): Promise<BrokerId> {
-  const manifest = withHost(readManifest(directory), host, rack);
+  const before = readManifest(directory);
+  const manifest = withHost(before, host, rack);
   const id = manifest.hosts.length;
   const own = brokerFiles(directory, id);
   const authority = readAuthority(directory);
+  const settings = inheritSettings(directory, manifest, like);
+  const clients = updateClientFiles(directory, before, manifest);
   createFiles(
     new Map([
+      ...settings.files,
       ...(await brokerCertificate({ directory, manifest, authority, days }, id)),
       [own.password, readText(securityFiles(directory).password)],
-      [own.properties, brokerPropertiesText(manifest, id)],
+      [own.properties, formatProperties(settings.properties)],
     ]),
   );
-  replaceFiles(new Map([manifestText(directory, manifest)]));
+  replaceFiles(new Map([manifestText(directory, manifest), ...clients.texts]));
+  for (const text of [...settings.notes, ...clients.notes]) onNote?.(text);
   return id;
+}
+
+export interface Removal {
+  readonly removed: readonly {
+    readonly id: BrokerId;
+    readonly host: string;
+    readonly directory: string;
+    /** Null if the certificate is no longer in the directory. */
+    readonly expires: string | null;
+  }[];
+  readonly updatedFiles: readonly string[];
+  readonly notes: readonly string[];
+}
+
+/** Deletes no file, and changes no broker's settings. */
+export function removeBrokers(directory: string, which: BrokerId | string): Removal {
+  const before = readManifest(directory);
+  const manifest = withoutBrokers(before, which);
+  const removed = placeBrokers(before)
+    .filter(({ id }) => manifest.removedIds?.includes(id))
+    .map(({ host, id }) => {
+      const own = brokerFiles(directory, id);
+      const expires = existsSync(own.cert) ? issuedAt(own).expires : null;
+      return { id, host, directory: own.directory, expires };
+    });
+  const clients = updateClientFiles(directory, before, manifest);
+  const notes = [...clients.notes, ...staleVoterNotes(directory, manifest)];
+  // The manifest is last, so that an interrupted removal can be repeated.
+  replaceFiles(new Map([...clients.texts, manifestText(directory, manifest)]));
+  return { removed, updatedFiles: [...clients.texts.keys()], notes };
 }
 
 export async function renewBrokers(

@@ -5,15 +5,19 @@ import { OttlaError } from "../../core/model/errors.ts";
 import { securityFiles } from "./layout.ts";
 import type { Manifest } from "./settings.ts";
 
-export type Texts = ReadonlyMap<string, string>;
+export type Texts = ReadonlyMap<string, string | Buffer>;
 
 export function refusal(message: string, field = "--directory"): OttlaError {
   return new OttlaError("INVALID_ARGUMENT", message, { field });
 }
 
 export function readText(path: string): string {
+  return readBytes(path).toString();
+}
+
+export function readBytes(path: string): Buffer {
   try {
-    return readFileSync(path, "utf8");
+    return readFileSync(path);
   } catch (thrown) {
     throw refusal(`cannot read ${path}: ${(thrown as NodeJS.ErrnoException).code}`);
   }
@@ -37,14 +41,18 @@ export function readManifest(directory: string): Manifest {
   }
   const isString = (value: unknown): boolean => typeof value === "string";
   const isStrings = (value: unknown): boolean => Array.isArray(value) && value.every(isString);
+  const isIntegers = (value: unknown = []): boolean =>
+    Array.isArray(value) && value.every(Number.isInteger);
   const checks: Record<keyof Manifest, (value: unknown) => boolean> = {
     clusterId: isString,
     hosts: isStrings,
+    removedIds: isIntegers,
+    portSteps: isIntegers,
     extraHosts: isStrings,
     racks: (value) => value === undefined || isStrings(value),
     processes: (value) => value === undefined || Number.isInteger(value),
     votersCount: Number.isInteger,
-    voterIds: (value = []) => Array.isArray(value) && value.every(Number.isInteger),
+    voterIds: isIntegers,
     installDirectory: isString,
     portOffset: Number.isInteger,
   };
@@ -81,7 +89,7 @@ export function replaceFiles(texts: Texts): void {
   for (const path of texts.keys()) renameSync(temporary(path), path);
 }
 
-function write(path: string, text: string, flag: "w" | "wx"): void {
+function write(path: string, text: string | Buffer, flag: "w" | "wx"): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     writeFileSync(path, text, { mode: 0o600, flag, flush: true });

@@ -50,7 +50,9 @@ export async function prepareLocalSecurity(request: LocalSecurityRequest): Promi
   const authority = readAuthority(directory);
   const password = readPassword(directory);
   const bootstrap = bootstrapOf(brokers.map((broker) => ({ ...broker, host: LOOPBACK })));
-  const texts = [...clientTexts(directory, bootstrap, { ca: authority.cert, password })];
+  const texts: (readonly [string, string | Buffer])[] = [
+    ...clientTexts(directory, bootstrap, { ca: authority.cert, password }),
+  ];
   for (const { id } of brokers) {
     const own = brokerFiles(directory, id);
     texts.push([own.password, `${password}\n`]);

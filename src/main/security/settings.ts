@@ -1,5 +1,6 @@
 /** The settings of a secure cluster's brokers, and of its administrator's clients. */
 import { HTTP_APIS } from "../../core/config/http-config.ts";
+import { isLoopback } from "../../core/config/quorum-bootstrap.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import {
   FIRST_GRPC_PORT,
@@ -14,8 +15,11 @@ import { ADMIN_USERNAME, brokerFiles, securityFiles } from "./layout.ts";
 /** What `cluster.json` records, so that certificates can be renewed and brokers added. */
 export interface Manifest {
   readonly clusterId: string;
-  /** The host of broker 1, 2 and so on. */
+  /** The host of broker 1, 2 and so on. A removed broker stays, so that its id is not used again. */
   readonly hosts: readonly string[];
+  readonly removedIds?: readonly BrokerId[];
+  /** What each broker adds to the ports of its host. Default: the number of earlier brokers there. */
+  readonly portSteps?: readonly number[];
   /** Further names in every broker's certificate. */
   readonly extraHosts: readonly string[];
   /** The rack of each host. */
@@ -43,19 +47,28 @@ export interface Bootstrap {
 const MECHANISMS = "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN";
 const CLIENT_MECHANISM = "SCRAM-SHA-512";
 
-/** Brokers that share a host get consecutive ports. */
-export function placeBrokers({ hosts, portOffset }: Manifest): readonly PlacedBroker[] {
-  return hosts.map((host, index) => {
-    const offset = portOffset + hosts.slice(0, index).filter((other) => other === host).length;
+export function portStepsOf({ hosts, portSteps }: Manifest): readonly number[] {
+  return hosts.map(
+    (host, index) =>
+      portSteps?.[index] ?? hosts.slice(0, index).filter((other) => other === host).length,
+  );
+}
+
+/** The brokers that have not been removed. Those that share a host get consecutive ports. */
+export function placeBrokers(manifest: Manifest): readonly PlacedBroker[] {
+  const { hosts, portOffset, removedIds } = manifest;
+  const brokers = portStepsOf(manifest).map((step, index) => {
+    const offset = portOffset + step;
     return {
       id: index + 1,
-      host,
+      host: hosts[index] as string,
       kafkaPort: FIRST_KAFKA_PORT + offset,
       grpcPort: FIRST_GRPC_PORT + offset,
       httpPort: FIRST_HTTP_PORT + offset,
       internalPort: FIRST_INTERNAL_PORT + offset,
     };
   });
+  return brokers.filter(({ id }) => !removedIds?.includes(id));
 }
 
 export function bootstrapOf(brokers: readonly PlacedBroker[]): Bootstrap {
@@ -98,29 +111,30 @@ export function securitySettings(
 }
 
 /** A whole configuration, except for `log.dirs`. */
-export function brokerPropertiesText(manifest: Manifest, id: BrokerId): string {
+export function brokerProperties(
+  manifest: Manifest,
+  broker: PlacedBroker,
+): ReadonlyMap<string, string> {
+  const { id } = broker;
   const brokers = placeBrokers(manifest);
-  const broker = brokers[id - 1] as PlacedBroker;
   const { racks, voterIds, votersCount } = manifest;
   const voters = brokers.filter((each) => voterIds?.includes(each.id) ?? each.id <= votersCount);
   const rack = racks?.[id - 1];
-  const isLoopback = /^(?:localhost|127\.[\d.]+|::1)$/.test(broker.host);
-  const boundHost = isLoopback ? broker.host.replace("localhost", "127.0.0.1") : "";
-  return formatProperties(
-    new Map([
-      ["node.id", String(id)],
-      ...(rack === undefined ? [] : [["broker.rack", rack] as const]),
-      ["listeners", secureListeners(broker, boundHost)],
-      ["advertised.listeners", secureListeners(broker, broker.host)],
-      ["inter.broker.listener.name", "INTERNAL"],
-      [
-        "controller.quorum.voters",
-        voters.map((voter) => `${voter.id}@${address(voter.host, voter.internalPort)}`).join(),
-      ],
-      ["http.apis", HTTP_APIS.join()],
-      ...securitySettings(manifest, id),
-    ]),
-  );
+  const boundHost = isLoopback(broker.host) ? broker.host.replace("localhost", "127.0.0.1") : "";
+  return new Map([
+    ["node.id", String(id)],
+    ...(rack === undefined ? [] : [["broker.rack", rack] as const]),
+    ["listeners", secureListeners(broker, boundHost)],
+    ["advertised.listeners", secureListeners(broker, broker.host)],
+    ["inter.broker.listener.name", "INTERNAL"],
+    ["controller.quorum.voters", voters.map(voterEntry).join()],
+    ["http.apis", HTTP_APIS.join()],
+    ...securitySettings(manifest, id),
+  ]);
+}
+
+export function voterEntry({ host, id, internalPort }: PlacedBroker): string {
+  return `${id}@${address(host, internalPort)}`;
 }
 
 /** The text of each client file, by its path. */
@@ -167,6 +181,6 @@ export function clientTexts(
   ]);
 }
 
-function address(host: string, port: number): string {
+export function address(host: string, port: number): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }

@@ -1,4 +1,5 @@
 # Prometheus for the cluster of deploy/compose.secure.yaml. Its user needs Describe on the cluster.
+# Elsewhere the targets and the two paths differ: see docs/security.md.
 global:
   scrape_interval: 5s
   scrape_timeout: 4s

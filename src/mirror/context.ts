@@ -30,6 +30,8 @@ export interface CompanionResult {
   readonly warnings: readonly string[];
   /** From `follow`: those of the warnings that name something that should be copied and is not. */
   readonly uncopied?: readonly string[];
+  /** From `follow`: further things that are not copied, with the reason for each name. */
+  readonly uncopiedByName?: ReadonlyMap<string, string>;
   /** From `finish`: the obstacles that only the last copy shows. */
   readonly obstacles?: readonly string[];
 }

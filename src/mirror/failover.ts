@@ -2,7 +2,7 @@
 
 import { type DescribedMirror, isMirror } from "../core/metadata/mirrors.ts";
 import { OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC } from "../core/model/internal-topics.ts";
-import { listUncopied, type Uncopied } from "../core/model/uncopied.ts";
+import { listUncopied, type MirrorsState, type Uncopied } from "../core/model/uncopied.ts";
 import { slices } from "../server/backup/restore/core/plan.ts";
 import {
   isSelected,
@@ -79,11 +79,18 @@ export async function failover(
     warnings,
     switchedCount: open.length,
     switched: open.map(({ name }) => name),
-    uncopied: listUncopied(here, here.uncopied).filter(({ sourceClusterId }) =>
-      selected.some(({ source }) => source?.clusterId === sourceClusterId),
-    ),
+    uncopied: uncopiedOfSources(here, selected),
     remaining: remainingAfter(open, mirrors),
   };
+}
+
+export function uncopiedOfSources(
+  here: MirrorsState,
+  mirrors: readonly DescribedMirror[],
+): Uncopied[] {
+  return listUncopied(here, here.uncopied).filter(({ sourceClusterId }) =>
+    mirrors.some(({ source }) => source?.clusterId === sourceClusterId),
+  );
 }
 
 export async function demote({ target }: TargetContext, selection: Selection): Promise<Demotion> {

@@ -4,7 +4,7 @@ import { groupBy } from "../core/base/group-by.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import type { Companion, MirrorContext } from "./context.ts";
 import { Copier } from "./copier.ts";
-import { Health, type Rounds } from "./core/health.ts";
+import { companionFaults, Health, type Rounds } from "./core/health.ts";
 import { ignoredOptions } from "./core/ignored-options.ts";
 import { type CopyOptions, SHARED_TOPICS, staysLocal } from "./core/options.ts";
 import { settingsNotes } from "./core/settings.ts";
@@ -192,9 +192,7 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
           }
           const result = await companion.follow(() => copier.surveyedTopics);
           counts.set(companion.noun, result.count);
-          const faults = result.uncopied?.length
-            ? [{ name: "", reason: result.uncopied.join("; ") }]
-            : [];
+          const faults = companionFaults(result.uncopied, result.uncopiedByName);
           rounds.onDone(faults, clock.monotonicMs(), companion.copiedAtMs);
           return result.warnings;
         }),

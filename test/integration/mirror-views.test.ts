@@ -5,8 +5,10 @@ import { readFileSync } from "node:fs";
 import https from "node:https";
 import { text as textOf } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { grpcMirrorTarget } from "../../src/cli/mirror/grpc-target.ts";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
 import { Admin } from "../../src/client/index.ts";
+import { uncopiedKey } from "../../src/core/model/uncopied.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { createSampleMirrors } from "../../tools/support/sample-mirrors.ts";
 import { ottla } from "../support/cli.ts";
@@ -116,6 +118,29 @@ it("shows a topic without its mirror to a user who may not describe the cluster"
   });
 });
 
+it("names a group in every view, even if a stale topic has its name", async () => {
+  const client = new ClusterClient(cluster.clientOptions);
+  const target = grpcMirrorTarget(client, 60_000);
+  const [sample] = (await target.ask("describe-mirrors", {})).uncopied!;
+  const entry = { ...sample, kind: "group", name: "behind" };
+  await target.ask("report-mirrors", { reports: [], uncopied: { entries: [entry], cleared: [] } });
+  onTestFinished(async () => {
+    const uncopied = { entries: [], cleared: [uncopiedKey(entry)] };
+    await target.ask("report-mirrors", { reports: [], uncopied });
+    client.close();
+  });
+  await expect
+    .poll(async () => (await read("/metrics")).text, { timeout: 60_000 })
+    .toMatch(/uncopied_age_seconds\{group="behind",kind="group",source="[^"]+"(,topic="")?\}/);
+  expect((await command(["cluster", "describe"])).stdout).toContain("group behind (for");
+  await admin.alterGroupOffsets("tried", [{ topic: "behind", partition: 0, offset: 0 }]);
+  const status = await command(["mirror", "status"]);
+  const rehearsal = await command(["mirror", "failover", "--topics", ".*", "--dry-run"]);
+  for (const { stderr } of [status, rehearsal])
+    expect(stderr).toContain("group behind: not copied");
+  expect(rehearsal.stderr).toContain("group tried continues from offsets that were committed on");
+});
+
 it("names all that is not copied in every view", async () => {
   const uncopied = ["behind", "refused", "halted"].map((name) => ({ kind: "topic", name }));
   expect(await admin.describeUncopied()).toMatchObject(uncopied);
@@ -124,5 +149,8 @@ it("names all that is not copied in every view", async () => {
   for (const name of ["status", "failover"]) {
     const { stderr } = await command(["mirror", name, "--topics", ".*"]);
     expect(stderr.match(/\w+(?=: not copied for \d)/g)).toEqual(uncopied.map((one) => one.name));
+    expect(stderr.includes("group tried continues from offsets that were committed on")).toBe(
+      name === "failover",
+    );
   }
 });

@@ -1,9 +1,12 @@
 /** What a standby says about the things that it lacks, and what a switch does to settings. */
 import { expect, onTestFinished, test, vi } from "vitest";
+import { storedGroups } from "../../src/cli/mirror/groups.ts";
 import { storeStartPositions } from "../../src/cli/mirror/start-positions.ts";
 import { warnOfOtherLimit } from "../../src/cli/topic/topic-mirror.ts";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
+import { Consumer } from "../../src/client/index.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
+import { ownPositions } from "../../src/mirror/groups/group-checks.ts";
 import { mirror, onTwoSites, type Site } from "../support/mirror-pair.ts";
 
 const create = ({ admin }: Site, ...names: string[]) =>
@@ -17,6 +20,17 @@ const hasCaughtUp = async ({ admin }: Site) =>
   (await admin.describeMirrors()).some(
     ({ caughtUpAgeMs, state }) => state === "mirroring" && caughtUpAgeMs !== null,
   );
+
+const commit = ({ admin }: Site, groupId: string, offset: number, partition = 0) =>
+  admin.alterGroupOffsets(groupId, [{ topic: "orders", partition, offset }]);
+const offsetsOf = async ({ admin }: Site, groupId: string) =>
+  (await admin.listGroupOffsets(groupId)).map(({ offset }) => offset).join();
+
+async function fillOrders(site: Site): Promise<void> {
+  await create(site, "orders");
+  for (const partition of [0, 1])
+    await site.producer.sendBatch("orders", Array(10).fill({ partition, value: "v" }));
+}
 
 async function settingsOf({ admin }: Site): Promise<Record<string, string | null>> {
   const [{ entries }] = await admin.describeConfigs([{ type: "topic", name: "orders" }]);
@@ -173,6 +187,121 @@ test("a group with a commit on the standby is not copied while it goes on at the
     await until(async () =>
       (await b.admin.describeUncopied()).some(({ reason }) => reason.includes("group g has")),
     );
+  }));
+
+test.each([false, true])(
+  "a group that is behind in one partition is named until its offsets are deleted; cuts: %s",
+  (isConsistent) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      await fillOrders(a);
+      for (const partition of [0, 1]) await commit(a, "g", 5, partition);
+      const copier = mirror(a, b, undefined, { isConsistent }).run();
+      await until(async () => (await offsetsOf(b, "g")) === "5,5");
+      copier.kill();
+      await commit(b, "g", 6);
+      for (const partition of [0, 1]) await commit(a, "g", 10, partition);
+      mirror(a, b, undefined, { isConsistent }).run();
+      await until(async () => (await uncopied(b)) === "g");
+      await sleep(70_000);
+      expect(await offsetsOf(b, "g")).toBe("6,10");
+      const reason = expect.stringMatching(
+        /delete-offsets g --topic orders`.* orders-0 at 6 \(the source has 10\)$/,
+      );
+      expect(await b.admin.describeUncopied()).toMatchObject([{ kind: "group", reason }]);
+      await b.admin.deleteGroups(["g"]);
+      await until(async () => (await offsetsOf(b, "g")) === "10,10");
+      await until(async () => (await uncopied(b)) === "");
+    }),
+);
+
+test.each(["classic", "consumer"] as const)(
+  "a %s group with a member on the standby is named once the source passes it",
+  (groupProtocol) =>
+    onTwoSites(async ({ a, b, until }) => {
+      await fillOrders(a);
+      await commit(a, "g", 10);
+      mirror(a, b).run();
+      await until(async () => (await offsetsOf(b, "g")) === "10");
+      const options = { groupId: "g", groupProtocol, autoOffsetReset: "earliest" } as const;
+      const consumer = new Consumer({ ...b.options, ...options });
+      await consumer.subscribe({ topics: ["orders"] });
+      void consumer.run({
+        eachMessage: () => undefined,
+        onError: ({ error }) => expect.fail(`${error}`),
+      });
+      await until(async () => (await offsetsOf(b, "g")) === "10,10");
+      await a.producer.send({ topic: "orders", partition: 1, value: "v" });
+      await until(async () => (await offsetsOf(b, "g")) === "10,11");
+      consumer.pause([{ topic: "orders", partition: 1 }]);
+      await a.producer.send({ topic: "orders", partition: 1, value: "v" });
+      await commit(a, "g", 12, 1);
+      await until(async () => (await uncopied(b)) === "g");
+      await consumer.close();
+    }),
+);
+
+test("a group that is ahead stays named through an outage and a restart, until it has moved", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    await fillOrders(a);
+    await commit(a, "g", 1);
+    const link = mirror(a, b);
+    let copier = link.run();
+    await until(async () => (await offsetsOf(b, "g")) === "1");
+    await commit(b, "g", 9);
+    await commit(a, "g", 2);
+    await until(() => copier.warnings.join().includes("group g has"));
+    await commit(a, "g", 3);
+    await until(async () => (await uncopied(b)) === "g");
+    const { ask } = link.context.source;
+    link.context.source.ask = (broker, api, body) =>
+      api === "ListGroups"
+        ? Promise.reject(new OttlaError("COORDINATOR_NOT_AVAILABLE", "down"))
+        : ask(broker, api, body);
+    await sleep(30_000);
+    expect(await uncopied(b)).toBe("g");
+    copier.kill();
+    copier = mirror(a, b).run();
+    await sleep(40_000);
+    expect(await uncopied(b)).toBe("g");
+    copier.kill();
+    mirror(a, b, undefined, { hasMoved: (id) => id === "g" }).run();
+    await until(async () => (await uncopied(b)) === "");
+  }));
+
+test("a queue's copy replaces a change on the standby, and a taken id is named", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    const start = ({ admin }: Site, groupId: string, startOffset: number) =>
+      admin.alterShareGroupOffsets(groupId, [{ topic: "orders", partition: 0, startOffset }]);
+    const startOf = async (groupId: string) =>
+      (await b.admin.listShareGroupOffsets(groupId))[0]?.startOffset;
+    await fillOrders(a);
+    mirror(a, b).run();
+    await until(() => hasCaughtUp(b));
+    await Promise.all([start(b, "q", 1), commit(b, "taken", 1)]);
+    for (const id of ["q", "taken"]) await start(a, id, 7);
+    await until(async () => (await uncopied(b)) === "taken");
+    expect(await startOf("q")).toBe(7);
+    expect((await b.admin.describeUncopied())[0].reason).toContain("delete that group");
+    await b.admin.deleteGroups(["taken"]);
+    await until(async () => (await uncopied(b)) === "");
+    expect(await startOf("taken")).toBe(7);
+  }));
+
+test("a failover names the commits on the standby that no copier has seen", () =>
+  onTwoSites(async ({ a, b, until }) => {
+    await fillOrders(a);
+    for (const id of ["copied", "tried"]) await commit(a, id, 5);
+    const copier = mirror(a, b).run();
+    await until(async () => (await offsetsOf(b, "tried")) === "5");
+    copier.kill();
+    await commit(b, "tried", 9);
+    const operator = mirror(a, b);
+    const { mirrors } = await operator.context.target.ask("describe-mirrors", {});
+    await operator.failover();
+    await commit(b, "copied", 6);
+    expect(await ownPositions(storedGroups(operator.client), mirrors)).toEqual([
+      expect.stringMatching(/^group tried .* orders-0 at 9\./),
+    ]);
   }));
 
 test("a value that replaces the standby's local one after a switch reaches the old primary", () =>

@@ -1417,10 +1417,12 @@ tests:
               summary: "The mirror of losing is stale"
               description: "A failover would lose the records that were written since it was last caught up."
               runbook: "docs/runbook.md#ottlamirrorstale"
-  - name: "mirrors: a topic is refused, and another has stopped"
+  - name: "mirrors: a topic is refused, a group is not copied, and another topic has stopped"
     interval: 1m
     input_series:
       - series: 'ottla_mirror_uncopied_age_seconds{kind="topic",source="a",topic="payments",instance="broker-1:9292",cluster="ottla"}'
+        values: '0+60x7'
+      - series: 'ottla_mirror_uncopied_age_seconds{group="orders",kind="group",source="a",instance="broker-1:9292",cluster="ottla"}'
         values: '0+60x7'
       - series: 'ottla_mirror_uncopied_age_seconds{kind="topic",source="a",topic="orders",instance="broker-1:9292",cluster="ottla"}'
         values: '0+60x7'
@@ -1433,6 +1435,11 @@ tests:
       - eval_time: 6m
         alertname: OttlaMirrorIncomplete
         exp_alerts:
+          - exp_labels: { severity: warning, cluster: ottla, kind: group, group: orders }
+            exp_annotations:
+              summary: "Not copied from the source: group orders"
+              description: "After a failover, it would be missing or out of date."
+              runbook: "docs/runbook.md#ottlamirrorincomplete"
           - exp_labels: { severity: warning, cluster: ottla, kind: topic, topic: payments }
             exp_annotations:
               summary: "Not copied from the source: topic payments"

@@ -58,7 +58,7 @@ export function companionsOf(
 ): Companion[] {
   const { matches = () => true, names } = options.groups ?? {};
   return [
-    groupCompanion(context, cluster, matches, { names }),
+    groupCompanion(context, cluster, matches, { names, hasMoved: options.movedGroups?.matches }),
     ...besideGroups(context, cluster, options),
   ];
 }

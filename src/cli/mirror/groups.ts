@@ -1,6 +1,10 @@
 /** Connects the copier of groups to the target's gRPC API. */
 
-import { alterGroupOffsets, listGroupOffsets } from "../../client/admin/group-admin.ts";
+import {
+  alterGroupOffsets,
+  fetchGroupOffsets,
+  listGroupOffsets,
+} from "../../client/admin/group-admin.ts";
 import { listGroups } from "../../client/admin/group-listing.ts";
 import { alterShareGroupOffsets, listShareGroupOffsets } from "../../client/admin/share-offsets.ts";
 import type { ClusterClient } from "../../client/cluster/cluster-client.ts";
@@ -105,6 +109,7 @@ async function queueStarts(cluster: ClusterClient, groupId: string): Promise<Gro
 export function storedGroups(cluster: ClusterClient): StoredGroups {
   return {
     list: async () => (await listGroups(cluster, [], CALL)).map(({ groupId }) => groupId),
-    offsets: (groupId) => listGroupOffsets(cluster, groupId, [], CALL),
+    offsets: (groupId) =>
+      fetchGroupOffsets(cluster, { groupId, partitions: [], requireStable: false }, CALL),
   };
 }

@@ -111,11 +111,6 @@ Examples:
       "also move these stopped groups, in all topics that they read; works without --topics",
       namePattern,
     )
-    .option(
-      "--moved-groups <pattern>",
-      "groups that already consume from this cluster, and keep their offsets here",
-      namePattern,
-    )
     .option("--dry-run", "check everything while the applications run, and change nothing", false)
     .option("--force", "promote although groups would skip or repeat records", false);
   action(promote, async () => (await import("./promote.ts")).runPromote);
@@ -134,7 +129,11 @@ Example:
       "continue from the cut, or keep all records (default: the cut, if there is one)",
     ).choices(["cut", "latest"]),
   );
-  failover.option("--dry-run", "show what retention will then delete, and change nothing", false);
+  failover.option(
+    "--dry-run",
+    "show what is not copied and what retention will then delete, and change nothing",
+    false,
+  );
   action(withSaving(failover), async () => (await import("./switch.ts")).runFailover);
 
   const demote = command(
@@ -201,6 +200,11 @@ function withCopying(command: Command): Command {
     .conflicts("schemas");
   return withRegistry(withSource(command).addOption(registry))
     .option("--groups <pattern>", "copy only these groups' positions (default: all)", namePattern)
+    .option(
+      "--moved-groups <pattern>",
+      "groups that already consume from this cluster, and keep their offsets here",
+      namePattern,
+    )
     .option("--acls", "copy ACLs too", false)
     .option(
       "--skip-deleted <pattern>",

@@ -31,7 +31,8 @@ export async function runStatus(options: MirrorOptions): Promise<void> {
   if (options.output === "json") {
     for (const mirror of mirrors)
       await writeJson({ ...mirrorJson(mirror), uncopied: byTopic.get(mirror.name) ?? null });
-    for (const one of others) await writeJson({ name: one.name, state: "uncopied", uncopied: one });
+    for (const one of others)
+      await writeJson({ name: topicOf(one) ?? "", state: "uncopied", uncopied: one });
     return;
   }
   if (mirrors.length + others.length === 0) {

@@ -3,8 +3,8 @@
 import { setTimeout } from "node:timers/promises";
 import { type DescribedMirror, isMirror } from "../../core/metadata/mirrors.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
-import { demote, failover, selectedMirrors } from "../../mirror/failover.ts";
-import { missingPositions } from "../../mirror/groups/group-checks.ts";
+import { demote, failover, selectedMirrors, uncopiedOfSources } from "../../mirror/failover.ts";
+import { missingPositions, ownPositions } from "../../mirror/groups/group-checks.ts";
 import { checkRetention } from "../../mirror/groups/retention-check.ts";
 import { count, formatTable, writeJson, writeLine } from "../output.ts";
 import { warn, withTarget } from "./connect.ts";
@@ -22,6 +22,11 @@ const RETENTION_CHECK_MS = 5_000;
 export async function runFailover(options: MirrorOptions): Promise<void> {
   const selected = await warnOfRetention(options);
   if (options.dryRun) {
+    await withTarget(options, async ({ target }, cluster) => {
+      const here = await target.ask("describe-mirrors", {});
+      warn(uncopiedOfSources(here, selected).map(formatUncopied));
+      warn(await ownPositions(storedGroups(cluster), selected));
+    });
     if (options.output === "json")
       await writeJson({ topics: selected.map(mirrorJson), dryRun: true });
     else
@@ -72,7 +77,12 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
   // This comes last, so that a slow coordinator does not delay the result.
   if (mirrors.length === 0) return;
   const switched = mirrors.filter(({ name }) => result.switched.includes(name));
+  // A failover to a cut has compared the positions with it.
+  const uncut = selected.filter(({ name }) =>
+    switched.some((one) => one.name === name && one.cutMs === undefined),
+  );
   await withTarget(options, async (_, cluster) => {
+    warn(await ownPositions(storedGroups(cluster), uncut));
     warn(await storeStartPositions(cluster, switched));
     warn(await missingPositions(storedGroups(cluster), mirrors));
   });

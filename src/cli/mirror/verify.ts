@@ -53,7 +53,7 @@ export async function runVerify(options: MirrorOptions): Promise<void> {
         : topics.filter((one) => needsMirror(selection, one) && !known.has(one.name));
     requireNamed(
       options.topics === undefined ? [] : selection.names,
-      [...selected, ...uncopied],
+      [...selected, ...uncopied.filter(topicOf)],
       "mirror",
     );
     const sources = new Map(topics.map((one) => [one.topicId, one]));

@@ -336,8 +336,8 @@ export const GAUGES = {
     labels: ["topic"],
   },
   ottla_mirror_uncopied_age_seconds: {
-    help: "For how long something has not been copied from a source cluster. Absent while everything is. The topic is empty for other kinds.",
-    labels: ["kind", "source", "topic"],
+    help: "For how long something has not been copied from a source cluster. Absent while everything is. The group and the topic are empty for other kinds.",
+    labels: ["group", "kind", "source", "topic"],
   },
   ottla_backup_late: {
     help: "1 on the active controller while the schedule has missed a complete restore point by more than one interval.",

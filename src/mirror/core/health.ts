@@ -2,6 +2,7 @@
  * Decides what a copier reports as not being copied. It renews its entries with every report, and
  * clears those that it has fixed. It takes over the entries of a silent copier whose mirrors it selects.
  */
+import { compareText } from "../../core/base/text.ts";
 import { isMirror, type MirrorRequests } from "../../core/metadata/mirrors.ts";
 import { UNCOPIED_LIMITS, type UncopiedChange } from "../../core/metadata/uncopied.ts";
 import type { ClusterId } from "../../core/model/ids.ts";
@@ -11,6 +12,9 @@ import { isSelected, type Selection, SHARED_TOPICS } from "./options.ts";
 
 /** Three reports. A shorter failure or silence may be a leader change. */
 const GRACE_MS = 15_000;
+/** With the topics' entries, these must fit into one report. */
+const NAMED_COUNT = 50;
+const NAME_CHARACTERS = 256;
 
 /** Times in this file are monotonic. */
 export interface Fault {
@@ -118,6 +122,21 @@ export class Health {
     this.#reported = current;
     return entries.length + cleared.length === 0 ? undefined : { entries, cleared };
   }
+}
+
+/** A name that cannot have its own entry joins the `reasons` in the entry without a name. */
+export function companionFaults(
+  reasons: readonly string[] = [],
+  byName: ReadonlyMap<string, string> = new Map(),
+): Omit<Fault, "sinceMs">[] {
+  const faults: Omit<Fault, "sinceMs">[] = [];
+  const rest = [...reasons];
+  for (const [name, reason] of [...byName].sort(([left], [right]) => compareText(left, right))) {
+    const fits = name !== "" && JSON.stringify(name).length <= NAME_CHARACTERS;
+    if (fits && faults.length < NAMED_COUNT) faults.push({ name, reason });
+    else rest.push(reason);
+  }
+  return rest.length === 0 ? faults : [{ name: "", reason: rest.join("; ") }, ...faults];
 }
 
 function bounded(faults: readonly Fault[]): readonly Fault[] {

@@ -7,16 +7,23 @@ import { slices } from "../../server/backup/restore/core/plan.ts";
 import type { CopiedTopic, MirrorContext } from "../context.ts";
 import { SHARED_TOPICS } from "../core/options.ts";
 import { compareOffsets, type GroupOffset, named, stateTopicsOf } from "./core/positions.ts";
+import { DivergedGroups } from "./diverged-groups.ts";
 import type { SourceGroup } from "./source-groups.ts";
 
 const READ_AT_ONCE_COUNT = 50;
 /** A copier stores each position again every minute, and may hold it back for another. */
 const ABANDONED_MS = 150_000;
 
+interface StoredOffset extends GroupOffset {
+  readonly commitTimestampMs?: number;
+  /** The mirror's `sinceMs`, if a client of the target committed the offset while the topic was a mirror. */
+  readonly mirrorSinceMs?: number | null;
+}
+
 /** The target's groups. */
 export interface StoredGroups {
   list(): Promise<readonly string[]>;
-  offsets(groupId: string): Promise<readonly (GroupOffset & { commitTimestampMs?: number })[]>;
+  offsets(groupId: string): Promise<readonly StoredOffset[]>;
 }
 
 export interface GroupChoices {
@@ -27,6 +34,7 @@ export interface GroupChoices {
 }
 
 export class GroupChecks {
+  readonly diverged: DivergedGroups;
   readonly #context: MirrorContext;
   readonly #stored: StoredGroups;
   readonly #matches: (groupId: string) => boolean;
@@ -42,6 +50,7 @@ export class GroupChecks {
     this.#stored = stored;
     this.#matches = matches;
     this.#choices = choices;
+    this.diverged = new DivergedGroups((groupId) => stored.offsets(groupId), choices.hasMoved);
   }
 
   /** Names a mistyped group, and a streams application that would get its offsets without its state. */
@@ -119,6 +128,34 @@ export class GroupChecks {
       warnings.push(`the offsets of ${named([...unread.keys()])} were not read back: ${reason}`);
     return { obstacles: obstacles.sort(compareText), warnings: warnings.sort(compareText) };
   }
+}
+
+/** Names the offsets that were committed on these mirrors, given as they were before a failover. It never fails. */
+export async function ownPositions(
+  stored: StoredGroups,
+  mirrors: readonly DescribedMirror[],
+): Promise<string[]> {
+  if (mirrors.length === 0) return [];
+  const since = new Map(mirrors.map(({ name, sinceMs }) => [name, sinceMs]));
+  const warnings: string[] = [];
+  const check = async (id: string): Promise<void> => {
+    const own = (await stored.offsets(id))
+      .filter(({ mirrorSinceMs, topic }) => since.has(topic) && mirrorSinceMs === since.get(topic))
+      .map(({ offset, partition, topic }) => `${topic}-${partition} at ${offset}`);
+    if (own.length > 0)
+      warnings.push(
+        `group ${id} continues from offsets that were committed on this cluster, not from the source's: ${named(own)}. If they come from a test, run \`ottla group reset-offsets\` before it starts`,
+      );
+  };
+  const unchecked =
+    (who: string) =>
+    (thrown: unknown): [] => {
+      warnings.push(`${who} may have committed on this cluster: ${toOttlaError(thrown).message}`);
+      return [];
+    };
+  for (const some of slices(await stored.list().catch(unchecked("groups")), READ_AT_ONCE_COUNT))
+    await Promise.all(some.map((id) => check(id).catch(unchecked(`group ${id}`))));
+  return warnings.sort(compareText);
 }
 
 /** Warns of copied records that consumers may skip after a failover. It never fails. */

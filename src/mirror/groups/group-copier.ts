@@ -3,13 +3,13 @@
  * source had at its time, so that a failover repeats work instead of losing its results.
  */
 import { count } from "../../core/base/text.ts";
+import type { GroupError } from "../../core/group/calls.ts";
 import { type MirroredGroup, PROBE_READ_AT_MS } from "../../core/group/mirrored.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type TopicId } from "../../core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../core/model/internal-topics.ts";
 import type { Companion, CompanionResult, CopiedTopic, MirrorContext } from "../context.ts";
 import type { SourceCluster } from "../source/source.ts";
-import { changedTopics } from "./core/moves.ts";
 import {
   type GroupOffset,
   holdsStateOf,
@@ -47,6 +47,14 @@ interface Reading {
   readonly uncopied: readonly string[];
 }
 
+interface Stored {
+  readonly warnings: string[];
+  /** Why the target has refused a group's positions, by its id. */
+  readonly refusals: ReadonlyMap<string, string>;
+  /** Some groups need another attempt. */
+  readonly failure: OttlaError | undefined;
+}
+
 const ROUND_MS = 5_000;
 /** Unchanged groups are sent again this often, because their positions on the target may have changed. */
 const REFRESH_MS = 60_000;
@@ -58,8 +66,6 @@ export class GroupCopier implements Companion {
   readonly #matches: (groupId: string) => boolean;
   readonly #target: TargetGroups;
   readonly #checks: GroupChecks;
-  /** The source's positions when the target first kept something of its own. */
-  #keptAt = new Map<string, SourceGroup["positions"]>();
   #gate = new TopicGate();
   /** These two only save requests, and are cleared at each refresh. */
   readonly #stored = new Map<string, { readonly content: string; readonly warnings: string[] }>();
@@ -135,8 +141,9 @@ export class GroupCopier implements Companion {
     const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
     return retrying(this.#context, async () => {
       const reading = await this.#read(sourceIds(topics), "stable");
-      const { failure, losses, warnings } = await this.#store(reading, topics);
+      const { failure, refusals, warnings } = await this.#store(reading, topics);
       if (failure !== undefined) throw failure;
+      const losses = new Set([...reading.losses, ...refusals.values()]);
       for (const { groupId, positions } of reading.groups) {
         warnings.push(...repeatsWarning(groupId, positions, mirrors));
         const beyond = positions.filter((one) => onMirror(one, mirrors.get(one.topic))?.isCapped);
@@ -323,7 +330,7 @@ export class GroupCopier implements Companion {
     reading: Reading,
     topics: readonly CopiedTopic[],
   ): Promise<CompanionResult> {
-    const { mirrors } = await this.#context.target.ask("describe-mirrors", {});
+    const { mirrors, uncopied = [] } = await this.#context.target.ask("describe-mirrors", {});
     const deleted = mirrors
       .filter(({ state, stop }) => state === "stopped" && stop?.cause === "topic-deleted")
       .map(({ name }) => name);
@@ -333,14 +340,17 @@ export class GroupCopier implements Companion {
       ({ state, stop }) => state === "stopped" && stop?.cause !== "topic-deleted",
     );
     const behind = [...stuck, ...recreated, ...stopped.map(({ name }) => name)];
-    const held: string[] = [];
+    const held = new Map<string, string>();
     const groups = reading.groups.filter(({ groupId, positions }) => {
       const own = behind.find((topic) => holdsStateOf(groupId, topic));
       if (own === undefined || positions.length === 0) return true;
-      held.push(`the positions of group ${groupId} are not copied until ${own} has caught up`);
+      held.set(
+        groupId,
+        `the positions of group ${groupId} are not copied until ${own} has caught up`,
+      );
       return false;
     });
-    const warnings = [...reading.warnings, ...held];
+    const warnings = [...reading.warnings, ...held.values()];
     const copiedCount = groups.filter(hasPositions).length;
     if (behind.length > 0 && copiedCount > 0) {
       warnings.push(
@@ -349,32 +359,34 @@ export class GroupCopier implements Companion {
     }
     const stored = await this.#store({ ...reading, groups, warnings }, topics);
     if (stored.failure !== undefined && stored.failure !== OUTDATED) throw stored.failure;
+    const listed = new Set(
+      uncopied.filter(({ kind }) => kind === this.noun).map(({ name }) => name),
+    );
+    const kept = groups.flatMap((group) => {
+      const { groupId } = group;
+      const warnings = this.#stored.get(groupId)?.warnings ?? [];
+      if (warnings.length === 0 || stored.refusals.has(groupId)) return [];
+      return { warnings, isListed: listed.has(groupId), ...group };
+    });
+    const sent = new Set(groups.map(({ groupId }) => groupId));
+    const diverged = await this.#checks.diverged.update(
+      kept,
+      new Map(topics.map((topic) => [topic.name, topic])),
+      (id) => held.has(id) || (!reading.isComplete && !sent.has(id)),
+    );
+    // These are sent in every round, so that the copy resumes once their own offsets are deleted.
+    for (const groupId of diverged.keys()) this.#stored.delete(groupId);
     if (reading.isComplete && groups.length === reading.groups.length)
       this.copiedAtMs = reading.startMs;
-    const uncopied = [
-      ...new Set([...reading.uncopied, ...held, ...stored.losses, ...this.#diverged(groups)]),
-    ];
-    return { count: copiedCount, warnings: stored.warnings, uncopied };
+    return {
+      count: copiedCount,
+      warnings: stored.warnings,
+      uncopied: reading.uncopied,
+      uncopiedByName: new Map([...diverged, ...held, ...stored.refusals]),
+    };
   }
 
-  /** A group that keeps its own offsets on the target has moved, unless it still runs on the source. */
-  #diverged(groups: readonly SourceGroup[]): string[] {
-    const earlier = this.#keptAt;
-    this.#keptAt = new Map();
-    return groups.flatMap(({ groupId, hasMembers, positions }) => {
-      const warnings = this.#stored.get(groupId)?.warnings ?? [];
-      if (warnings.length === 0) return [];
-      const first = earlier.get(groupId) ?? positions;
-      this.#keptAt.set(groupId, first);
-      return hasMembers || changedTopics(first, positions).length > 0 ? warnings : [];
-    });
-  }
-
-  /** With a `failure`, some groups need another attempt. */
-  async #store(
-    reading: Reading,
-    topics: readonly CopiedTopic[],
-  ): Promise<{ warnings: string[]; losses: Set<string>; failure: OttlaError | undefined }> {
+  async #store(reading: Reading, topics: readonly CopiedTopic[]): Promise<Stored> {
     const mirrors = new Map(topics.map((topic) => [topic.name, topic]));
     const changed: MirroredGroup[] = [];
     const sent = new Map<string, { content: string; warnings: string[] }>();
@@ -396,28 +408,28 @@ export class GroupCopier implements Companion {
       });
     }
     let failure: OttlaError | undefined;
-    const refused = new Set<string>();
-    const losses = new Set(reading.losses);
+    const unsettled = new Set<string>();
+    const refusals = new Map<string, string>();
     for (const [{ groupId, positions }, result] of await this.#target.store(changed)) {
       const { error, isOutdated } = result;
-      const texts = error ? [`is not copied: ${error.message}`] : result.warnings;
+      const texts = error ? [refusalOf(error)] : result.warnings;
       const warnings = texts.map((text) => `group ${groupId} ${text}`);
       sent.get(groupId)?.warnings.push(...warnings);
-      if (error && positions.length > 0) losses.add(warnings[0]!);
+      if (error && positions.length > 0) refusals.set(groupId, warnings[0]!);
       // A refused group is sent in every round, so that each round reports it.
-      if (error) refused.add(groupId);
+      if (error) unsettled.add(groupId);
       if (!isOutdated && !isRetriable(result)) continue;
-      sent.delete(groupId);
+      unsettled.add(groupId);
       failure = error
         ? new OttlaError(error.code, `the target cannot store group ${groupId}: ${error.message}`)
         : (failure ?? OUTDATED);
     }
     for (const [groupId, entry] of sent)
-      this.#stored.set(groupId, refused.has(groupId) ? { ...entry, content: "" } : entry);
+      this.#stored.set(groupId, unsettled.has(groupId) ? { ...entry, content: "" } : entry);
     const warnings = reading.groups.flatMap(
       ({ groupId }) => this.#stored.get(groupId)?.warnings ?? [],
     );
-    return { warnings: [...new Set([...reading.warnings, ...warnings])], losses, failure };
+    return { warnings: [...new Set([...reading.warnings, ...warnings])], refusals, failure };
   }
 
   async #idsOf(names: readonly string[]): Promise<Map<TopicId, string>> {
@@ -445,6 +457,13 @@ function checkCoordinators(...clusters: [SourceCluster, SourceCluster]): void {
     "COORDINATOR_NOT_AVAILABLE",
     `${OFFSETS_TOPIC}-${at} has no stable leader on the source, so its groups cannot be read`,
   );
+}
+
+function refusalOf({ code, message }: GroupError): string {
+  // The target has a group of another type with that id.
+  const advice =
+    code === "GROUP_ID_NOT_FOUND" ? "; to copy it, delete that group on the target" : "";
+  return `is not copied: ${message}${advice}`;
 }
 
 function lossObstacle(loss: string): string {

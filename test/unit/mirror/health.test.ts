@@ -7,7 +7,7 @@ import {
 import { assertMark, type DescribedMirror, newMark } from "../../../src/core/metadata/mirrors.ts";
 import { uncopiedRecord } from "../../../src/core/metadata/uncopied.ts";
 import { listUncopied } from "../../../src/core/model/uncopied.ts";
-import { Health, Rounds } from "../../../src/mirror/core/health.ts";
+import { companionFaults, Health, Rounds } from "../../../src/mirror/core/health.ts";
 import { ignoredOptions } from "../../../src/mirror/core/ignored-options.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../../src/mirror/core/options.ts";
 
@@ -43,6 +43,16 @@ test("the entries are bounded, and an older target gets none", () => {
   expect([entries.length, entries[0].reason.length]).toEqual([101, 500]);
   const many = { entries: faults.map((one) => ({ ...entries[1], ...one })), cleared: [] };
   expect(uncopiedRecord({ topics: new Map() }, many, 1).entries).toHaveLength(500);
+});
+
+test("a group that cannot have its own entry shares the one without a name", () => {
+  const names = ["", "a".repeat(300), ...Array.from({ length: 51 }, (_, at) => `g${100 + at}`)];
+  const faults = companionFaults(["denied"], new Map(names.map((name, at) => [name, `r${at}`])));
+  expect(faults).toHaveLength(51);
+  expect(faults.slice(0, 2)).toEqual([
+    { name: "", reason: "denied; r0; r1; r52" },
+    { name: "g100", reason: "r2" },
+  ]);
 });
 
 test("the copier is not blamed while the controller's clock is unconfirmed", () => {

@@ -58,4 +58,12 @@ export const MIRROR_COPIER_MUTANTS: readonly Mutant[] = [
     scenario: "mirror-new-source-leader",
     seeds: "mirror",
   },
+  {
+    name: "mirror-takes-a-test-for-a-move",
+    file: "src/mirror/groups/diverged-groups.ts",
+    find: "!isBehind && !runsOnSource",
+    replace: "!runsOnSource",
+    scenario: "mirror-test-commit",
+    seeds: "mirror",
+  },
 ];

@@ -495,13 +495,13 @@ groups:
       # Stale and stopped mirrors have the alerts above.
       - alert: OttlaMirrorIncomplete
         expr: >-
-          max by (cluster, kind, topic) (ottla_mirror_uncopied_age_seconds)
+          max by (cluster, kind, group, topic) (ottla_mirror_uncopied_age_seconds)
           unless on (cluster, topic) (ottla_mirror_stale > 0 or ottla_mirror_stopped > 0)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "Not copied from the source: {{ $labels.kind }} {{ $labels.topic }}"
+          summary: "Not copied from the source: {{ $labels.kind }} {{ $labels.group }}{{ $labels.topic }}"
           description: After a failover, it would be missing or out of date.
           runbook: docs/runbook.md#ottlamirrorincomplete
   - name: ottla-tls

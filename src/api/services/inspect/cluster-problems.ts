@@ -145,7 +145,7 @@ function incompleteMirror({ mirrors = [], uncopied = [] }: ClusterState): Cluste
   const named = new Set(
     mirrors.filter(({ stale, state }) => stale || state === "stopped").map(({ topic }) => topic),
   );
-  const found = uncopied.filter(({ name }) => !named.has(name));
+  const found = uncopied.filter(({ kind, name }) => kind !== "topic" || !named.has(name));
   if (found.length === 0) return [];
   const listed = found
     .slice(0, NAMED_COUNT)

@@ -23,7 +23,7 @@ interface Mirror {
 export const PATIENCE_MS = 60_000;
 /** A transaction's offsets can be visible before its markers have reached its other partitions. */
 const MARKERS_MS = 1_000;
-const NAMED_COUNT = 5;
+export const NAMED_COUNT = 5;
 
 /** Any topic may hold a group's outputs, so a reading waits for all topics that make progress. */
 export class TopicGate {

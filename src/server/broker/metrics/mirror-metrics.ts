@@ -32,7 +32,8 @@ export async function showMirrors(
   for (const { ageMs, kind, name, sourceClusterId: source } of listUncopied(
     mirrorsState(image, nowMs),
   )) {
-    set("ottla_mirror_uncopied_age_seconds", { kind, source, topic: name }, ageMs / 1_000);
+    const [group, topic] = kind === "group" ? [name, ""] : ["", name];
+    set("ottla_mirror_uncopied_age_seconds", { group, kind, source, topic }, ageMs / 1_000);
     if (slices.due) await slices.pause();
   }
 }

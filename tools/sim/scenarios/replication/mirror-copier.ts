@@ -234,6 +234,31 @@ const lowHighWatermark = scenario(
   },
 );
 
+const testCommit = scenario(
+  "mirror-test-commit",
+  "a group commits once on the mirror, and rests further ahead on the source; it is listed as not copied",
+  { ...ONE_BROKER, properties: { "offsets.topic.replication.factor": "1" } },
+  async (script) => {
+    const source = await newSource(script);
+    for (const key of "ab") await send(script, source, key);
+    await copyOnce(script, source);
+    for (const [cluster, offset] of [
+      [script.cluster, 1],
+      [source, 2],
+    ] as const) {
+      const admin = new Admin(processOn(cluster, `committer-${offset}`).options);
+      const committed = admin.alterGroupOffsets("g", [{ topic: COPY, partition: 0, offset }]);
+      await settle(script, "the group commits", committed);
+    }
+    commands(script, source).run();
+    await script.until(
+      "the group is listed",
+      () => script.image.uncopied?.some(({ name }) => name === "g") === true,
+      30_000,
+    );
+  },
+);
+
 export const MIRROR_COPIER_SCENARIOS = [
   producerIds,
   longPause,
@@ -241,4 +266,5 @@ export const MIRROR_COPIER_SCENARIOS = [
   deletion,
   deposedLeader,
   lowHighWatermark,
+  testCommit,
 ];

@@ -32,6 +32,8 @@ export interface RunProgress {
   readonly lag: number;
   readonly copiedBytes: number;
   readonly counts: ReadonlyMap<string, number>;
+  /** The nouns of the companions that have not finished a copy since this copier started. */
+  readonly waitingFor: readonly string[];
 }
 
 export interface RunOptions extends CopyOptions {
@@ -178,7 +180,10 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
       const nowMs = clock.monotonicMs();
       if (state !== earlierState || nowMs - reportedAtMs > UPDATE_MS + COMPANION_MS) await report();
       earlierState = state;
-      onProgress({ topicsCount: topics.length, behindCount, lag, copiedBytes, counts });
+      const waitingFor = companions
+        .filter((one) => !hasCopied(one, counts.get(one.noun)))
+        .map(({ noun }) => noun);
+      onProgress({ topicsCount: topics.length, behindCount, lag, copiedBytes, counts, waitingFor });
       return topics.flatMap((topic) => warningsOfCopy(topic, nowMs));
     }),
     ...companions.map((companion) =>
@@ -200,6 +205,11 @@ export async function runMirror(context: MirrorContext, options: RunOptions): Pr
     ),
   ]);
   copier.close();
+}
+
+function hasCopied({ copiedAtMs, noun }: Companion, count: number | undefined): boolean {
+  // Before the first cut, `copiedAtMs` follows the clock, so that it holds back no log start.
+  return noun === CUT_NOUN ? count === 1 : count !== undefined && copiedAtMs !== -Infinity;
 }
 
 function warningsOfCopy(topic: TopicCopy, nowMs: number): string[] {

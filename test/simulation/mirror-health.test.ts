@@ -1,6 +1,8 @@
 /** What a standby says about the things that it lacks, and what a switch does to settings. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { storedGroups } from "../../src/cli/mirror/groups.ts";
+import type { MirrorOptions } from "../../src/cli/mirror/options.ts";
+import { progressPrinter } from "../../src/cli/mirror/run.ts";
 import { storeStartPositions } from "../../src/cli/mirror/start-positions.ts";
 import { warnOfOtherLimit } from "../../src/cli/topic/topic-mirror.ts";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
@@ -303,6 +305,29 @@ test("a failover names the commits on the standby that no copier has seen", () =
       expect.stringMatching(/^group tried .* orders-0 at 9\./),
     ]);
   }));
+
+test.each([false, true])(
+  "a copier follows only once a failover has positions; cuts: %s",
+  (isConsistent) =>
+    onTwoSites(async ({ a, b, until }) => {
+      const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+      onTestFinished(() => write.mockRestore());
+      const printed = () => write.mock.calls.map(([text]) => text).join("");
+      await fillOrders(a);
+      await commit(a, "g", 5);
+      const link = mirror(a, b, undefined, { isConsistent });
+      const copier = link.run(
+        [],
+        progressPrinter(link.context, { output: "table" } as MirrorOptions),
+      );
+      await until(() => printed().includes("following"));
+      copier.kill();
+      expect(printed()).toContain("waiting for groups");
+      expect(await offsetsOf(b, "g")).toBe("5");
+      const { mirrors } = await mirror(a, b).failover();
+      expect(mirrors[0].cutMs !== undefined).toBe(isConsistent);
+    }),
+);
 
 test("a value that replaces the standby's local one after a switch reaches the old primary", () =>
   onTwoSites(async ({ a, b, sleep, until }) => {

@@ -11,7 +11,7 @@ import { companionsOf, warn, withClusters } from "./connect.ts";
 import { copyOptionsOf, type MirrorOptions } from "./options.ts";
 
 const PROGRESS_MS = 5_000;
-/** For a copier whose topics have all caught up. */
+/** For a copier that has copied everything once. */
 const STEADY_PROGRESS_MS = 60_000;
 
 export async function runCopier(options: MirrorOptions): Promise<void> {
@@ -107,16 +107,19 @@ export function formatCounts(topicsCount: number, counts: ReadonlyMap<string, nu
   ].join(", ");
 }
 
-function progressPrinter(
+export function progressPrinter(
   { ports: { clock } }: MirrorContext,
   { output }: MirrorOptions,
 ): (progress: RunProgress) => void {
   let last = { atMs: clock.monotonicMs(), copiedBytes: 0, state: "" };
   return (progress) => {
-    const { behindCount, copiedBytes, counts, lag, topicsCount } = progress;
+    const { behindCount, copiedBytes, counts, lag, topicsCount, waitingFor } = progress;
     const atMs = clock.monotonicMs();
-    const state = `${behindCount > 0 ? "copying" : "following"} ${formatCounts(topicsCount, counts)}`;
-    const isDue = atMs - last.atMs >= (behindCount > 0 ? PROGRESS_MS : STEADY_PROGRESS_MS);
+    const isFollowing = behindCount === 0 && waitingFor.length === 0;
+    const copied = new Map([...counts].filter(([noun]) => !waitingFor.includes(noun)));
+    const waits = waitingFor.map((noun) => `${noun}s`).join(" and ");
+    const state = `${isFollowing ? "following" : "copying"} ${formatCounts(topicsCount, copied)}${waits && `, waiting for ${waits}`}`;
+    const isDue = atMs - last.atMs >= (isFollowing ? STEADY_PROGRESS_MS : PROGRESS_MS);
     if (topicsCount === 0 || (state === last.state && !isDue)) return;
     const rate = Math.round((1_000 * (copiedBytes - last.copiedBytes)) / (atMs - last.atMs));
     last = { atMs, copiedBytes, state };

@@ -18,7 +18,7 @@ import { demote, failover } from "../../../src/mirror/failover.ts";
 import type { MoveChoices } from "../../../src/mirror/groups/group-move.ts";
 import { type PromoteOptions, promote } from "../../../src/mirror/promote.ts";
 import { rehearse } from "../../../src/mirror/rehearsal.ts";
-import { planMirror, runMirror } from "../../../src/mirror/run.ts";
+import { planMirror, type RunOptions, runMirror } from "../../../src/mirror/run.ts";
 import { type MirrorProcess, TIMEOUT_MS } from "./sites.ts";
 
 export type MirrorCommands = ReturnType<typeof mirrorCommands>;
@@ -67,7 +67,7 @@ export function mirrorCommands(
     removed,
     saved,
     plan: () => planMirror(context, options, companions),
-    run(shown: readonly string[] = []) {
+    run(shown: readonly string[] = [], onProgress: RunOptions["onProgress"] = ignore) {
       const warnings: string[] = [];
       void runMirror(context, {
         ...options,
@@ -78,7 +78,7 @@ export function mirrorCommands(
           warnings.push(text);
           node.world.note(`${node.name}: ${text}`);
         },
-        onProgress: ignore,
+        onProgress,
       });
       return { warnings, kill: () => node.crash() };
     },

@@ -261,6 +261,9 @@ describe("administration", () => {
     for (const { traffic } of described.brokers) expect(traffic?.recordsIn).toBeGreaterThan(0);
     const { logDirs } = contract.LogDirs.parse((await api("GET /brokers/3/log-dirs")).json);
     expect(logDirs.map(({ path }) => path)).toEqual(cluster.logDirsOf(3));
+    const { disks } = contract.Disks.parse((await api("GET /cluster/disks")).json);
+    expect(disks.map(({ path }) => path)).toEqual([1, 2, 3].flatMap((id) => cluster.logDirsOf(id)));
+    expect(disks[2]).toMatchObject({ totalBytes: logDirs[0]?.totalBytes, offline: false });
     const { configs } = contract.Settings.parse((await api("GET /brokers/2/configs")).json);
     expect(configs.find(({ key }) => key === "node.id")?.value).toBe("2");
   });

@@ -74,7 +74,8 @@ export const Broker = z.object({
   leaders: int.describe("Partitions that it leads"),
   replicas: int,
   inSyncReplicas: int,
-  traffic: Traffic.nullable().describe("Null if the broker did not answer"),
+  traffic: Traffic.nullable().describe("Null if the broker refused or did not answer"),
+  refusal: ApiError.optional().describe("The error with which the broker answered the caller"),
 });
 export type Broker = z.infer<typeof Broker>;
 
@@ -125,6 +126,9 @@ export const Cluster = z.object({
   controllerId: int.nullable(),
   metadataVersion: int,
   brokers: z.array(Broker),
+  controllers: z
+    .array(Broker.pick({ id: true, rack: true, machine: true, state: true }))
+    .describe("The controller-only nodes. Empty without Describe on the cluster"),
   quorum: z
     .object({
       leaderId: int,
@@ -162,6 +166,22 @@ export const LogDirs = z.object({
   ),
 });
 export type LogDirs = z.infer<typeof LogDirs>;
+
+/** The file system of a data directory. */
+export const Disk = z.object({
+  brokerId: int,
+  path: z.string(),
+  totalBytes: int.nullable(),
+  usableBytes: int.nullable(),
+  offline: z.boolean(),
+});
+export type Disk = z.infer<typeof Disk>;
+
+/** `GET /api/v1/cluster/disks` */
+export const Disks = z.object({
+  disks: z.array(Disk).describe("Omits brokers that are fenced, refuse or do not answer"),
+});
+export type Disks = z.infer<typeof Disks>;
 
 // ---------------------------------------------------------------- Settings
 

@@ -55,7 +55,14 @@ export const ReplicaSample = z.object({
   timeMs: int.describe("Milliseconds since the Unix epoch"),
   total: int.describe("Partitions of the topic"),
   brokers: z
-    .array(z.object({ id: int, state: Broker.shape.state, answered: z.boolean() }))
+    .array(
+      z.object({
+        id: int,
+        state: Broker.shape.state,
+        answered: z.boolean().describe("Whether the broker reported its replicas"),
+        refusal: Broker.shape.refusal,
+      }),
+    )
     .describe("The brokers that hold a replica of the sampled partitions"),
   partitions: z.array(SampledPartition),
   group: SampledGroup.nullable().describe("Null without the parameter, or without an answer"),

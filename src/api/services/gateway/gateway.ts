@@ -29,6 +29,7 @@ import { GatewayConnection } from "./connection.ts";
 import { Filters } from "./filters/filters.ts";
 import { GATEWAY_LIMITS } from "./limits.ts";
 import { localStream } from "./local-stream.ts";
+import { peerRefusal } from "./peer-refusal.ts";
 import { batchSlicer } from "./read/batch-slices.ts";
 import { LastInflated } from "./read/last-inflated.ts";
 import { ReadMemory } from "./read/read-memory.ts";
@@ -185,11 +186,12 @@ export class Gateway {
     return (record, index) => denial ?? (rules && recordRefusal(rules, record, index));
   }
 
-  /** Returns undefined if the broker does not answer in time. */
+  /** Returns undefined if the broker refuses, or does not answer in time. */
   async traffic(
     caller: Caller,
     id: BrokerId,
     timeoutMs: number,
+    onRefusal?: (refusal: OttlaError) => void,
   ): Promise<TrafficTotals | undefined> {
     const address = this.#addressOf(caller, id);
     if (address === undefined) return undefined;
@@ -198,7 +200,11 @@ export class Gateway {
     });
     return await asked.then(
       (bytes) => JSON.parse(new TextDecoder().decode(bytes)) as TrafficTotals,
-      () => undefined,
+      (thrown: unknown) => {
+        const refusal = peerRefusal(thrown);
+        if (refusal !== undefined) onRefusal?.(refusal);
+        return undefined;
+      },
     );
   }
 

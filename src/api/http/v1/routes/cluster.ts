@@ -6,19 +6,21 @@ import { isLoopback } from "../../../../core/config/quorum-bootstrap.ts";
 import type { QuorumDescription } from "../../../../core/metadata/commands.ts";
 import type { BrokerRegistration } from "../../../../core/metadata/image.ts";
 import { machineOf } from "../../../../core/metadata/machines.ts";
+import { isControllerOnly } from "../../../../core/metadata/node-roles.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { TrafficTotals } from "../../../../ports/gateway-messages.ts";
 import {
   brokerReports,
   clusterFacts,
   PATIENCE_MS,
+  type ReportSource,
 } from "../../../services/gateway/cluster-facts.ts";
 import { clusterProblems, underMinIsr } from "../../../services/inspect/cluster-problems.ts";
 import { lagOf, stateOf, tally } from "../../../services/inspect/cluster-tally.ts";
 import { hostName } from "../../browser-checks.ts";
-import { HttpError, shown } from "../../errors.ts";
+import { errorBody, HttpError, shown } from "../../errors.ts";
 import type { Exchange } from "../../exchange.ts";
-import { Cluster, LogDirs, Settings } from "../contract.ts";
+import { type ApiError, Cluster, type Disk, Disks, LogDirs, Settings } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
 import { type Call, type Route, route } from "../route.ts";
 import { settingsOf } from "./settings.ts";
@@ -34,6 +36,15 @@ export const CLUSTER_ROUTES: readonly Route[] = [
     summary: "Describe the brokers, the quorum and what is wrong",
     response: Cluster,
     handle: describeCluster,
+  }),
+  route({
+    method: "GET",
+    path: "/cluster/disks",
+    api: "admin",
+    name: "listDisks",
+    summary: "List the size and free space of every broker's disks",
+    response: Disks,
+    handle: listDisks,
   }),
   route({
     method: "GET",
@@ -82,12 +93,35 @@ function liveBroker({ broker }: Exchange, text: string): number {
   return found.id;
 }
 
+async function listDisks({ exchange: { broker, caller }, gateway }: Call<never>): Promise<Disks> {
+  broker.require("DescribeLogDirs", "describe", "cluster");
+  const asked = broker.liveBrokers().map(async ({ id }): Promise<Disk[]> => {
+    const directories = await gateway
+      .withAdmin(caller, (admin) => admin.describeLogDirs(id, { timeoutMs: BROKER_CALL_MS }))
+      .catch(() => []);
+    return directories.map(({ offline = false, path, totalBytes, usableBytes }) => ({
+      brokerId: id,
+      path,
+      totalBytes: totalBytes < 0 ? null : totalBytes,
+      usableBytes: usableBytes < 0 ? null : usableBytes,
+      offline,
+    }));
+  });
+  const disks = (await Promise.all(asked)).flat();
+  return { disks: disks.sort((left, right) => left.brokerId - right.brokerId) };
+}
+
 async function describeCluster({ exchange, gateway }: Call<never>) {
   const { broker, context } = exchange;
   const seesAll = broker.allows("describe", "cluster");
+  const refusals = new Map<number, ApiError>();
+  const source: ReportSource = {
+    traffic: (caller, id, timeoutMs) =>
+      gateway.traffic(caller, id, timeoutMs, (error) => refusals.set(id, errorBody(error).error)),
+  };
   const [quorum, reports] = await Promise.all([
     seesAll ? quorumOf(exchange) : null,
-    brokerReports(broker, gateway),
+    brokerReports(broker, source),
   ]);
   const knownController = broker.controllerId() < 0 ? null : broker.controllerId();
   const controllerId = seesAll ? (quorum?.leaderId ?? null) : knownController;
@@ -120,8 +154,15 @@ async function describeCluster({ exchange, gateway }: Call<never>) {
         replicas,
         inSyncReplicas: inSync,
         traffic: trafficIn(reports.get(each.id)),
+        refusal: refusals.get(each.id),
       };
     }),
+    controllers: (seesAll ? brokers.filter(isControllerOnly) : []).map((each) => ({
+      id: each.id,
+      rack: each.rack ?? "",
+      machine: machineOf(each),
+      state: stateOf(each),
+    })),
     quorum: quorum && shownQuorum(quorum),
     counts: {
       topics: topics.filter(({ name }) => !countsAsInternal(name, image.metadataVersion)).length,

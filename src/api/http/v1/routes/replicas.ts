@@ -3,7 +3,9 @@ import { murmur2 } from "../../../../core/base/murmur2.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { BrokerId } from "../../../../core/model/ids.ts";
 import type { ProbedReplica, ReplicaProbe } from "../../../../ports/replica-probe.ts";
+import { peerRefusal } from "../../../services/gateway/peer-refusal.ts";
 import { stateOf } from "../../../services/inspect/cluster-tally.ts";
+import { errorBody } from "../../errors.ts";
 import { type ServerEvent, sendEvents } from "../../event-stream.ts";
 import {
   ReplicaSample,
@@ -73,9 +75,12 @@ async function sample(call: SampleCall): Promise<ReplicaSample> {
     const registration = registered.get(id);
     const state = registration === undefined ? "fenced" : stateOf(registration);
     const request = { topicId: topic.id, partitions };
-    const logs =
-      state === "fenced" ? undefined : await probe(call, id, request).catch(() => undefined);
-    return { id, state, logs };
+    try {
+      return { id, state, logs: state === "fenced" ? undefined : await probe(call, id, request) };
+    } catch (thrown) {
+      const refusal = peerRefusal(thrown);
+      return { id, state, logs: undefined, refusal: refusal && errorBody(refusal).error };
+    }
   };
   const [group, brokers] = await Promise.all([
     sampleGroup(call, topic.name, partitions).catch(() => null),
@@ -92,7 +97,7 @@ async function sample(call: SampleCall): Promise<ReplicaSample> {
     topic: topic.name,
     timeMs: gateway.ports.clock.wallMs(),
     total: topic.partitions.length,
-    brokers: brokers.map(({ id, logs, state }) => ({ id, state, answered: logs !== undefined })),
+    brokers: brokers.map(({ logs, ...broker }) => ({ ...broker, answered: logs !== undefined })),
     partitions: states.map(({ isr, leader, leaderEpoch, replicas }, index) => {
       const partition = query.offset + index;
       return {

@@ -1,9 +1,14 @@
 /** The cluster's description, which the shell and the pages share. */
 import { computed, signal } from "@preact/signals";
 import { get, online } from "./api.ts";
-import { type ClusterState, clusterState, type SampledBrokers } from "./cluster-state.ts";
+import {
+  type ClusterState,
+  clusterState,
+  type SampledBrokers,
+  seesTraffic,
+} from "./cluster-state.ts";
 import { commandLine, type Options } from "./command-line.ts";
-import type { Cluster } from "./contract.ts";
+import type { Cluster, Disks } from "./contract.ts";
 import { type Resource, useResource } from "./resource.ts";
 import { session } from "./session.ts";
 import { type Sample, sampleBetween } from "./throughput.ts";
@@ -11,6 +16,7 @@ import { type Sample, sampleBetween } from "./throughput.ts";
 const HISTORY_MS = 300_000;
 /** A rate over a shorter time is mostly noise. */
 const MIN_SAMPLE_MS = 700;
+const DISKS_EVERY_MS = 10_000;
 const DEFAULT_BOOTSTRAP_SERVER = "127.0.0.1:9192";
 
 export const cluster = signal<Cluster | undefined>(undefined);
@@ -26,7 +32,14 @@ export function useCluster(everyMs = 1000): Resource<Cluster> {
 /** The state says itself whether it is stale, so the resource does not. */
 export function useClusterState(sampled?: SampledBrokers): Resource<ClusterState> {
   const resource = useCluster();
-  const evidence = { online: online.value, failed: resource.error !== undefined, sampled };
+  // Disks need the same right as traffic. A request without it would be audited as a denial.
+  const mayAsk = resource.value !== undefined && seesTraffic(resource.value);
+  const disks = useResource(
+    `disks ${mayAsk}`,
+    async (signal) => (mayAsk ? (await get<Disks>("/cluster/disks", {}, signal)).disks : []),
+    { everyMs: DISKS_EVERY_MS },
+  ).value;
+  const evidence = { online: online.value, failed: resource.error !== undefined, sampled, disks };
   const value = resource.value && clusterState(resource.value, evidence);
   return { ...resource, value, stale: false };
 }

@@ -1,16 +1,12 @@
-/** Draws a frame: brokers as columns, replicas as strips of offsets, and clients at the sides. */
+/** Draws a frame: brokers or machines as columns, replicas as strips, and clients at the sides. */
 import type { VNode } from "preact";
-import type { BrokerState, BrokerStatus } from "../lib/cluster-state.ts";
-import { compact, count, number, shownId } from "../lib/format.ts";
+import { compact, count, number, printable, shownId } from "../lib/format.ts";
 import { groupHref } from "../lib/router.ts";
 import { Icon } from "../ui/icon.tsx";
 import { Badge } from "../ui/status.tsx";
 import { type Frame, type ReplicaFrame, type RowFrame, STRIP_COUNT } from "./frame.ts";
-
-type Broker = Pick<BrokerState, "id" | "state"> & {
-  /** Why the broker is down, if that is known. */
-  readonly fault?: string | undefined;
-};
+import { isDown, type Layout, layoutOf, type Node } from "./layout.ts";
+import { MachineHead, statusOf } from "./machine.tsx";
 
 /** From this offset on, the figures do not fit beside the role. */
 const LONG_OFFSET = 9990;
@@ -19,28 +15,44 @@ const ROLES = {
   follower: "Follower",
   "out of sync": "Out of sync",
   "stale leader": "Stale leader",
+  offline: "Offline",
+  refused: "Refused",
 } as const;
-
-const isDown = (state: BrokerStatus): boolean => state === "fenced" || state === "silent";
 
 export function Picture(props: {
   frame: Frame;
   controllerId?: number | null | undefined;
-  /** The states that the rest of the page shows. They replace those of the frame. */
-  states?: readonly Broker[] | undefined;
+  /** The nodes as the rest of the page shows them. Their states replace those of the frame. */
+  nodes?: readonly Node[] | undefined;
+  /** Keeps the states of the frame. */
+  isPaused?: boolean;
   /** Adds content at the foot of each broker. */
   footOf?: ((brokerId: number) => VNode) | undefined;
 }): VNode {
-  const { group, rows, topic } = props.frame;
-  const brokers = props.frame.brokers.map(({ answered, id, state }): Broker => {
-    const own = answered || state === "fenced" ? state : "silent";
-    return props.states?.find((each) => each.id === id) ?? { id, state: own };
-  });
+  const { controllerId, footOf, frame } = props;
+  const { group, rows, topic } = frame;
+  const nodes = new Map(props.nodes?.map((node) => [node.id, node]));
+  for (const { answered, id, refusal, state } of frame.brokers) {
+    if (nodes.has(id) && !props.isPaused) continue;
+    const own = answered || refusal || state === "fenced" ? state : "silent";
+    nodes.set(id, { ...nodes.get(id), id, refusal, state: own });
+  }
+  const layout = layoutOf([...nodes.values()]);
+  const { above, columns, kind } = layout;
   return (
     <>
+      {above.length > 0 && (
+        <ul class="picture-machines" aria-label="Machines">
+          {above.map((machine) => (
+            <li key={machine.name} data-down={isAllDown(machine.nodes)}>
+              <MachineHead machine={machine} controllerId={controllerId} />
+            </li>
+          ))}
+        </ul>
+      )}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a wide picture must scroll by keyboard */}
       <section class="picture" aria-label={`Replicas of ${topic}`} tabIndex={0}>
-        <table style={{ "--brokers": brokers.length }}>
+        <table data-columns={kind} style={{ "--columns": columns.length }}>
           <thead>
             <tr>
               <th scope="col" class="picture-producers">
@@ -49,12 +61,14 @@ export function Picture(props: {
               <th scope="col" class="picture-partition">
                 Partition
               </th>
-              {brokers.map((broker) => (
-                <BrokerHead
-                  key={broker.id}
-                  broker={broker}
-                  isController={broker.id === props.controllerId}
-                />
+              {columns.map(({ brokers, machine }, index) => (
+                <th key={index} scope="col" class="picture-broker" data-down={isAllDown(brokers)}>
+                  {kind === "broker" && (
+                    <BrokerHead broker={brokers[0] as Node} controllerId={controllerId} />
+                  )}
+                  {machine && <MachineHead machine={machine} controllerId={controllerId} />}
+                  {kind === "cluster" && <div class="picture-name">Replicas</div>}
+                </th>
               ))}
               <th scope="col" class="picture-consumers">
                 Consumers
@@ -66,15 +80,15 @@ export function Picture(props: {
           </thead>
           <tbody>
             {rows.map((row) => (
-              <Row key={row.partition} row={row} brokers={brokers} />
+              <Row key={row.partition} row={row} layout={layout} />
             ))}
-            {props.footOf && (
+            {footOf && (
               <tr>
                 <td class="picture-producers" />
                 <td />
-                {brokers.map(({ id, state }) => (
-                  <td key={id} class="picture-broker" data-down={isDown(state)}>
-                    {props.footOf?.(id)}
+                {columns.map(({ brokers }, index) => (
+                  <td key={index} class="picture-broker" data-down={isAllDown(brokers)}>
+                    {brokers.map(({ id }) => footOf(id))}
                   </td>
                 ))}
                 <td class="picture-consumers" />
@@ -101,24 +115,23 @@ export function Picture(props: {
   );
 }
 
-function BrokerHead({ broker, isController }: { broker: Broker; isController: boolean }): VNode {
-  const { fault, id, state } = broker;
+function isAllDown(nodes: readonly Node[]): boolean {
+  return nodes.length > 0 && nodes.every(isDown);
+}
+
+function BrokerHead(props: { broker: Node; controllerId: number | null | undefined }): VNode {
+  const { broker } = props;
+  const [tone = "neutral", status] = statusOf(broker, props.controllerId) ?? [];
   return (
-    <th scope="col" class="picture-broker" data-down={isDown(state)}>
-      <div class="picture-name">
-        <Icon name={isDown(state) ? "bad" : "brokers"} />
-        <span class="picture-id">Broker {id}</span>
-        {isDown(state) && (
-          <Badge tone="bad">{fault ?? (state === "fenced" ? "Down · fenced" : "No answer")}</Badge>
-        )}
-        {state === "shutting down" && <Badge tone="warn">Shutting down</Badge>}
-        {state === "alive" && isController && <Badge tone="info">Controller</Badge>}
-      </div>
-    </th>
+    <div class="picture-name" title={broker.refusal?.message}>
+      <Icon name={isDown(broker) ? "bad" : "brokers"} />
+      <span class="picture-id">Broker {broker.id}</span>
+      {status && <Badge tone={tone}>{status}</Badge>}
+    </div>
   );
 }
 
-function Row({ row, brokers }: { row: RowFrame; brokers: readonly Broker[] }): VNode {
+function Row({ row, layout }: { row: RowFrame; layout: Layout }): VNode {
   const { consumer, isr, leader, leaderEpoch, partition, rate, replicas, traced } = row;
   const isShort = leader === null || isr.length < replicas.length;
   const written = rate === null ? "–" : `${compact(rate < 10 ? rate : Math.round(rate))}/s`;
@@ -140,14 +153,17 @@ function Row({ row, brokers }: { row: RowFrame; brokers: readonly Broker[] }): V
           </span>
         </div>
       </th>
-      {brokers.map(({ id, state }) => {
-        const replica = replicas.find(({ brokerId }) => brokerId === id);
-        return (
-          <td key={id} class="picture-broker" data-down={isDown(state)}>
-            {replica && <Replica replica={replica} row={row} />}
-          </td>
-        );
-      })}
+      {layout.columns.map(({ brokers }, index) => (
+        <td key={index} class="picture-broker" data-down={isAllDown(brokers)}>
+          <div class="picture-replicas">
+            {brokers.map((broker) => {
+              const replica = replicas.find(({ brokerId }) => brokerId === broker.id);
+              const place = placeOf(broker, brokers);
+              return replica && <Replica key={broker.id} {...{ broker, place, replica, row }} />;
+            })}
+          </div>
+        </td>
+      ))}
       <td class="picture-consumers">
         {consumer.clientId === null && consumer.lag === null ? (
           <span class="soft">None</span>
@@ -167,7 +183,25 @@ function Row({ row, brokers }: { row: RowFrame; brokers: readonly Broker[] }): V
   );
 }
 
-function Replica({ replica, row }: { replica: ReplicaFrame; row: RowFrame }): VNode {
+/** Names as much of a broker's place as the head of its column leaves open. */
+function placeOf({ id, machine }: Node, column: readonly Node[]): VNode | undefined {
+  if (column.length === 1) return undefined;
+  const name = column.some((each) => each.machine !== machine) && machine && printable(machine);
+  return (
+    <p title={name || undefined}>
+      <b>Broker {id}</b>
+      {name && <span class="wide-only"> · {name}</span>}
+    </p>
+  );
+}
+
+function Replica(props: {
+  replica: ReplicaFrame;
+  row: RowFrame;
+  broker: Node;
+  place: VNode | undefined;
+}): VNode {
+  const { broker, place, replica, row } = props;
   const { brokerId, end, highWatermark, role, start } = replica;
   const { first, traced } = row;
   const offsets = Array.from({ length: STRIP_COUNT }, (_, index) => first + index);
@@ -176,15 +210,18 @@ function Replica({ replica, row }: { replica: ReplicaFrame; row: RowFrame }): VN
     return offset < (highWatermark ?? traced?.offset ?? 0) ? "committed" : "pending";
   };
   const behind = end !== null && end < first ? first + STRIP_COUNT - 1 - end : 0;
+  const absence = broker.refusal ? "refused" : "offline";
+  const shown = end === null ? absence : role;
   return (
     <div
       class="picture-replica"
-      data-role={end === null ? "offline" : role}
+      data-role={shown}
       data-long={first >= LONG_OFFSET}
       data-current={traced?.brokerId === brokerId}
     >
-      <div>
-        <strong>{end === null ? "Offline" : ROLES[role]}</strong>
+      {place}
+      <div class="picture-role">
+        <strong>{ROLES[shown]}</strong>
         {end !== null && (
           <span>
             {highWatermark !== null && <span>HW {number(highWatermark)}</span>}

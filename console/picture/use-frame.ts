@@ -1,6 +1,6 @@
 /** Follows the samples of some partitions while the tab is visible. */
 import { useEffect, useState } from "preact/hooks";
-import { isNotFound, path, request } from "../lib/api.ts";
+import { isForbidden, isNotFound, path, request } from "../lib/api.ts";
 import { readEvents } from "../lib/event-stream.ts";
 import { visible } from "../lib/resource.ts";
 import { type Query, queryString } from "../lib/router.ts";
@@ -43,7 +43,8 @@ export function useFrame(topic: string | undefined, query: Query, paused = false
           hasSample = true;
           update((recent) => ({ recent: withSample(recent, sample), isLive: true }));
         }).catch((thrown: Error) => thrown);
-        update((recent) => ({ recent: isNotFound(error) ? [] : recent, isLive: false, error }));
+        const isRefused = isNotFound(error) || isForbidden(error);
+        update((recent) => ({ recent: isRefused ? [] : recent, isLive: false, error }));
         await new Promise((resolve) => setTimeout(resolve, hasSample ? RECONNECT_MS : RETRY_MS));
       }
     })();

@@ -14,7 +14,7 @@ import { TimeControls } from "./time-controls.tsx";
 export function Cluster({ view }: { view: View }): VNode {
   const { brokers, controllerId, frame } = view;
   const isFree = view.phase === "free" && !view.isFull;
-  const states = brokers.map(({ id, isCut, isFenced, stop }) => {
+  const nodes = brokers.map(({ id, isCut, isFenced, stop }) => {
     let fault: string | undefined = stop;
     if (isCut) fault ??= "Cut off";
     if (isFenced) fault ??= "Fenced";
@@ -28,7 +28,7 @@ export function Cluster({ view }: { view: View }): VNode {
       <Picture
         frame={frame}
         controllerId={controllerId}
-        states={states}
+        nodes={nodes}
         footOf={isFree ? controlsOf : foot}
       />
       {/* On a phone, the picture leaves out the consumers. */}

@@ -3,6 +3,7 @@ import { samples } from "../../lib/cluster.ts";
 import type { BrokerState, ClusterState } from "../../lib/cluster-state.ts";
 import { number, size, UNKNOWN } from "../../lib/format.ts";
 import { href } from "../../lib/router.ts";
+import { DiskMeter } from "../../ui/disk.tsx";
 import { Badge, Meter } from "../../ui/status.tsx";
 import { Table } from "../../ui/table.tsx";
 
@@ -11,6 +12,7 @@ const STATES = {
   "shutting down": ["warn", "Shutting down"],
   "set aside": ["warn", "Set aside"],
   saturated: ["warn", "Saturated"],
+  refused: ["warn", "Refused"],
   fenced: ["bad", "Fenced"],
   silent: ["bad", "No answer"],
   unknown: ["neutral", "Unknown"],
@@ -91,6 +93,13 @@ export function BrokerTable({ cluster }: { cluster: ClusterState }): VNode {
               {number(inSyncReplicas)} <span class="soft">/ {number(replicas)}</span>
             </>
           ),
+        },
+        {
+          title: "Disk",
+          sort: ({ disk }) => disk?.share,
+          number: true,
+          wideOnly: true,
+          cell: ({ disk }) => (disk ? <DiskMeter disk={disk} /> : UNKNOWN),
         },
         {
           title: "In",

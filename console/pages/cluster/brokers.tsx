@@ -188,6 +188,11 @@ function BrokerPage({ broker, controller }: { broker: BrokerState; controller: b
           and settings appear when it is back.
         </Notice>
       )}
+      {broker.refusal && (
+        <Notice tone="warn">
+          This broker is up, but refuses your requests: {broker.refusal.message}.
+        </Notice>
+      )}
       <Stats
         stats={[
           { label: "Leaders", value: number(broker.leaders) },

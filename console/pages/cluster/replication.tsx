@@ -1,6 +1,7 @@
 /** The live picture of one topic's partitions. */
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+import { isForbidden } from "../../lib/api.ts";
 import type { ClusterState, SampledBrokers } from "../../lib/cluster-state.ts";
 import { servedBy } from "../../lib/connection.ts";
 import type { GroupPage, TopicPage } from "../../lib/contract.ts";
@@ -84,13 +85,7 @@ export function Replication(props: {
   if (frame === undefined) {
     return (
       <Card title="Replication" aside={controls}>
-        {live.error ? (
-          <Empty icon="warn" tone="warn" title="No picture">
-            {live.error.message}
-          </Empty>
-        ) : (
-          <Loading />
-        )}
+        {live.error ? <NoPicture error={live.error} /> : <Loading />}
       </Card>
     );
   }
@@ -100,7 +95,11 @@ export function Replication(props: {
       <Picture
         frame={frame}
         controllerId={cluster.controllerId}
-        states={paused ? undefined : cluster.brokers}
+        nodes={[
+          ...cluster.brokers,
+          ...cluster.controllers.map((node) => ({ ...node, isControllerOnly: true })),
+        ]}
+        isPaused={paused}
       />
       {(frame.total > PARTITIONS_COUNT || offset > 0) && (
         <div class="card-footer">
@@ -129,6 +128,18 @@ export function Replication(props: {
         </div>
       )}
     </Card>
+  );
+}
+
+function NoPicture({ error }: { error: Error }): VNode {
+  return isForbidden(error) ? (
+    <Empty icon="access" tone="neutral" title="You have no access to this topic">
+      {error.message}
+    </Empty>
+  ) : (
+    <Empty icon="warn" tone="warn" title="No picture">
+      {error.message}
+    </Empty>
   );
 }
 

@@ -69,6 +69,7 @@ export type {
   BrokerLoad,
   ExecutablePlan,
   ExecuteReassignmentOptions,
+  LeavingMachine,
   NewPartitionReassignment,
   PartitionAssignment,
   PartitionMove,
@@ -117,6 +118,12 @@ export type {
   TransactionListing,
   TransactionState,
 } from "./admin/transaction-admin.ts";
+export type {
+  ChangeVotersOptions,
+  NodeChoice,
+  StopCheck,
+  VotersChange,
+} from "./admin/voter-admin.ts";
 export { Consumer } from "./consumer/consumer.ts";
 export {
   DeserializationError,

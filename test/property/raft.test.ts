@@ -1,7 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/base/prng.ts";
-import { majorityCount, majorityIndex, tally } from "../../src/core/raft/quorum.ts";
+import { majorityCount } from "../../src/core/model/majority.ts";
+import { majorityIndex, tally } from "../../src/core/raft/quorum.ts";
 import { RaftWorld } from "../../tools/support/raft-world.ts";
 
 const ORDINARY = {

@@ -27,28 +27,34 @@ const LOG_TAIL_CHARACTERS = 4_000;
 export class MixedCluster implements AsyncDisposable {
   readonly directory: string;
   readonly #brokers: readonly LocalBroker[];
+  readonly #voters: readonly LocalBroker[];
   readonly #processes = new Map<number, ChildProcess>();
 
-  private constructor(directory: string, brokers: readonly LocalBroker[]) {
+  private constructor(directory: string, brokers: readonly LocalBroker[], votersCount: number) {
+    this.#voters = brokers.slice(0, votersCount);
     this.directory = directory;
     this.#brokers = brokers;
   }
 
-  /** Configures brokers 1 to `count`, all voters, and starts none. */
+  /** Configures brokers 1 to `count`, all voters, then `observersCount` more, and starts none. */
   static async create(
     count: number,
     settings: Readonly<Record<string, string>>,
-    { objectStore = false }: { readonly objectStore?: boolean } = {},
+    { objectStore = false, observersCount = 0 } = {},
   ): Promise<MixedCluster> {
-    const ports = [...(await freePorts(count * 4))];
-    const brokers = Array.from({ length: count }, (_, index) => ({
+    const ports = [...(await freePorts((count + observersCount) * 4))];
+    const brokers = Array.from({ length: count + observersCount }, (_, index) => ({
       id: index + 1,
       kafkaPort: ports.pop()!,
       grpcPort: ports.pop()!,
       httpPort: ports.pop()!,
       internalPort: ports.pop()!,
     }));
-    const cluster = new MixedCluster(await mkdtemp(join(tmpdir(), "ottla-release-")), brokers);
+    const cluster = new MixedCluster(
+      await mkdtemp(join(tmpdir(), "ottla-release-")),
+      brokers,
+      count,
+    );
     const all = new Map(Object.entries(settings));
     if (objectStore) {
       await mkdir(cluster.store);
@@ -68,11 +74,11 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   get bootstrapServers(): string[] {
-    return this.#brokers.map(({ grpcPort }) => `${LOOPBACK}:${grpcPort}`);
+    return this.#voters.map(({ grpcPort }) => `${LOOPBACK}:${grpcPort}`);
   }
 
   get kafkaBootstrapServers(): string[] {
-    return this.#brokers.map(({ kafkaPort }) => `${LOOPBACK}:${kafkaPort}`);
+    return this.#voters.map(({ kafkaPort }) => `${LOOPBACK}:${kafkaPort}`);
   }
 
   /** The directory of the object store, if the cluster has one. */

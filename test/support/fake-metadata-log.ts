@@ -104,6 +104,14 @@ export class FakeMetadataLog implements MetadataLog {
     };
   }
 
+  wantedVoterIds(): readonly number[] {
+    return [this.#self];
+  }
+
+  formation(): MetadataLogStatus["voters"] {
+    return this.status().voters;
+  }
+
   isBestConnected(): boolean {
     return true;
   }

@@ -34,7 +34,7 @@ export function JobCard(): VNode | null {
     rebalance: "Rebalance",
     repair: "Automatic repair",
     reassign: "Reassignment",
-    decommission: `Decommission of broker ${job.brokerId}`,
+    decommission: `Decommission of ${job.leaving ? `machine ${job.leaving.machine}` : `broker ${job.brokerId}`}`,
   }[job.kind];
   const timeLeft = job.timeLeftMs ? `${duration(Math.max(1000, job.timeLeftMs))} left` : false;
   const figures = [

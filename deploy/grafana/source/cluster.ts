@@ -218,6 +218,16 @@ export const CLUSTER_DASHBOARD: Dashboard = {
       { description: "Replicas and voters that share a rack or a machine without need." },
     ),
     lines(
+      "Missing voters and differing settings",
+      [
+        { expr: `max(ottla_controller_missing_voters{${C}})`, legend: "voters" },
+        { expr: `max(ottla_controller_differing_settings{${C}})`, legend: "settings" },
+      ],
+      {
+        description: "Voters that the quorum lacks, and settings for logins or rights that differ.",
+      },
+    ),
+    lines(
       "Repair waiting",
       [{ expr: `max by (reason) (ottla_controller_repair_waiting{${C}})`, legend: "{{reason}}" }],
       { description: "1 while an automatic repair is needed and does not proceed." },

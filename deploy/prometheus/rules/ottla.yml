@@ -268,6 +268,24 @@ groups:
           summary: "{{ $value }} voters share a rack or a machine"
           description: One failure can stop several voters. ottla cluster describe names them.
           runbook: docs/runbook.md#ottlavotersnotspread
+      - alert: OttlaVoterMissing
+        expr: max by (cluster) (ottla_controller_missing_voters) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} voters are missing"
+          description: The next failure or restart may leave no controller. ottla cluster describe names them.
+          runbook: docs/runbook.md#ottlavotermissing
+      - alert: OttlaSettingsDiffer
+        expr: max by (cluster) (ottla_controller_differing_settings) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The brokers disagree on {{ $value }} settings for logins or rights"
+          description: What a client may do depends on the broker that it reaches. ottla cluster describe names the settings.
+          runbook: docs/runbook.md#ottlasettingsdiffer
       - alert: OttlaRepairWaiting
         expr: max by (cluster) (ottla_controller_repair_waiting{reason!="delay"}) > 0
         for: 15m

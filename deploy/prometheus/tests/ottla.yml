@@ -611,6 +611,50 @@ tests:
       - eval_time: 23m
         alertname: OttlaVotersNotSpread
         exp_alerts: []
+  - name: "a voter is missing for longer than a restart"
+    interval: 1m
+    input_series:
+      - series: 'ottla_controller_missing_voters{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '1x20 0x5'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: OttlaVoterMissing
+        exp_alerts: []
+      - eval_time: 11m
+        alertname: OttlaVoterMissing
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "1 voters are missing"
+              description: "The next failure or restart may leave no controller. ottla cluster describe names them."
+              runbook: "docs/runbook.md#ottlavotermissing"
+      - eval_time: 23m
+        alertname: OttlaVoterMissing
+        exp_alerts: []
+  - name: "settings differ for longer than a rolling restart"
+    interval: 1m
+    input_series:
+      - series: 'ottla_controller_differing_settings{instance="broker-1:9292",job="ottla",cluster="ottla"}'
+        values: '2x70 0x5'
+    alert_rule_test:
+      - eval_time: 50m
+        alertname: OttlaSettingsDiffer
+        exp_alerts: []
+      - eval_time: 61m
+        alertname: OttlaSettingsDiffer
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "The brokers disagree on 2 settings for logins or rights"
+              description: "What a client may do depends on the broker that it reaches. ottla cluster describe names the settings."
+              runbook: "docs/runbook.md#ottlasettingsdiffer"
+      - eval_time: 73m
+        alertname: OttlaSettingsDiffer
+        exp_alerts: []
   - name: "a repair waits for disk space, and its ordinary delay raises no alert"
     interval: 1m
     input_series:

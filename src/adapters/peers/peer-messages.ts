@@ -5,6 +5,7 @@
 
 import type { Buffer } from "node:buffer";
 import { text, utf8 } from "../../core/base/bytes.ts";
+import type { NodeProfile } from "../../core/config/node-profile.ts";
 import type { ControllerRequestName, ItemError } from "../../core/metadata/commands.ts";
 import type {
   ClockStamp,
@@ -171,7 +172,7 @@ function encodeClockStamp(stamp: ClockStamp): Record<keyof ClockStamp, number> {
 
 function encodeControllerUp(message: ControllerUp): Buffer {
   if (message.type === "heartbeat") {
-    const { disk, logEnds = [], peers, setAside = [], ...rest } = message;
+    const { disk, logEnds = [], peers, profile, setAside = [], ...rest } = message;
     const heartbeat = {
       disk: disk === undefined ? null : { ...disk, slowestMs: disk.slowestMs ?? null },
       logEnds: [...logEnds],
@@ -189,6 +190,7 @@ function encodeControllerUp(message: ControllerUp): Buffer {
       setAside: [...setAside],
       ...rest,
       machine: message.machine ?? null,
+      profile: profile ? { ...profile, listedVoters: [...profile.listedVoters] } : null,
       roundTripMs: message.roundTripMs ?? 0,
       ...encodeClockStamp(message),
     };
@@ -197,6 +199,11 @@ function encodeControllerUp(message: ControllerUp): Buffer {
   const { id, name, timeoutMs } = message;
   const request = { id, name, timeoutMs, body: json(message.body) };
   return encodeMessage(v1.ControllerUp, new v1.ControllerUp({ request }));
+}
+
+function decodeProfile(profile: ottla.internal.v1.NodeProfile.$Properties): NodeProfile {
+  const { digests, listedVoters, mayVote } = profile;
+  return { mayVote: mayVote ?? false, listedVoters: listedVoters ?? [], digests: { ...digests } };
 }
 
 function decodeControllerUp(bytes: Buffer): ControllerUp {
@@ -210,6 +217,7 @@ function decodeControllerUp(bytes: Buffer): ControllerUp {
       appliedIndex: heartbeat.appliedIndex ?? 0,
       wantFence: heartbeat.wantFence ?? false,
       ...(heartbeat.machine ? { machine: heartbeat.machine } : {}),
+      ...(heartbeat.profile ? { profile: decodeProfile(heartbeat.profile) } : {}),
       ...(heartbeat.roundTripMs ? { roundTripMs: heartbeat.roundTripMs } : {}),
       wantShutdown: heartbeat.wantShutdown ?? false,
       ...(heartbeat.wallMs

@@ -1,5 +1,6 @@
 import type { Buffer } from "node:buffer";
 import { EMPTY_BYTES } from "../../core/base/bytes.ts";
+import type { VoterAddress } from "../../core/config/broker-config.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type {
   CommittedDigest,
@@ -37,8 +38,9 @@ function frameOf(message: RaftStreamMessage): Frame {
       recoveries = [],
       committed = null,
       reach = 0,
+      voters = [],
     } = message;
-    const lists = { formation: [...formation], recoveries: [...recoveries] };
+    const lists = { formation: [...formation], recoveries: [...recoveries], voters: [...voters] };
     return {
       hello: { node, clusterId: clusterId ?? null, empty, observer, committed, reach, ...lists },
     };
@@ -83,11 +85,20 @@ export function decodeRaftFrame(bytes: Buffer): RaftStreamMessage {
       formation: (hello.formation ?? []).map(node),
       observer: hello.observer ?? false,
       ...(hello.recoveries?.length ? { recoveries: hello.recoveries } : {}),
+      ...(hello.voters?.length ? { voters: hello.voters.map(voterAddress) } : {}),
       ...(hello.reach ? { reach: hello.reach } : {}),
       ...(hello.committed ? { committed: digest(hello.committed) } : {}),
     };
   }
   return raftMessage(frame);
+}
+
+function voterAddress({
+  host,
+  id,
+  port,
+}: ottla.internal.v1.VoterAddress.$Properties): VoterAddress {
+  return { id: id ?? 0, host: host ?? "", port: port ?? 0 };
 }
 
 function raftMessage(frame: Frame): RaftMessage {

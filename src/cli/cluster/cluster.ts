@@ -12,8 +12,10 @@ import {
 import { writeJson, writeLine } from "../output.ts";
 import { registerClusterJobs } from "../reassign/cluster-jobs.ts";
 import { watch } from "../watch.ts";
+import { registerCanStop } from "./cluster-can-stop.ts";
 import { registerRecover } from "./cluster-recover.ts";
 import { registerUpgrade } from "./cluster-upgrade.ts";
+import { registerVoters } from "./cluster-voters.ts";
 import { ClusterWatch } from "./cluster-watch.ts";
 import { printCluster, withLag } from "./print-cluster.ts";
 import { registerRestore } from "./restore/restore.ts";
@@ -34,7 +36,7 @@ export function registerCluster(program: Command): void {
   const cluster = program
     .command("cluster")
     .description(
-      "describe, rebalance, upgrade, recover or restore the cluster, and remove brokers",
+      "describe, rebalance, upgrade, recover or restore the cluster, and change its machines and voters",
     );
   withOutput(
     withCluster(
@@ -66,6 +68,8 @@ Examples:
       else await printCluster(description);
     }),
   );
+  registerCanStop(cluster);
+  registerVoters(cluster);
   registerClusterJobs(cluster);
   registerUpgrade(cluster);
   registerUnregister(cluster);
@@ -86,7 +90,8 @@ function registerUnregister(cluster: Command): void {
           `
 New topics are no longer placed on an unregistered broker. Its replicas are not moved, so their
 partitions stay under-replicated; "ottla cluster decommission" moves them and then unregisters it.
-Remove it from controller.quorum.voters first. If the broker is restarted, it registers again.
+A voter stays one until "ottla cluster voters" replaces it. If the broker is restarted, it registers
+again.
 
 Example:
   $ ottla cluster unregister --id 4`,

@@ -1,6 +1,7 @@
 /** Reads the probe topic's layout, and applies the changes that `core/placement.ts` decides. */
 import type { Admin, TopicDescription } from "../../client/index.ts";
 import { type ErrorCode, toOttlaError } from "../../core/model/errors.ts";
+import { leavingBrokers } from "../../core/model/leaving.ts";
 import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { type ProbedBroker, planChanges, type TopicChange } from "./core/placement.ts";
 
@@ -27,10 +28,10 @@ export async function readLayout(admin: Admin, name: string): Promise<Layout> {
     cluster.metadataVersion >= OPERATIONS_METADATA_VERSION
       ? await admin.describeReassignment()
       : null;
-  const draining = job?.state === "running" || job?.state === "drained" ? job.brokerId : null;
+  const draining = job?.state === "running" || job?.state === "drained" ? leavingBrokers(job) : [];
   return {
     brokers: cluster.brokers
-      .filter((broker) => broker.id !== draining)
+      .filter((broker) => !draining.includes(broker.id))
       .map(({ id, rack, machine, fenced, inControlledShutdown }) => {
         return { id, rack, machine, live: !fenced && !inControlledShutdown };
       })

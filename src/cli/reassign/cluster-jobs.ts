@@ -1,8 +1,8 @@
 /** `ottla cluster rebalance` and `ottla cluster decommission` */
 import type { Command } from "commander";
-import type { Admin, ReassignmentPlan } from "../../client/index.ts";
+import type { Admin, ReassignmentJob, ReassignmentPlan } from "../../client/index.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { integer } from "../arguments.ts";
+import { chosenNode, type NodeOptions, withNodeChoice } from "../cluster/node-choice.ts";
 import { withAdmin } from "../common.ts";
 import { note } from "../output.ts";
 import { HOW_TO_CONTINUE, printJob } from "./follow-job.ts";
@@ -14,8 +14,7 @@ interface Options extends ExecuteOptions {
   readonly execute: boolean;
 }
 
-interface DecommissionOptions extends Options {
-  readonly id: number;
+interface DecommissionOptions extends Options, NodeOptions {
   readonly allowFewerRacks: boolean;
 }
 
@@ -38,43 +37,57 @@ Examples:
   $ ottla cluster rebalance --execute --throttle 50MiB`,
   ).option("--execute", "carry out the plan; without it, only print the plan", false);
   withExecution(rebalance).action((options: Options) =>
-    run({ kind: "rebalance", brokerId: null }, options, (admin) => admin.planRebalance()),
+    run(
+      ({ kind }) => kind === "rebalance",
+      options,
+      (admin) => admin.planRebalance(),
+    ),
   );
 
   const decommission = jobCommand(
     cluster,
     "decommission",
-    "move all replicas off a broker, and unregister it",
+    "move all replicas off a broker or a machine, hand over its vote, and unregister it",
     `
 When the command reports that the broker is drained, stop the broker. The controller then
 unregisters it. A broker that is already down is unregistered as soon as its replicas are rebuilt.
 With --processes, the supervisor stops a drained broker, unless it is the machine's first.
+A voter's vote goes to a node on another machine at the start, and stays there if you cancel.
 
 ${ABOUT_JOBS}
 
 Examples:
   $ ottla cluster decommission --id 4
-  $ ottla cluster decommission --id 4 --execute --throttle 50MiB`,
-  )
-    .requiredOption("--id <broker>", "the broker's node.id", integer(0, 0x7fff_ffff))
-    .option("--execute", "carry out the plan; without it, only print the plan", false);
+  $ ottla cluster decommission --machine kafka-3.example.com --execute --throttle 50MiB`,
+  );
+  withNodeChoice(decommission).option(
+    "--execute",
+    "carry out the plan; without it, only print the plan",
+    false,
+  );
   withRackOption(withExecution(decommission)).action((options: DecommissionOptions) => {
-    const { allowFewerRacks, id } = options;
-    return run({ kind: "decommission", brokerId: id }, options, (admin) =>
-      admin.planDecommission(id, { allowFewerRacks }),
+    const subject = chosenNode(decommission, options);
+    const planOptions = { allowFewerRacks: options.allowFewerRacks };
+    return run(
+      ({ brokerId, leaving }) => (leaving?.machine ?? brokerId) === subject,
+      options,
+      (admin) =>
+        typeof subject === "string"
+          ? admin.planMachineDecommission(subject, planOptions)
+          : admin.planDecommission(subject, planOptions),
     );
   });
 }
 
 function run(
-  { brokerId, kind }: Pick<ReassignmentPlan, "kind" | "brokerId">,
+  isSameJob: (job: ReassignmentJob) => boolean,
   options: Options,
   plan: (admin: Admin) => Promise<ReassignmentPlan>,
 ): Promise<void> {
   const { execute, output, throttle } = options;
   return withAdmin(options, async (admin) => {
     const job = await admin.describeReassignment();
-    if (job?.kind === kind && job.brokerId === brokerId) {
+    if (job !== null && isSameJob(job)) {
       if (job.state === "drained") return await printJob(job, output);
       if (job.state === "running") {
         note(`The ${titleOf(job)} is already running.`);

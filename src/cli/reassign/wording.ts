@@ -5,12 +5,13 @@ import type {
   ReassignmentJob,
   ReassignmentPlan,
 } from "../../client/index.ts";
-import { count, formatTable } from "../output.ts";
+import { leavingBrokers } from "../../core/model/leaving.ts";
+import { count, formatTable, printable } from "../output.ts";
 import { formatSize } from "../topic/topic-usage.ts";
 
 const MOVES_LISTED = 20;
 
-export function formatPlan({ brokers, bytes, moves }: ReassignmentPlan): string {
+export function formatPlan({ brokers, bytes, moves, voters }: ReassignmentPlan): string {
   const change = (before: string | number, after: string | number) =>
     before === after ? before : `${before} -> ${after}`;
   const row = ({ after, before, id, rack }: PlannedBroker) => [
@@ -21,9 +22,14 @@ export function formatPlan({ brokers, bytes, moves }: ReassignmentPlan): string 
     change(formatSize(before.bytes), formatSize(after.bytes)),
   ];
   const loads = formatTable(["Broker", "Rack", "Replicas", "Leaders", "Size"], brokers.map(row));
-  if (moves.length === 0) return loads;
+  const votes = voters ? [formatVoters(voters)] : [];
+  if (moves.length === 0) return [loads, ...votes].join("\n\n");
   const total = `${count(moves.length, "move")}, ${formatSize(bytes)} to copy`;
-  return [formatMoves(moves), loads, total].join("\n\n");
+  return [formatMoves(moves), loads, ...votes, total].join("\n\n");
+}
+
+export function formatVoters({ from, to }: NonNullable<ReassignmentPlan["voters"]>): string {
+  return `Voters: ${from.join()} -> ${to.join()}`;
 }
 
 export function formatMoves(moves: readonly PartitionMove[]): string {
@@ -41,7 +47,8 @@ export function formatMoves(moves: readonly PartitionMove[]): string {
   return more > 0 ? `${table}\nand ${more} more; --json lists all` : table;
 }
 
-export function titleOf({ brokerId, kind }: ReassignmentJob): string {
+export function titleOf({ brokerId, kind, leaving }: ReassignmentJob): string {
+  if (leaving) return `decommission of machine ${printable(leaving.machine)}`;
   if (kind === "decommission") return `decommission of broker ${brokerId}`;
   return kind === "reassign" ? "reassignment" : kind;
 }
@@ -76,7 +83,9 @@ export function formatJob(job: ReassignmentJob): string {
   ];
   if (message !== "") lines.push(message);
   if (kind === "decommission" && state === "completed") {
-    lines.push(`Broker ${job.brokerId} is no longer registered.`);
+    const ids = leavingBrokers(job);
+    const subject = ids.length === 1 ? `Broker ${ids[0]} is` : `Brokers ${ids.join(", ")} are`;
+    lines.push(`${subject} no longer registered.`);
   }
   return lines.join("\n");
 }

@@ -46,7 +46,7 @@ import {
   groupOperations,
   resourceMessage,
 } from "./config-admin.ts";
-import { planDecommission, planRebalance } from "./core/planner.ts";
+import { planRebalance } from "./core/planner.ts";
 import { deleteGroups } from "./delete-groups.ts";
 import { CONFIG_RESOURCE_TYPE, ELECTION_TYPE } from "./enums.ts";
 import type { GroupDescription, GroupOffset, GroupOffsetChange } from "./group-admin.ts";
@@ -141,6 +141,8 @@ import type {
   TopicDescription,
   UpgradeClusterOptions,
 } from "./types.ts";
+import type { ChangeVotersOptions, NodeChoice, StopCheck, VotersChange } from "./voter-admin.ts";
+import * as voters from "./voter-admin.ts";
 
 export type * from "./types.ts";
 
@@ -370,6 +372,37 @@ export class Admin implements AsyncDisposable {
   }
 
   /**
+   * Sets the voters of the metadata quorum. Resolves once that is stored; `describeCluster` shows
+   * when new voters have caught up. Rejects with INVALID_REQUEST if a new voter cannot vote, or if a
+   * majority of them would not be running.
+   */
+  async changeVoters(
+    voterIds: readonly BrokerId[],
+    options: ChangeVotersOptions = {},
+  ): Promise<VotersChange> {
+    const ids = voters.voterIds(voterIds, "voterIds");
+    const { expectedIds = [], validateOnly = false, ...call } = voters.changeOptions(options);
+    const request = {
+      voterIds: ids,
+      expectedIds,
+      validateOnly,
+      leavingIds: [],
+      leavingMachine: "",
+    };
+    const { from, to, warnings } = await this.#change("ChangeVoters", request, call);
+    return { from, to, warnings };
+  }
+
+  /** Whether the nodes can stop now without the loss of the quorum or of a writable partition. */
+  async checkStop(nodes: NodeChoice, options: CallOptions = {}): Promise<StopCheck> {
+    const { brokerIds: ids = [], machine = "" } = voters.nodeChoice(nodes, "nodes");
+    const call = parse.callOptions(options);
+    const reply = await this.#change("CheckStop", { brokerIds: ids, machine }, call);
+    const { brokerIds, reasons, topics } = reply;
+    return { canStop: reasons.length === 0, brokerIds, reasons, topics };
+  }
+
+  /**
    * Starts or cancels reassignments without a throttle or the checks of `planReassignment`. This is
    * Kafka's AlterPartitionReassignments.
    */
@@ -403,12 +436,21 @@ export class Admin implements AsyncDisposable {
     return planRebalance(await this.#run(checked, (call) => jobs.readLayout(this.#cluster, call)));
   }
 
-  /** Plans to move every replica off a broker. It may be running or down. */
+  /** Plans to move every replica, and its vote, off a broker. It may be running or down. */
   async planDecommission(brokerId: BrokerId, options: PlanOptions = {}): Promise<ReassignmentPlan> {
     const id = parseJob.id(brokerId, "brokerId");
-    const { allowFewerRacks = false, ...checked } = parseJob.planOptions(options);
-    const layout = await this.#run(checked, (call) => jobs.readLayout(this.#cluster, call));
-    return planDecommission(layout, id, allowFewerRacks);
+    const checked = parseJob.planOptions(options);
+    return await this.#run(checked, (call) => jobs.planRemoval(this.#cluster, id, checked, call));
+  }
+
+  /** The same for every node of a machine, as one job. Rejects with BROKER_ID_NOT_REGISTERED. */
+  async planMachineDecommission(
+    machine: string,
+    options: PlanOptions = {},
+  ): Promise<ReassignmentPlan> {
+    const name = voters.machine(machine, "machine");
+    const checked = parseJob.planOptions(options);
+    return await this.#run(checked, (call) => jobs.planRemoval(this.#cluster, name, checked, call));
   }
 
   /** Checks and measures hand-written assignments. */

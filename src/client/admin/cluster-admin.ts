@@ -29,6 +29,10 @@ export function describedCluster(
             commitIndex: quorum.commitIndex,
             voters: quorum.voters.map(quorumMember),
             observers: quorum.observers.map(quorumMember),
+            ...(quorum.wantedVoterIds.length > 0 && {
+              wantedVoterIds: quorum.wantedVoterIds,
+              missingVoterIds: quorum.missingVoterIds,
+            }),
           },
     metadataVersion,
     ...(health && {

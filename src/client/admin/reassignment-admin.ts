@@ -2,6 +2,7 @@
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type BrokerId, NONE, uuidFrom } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
+import { VOTERS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import { withRoom } from "../../core/placement/disk-room.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { ReassignmentJobMessage, ReassignmentJobResponse } from "../cluster/messages.ts";
@@ -10,10 +11,12 @@ import { throwIf } from "../errors.ts";
 import { describeLogDirs, type LogDirDescription } from "./broker-calls.ts";
 import { checkPlan, nameOf, type PlannedAssignment, type PlanRequest } from "./core/check-plan.ts";
 import type { Layout } from "./core/layout.ts";
+import { planDecommission } from "./core/planner.ts";
 import { CONFIG_RESOURCE_TYPE } from "./enums.ts";
 import type {
   ExecutablePlan,
   ExecuteReassignmentOptions,
+  PlanOptions,
   ReassignmentJob,
   ReassignmentKind,
   ReassignmentPlan,
@@ -50,6 +53,7 @@ export async function readLayout(cluster: ClusterClient, call: CallOptions): Pro
   return {
     brokers: withRoom(brokers, (id) => disks.get(id) ?? []),
     voters: described.quorum?.voters.map(({ id }) => id) ?? [],
+    handsOverVotes: described.metadataVersion >= VOTERS_METADATA_VERSION,
     partitions: [...topics]
       .sort((left, right) => (left.name < right.name ? -1 : 1))
       .flatMap(({ name: topic, partitions }) =>
@@ -80,6 +84,37 @@ async function replicasBeforeRepair(
   return new Map(job?.kind === "repair" ? job.moving.map((move) => [nameOf(move), move.from]) : []);
 }
 
+/** Plans the decommission of a broker by its id, or of a machine by its name. */
+export async function planRemoval(
+  cluster: ClusterClient,
+  subject: BrokerId | string,
+  { allowFewerRacks = false }: PlanOptions,
+  call: CallOptions,
+): Promise<ReassignmentPlan> {
+  const layout = await readLayout(cluster, call);
+  const isMachine = typeof subject === "string";
+  if (!isMachine && !(layout.handsOverVotes && layout.brokers.some(({ id }) => id === subject))) {
+    return planDecommission(layout, subject, allowFewerRacks);
+  }
+  const request = {
+    voterIds: [],
+    expectedIds: [],
+    leavingIds: isMachine ? [] : [subject],
+    leavingMachine: isMachine ? subject : "",
+    validateOnly: true,
+  };
+  const votes = await cluster.find("ChangeVoters", request, { ...call, hedge: true });
+  const { from, leavingIds: brokerIds, to } = votes;
+  const leaving = isMachine ? { machine: subject, brokerIds } : undefined;
+  const plan = planDecommission(layout, brokerIds[0] as BrokerId, allowFewerRacks, leaving);
+  const isVoter = brokerIds.some((id) => from.includes(id));
+  return {
+    ...plan,
+    ...(from.join() !== to.join() && { voters: { from, to } }),
+    warnings: [...(isVoter ? votes.warnings : []), ...plan.warnings],
+  };
+}
+
 export async function checkAssignments(
   cluster: ClusterClient,
   request: PlanRequest,
@@ -108,7 +143,7 @@ export async function checkAssignments(
 
 export async function execute(
   cluster: ClusterClient,
-  { kind, brokerId = null, allowFewerRacks = false, moves, refusals = [] }: ExecutablePlan,
+  { kind, brokerId = null, leaving, allowFewerRacks = false, moves, refusals = [] }: ExecutablePlan,
   { throttleBytesPerSecond = 0, maxMovesPerBroker = 0 }: ExecuteReassignmentOptions,
   call: CallOptions,
 ): Promise<ReassignmentJob> {
@@ -119,7 +154,7 @@ export async function execute(
   if (refusals.length > 0) throw refused(refusals);
   const { job: current } = await cluster.find("DescribeReassignment", {}, { ...call, hedge: true });
   const assignments = moves.map(({ to, ...move }) => ({ ...move, replicas: to }));
-  const asked = { kind, brokerId, allowFewerRacks };
+  const asked = { kind, brokerId, leaving, allowFewerRacks };
   const plan = await checkAssignments(cluster, asked, assignments, call);
   if (plan.refusals.length > 0) {
     // An active job is the likely cause of the refusals, and the more useful error.
@@ -136,6 +171,7 @@ export async function execute(
     id: uuidFrom(cluster.environment.random.bytes(16)),
     kind,
     brokerId: brokerId ?? 0,
+    machine: leaving?.machine ?? "",
     throttleBytesPerSecond,
     maxMovesPerBroker,
     allowFewerRacks,
@@ -174,6 +210,7 @@ export async function withProgress(
     id: job.id,
     kind: job.kind as ReassignmentKind,
     brokerId: job.kind === "decommission" ? job.brokerId : null,
+    ...(job.machine ? { leaving: { machine: job.machine, brokerIds: job.brokerIds } } : {}),
     state: job.state as ReassignmentState,
     message: job.message,
     throttleBytesPerSecond: job.throttleBytesPerSecond || null,

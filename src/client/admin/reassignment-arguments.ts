@@ -5,6 +5,7 @@ import { CALL, options } from "./arguments.ts";
 import type {
   ExecutablePlan,
   ExecuteReassignmentOptions,
+  LeavingMachine,
   NewPartitionReassignment,
   PartitionAssignment,
   PlanOptions,
@@ -25,6 +26,7 @@ export const reassignments = arrayOf(
 export const plan = object<ExecutablePlan>({
   kind: oneOf("reassign", "rebalance", "decommission"),
   brokerId: optional(id),
+  leaving: optional(object<LeavingMachine>({ machine: string, brokerIds: ids })),
   allowFewerRacks: optional(boolean),
   moves: arrayOf(object<ExecutablePlan["moves"][number]>({ ...PARTITION, from: ids, to: ids })),
   refusals: optional(arrayOf(string)),

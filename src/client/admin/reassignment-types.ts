@@ -1,7 +1,10 @@
 /** The types of `Admin`'s methods that move partitions between brokers. */
 import type { BrokerId } from "../../core/model/ids.ts";
+import type { LeavingMachine } from "../../core/model/leaving.ts";
 import type { TopicPartition } from "../consumer/types.ts";
 import type { CallOptions } from "./types.ts";
+
+export type { LeavingMachine };
 
 export interface PartitionAssignment extends TopicPartition {
   /** The first replica is the preferred leader. */
@@ -46,8 +49,13 @@ export interface PlannedBroker {
 /** Plain data, so it can be saved as JSON and executed later. */
 export interface ReassignmentPlan {
   readonly kind: ReassignmentKind;
-  /** The broker to decommission. Null for the other kinds. */
+  /** The broker to decommission, or the first of `leaving`. Null for the other kinds. */
   readonly brokerId: BrokerId | null;
+  readonly leaving?: LeavingMachine | undefined;
+  /** Set if a decommission changes the voters. */
+  readonly voters?:
+    | { readonly from: readonly BrokerId[]; readonly to: readonly BrokerId[] }
+    | undefined;
   readonly allowFewerRacks: boolean;
   readonly moves: readonly PartitionMove[];
   /** The bytes to copy. */
@@ -68,6 +76,7 @@ export interface PlanOptions extends CallOptions {
 export interface ExecutablePlan {
   readonly kind: ReassignmentKind;
   readonly brokerId?: BrokerId | null | undefined;
+  readonly leaving?: LeavingMachine | undefined;
   readonly allowFewerRacks?: boolean | undefined;
   readonly moves: readonly Omit<PartitionMove, "bytes">[];
   readonly refusals?: readonly string[] | undefined;
@@ -96,6 +105,7 @@ export interface ReassignmentJob {
   readonly id: string;
   readonly kind: ReassignmentKind;
   readonly brokerId: BrokerId | null;
+  readonly leaving?: LeavingMachine | undefined;
   readonly state: ReassignmentState;
   /** What the job waits for, or why it failed. Otherwise empty. */
   readonly message: string;

@@ -166,6 +166,9 @@ export interface ClusterProblem {
     | "mirror-incomplete"
     | "replicas-not-spread"
     | "voters-not-spread"
+    | "voter-missing"
+    | "too-few-voters"
+    | "settings-differ"
     | "repair-waiting"
     | "under-replicated";
   readonly severity: "error" | "warning";
@@ -191,6 +194,10 @@ export interface ClusterDescription {
     readonly commitIndex: number;
     readonly voters: readonly QuorumMember[];
     readonly observers: readonly QuorumMember[];
+    /** The voters that the cluster should have. Absent if release 0.5.0 or older answered. */
+    readonly wantedVoterIds?: readonly BrokerId[];
+    /** Those of them that do not answer, or do not vote yet. */
+    readonly missingVoterIds?: readonly BrokerId[];
   } | null;
   readonly metadataVersion: number;
   /** With `includeProblems`, the most serious first. Absent if release 0.4.0 or older answered. */

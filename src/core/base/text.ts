@@ -19,3 +19,9 @@ export function formatAddress({
 export function count(amount: number, noun: string): string {
   return `${amount} ${noun}${amount === 1 ? "" : "s"}`;
 }
+
+/** Such as `broker 4` or `brokers 4, 5`. */
+export function named(noun: string, ids: Iterable<number>): string {
+  const sorted = [...ids].sort((left, right) => left - right);
+  return `${noun}${sorted.length === 1 ? "" : "s"} ${sorted.join(", ")}`;
+}

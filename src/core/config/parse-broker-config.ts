@@ -196,7 +196,7 @@ function parseClusterId(properties: ReadonlyMap<string, string>): ClusterId | nu
   return value;
 }
 
-/** A node has the controller role exactly if the voter list names it. */
+/** A listed voter needs the controller role. Another node may have it, to become a voter later. */
 function checkRoles(
   properties: ReadonlyMap<string, string>,
   own: { readonly nodeId: BrokerId; readonly voters: readonly VoterAddress[] },
@@ -206,9 +206,9 @@ function checkRoles(
   if (value === undefined) return;
   const roles = splitList(value);
   const votes = own.voters.some(({ id }) => id === own.nodeId);
-  if (roles.length > 0 && roles.includes("controller") === votes) return;
-  const reason = `controller.quorum.voters ${votes ? "names" : "does not name"} node ${own.nodeId}`;
-  refuse(key, value, `${votes ? "broker,controller or controller" : "broker"}: ${reason}`);
+  if (votes ? roles.includes("controller") : roles.length > 0) return;
+  const allowed = `broker,controller or controller: controller.quorum.voters names node ${own.nodeId}`;
+  refuse(key, value, votes ? allowed : "broker, controller, or both");
 }
 
 /** A standalone broker needs no id. In a cluster, each broker must be given its own. */

@@ -1,17 +1,17 @@
 /** Finds the replicas and voters that share a rack or a machine without need. */
-import type { BrokerId } from "../model/ids.ts";
+import { type BrokerId, sortedIds } from "../model/ids.ts";
 import { Topology } from "../placement/spread.ts";
 import type { MetadataImage } from "./image.ts";
 import { placeOf } from "./machines.ts";
 import { partitionHosts } from "./node-roles.ts";
-import { drainingBroker, isActive } from "./reassignment-job.ts";
+import { drainingBrokers, isActive } from "./reassignment-job.ts";
 
 /** The number of badly spread partitions, for each topic that has some. Moving ones do not count. */
 export function badlySpreadTopics(image: MetadataImage): ReadonlyMap<string, number> {
-  const draining = drainingBroker(image.reassignmentJob);
+  const draining = drainingBrokers(image.reassignmentJob);
   const topology = new Topology(
     partitionHosts(image)
-      .filter(({ id }) => id !== draining)
+      .filter(({ id }) => !draining.includes(id))
       .map(placeOf),
   );
   const found = new Map<string, number>();
@@ -40,9 +40,15 @@ export function awaitsSpread(image: MetadataImage, id: BrokerId): boolean {
 
 export function badlySpreadVoters(
   image: MetadataImage,
-  voters: readonly { readonly id: BrokerId }[],
+  voterIds: readonly BrokerId[],
 ): readonly BrokerId[] {
   const topology = new Topology([...image.brokers.values()].map(placeOf));
-  const ids = [...new Set(voters.map(({ id }) => id))];
+  const ids = sortedIds(voterIds);
   return ids.filter((id) => topology.betterThan(id, ids).length > 0);
+}
+
+/** Whether the quorum survives no failure, although three machines could each have a voter. */
+export function hasTooFewVoters(image: MetadataImage, voterIds: readonly BrokerId[]): boolean {
+  const able = [...image.brokers.values()].filter(({ profile }) => profile?.mayVote);
+  return voterIds.length < 3 && new Topology(able.map(placeOf)).machines.length >= 3;
 }

@@ -27,6 +27,7 @@ import type { ConfigResourceType, Endpoint } from "./records.ts";
 import type { RemoteLogRequests } from "./remote-logs.ts";
 import type { RestoreRequests } from "./restores.ts";
 import type { SecurityRequests } from "./security-commands.ts";
+import type { VoterRequests } from "./voters.ts";
 
 export interface RegisterBroker {
   readonly brokerId: BrokerId;
@@ -229,6 +230,12 @@ export interface QuorumDescription {
   readonly commitIndex: LogIndex;
   readonly voters: readonly QuorumMember[];
   readonly observers: readonly QuorumMember[];
+  /** The voters that the cluster should have. This and the next two are absent up to 0.5.0. */
+  readonly wantedVoterIds?: readonly BrokerId[];
+  /** Those of them that do not answer, or do not vote yet. */
+  readonly missingVoterIds?: readonly BrokerId[];
+  /** Whether they come from the metadata, and not from the properties. */
+  readonly areVotersStored?: boolean;
   /** Why the active controller does not proceed with an automatic repair that is needed. */
   readonly repairWait?: string;
 }
@@ -248,6 +255,7 @@ export interface ControllerRequests
     BackupRequests,
     RestoreRequests,
     MirrorRequests,
+    VoterRequests,
     ReassignmentRequests {
   readonly "register-broker": {
     readonly request: RegisterBroker;

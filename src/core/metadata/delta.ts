@@ -47,6 +47,7 @@ import { restoredWith } from "./restores.ts";
 import { storedValue } from "./secret-configs.ts";
 import { SecurityDelta, securityRecords } from "./security-delta.ts";
 import { changeUncopied } from "./uncopied.ts";
+import type { StoredVoters } from "./voters.ts";
 
 /** A broker that misses more deletions keeps the logs of the earlier ones, and warns. */
 const DELETED_TOPICS_COUNT = 10_000;
@@ -67,6 +68,7 @@ export class MetadataDelta {
   readonly #changedConfigs = new Set<string>();
   #metadataVersion: number;
   #clusterId: MetadataImage["clusterId"];
+  #voters: StoredVoters | undefined;
   #lastBrokerEpoch: number;
   #nextProducerId: number;
   #uncleanElectionsCount: number;
@@ -87,6 +89,7 @@ export class MetadataDelta {
     this.#remote = new RemoteDelta(base);
     this.#metadataVersion = base.metadataVersion;
     this.#clusterId = base.clusterId;
+    this.#voters = base.voters;
     this.#lastBrokerEpoch = base.lastBrokerEpoch;
     this.#nextProducerId = base.nextProducerId;
     this.#uncleanElectionsCount = base.uncleanElectionsCount;
@@ -185,6 +188,12 @@ export class MetadataDelta {
         );
         this.#changedBrokers.add(record.brokerId);
         return;
+      case "voters": {
+        const { type: _type, ...voters } = record;
+        assert(voters.ids.length > 0, "there is at least one voter");
+        this.#voters = voters;
+        return;
+      }
       case "topic":
         assert(!this.#topics.current.has(record.topicId), `topic id ${record.topicId} twice`);
         assert(!this.#topicIds.current.has(record.name), `topic ${record.name} is created twice`);
@@ -286,6 +295,7 @@ export class MetadataDelta {
       ...this.#remote.current,
       nextProducerId: this.#nextProducerId,
       uncleanElectionsCount: this.#uncleanElectionsCount,
+      ...(this.#voters && { voters: this.#voters }),
       ...(deletedTopicIds && { deletedTopicIds }),
       ...(this.#reassignmentJob === undefined ? {} : { reassignmentJob: this.#reassignmentJob }),
       ...(this.#backups === undefined ? {} : { backups: this.#backups }),
@@ -321,6 +331,7 @@ export class MetadataDelta {
       fenced: record.fenced ?? broker.fenced,
       inControlledShutdown: record.inControlledShutdown ?? broker.inControlledShutdown,
       ...(record.machine !== undefined && { machine: record.machine }),
+      ...(record.profile && { profile: record.profile }),
     });
     this.#changedBrokers.add(broker.id);
   }
@@ -514,6 +525,7 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
       yield { type: "broker-change", brokerId, brokerEpoch, fenced, inControlledShutdown };
     }
   }
+  if (image.voters) yield { type: "voters", ...image.voters };
   for (const topicId of [...image.topics.keys()].sort(compareText)) {
     const topic = image.topics.get(topicId) as TopicImage;
     yield {

@@ -3,6 +3,7 @@
  * makes the next one. Equal logs give equal images on every node (C11).
  */
 
+import type { NodeProfile } from "../config/node-profile.ts";
 import type {
   BrokerEpoch,
   BrokerId,
@@ -26,6 +27,7 @@ import type { ReassignmentJob } from "./reassignment-job.ts";
 import type { Endpoint, PartitionState } from "./records.ts";
 import type { RemoteLogs } from "./remote-logs.ts";
 import type { RestoreSource } from "./restores.ts";
+import type { StoredVoters } from "./voters.ts";
 
 export interface BrokerRegistration {
   readonly id: BrokerId;
@@ -37,6 +39,8 @@ export interface BrokerRegistration {
   readonly machine?: string;
   readonly directories: readonly DirectoryId[];
   readonly features: readonly [number, number];
+  /** From `metadata.version` 13, it is stored before the broker is unfenced. */
+  readonly profile?: NodeProfile;
   /** A fenced broker leads nothing, is in no ISR and is not shown to clients. */
   readonly fenced: boolean;
   readonly inControlledShutdown: boolean;
@@ -67,6 +71,8 @@ export interface MetadataImage {
   readonly metadataVersion: number;
   readonly clusterId: ClusterId | undefined;
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
+  /** Absent until the voters are first changed while the cluster runs. */
+  readonly voters?: StoredVoters;
   /** Highest broker epoch ever given out. */
   readonly lastBrokerEpoch: BrokerEpoch;
   readonly topics: ReadonlyMap<TopicId, TopicImage>;

@@ -1,7 +1,7 @@
 /** The controller's requests for the reassignment job. */
 import type { BrokerId, PartitionIndex } from "../model/ids.ts";
 import type { DiskSpace } from "../placement/disk-room.ts";
-import type { JobKind, JobState } from "./reassignment-job.ts";
+import type { JobKind, JobState, ReassignmentJob } from "./reassignment-job.ts";
 
 export interface NamedMove {
   readonly topic: string;
@@ -16,6 +16,8 @@ export interface StartReassignment {
   readonly id: string;
   readonly kind: JobKind;
   readonly brokerId: BrokerId | null;
+  /** Decommissions every node of this machine. `brokerId` is one of them. */
+  readonly machine?: string | undefined;
   readonly throttleBytesPerSecond: number | null;
   readonly maxMovesPerBroker: number;
   /** Accepts moves that leave a partition on fewer racks. Default false. */
@@ -23,7 +25,9 @@ export interface StartReassignment {
   readonly moves: readonly NamedMove[];
 }
 
-export interface JobDescription extends Omit<StartReassignment, "allowFewerRacks" | "moves"> {
+export interface JobDescription
+  extends Omit<StartReassignment, "allowFewerRacks" | "machine" | "moves">,
+    Pick<ReassignmentJob, "leaving"> {
   readonly state: JobState;
   readonly message: string;
   readonly startedMs: number;

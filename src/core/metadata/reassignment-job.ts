@@ -4,6 +4,7 @@
  */
 import { assert } from "../base/assert.ts";
 import type { BrokerId, PartitionIndex, TopicId } from "../model/ids.ts";
+import { type LeavingMachine, leavingBrokers } from "../model/leaving.ts";
 
 export type JobKind = "reassign" | "rebalance" | "decommission" | "repair";
 export type JobState = "running" | "cancelling" | "drained" | "completed" | "cancelled" | "failed";
@@ -20,8 +21,10 @@ export interface JobMove {
 export interface ReassignmentJob {
   readonly id: string;
   readonly kind: JobKind;
-  /** The broker to decommission, or null. */
+  /** The broker to decommission, or the first of `leaving`. Null for other jobs. */
   readonly brokerId: BrokerId | null;
+  /** The machine to decommission, with its nodes at the start of the job. */
+  readonly leaving?: LeavingMachine | undefined;
   readonly state: JobState;
   readonly throttleBytesPerSecond: number | null;
   readonly maxMovesPerBroker: number;
@@ -62,10 +65,9 @@ export function isActive(job: ReassignmentJob | undefined): boolean {
   return job?.state === "running" || job?.state === "cancelling" || job?.state === "drained";
 }
 
-/** The broker that may get no new replicas, because it is being decommissioned. */
-export function drainingBroker(job: ReassignmentJob | undefined): BrokerId | undefined {
-  const isDraining = job?.state === "running" || job?.state === "drained";
-  return isDraining ? (job.brokerId ?? undefined) : undefined;
+/** The nodes that may get no new replicas and no vote, because they are being decommissioned. */
+export function drainingBrokers(job: ReassignmentJob | undefined): readonly BrokerId[] {
+  return job?.state === "running" || job?.state === "drained" ? leavingBrokers(job) : [];
 }
 
 export function addedBy({ from, to }: Pick<JobMove, "from" | "to">): readonly BrokerId[] {

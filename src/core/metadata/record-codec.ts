@@ -17,6 +17,7 @@ import {
   SECURITY_METADATA_VERSION,
   STANDBY_METADATA_VERSION,
   TOPIC_LIMITS_METADATA_VERSION,
+  VOTERS_METADATA_VERSION,
 } from "../model/metadata-version.ts";
 import { TOPIC_LIMIT_RULES } from "../model/topic-limits.ts";
 import type { MetadataRecord } from "./records.ts";
@@ -71,15 +72,20 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
       "directories",
       "features",
     ],
-    optional: ["machine"],
+    optional: ["machine", "profile"],
   },
   "broker-change": {
     version: 1,
     since: 1,
     required: ["brokerId", "brokerEpoch"],
-    optional: ["fenced", "inControlledShutdown", "machine"],
+    optional: ["fenced", "inControlledShutdown", "machine", "profile"],
   },
   "unregister-broker": { version: 1, since: 1, required: ["brokerId"] },
+  voters: {
+    version: 1,
+    since: VOTERS_METADATA_VERSION,
+    required: ["ids", "outdatedLists", "formation"],
+  },
   topic: { version: 1, since: 1, required: ["topicId", "name"], optional: ["origin", "rewind"] },
   "setting-origins": {
     version: 1,
@@ -191,6 +197,7 @@ const LAYOUTS: { readonly [Type in RecordType]: Layout<Type> } = {
       "waiting",
       "moving",
     ],
+    optional: ["leaving"],
   },
   "reassignment-job-change": {
     version: 1,
@@ -227,6 +234,10 @@ export function checkRecordLevels(records: readonly MetadataRecord[], current: n
     if ("rewind" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "a rewind");
     if ("machine" in record) requireMetadataVersion(level, PLACEMENT_METADATA_VERSION, "a machine");
     if ("origin" in record) requireMetadataVersion(level, STANDBY_METADATA_VERSION, "an origin");
+    if ("profile" in record) requireMetadataVersion(level, VOTERS_METADATA_VERSION, "a profile");
+    if ("leaving" in record) {
+      requireMetadataVersion(level, VOTERS_METADATA_VERSION, "the decommission of a machine");
+    }
   }
 }
 

@@ -4,6 +4,7 @@
  * change, which apply atomically. See `record-codec.ts` for the encoding.
  */
 
+import type { NodeProfile } from "../config/node-profile.ts";
 import type {
   BrokerEpoch,
   BrokerId,
@@ -27,6 +28,7 @@ import type { ReassignmentJobChangeRecord, ReassignmentJobRecord } from "./reass
 import type { RemoteLogRecord, RemoteTokensRecord } from "./remote-logs.ts";
 import type { RestoreFinishedRecord, TopicRestoringRecord } from "./restores.ts";
 import type { UncopiedRecord } from "./uncopied.ts";
+import type { VotersRecord } from "./voters.ts";
 
 /** Always the first record of a cluster. It determines which record types may be written. */
 export interface FeatureLevelRecord {
@@ -58,6 +60,8 @@ export interface RegisterBrokerRecord {
   readonly directories: readonly DirectoryId[];
   /** Lowest and highest metadata.version that the broker's code understands. */
   readonly features: readonly [number, number];
+  /** Only in a snapshot. */
+  readonly profile?: NodeProfile;
 }
 
 export interface BrokerChangeRecord {
@@ -68,6 +72,7 @@ export interface BrokerChangeRecord {
   readonly inControlledShutdown?: boolean;
   /** For a broker that registered before the cluster's level could store its machine. */
   readonly machine?: string;
+  readonly profile?: NodeProfile;
 }
 
 export interface UnregisterBrokerRecord {
@@ -221,6 +226,7 @@ export type MetadataRecord =
   | RegisterBrokerRecord
   | BrokerChangeRecord
   | UnregisterBrokerRecord
+  | VotersRecord
   | TopicRecord
   | TopicRestoringRecord
   | RestoreFinishedRecord

@@ -4,6 +4,7 @@
  * it becomes active.
  */
 
+import type { NodeProfile } from "../config/node-profile.ts";
 import type {
   BrokerEpoch,
   BrokerId,
@@ -47,6 +48,8 @@ export interface Heartbeat extends ClockStamp {
   readonly peers?: PeerReport | undefined;
   /** `broker.machine`, if it is set and the metadata lacks it. */
   readonly machine?: string | undefined;
+  /** Sent while the metadata could store it, and lacks it. */
+  readonly profile?: NodeProfile | undefined;
   /** The shortest recent round trip to this voter. Absent from brokers of 0.5.0 and earlier. */
   readonly roundTripMs?: number | undefined;
   /** The last list that an active controller sent, for its successor. */

@@ -447,6 +447,13 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "Give every broker the same controller.quorum.voters.",
   ),
+  DUPLICATE_VOTER: row(126, false, "ALREADY_EXISTS", "Nothing to do: the node is a voter."),
+  VOTER_NOT_FOUND: row(
+    127,
+    false,
+    "NOT_FOUND",
+    "Run `ottla cluster describe` to see the voters and their directory ids.",
+  ),
   INVALID_UPDATE_VERSION: row(
     95,
     true,
@@ -690,7 +697,7 @@ export const ERRORS = {
     -1,
     true,
     "UNAVAILABLE",
-    "Start voters until a majority of controller.quorum.voters is up.",
+    "Start voters until a majority of them is up. If they are lost for good, see `ottla cluster recover`.",
   ),
   SHUTTING_DOWN: row(-1, true, "UNAVAILABLE", "Retry: another broker takes over."),
   DISK_FULL: row(
@@ -837,6 +844,9 @@ export const ERRORS = {
 
 export type ErrorCode = keyof typeof ERRORS;
 
+const NOT_READY =
+  "A broker runs, but is not ready. If that lasts, there is probably no controller: start a majority of the voters. `ottla health` on its machine gives the reason.";
+
 /** Optional details of an error. */
 export interface ErrorDetails {
   /** The underlying error. */
@@ -867,7 +877,9 @@ export class OttlaError extends Error {
 
   /** Advice on how to resolve the error. */
   get action(): string {
-    return ERRORS[this.code].action;
+    const isUnready =
+      this.cause instanceof OttlaError && this.cause.code === "BROKER_NOT_AVAILABLE";
+    return this.code === "NO_BROKER_REACHABLE" && isUnready ? NOT_READY : ERRORS[this.code].action;
   }
 }
 

@@ -50,3 +50,8 @@ export function uuidFrom(random: Uint8Array): string {
 
 /** A restore adds this to the producer ids of a backup. No cluster hands out ids this high. */
 export const RETIRED_PRODUCER_IDS: number = 2 ** 52;
+
+/** Each id once, in ascending order. */
+export function sortedIds(ids: Iterable<BrokerId>): readonly BrokerId[] {
+  return [...new Set(ids)].sort((left, right) => left - right);
+}

@@ -8,7 +8,7 @@ import { OttlaError } from "./errors.ts";
 export type MetadataVersionRange = readonly [lowest: number, highest: number];
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 12];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 13];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -63,6 +63,9 @@ export const TOPIC_LIMITS_METADATA_VERSION = 12;
 
 /** A token's groups in forwarded calls, and in the owners of `__scheduled`. */
 export const TOKEN_GROUPS_METADATA_VERSION = 12;
+
+/** The voters, the nodes' profiles and the decommission of a machine in the metadata log. */
+export const VOTERS_METADATA_VERSION = 13;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

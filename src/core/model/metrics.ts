@@ -509,6 +509,14 @@ export const GAUGES = {
     help: "Voters that share a rack or a machine although another live node would spread them better.",
     labels: [],
   },
+  ottla_controller_differing_settings: {
+    help: "Settings for logins and rights on which the running brokers disagree.",
+    labels: [],
+  },
+  ottla_controller_missing_voters: {
+    help: "Voters that do not answer, and voters that a cluster on three or more machines lacks to have three.",
+    labels: [],
+  },
   ottla_controller_limit_violations: {
     help: "Violations of a topic limit by existing topics. The prefix * is the limit for all topics.",
     labels: ["prefix"],

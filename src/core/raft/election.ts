@@ -12,6 +12,7 @@
 import { assert } from "../base/assert.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { Term } from "../model/ids.ts";
+import { majorityCount } from "../model/majority.ts";
 import { includesNode } from "./membership.ts";
 import {
   type RaftNode,
@@ -22,7 +23,7 @@ import {
 } from "./messages.ts";
 import { nodeKey } from "./node.ts";
 import type { Progress } from "./progress.ts";
-import { majorityCount, tally } from "./quorum.ts";
+import { tally } from "./quorum.ts";
 import type { RaftState } from "./state.ts";
 
 export function becomeFollower(state: RaftState, term: Term, leader: RaftNode | undefined): void {

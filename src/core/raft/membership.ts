@@ -6,9 +6,9 @@
 import { assert } from "../base/assert.ts";
 import { text, utf8 } from "../base/bytes.ts";
 import type { BrokerId, LogIndex } from "../model/ids.ts";
+import { majorityCount } from "../model/majority.ts";
 import { type RaftEntry, type RaftNode, sameNode } from "./messages.ts";
 import { compareNodes } from "./node.ts";
-import { majorityCount } from "./quorum.ts";
 
 export function includesNode(nodes: readonly RaftNode[], node: RaftNode): boolean {
   return nodes.some((other) => sameNode(other, node));
@@ -120,6 +120,9 @@ export interface ReplacementCandidate {
  * A voter that came back with a new directory first catches up as an observer. One step then
  * removes its old identity, and another adds the new one. An old identity that is still active is
  * kept, because two brokers are then running with one id and the new one is the duplicate.
+ *
+ * A silent voter that is not wanted leaves just before a new one is added. With both in the set, the
+ * majority would be larger, and the failure of the new one would stop the quorum.
  */
 export function nextReplacementStep(
   voters: readonly RaftNode[],
@@ -129,26 +132,31 @@ export function nextReplacementStep(
   for (const { node, voter, active, caughtUp } of candidates) {
     if (voter || !active || !caughtUp || !voterIds.includes(node.id)) continue;
     const old = voters.find((other) => other.id === node.id);
-    if (old === undefined) return sortedNodes([...voters, node]);
+    if (old === undefined) {
+      const silent = candidates.filter((other) => !other.active);
+      return (
+        withoutFormerVoter(voters, candidates, voterIds, silent) ?? sortedNodes([...voters, node])
+      );
+    }
     const oldIsActive = candidates.some((other) => sameNode(other.node, old) && other.active);
     if (!oldIsActive) return voters.filter((other) => !sameNode(other, old));
   }
-  return withoutFormerVoter(voters, candidates, voterIds);
+  const isComplete = voterIds.every((id) => voters.some((voter) => voter.id === id));
+  return isComplete ? withoutFormerVoter(voters, candidates, voterIds, candidates) : undefined;
 }
 
 /**
- * Removes one voter that is not in `voterIds`. This happens only after all of `voterIds` have
- * become voters, and only if the remaining voters can commit at once, because the removed voter may
- * still be needed for a majority.
+ * Removes one voter of `among` that is not in `voterIds`. This happens only if the remaining voters
+ * can commit at once, because the removed voter may still be needed for a majority.
  */
 function withoutFormerVoter(
   voters: readonly RaftNode[],
   candidates: readonly ReplacementCandidate[],
   voterIds: readonly BrokerId[],
+  among: readonly ReplacementCandidate[],
 ): readonly RaftNode[] | undefined {
-  if (!voterIds.every((id) => voters.some((voter) => voter.id === id))) return undefined;
   const behind = candidates.filter(({ caughtUp }) => !caughtUp).map(({ node }) => node);
-  return candidates
+  return among
     .filter(({ node, voter }) => voter && !voterIds.includes(node.id))
     .map(({ node }) => voters.filter((other) => !sameNode(other, node)))
     .find((rest) => {

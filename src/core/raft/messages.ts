@@ -3,6 +3,7 @@
  * (KIP-853). A voter whose disk was wiped is therefore a different node and cannot vote twice in a
  * term.
  */
+import type { VoterAddress } from "../config/broker-config.ts";
 import type { BrokerId, ClusterId, DirectoryId, LogIndex, Term } from "../model/ids.ts";
 
 export interface RaftNode {
@@ -135,7 +136,7 @@ export type RaftStreamMessage =
       readonly empty: boolean;
       /** The voter set that the node's cluster was formed with. Empty until then. */
       readonly formation: readonly RaftNode[];
-      /** Whether the node's own configuration does not name it as a voter. */
+      /** Whether the node does not count itself among the voters that the cluster should have. */
       readonly observer: boolean;
       /** The ids of the recoveries that the node's log has been through, oldest first. Default: none. */
       readonly recoveries?: readonly string[];
@@ -143,5 +144,7 @@ export type RaftStreamMessage =
       readonly committed?: CommittedDigest;
       /** See `reachOf`. Default 0. Only voters are told of a change. */
       readonly reach?: number;
+      /** The voters, once they are stored in the metadata. Default: none. */
+      readonly voters?: readonly VoterAddress[];
     }
   | RaftMessage;

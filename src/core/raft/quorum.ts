@@ -1,11 +1,8 @@
 /** Majority arithmetic over one voter set (thesis 3.4 and 3.6). */
 import type { LogIndex } from "../model/ids.ts";
+import { majorityCount } from "../model/majority.ts";
 import type { RaftNode } from "./messages.ts";
 import { nodeKey } from "./node.ts";
-
-export function majorityCount(votersCount: number): number {
-  return Math.floor(votersCount / 2) + 1;
-}
 
 /**
  * Returns the highest index that a majority has reached. `reached` holds one index per voter. An

@@ -3,9 +3,10 @@
  * direction. The controller, however, fences every broker that cannot connect to it, and a broker
  * without a stream to the leader gets no metadata.
  */
+
+import { majorityCount } from "../model/majority.ts";
 import { includesNode } from "./membership.ts";
 import type { RaftNode } from "./messages.ts";
-import { majorityCount } from "./quorum.ts";
 
 /** The Raft streams between a voter and one other node. */
 export interface Contact {

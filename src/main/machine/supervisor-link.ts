@@ -4,6 +4,7 @@ import type { MachineReports } from "../../api/http/server.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { awaitsSpread } from "../../core/metadata/bad-spread.ts";
 import { OttlaError } from "../../core/model/errors.ts";
+import { leavingBrokers } from "../../core/model/leaving.ts";
 import type { Broker } from "../../server/broker/broker.ts";
 import { followParentRequests } from "../parent-requests.ts";
 import { type ClusterView, caughtUpWithMachine } from "./core/membership.ts";
@@ -72,6 +73,6 @@ function viewOf(broker: Broker): ClusterView | undefined {
   const { brokers, reassignmentJob: job } = broker.image();
   return {
     registered: new Map([...brokers].map(([id, { endpoints }]) => [id, endpoints])),
-    drained: job?.state === "drained" ? (job.brokerId ?? undefined) : undefined,
+    drained: job?.state === "drained" ? leavingBrokers(job) : [],
   };
 }

@@ -130,7 +130,7 @@ export class Supervisor {
       if (child.isHeld) {
         // The decommission may be cancelled before the broker is unregistered.
         if (isMember(view, id)) child.resume();
-      } else if (id === view.drained) {
+      } else if (view.drained.includes(id)) {
         const action = "Lower --processes before the next start, or the broker joins again.";
         this.#options.logger.info("stopping a decommissioned broker", { nodeId: id, action });
         void member.stop();

@@ -14,6 +14,7 @@ import type {
 import type { BrokerRegistration, MetadataImage, TopicImage } from "../../core/metadata/image.ts";
 import type { MirrorRequests } from "../../core/metadata/mirrors.ts";
 import type { RestoreRequests } from "../../core/metadata/restores.ts";
+import type { VoterRequests } from "../../core/metadata/voters.ts";
 import type { BrokerId, PartitionIndex } from "../../core/model/ids.ts";
 import type { MirrorAppend, MirrorAppended } from "../../core/replica/mirror-messages.ts";
 import type { MarkerResult } from "../../core/replica/transaction-messages.ts";
@@ -159,6 +160,7 @@ export type AdminRequestName =
   | "cancel-reassignment"
   | keyof RestoreRequests
   | keyof MirrorRequests
+  | keyof VoterRequests
   | "elect-leaders"
   | "unregister-broker"
   | "create-acls"

@@ -51,7 +51,8 @@ import type { ShareGroupApi } from "../coordinator/groups/share-group-api.ts";
 import { newInternalTopic } from "../coordinator/new-internal-topic.ts";
 import type { TransactionApi } from "../coordinator/transactions/transaction-api.ts";
 import { TransactionCoordinator } from "../coordinator/transactions/transaction-coordinator.ts";
-import { type BrokerPorts, Lifecycle } from "../lifecycle/lifecycle.ts";
+import { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { BrokerPorts } from "../lifecycle/open-metadata.ts";
 import type {
   DeleteRecordsOne,
   DeleteRecordsResult,

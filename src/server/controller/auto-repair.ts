@@ -12,10 +12,12 @@ import type {
 } from "../../core/metadata/decide/repair/facts.ts";
 import { isGone } from "../../core/metadata/decide/repair/outage.ts";
 import { partitionsCountIn } from "../../core/metadata/decide/topics/assignment.ts";
+import { decideRepairVoters } from "../../core/metadata/decide/voters/repair-voters.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { configResource } from "../../core/metadata/image-configs.ts";
 import type { StorageReport } from "../../core/metadata/reassignment-commands.ts";
 import { isActive } from "../../core/metadata/reassignment-job.ts";
+import type { QuorumFacts } from "../../core/metadata/voters.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { MetadataLoader } from "../quorum/metadata-loader.ts";
@@ -26,6 +28,7 @@ export interface AutoRepairOptions {
   readonly config: BrokerConfig;
   readonly changes: MetadataChanges;
   readonly loader: MetadataLoader;
+  readonly quorum: () => QuorumFacts;
 }
 
 /** A decision visits every partition, so the pause grows with their number. */
@@ -94,6 +97,12 @@ export class AutoRepair {
     const { afterMs, unchangedMs } = this.#delays(image);
     if (afterMs < 0 && image.reassignmentJob?.kind !== "repair") {
       this.reset();
+      return;
+    }
+    const votes = decideRepairVoters(image, this.#options.quorum(), { afterMs, unchangedMs });
+    if (votes.length > 0) {
+      logger.warn("replacing a voter that did not return");
+      changes.start(active, "replace a voter", votes);
       return;
     }
     const before = this.wait;

@@ -33,6 +33,7 @@ export function reportChanges(
   }
   let leadersCount = 0;
   for (const record of records) {
+    if (record.type === "voters") ports.logger.info("the voters were set", { voters: record.ids });
     if (record.type === "client-quota") warnIfUnenforced(ports, record);
     if (record.type !== "partition-change" || record.leader === undefined) continue;
     leadersCount++;

@@ -1,8 +1,13 @@
 /** Sets the cluster-wide gauges. Only the active controller reports them. */
 
-import { badlySpreadTopics, badlySpreadVoters } from "../../core/metadata/bad-spread.ts";
+import {
+  badlySpreadTopics,
+  badlySpreadVoters,
+  hasTooFewVoters,
+} from "../../core/metadata/bad-spread.ts";
 import type { QuorumDescription } from "../../core/metadata/commands.ts";
 import type { RepairWait } from "../../core/metadata/decide/repair/facts.ts";
+import { differingSettings } from "../../core/metadata/differing-settings.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { describeTopicLimits, type Settings } from "../../core/metadata/limit-usage.ts";
 import { NONE } from "../../core/model/ids.ts";
@@ -49,12 +54,15 @@ export function showCluster(
 export function showPlacement(
   set: SetGauge,
   image: MetadataImage,
-  { voters }: QuorumDescription,
+  { missingVoterIds = [], wantedVoterIds = [] }: QuorumDescription,
   wait: RepairWait | undefined,
 ): void {
   const partitionsCount = [...badlySpreadTopics(image).values()].reduce((sum, one) => sum + one, 0);
   set("ottla_controller_badly_spread_partitions", {}, partitionsCount);
-  set("ottla_controller_badly_spread_voters", {}, badlySpreadVoters(image, voters).length);
+  set("ottla_controller_badly_spread_voters", {}, badlySpreadVoters(image, wantedVoterIds).length);
+  const lackingCount = hasTooFewVoters(image, wantedVoterIds) ? 3 - wantedVoterIds.length : 0;
+  set("ottla_controller_missing_voters", {}, missingVoterIds.length + lackingCount);
+  set("ottla_controller_differing_settings", {}, differingSettings(image).length);
   set("ottla_controller_repair_waiting", { reason: wait?.reason ?? "none" }, wait ? 1 : 0);
 }
 

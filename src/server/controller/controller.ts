@@ -6,14 +6,19 @@
 
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { hasLeadersToMove } from "../../core/metadata/decide/brokers/controlled-shutdown.ts";
-import { decideMachine } from "../../core/metadata/decide/brokers/register-broker.ts";
+import {
+  decideMachine,
+  decideProfile,
+} from "../../core/metadata/decide/brokers/register-broker.ts";
 import { decideFoundCluster } from "../../core/metadata/decide/found-cluster.ts";
+import { decideListedVoters } from "../../core/metadata/decide/voters/change-voters.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import type {
   ControllerDown,
   ControllerUp,
   Heartbeat,
 } from "../../core/metadata/session-messages.ts";
+import type { QuorumFacts } from "../../core/metadata/voters.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
   type BrokerId,
@@ -38,7 +43,7 @@ import { showCluster, showLimits, showPlacement } from "./controller-metrics.ts"
 import { PROBE_FROM_MS } from "./disk-comparison.ts";
 import { MetadataChanges } from "./metadata-changes.ts";
 import { PartitionMoves } from "./partition-moves.ts";
-import { describeQuorum } from "./quorum.ts";
+import { describeQuorum, quorumFacts } from "./quorum.ts";
 import { RequestHandler } from "./request-handler.ts";
 import { HEARTBEAT, REQUEST_ENVELOPE } from "./request-shapes.ts";
 import { SetAsideBrokers } from "./set-aside-brokers.ts";
@@ -82,6 +87,7 @@ export class Controller implements LeadershipListener {
   readonly #requests: RequestHandler;
   readonly #sessions = new Set<Session>();
   readonly #timers: readonly Timer[];
+  readonly #quorum = (): QuorumFacts => quorumFacts(this.#log(), this.#config.sessionTimeoutMs);
   #active: ActiveTerm | undefined;
   #fencing: BrokerFencing | undefined;
   #setAside: SetAsideBrokers | undefined;
@@ -112,7 +118,7 @@ export class Controller implements LeadershipListener {
       forElections,
       onMoved: (brokerId) => this.#sendStatusTo(new Set([brokerId])),
     });
-    this.#repair = new AutoRepair(ports, { config, changes, loader });
+    this.#repair = new AutoRepair(ports, { config, changes, loader, quorum: this.#quorum });
     this.#requests = new RequestHandler(ports, {
       repair: this.#repair,
       config,
@@ -120,6 +126,7 @@ export class Controller implements LeadershipListener {
       committedImage,
       liveness: this.#liveness,
       log: options.log,
+      quorum: this.#quorum,
       active: () => this.#active,
       fencing: () => this.#fencing,
       forElections,
@@ -147,7 +154,8 @@ export class Controller implements LeadershipListener {
       set("ottla_controller_pending_requests", {}, this.#requests.pendingCount);
       showCluster(set, loader.image, this.#setAside?.all ?? []);
       showLimits(set, loader.image, config.properties);
-      showPlacement(set, loader.image, describeQuorum(this.#log().status()), this.#repair.wait);
+      const quorum = describeQuorum(this.#log(), config.sessionTimeoutMs);
+      showPlacement(set, loader.image, quorum, this.#repair.wait);
     });
   }
 
@@ -295,6 +303,9 @@ export class Controller implements LeadershipListener {
     if (active?.accepting === true) {
       this.#changes.start(active, "store a machine", decideMachine(active.image, heartbeat));
     }
+    if (active?.accepting === true) {
+      this.#changes.start(active, "store a profile", decideProfile(active.image, heartbeat));
+    }
     if (active?.accepting === true && this.#fencing?.onHeartbeat(heartbeat) === true) {
       this.#moves.shutDown(active, brokerId);
     }
@@ -326,12 +337,19 @@ export class Controller implements LeadershipListener {
     if (this.#active?.accepting === true) this.#moves.advanceJob(this.#active);
     if (this.#active?.accepting === true) this.#setAside?.tick();
     if (this.#active?.accepting === true) this.#repair.tick(this.#active);
+    if (this.#active?.accepting === true) this.#followListedVoters(this.#active);
     if (this.#moves.isBalancing) this.#moves.balance(this.#active);
     const { brokers } = this.#loader.image;
     this.#liveness.forget(
       nowMs,
       (id, incarnation) => brokers.get(id)?.incarnationId === incarnation,
     );
+  }
+
+  #followListedVoters(active: ActiveTerm): void {
+    if (active.image.voters === undefined) return;
+    const records = decideListedVoters(active.image, this.#quorum());
+    this.#changes.start(active, "follow controller.quorum.voters", records);
   }
 
   /**

@@ -45,6 +45,8 @@ import { decideCreatePartitions } from "../../core/metadata/decide/topics/create
 import { decideCreateTopics } from "../../core/metadata/decide/topics/create-topics.ts";
 import { decideDeleteTopics } from "../../core/metadata/decide/topics/delete-topics.ts";
 import { decideUpgradeCluster } from "../../core/metadata/decide/upgrade-cluster.ts";
+import { decideChangeVoters } from "../../core/metadata/decide/voters/change-voters.ts";
+import { decideCheckStop } from "../../core/metadata/decide/voters/check-stop.ts";
 import type { MetadataImage } from "../../core/metadata/image.ts";
 
 /** Requests whose answer is a decision's reply and nothing else. */
@@ -64,6 +66,8 @@ export const DECISIONS: {
 } = {
   "unregister-broker": decideUnregisterBroker,
   "upgrade-cluster": decideUpgradeCluster,
+  "change-voters": decideChangeVoters,
+  "check-stop": decideCheckStop,
   "alter-partition": decideAlterPartition,
   "commit-remote-logs": decideCommitRemoteLogs,
   "rejoin-remote-log": decideRejoinRemoteLog,

@@ -13,6 +13,7 @@ import type { DecideContext, Decision } from "../../core/metadata/decide/decisio
 import type { MetadataImage } from "../../core/metadata/image.ts";
 import { isMutation } from "../../core/metadata/mutation-quota.ts";
 import type { ControllerDown, ControllerUp } from "../../core/metadata/session-messages.ts";
+import type { QuorumFacts } from "../../core/metadata/voters.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { type LogIndex, partitionKey, uuidFrom } from "../../core/model/ids.ts";
 import { LIMITS } from "../../core/model/limits.ts";
@@ -37,6 +38,7 @@ export interface RequestHandlerOptions {
   readonly liveness: BrokerLiveness;
   readonly repair: AutoRepair;
   readonly log: () => MetadataLog;
+  readonly quorum: () => QuorumFacts;
   readonly committedImage: () => MetadataImage;
   /** Both are undefined unless this node is the active controller. */
   readonly active: () => ActiveTerm | undefined;
@@ -117,7 +119,8 @@ export class RequestHandler {
         REQUEST_SHAPES[name](body, "");
         const { wait } = this.#options.repair;
         return {
-          ...describeQuorum(this.#options.log().status()),
+          ...describeQuorum(this.#options.log(), this.#config.sessionTimeoutMs),
+          ...(active.image.voters && { areVotersStored: true }),
           ...(wait && { repairWait: wait.message }),
         };
       }
@@ -245,15 +248,18 @@ export class RequestHandler {
   #awaitsVoter(): boolean {
     const active = this.#options.active();
     if (!active || this.#ports.clock.monotonicMs() - active.sinceMs > AWAIT_VOTERS_MS) return false;
-    const { voters } = describeQuorum(this.#options.log().status());
-    return awaitsVoter(active.image, this.#config, voters);
+    if (active.image.voters !== undefined) return false;
+    return awaitsVoter(active.image, this.#config, this.#options.log().status().voters);
   }
 
   #context(topicsCount: number): DecideContext {
     const { random } = this.#ports;
     return {
       properties: this.#config.properties,
-      votersCount: this.#config.bootstrapServers?.length || this.#config.voters.length,
+      votersCount:
+        this.#options.committedImage().voters?.ids.length ??
+        (this.#config.bootstrapServers?.length || this.#config.voters.length),
+      quorum: this.#options.quorum,
       awaitsVoter: topicsCount > 0 && this.#awaitsVoter(),
       isGone: (image, id) => this.#options.repair.isGone(image, id),
       seed: random.below(2 ** 32),

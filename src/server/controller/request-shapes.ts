@@ -37,6 +37,7 @@ const diskBytes: Shape<number> = (value, field) =>
   );
 const brokerIds = list(brokerId, 1_000);
 const assignment = list(brokerIds, LIMITS.partitionsPerClusterCount);
+const nodeChoice = object({ machine: optional(name), brokerIds: optional(brokerIds) });
 const topicPartition = object({ topicId: identifier, partition });
 
 function partitions<Item>(shape: Shape<Item>): Shape<readonly Item[]> {
@@ -52,6 +53,9 @@ export const HEARTBEAT: Shape<Heartbeat> = object({
   wantFence: boolean,
   wantShutdown: boolean,
   machine: optional(name),
+  profile: optional(
+    object({ mayVote: boolean, listedVoters: brokerIds, digests: dictionary(integer(0), 10_000) }),
+  ),
   wallMs: optional(integer(0)),
   sentMs: optional(integer(0)),
   echoMs: optional(integer(0)),
@@ -132,6 +136,13 @@ export const REQUEST_SHAPES: {
   },
   "unregister-broker": object({ brokerId }),
   "upgrade-cluster": object({ metadataVersion: optional(integer(0)), validateOnly: boolean }),
+  "change-voters": object({
+    voterIds: optional(brokerIds),
+    leaving: optional(nodeChoice),
+    expectedIds: optional(brokerIds),
+    validateOnly: boolean,
+  }),
+  "check-stop": nodeChoice,
   "alter-partition": object({
     brokerId,
     brokerEpoch: epoch,
@@ -170,7 +181,7 @@ export const REQUEST_SHAPES: {
         replicationFactor: integer(-(2 ** 31), 2 ** 31 - 1),
         clampReplicationFactor: optional(boolean),
         assignment,
-        configs: dictionary(1_000, 2 * LIMITS.configValueCharacters),
+        configs: dictionary(string(2 * LIMITS.configValueCharacters), 1_000),
       }),
       LIMITS.partitionsPerClusterCount,
     ),
@@ -218,6 +229,7 @@ export const REQUEST_SHAPES: {
     id: identifier,
     kind: oneOf("reassign", "rebalance", "decommission"),
     brokerId: nullable(brokerId),
+    machine: optional(name),
     throttleBytesPerSecond: nullable(integer(1)),
     maxMovesPerBroker: integer(1, REASSIGNMENT_LIMITS.movingCount),
     allowFewerRacks: optional(boolean),

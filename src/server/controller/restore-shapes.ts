@@ -21,7 +21,7 @@ const name = string(1_000);
 const VALUE_CHARACTERS = 2 * LIMITS.configValueCharacters;
 /** Epochs are int32s, and must have space to grow. */
 export const leaderEpoch = integer(0, 2 ** 30);
-export const configs = dictionary(1_000, VALUE_CHARACTERS);
+export const configs = dictionary(string(VALUE_CHARACTERS), 1_000);
 const gap = object({
   partition: integer(0),
   firstOffset: integer(0),

@@ -59,17 +59,17 @@ export function pair<Item>(shape: Shape<Item>): Shape<readonly [Item, Item]> {
   };
 }
 
-/** String values by string keys. */
-export function dictionary(
+/** Values by string keys. */
+export function dictionary<Item>(
+  shape: Shape<Item>,
   countMax: number,
-  charactersMax: number,
-): Shape<Readonly<Record<string, string>>> {
+): Shape<Readonly<Record<string, Item>>> {
   return (value, field) => {
     const entries = Object.entries(asObject(value, field));
     if (entries.length > countMax) refuse(field, entries.length, `at most ${countMax} entries`);
     // Without a prototype, a key such as "constructor" is a key like any other.
-    const out: Record<string, string> = Object.create(null) as Record<string, string>;
-    for (const [key, item] of entries) out[key] = string(charactersMax)(item, `${field}.${key}`);
+    const out = Object.create(null) as Record<string, Item>;
+    for (const [key, item] of entries) out[key] = shape(item, `${field}.${key}`);
     return out;
   };
 }

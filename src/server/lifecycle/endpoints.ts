@@ -31,6 +31,7 @@ export function advertisedEndpoints(
 export function ownAddressState(
   config: BrokerConfig,
   discovery: Pick<VoterDiscovery, "mayFindSelf" | "ownVoter">,
+  areVotersStored = false,
 ): "known" | "pending" | "missing" {
   const { advertisedListeners, bootstrapServers = [] } = config;
   const needsHost = advertisedListeners.some(
@@ -38,8 +39,10 @@ export function ownAddressState(
   );
   if (!needsHost || bootstrapServers.length === 0 || discovery.ownVoter !== undefined)
     return "known";
-  if (discovery.mayFindSelf) return "pending";
-  return observerHost(config) === undefined ? "missing" : "known";
+  const hasOtherHost = observerHost(config) !== undefined;
+  // A stored voter need not be listed, and a listed server may be gone for good.
+  if (discovery.mayFindSelf && !(areVotersStored && hasOtherHost)) return "pending";
+  return hasOtherHost ? "known" : "missing";
 }
 
 export function missingAddress(): OttlaError {

@@ -3,8 +3,8 @@
  * controller, controller session, replicas and the internal listener.
  */
 
-import { assert } from "../../core/base/assert.ts";
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
+import { type NodeProfile, profileOf } from "../../core/config/node-profile.ts";
 import { hasOnlyRole } from "../../core/config/roles.ts";
 import {
   checkPeerAuthentication,
@@ -18,23 +18,24 @@ import { configResource, MIN_INSYNC_REPLICAS } from "../../core/metadata/image-c
 import { OttlaError } from "../../core/model/errors.ts";
 import type { ClusterId, IncarnationId } from "../../core/model/ids.ts";
 import { NONE, uuidFrom } from "../../core/model/ids.ts";
-import { OPERATIONS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
+import {
+  OPERATIONS_METADATA_VERSION,
+  VOTERS_METADATA_VERSION,
+} from "../../core/model/metadata-version.ts";
 import type { SetAsideBroker } from "../../core/model/set-aside.ts";
 import { STUCK_MS } from "../../core/model/slow-disk.ts";
 import type { PeerAddress, PeerHandlers, PeerListener } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
-import { Controller } from "../controller/controller.ts";
+import type { Controller } from "../controller/controller.ts";
 import type { LeaderLookup } from "../coordinator/groups/answer-offsets.ts";
 import { serveOffsets } from "../coordinator/groups/answer-offsets.ts";
 import { Configs } from "../operations/admin/configs.ts";
 import { describeLogDirectories } from "../operations/admin/descriptions.ts";
 import { ReplicaMoves } from "../operations/admin/replica-moves.ts";
-import { AgreedTimeFile } from "../quorum/agreed-time-file.ts";
-import type { ClusterClock } from "../quorum/cluster-clock.ts";
+import type { AgreedTimeFile } from "../quorum/agreed-time-file.ts";
 import { ControllerSession, type ControllerSessionOptions } from "../quorum/controller-session.ts";
-import { MetadataLoader } from "../quorum/metadata-loader.ts";
-import { RaftDriver } from "../quorum/raft-driver.ts";
-import { ReplicaHistory } from "../quorum/replica-history.ts";
+import type { MetadataLoader } from "../quorum/metadata-loader.ts";
+import type { RaftDriver } from "../quorum/raft-driver.ts";
 import type { LeaderReplica } from "../replication/leader-replica.ts";
 import { logEndsOf } from "../replication/log-ends.ts";
 import type { ElectedReplica } from "../replication/remote-part.ts";
@@ -43,7 +44,6 @@ import { DEFAULT_LOG_CLEANER_CONFIG } from "../storage/cleaner/log-cleaner.ts";
 import { LOWEST_FORMAT_VERSION } from "../storage/directory/meta.ts";
 import { forgetLosses } from "../storage/directory/unreported-losses.ts";
 import { LevelLogs } from "../storage/manager/level-logs.ts";
-import { openRaftDirectory } from "../storage/raft/directory.ts";
 import { RemoteReader } from "../tiering/read/remote-reader.ts";
 import { DiskWatch } from "./disk-watch.ts";
 import {
@@ -52,10 +52,11 @@ import {
   missingAddress,
   ownAddressState,
 } from "./endpoints.ts";
+import { type BrokerPorts, type OpenedMetadata, openMetadata } from "./open-metadata.ts";
 import { PeerWatch } from "./peer-watch.ts";
 import { LogScrubber } from "./scrub/log-scrubber.ts";
 import { storageReporter } from "./storage-reporter.ts";
-import { configuredVoters, VoterDiscovery, withOnlyVoter } from "./voter-discovery.ts";
+import { VoterDiscovery, warnOfListedVoters, withOnlyVoter } from "./voter-discovery.ts";
 
 /** How long a stopping Raft leader waits for a successor. */
 const TRANSFER_MS = 500;
@@ -64,16 +65,10 @@ const TRANSFER_POLL_MS = 20;
 const STAND_IN_MS = 5_000;
 const STAND_IN_POLL_MS = 100;
 
-export type BrokerPorts = Ports & { readonly clock: ClusterClock };
-
-interface Opened {
+interface Opened extends OpenedMetadata {
   readonly config: BrokerConfig;
   readonly incarnationId: IncarnationId;
   readonly logs: LevelLogs;
-  readonly loader: MetadataLoader;
-  readonly metadataLog: RaftDriver;
-  readonly controller: Controller | undefined;
-  readonly agreedTime: AgreedTimeFile | undefined;
 }
 
 export class Lifecycle {
@@ -83,7 +78,6 @@ export class Lifecycle {
   readonly logs: LevelLogs;
   readonly loader: MetadataLoader;
   readonly metadataLog: RaftDriver;
-  readonly controller: Controller | undefined;
   readonly session: ControllerSession;
   readonly replicas: ReplicaManager;
   readonly moves: ReplicaMoves;
@@ -100,6 +94,8 @@ export class Lifecycle {
   onQueuesStream: PeerHandlers["queues"] = (stream) => stream.close();
   onBackupStream: PeerHandlers["backup"] = (stream) => stream.close();
   readonly #ports: Ports;
+  readonly #controller: OpenedMetadata["controller"];
+  readonly #profile: NodeProfile;
   readonly #scrubber: LogScrubber;
   readonly #discovery: VoterDiscovery;
   readonly #diskWatch: DiskWatch;
@@ -126,7 +122,8 @@ export class Lifecycle {
     this.logs = logs;
     this.loader = loader;
     this.metadataLog = opened.metadataLog;
-    this.controller = opened.controller;
+    this.#controller = opened.controller;
+    this.#profile = profileOf(config);
     this.#agreedTime = opened.agreedTime;
     this.configs = new Configs(config, () => loader.image, ports.logger);
     this.#diskWatch = new DiskWatch(ports, {
@@ -154,7 +151,7 @@ export class Lifecycle {
     this.session = new ControllerSession(ports, {
       brokerId: config.nodeId,
       incarnationId,
-      ...configuredVoters(config),
+      ...this.metadataLog.sessionVoters,
       heartbeatIntervalMs: config.heartbeatIntervalMs,
       sessionTimeoutMs: config.sessionTimeoutMs,
       requestTimeoutMs: config.requestTimeoutMs,
@@ -168,6 +165,7 @@ export class Lifecycle {
         ...(loader.image.brokers.get(config.nodeId)?.machine !== config.machine && {
           machine: config.machine,
         }),
+        ...(this.#lacksProfile() && { profile: this.#profile }),
         ...this.#condition(),
       }),
       writesCount: () => logs.appendedCount,
@@ -185,13 +183,12 @@ export class Lifecycle {
         ports.logger.info("registered with the controller", { brokerEpoch, index });
       },
     });
+    this.metadataLog.onVoters = () => this.session.setVoters(this.metadataLog.sessionVoters);
     this.#discovery = new VoterDiscovery(ports, {
       config,
       metadataLog: this.metadataLog,
-      onVoter: (voter) => {
-        this.session.addVoter(voter);
-        this.#maybeStartSession();
-      },
+      areVotersStored: () => loader.image.voters !== undefined,
+      onVoter: () => this.#maybeStartSession(),
     });
     this.replicas = new ReplicaManager(ports, {
       self: config.nodeId,
@@ -263,7 +260,7 @@ export class Lifecycle {
       // `configs` is set before the metadata can ask for any compaction.
       cleanerConfig: () => configs?.logCleaner() ?? DEFAULT_LOG_CLEANER_CONFIG,
     });
-    let opened: Awaited<ReturnType<typeof openMetadata>> | undefined;
+    let opened: OpenedMetadata | undefined;
     let lifecycle: Lifecycle | undefined;
     try {
       const { clusterId } = logs;
@@ -284,11 +281,15 @@ export class Lifecycle {
         await lifecycle.replicas.close();
         await lifecycle.#listener?.close();
       }
-      opened?.controller?.close();
+      opened?.controller()?.close();
       await opened?.metadataLog.close();
       await logs.close({ cleanShutdownEpoch: undefined });
       throw error;
     }
+  }
+
+  get controller(): Controller | undefined {
+    return this.#controller();
   }
 
   /** Where the internal listener is bound. */
@@ -354,6 +355,12 @@ export class Lifecycle {
     return { appliedIndex, wantFence: disk.stuck !== "", disk, logEnds };
   }
 
+  #lacksProfile(): boolean {
+    const { brokers, metadataVersion } = this.loader.image;
+    const isMissing = this.hasCurrentMetadata && !brokers.get(this.config.nodeId)?.profile;
+    return isMissing && metadataVersion >= VOTERS_METADATA_VERSION;
+  }
+
   /** An older controller would place replicas on a controller-only node, so it must not register. */
   #waitsForUpgrade(): boolean {
     const isTooOld = this.loader.image.metadataVersion < OPERATIONS_METADATA_VERSION;
@@ -367,7 +374,7 @@ export class Lifecycle {
    */
   #waitsForItsVote(): boolean {
     if (this.#hasServed) return false;
-    if (this.#discovery.ownVoter === undefined) return false;
+    if (!this.metadataLog.isWanted) return false;
     const { role } = this.metadataLog.status();
     return role === "observer" || role === "unformed";
   }
@@ -409,7 +416,8 @@ export class Lifecycle {
 
   #maybeStartSession(): void {
     if (!this.#isSessionDue || this.#waitsForUpgrade()) return;
-    const address = ownAddressState(this.config, this.#discovery);
+    const areVotersStored = this.loader.image.voters !== undefined;
+    const address = ownAddressState(this.config, this.#discovery, areVotersStored);
     if (address === "pending") return;
     this.#isSessionDue = false;
     if (address === "known") this.session.start();
@@ -426,6 +434,7 @@ export class Lifecycle {
       for (const path of this.logs.paths)
         forgetLosses(this.#ports.files, path).catch(() => undefined);
       this.#warnOfMinIsr(image);
+      warnOfListedVoters(this.#ports.logger, this.config, image, this.metadataLog.isWanted);
     }
     this.replicas.onMetadata(image);
     this.#maybeStartSession();
@@ -507,7 +516,7 @@ export class Lifecycle {
   }
 
   async #stop(controlled: boolean): Promise<void> {
-    const { config, session, logs, metadataLog, controller } = this;
+    const { config, session, logs, metadataLog } = this;
     const { logger, timers, clock } = this.#ports;
     this.#isSessionDue = false;
     const scrubbed = this.#scrubber.close();
@@ -526,7 +535,7 @@ export class Lifecycle {
     await this.#agreedTime?.close();
     await scrubbed;
     await logs.close({ cleanShutdownEpoch: brokerEpoch === NONE ? undefined : brokerEpoch });
-    if (controlled && controller !== undefined) await this.#awaitStandIns();
+    if (controlled && this.controller !== undefined) await this.#awaitStandIns();
     if (controlled && metadataLog.status().role === "leader") {
       metadataLog.transferLeadership();
       const untilMs = clock.monotonicMs() + TRANSFER_MS;
@@ -536,52 +545,9 @@ export class Lifecycle {
     }
     this.#discovery.close();
     session.close();
-    controller?.close();
+    this.controller?.close();
     await metadataLog.close();
     await this.#listener?.close();
-  }
-}
-
-async function openMetadata(
-  ports: BrokerPorts,
-  config: BrokerConfig,
-  logs: LevelLogs,
-): Promise<Pick<Opened, "loader" | "metadataLog" | "controller" | "agreedTime">> {
-  const history = new ReplicaHistory(config.nodeId, () => logs.replicas);
-  const loader = new MetadataLoader({ ports, history });
-  const dataDirectory = await openRaftDirectory(ports, { ...config, logDirs: logs.paths });
-  const { voters, undiscoveredCount } = configuredVoters(config);
-  // Any of several bootstrap servers may turn out to be this broker.
-  const votes = undiscoveredCount > 1 || voters.some(({ id }) => id === config.nodeId);
-  const storesTime = votes && config.clockOffsetMaxMs > 0;
-  const agreedTime = storesTime ? await AgreedTimeFile.open(ports, dataDirectory) : undefined;
-  let metadataLog: RaftDriver | undefined;
-  const log = (): RaftDriver => {
-    assert(metadataLog !== undefined, "the controller acts only once the metadata log is open");
-    return metadataLog;
-  };
-  // Before the log opens: a sole voter leads as soon as it has.
-  const controller = votes
-    ? new Controller({ ports, config, clock: ports.clock, loader, log })
-    : undefined;
-  try {
-    logs.reserves.keep(dataDirectory);
-    metadataLog = await RaftDriver.open(logs.reserves.ports, {
-      brokerId: config.nodeId,
-      dataDirectory,
-      ...configuredVoters(config),
-      electionTimeoutMs: config.electionTimeoutMs,
-      reconnectGraceMs: config.sessionReconnectMs,
-      sessionTimeoutMs: config.sessionTimeoutMs,
-      lostSessions: controller?.lostSessions,
-      snapshotBytes: config.metadataMaxRecordBytesBetweenSnapshots,
-      clusterId: logs.clusterId,
-      stateMachine: loader,
-    });
-    return { loader, metadataLog, controller, agreedTime };
-  } catch (error) {
-    controller?.close();
-    throw error;
   }
 }
 

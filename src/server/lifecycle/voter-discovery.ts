@@ -1,7 +1,11 @@
 /** The voters of the metadata quorum: configured, or discovered through bootstrap servers. */
 
 import type { BrokerConfig, VoterAddress } from "../../core/config/broker-config.ts";
+import { splitList } from "../../core/config/definitions.ts";
 import { asOnlyVoter, isOwnServer } from "../../core/config/quorum-bootstrap.ts";
+import type { MetadataImage } from "../../core/metadata/image.ts";
+import { sortedIds } from "../../core/model/ids.ts";
+import type { Logger } from "../../ports/logger.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { BootstrapDiscovery } from "../quorum/bootstrap-discovery.ts";
 import type { RaftDriver } from "../quorum/raft-driver.ts";
@@ -9,8 +13,9 @@ import type { RaftDriver } from "../quorum/raft-driver.ts";
 export interface VoterDiscoveryOptions {
   readonly config: BrokerConfig;
   readonly metadataLog: Pick<RaftDriver, "addVoter" | "knownVoters" | "status">;
+  readonly areVotersStored: () => boolean;
   /** Called for each discovered voter, after the metadata log has been given its address. */
-  readonly onVoter: (voter: VoterAddress) => void;
+  readonly onVoter: () => void;
 }
 
 export class VoterDiscovery {
@@ -39,16 +44,17 @@ export class VoterDiscovery {
 
   /** Does nothing if the configuration lists the voters. */
   start(): void {
-    const { config, metadataLog, onVoter } = this.#options;
+    const { areVotersStored, config, metadataLog, onVoter } = this.#options;
     const { bootstrapServers: servers = [] } = config;
     if (servers.length === 0) return;
     this.#bootstrap = new BootstrapDiscovery(this.#ports, {
       self: metadataLog.status().self,
       servers,
       ownServer: servers.find((server) => isOwnServer(config, server)),
+      areVotersStored,
       onVoter: (voter) => {
         metadataLog.addVoter(voter);
-        onVoter(voter);
+        onVoter();
       },
     });
     this.#bootstrap.start();
@@ -72,4 +78,27 @@ export function configuredVoters({ bootstrapServers = [], voters }: BrokerConfig
 } {
   const undiscoveredCount = bootstrapServers.length;
   return { voters: undiscoveredCount > 0 ? [] : voters, undiscoveredCount };
+}
+
+/** Says where the properties lead an operator to expect other voters than the cluster has. */
+export function warnOfListedVoters(
+  logger: Logger,
+  config: BrokerConfig,
+  { voters }: MetadataImage,
+  isVoter: boolean,
+): void {
+  const listed = sortedIds(configuredVoters(config).voters.map(({ id }) => id)).join();
+  if (listed !== "" && voters !== undefined && listed !== voters.ids.join()) {
+    logger.warn("controller.quorum.voters is not the list of the cluster's voters", {
+      listed,
+      voters: voters.ids.join(),
+      action: 'Correct the list, or change the voters with "ottla cluster voters".',
+    });
+  }
+  const roles = splitList(config.properties.get("process.roles") ?? "");
+  if (listed !== "" && roles.includes("controller") && !isVoter) {
+    logger.warn("process.roles includes controller, but this node is not a voter", {
+      action: 'To make it one, run "ottla cluster voters".',
+    });
+  }
 }

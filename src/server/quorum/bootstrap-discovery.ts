@@ -26,6 +26,8 @@ export interface BootstrapDiscoveryOptions {
   /** The entry that the configuration shows to be this broker; it is not probed. */
   readonly ownServer: ServerAddress | undefined;
   readonly onVoter: (voter: VoterAddress) => void;
+  /** The servers then only say where to look, and need not be the voters. Default: false. */
+  readonly areVotersStored?: () => boolean;
 }
 
 export class BootstrapDiscovery {
@@ -121,7 +123,7 @@ export class BootstrapDiscovery {
         .sort((left, right) => left - right)
         .join();
     const [listed, founders] = [ids(this.#voters), ids(this.#formation)];
-    if (founders === "" || listed === founders) return;
+    if (founders === "" || listed === founders || this.#options.areVotersStored?.()) return;
     this.#ports.logger.warn(
       `${BOOTSTRAP_SERVERS} differs from the voters that founded the cluster: it must list all current voters, and be the same on every node`,
       { listed, founders },
@@ -130,6 +132,7 @@ export class BootstrapDiscovery {
 
   #reportAfter(delayMs: number): void {
     this.#reportTimer = this.#ports.timers.after(delayMs, () => {
+      if (this.#options.areVotersStored?.()) return;
       this.#ports.logger.warn(
         `Waiting for nodes of ${BOOTSTRAP_SERVERS}: a new cluster needs all of them, an existing cluster a majority`,
         {

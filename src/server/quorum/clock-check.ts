@@ -16,7 +16,7 @@ export interface ClockCheckOptions {
   readonly clock: ClusterClock;
   /** `broker.clock.offset.max.ms`. 0 disables the check. */
   readonly toleranceMs: number;
-  readonly votersCount: number;
+  readonly votersCount: () => number;
   readonly isVoter: (id: BrokerId) => boolean;
   /** Only a voter has one. */
   readonly agreedTime?: AgreedTimeFile | undefined;
@@ -49,10 +49,10 @@ export class ClockCheck {
 
   /** The error that ends the broker if most voters contradict its clock. */
   refusal(): OttlaError | undefined {
-    const { clock, isVoter, toleranceMs } = this.#options;
+    const { clock, isVoter, toleranceMs, votersCount } = this.#options;
     if (toleranceMs === 0) return undefined;
     const voters = clock.readings().filter(({ id }) => isVoter(id));
-    const verdict = outOfStep(voters, this.#options);
+    const verdict = outOfStep(voters, { toleranceMs, votersCount: votersCount() });
     if (verdict === undefined) return undefined;
     const message = this.#describe(verdict.aheadMs, `voters ${verdict.voterIds.join(", ")}`);
     return new OttlaError("CLOCK_OUT_OF_STEP", message, { field: "broker.clock.offset.max.ms" });

@@ -32,6 +32,8 @@ export function nextFormationStep(
     if (includesNode(formation, self)) return { type: "form", voters: sortedNodes(formation) };
   }
   if (others.some((hello) => !hello.empty)) return { type: "observe" };
+  // The configured voters may all have been replaced since, and have lost their disks.
+  if (hellos.some(({ voters = [] }) => voters.length > 0)) return { type: "observe" };
   const missing = voterIds.filter((id) => id !== self.id && nodeOf(id, others) === undefined);
   if (missing.length > 0) return { type: "wait", missing };
   const nodes = voterIds.map((id) => (id === self.id ? self : (nodeOf(id, others) as RaftNode)));

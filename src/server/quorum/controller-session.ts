@@ -29,7 +29,7 @@ export interface ControllerSessionOptions {
   readonly brokerId: BrokerId;
   readonly incarnationId: IncarnationId;
   readonly voters: readonly VoterAddress[];
-  /** Voters that are known by address only; `addVoter` reports each one later. Default 0. */
+  /** Voters that are known by address only; `setVoters` reports them later. Default 0. */
   readonly undiscoveredCount?: number;
   readonly heartbeatIntervalMs: number;
   readonly sessionTimeoutMs: number;
@@ -93,9 +93,9 @@ const CONTROLLER_ABSENT_SESSIONS = 2;
 export class ControllerSession {
   readonly #ports: Ports;
   readonly #options: ControllerSessionOptions;
-  readonly #links: VoterLink[] = [];
+  #links: readonly VoterLink[] = [];
   /** Majorities are computed over all voters, including those that have no link yet. */
-  readonly #votersCount: number;
+  #votersCount = 0;
   readonly #clockCheck: ClockCheck;
   readonly #activeWaiters = new Set<() => void>();
   #brokerEpoch: BrokerEpoch = NONE;
@@ -116,27 +116,42 @@ export class ControllerSession {
   constructor(ports: Ports, options: ControllerSessionOptions) {
     this.#ports = ports;
     this.#options = options;
-    this.#votersCount = options.voters.length + (options.undiscoveredCount ?? 0);
     this.#clockCheck = new ClockCheck(ports.logger, {
       clock: options.clock,
       toleranceMs: options.clockOffsetMaxMs,
       agreedTime: options.agreedTime,
-      votersCount: this.#votersCount,
+      votersCount: () => this.#votersCount,
       isVoter: (id) => this.#links.some(({ voter }) => voter.id === id),
     });
-    for (const voter of options.voters) this.addVoter(voter);
+    this.setVoters(options);
   }
 
-  addVoter(voter: VoterAddress): void {
-    const link = new VoterLink(this.#ports, {
+  /** Keeps a session with each of these voters, and with no other. */
+  setVoters({
+    voters,
+    undiscoveredCount = 0,
+  }: Pick<ControllerSessionOptions, "voters" | "undiscoveredCount">): void {
+    if (this.#closed) return;
+    const before = this.#links;
+    this.#votersCount = voters.length + undiscoveredCount;
+    this.#links = voters.map((voter) => {
+      const link = before.find((each) => each.voter.id === voter.id) ?? this.#newLink(voter);
+      link.voter = voter;
+      return link;
+    });
+    for (const link of before) if (!this.#links.includes(link)) link.close();
+    if (this.#ticker === undefined) return;
+    for (const link of this.#links) if (!before.includes(link)) link.open();
+  }
+
+  #newLink(voter: VoterAddress): VoterLink {
+    return new VoterLink(this.#ports, {
       voter,
       clocks: this.#options.clock.exchange(),
       heartbeat: () => this.#heartbeat(),
       onStatus: (changed) => this.#onStatus(changed),
       onAnswer: this.#options.onAnswer,
     });
-    this.#links.push(link);
-    if (this.#ticker !== undefined && !this.#closed) link.open();
   }
 
   /** -1 until the controller has answered this incarnation's registration. */

@@ -1,12 +1,12 @@
 /** Starts an election before the election timeout: when the cluster starts, or its leader dies. */
 
+import { majorityCount } from "../../core/model/majority.ts";
 import type { RaftNode } from "../../core/raft/messages.ts";
-import { majorityCount } from "../../core/raft/quorum.ts";
 import type { Raft } from "../../core/raft/raft.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
-import type { ConfiguredVoters } from "./configured-voters.ts";
 import type { RaftPeers } from "./raft-peers.ts";
+import type { WantedVoters } from "./wanted-voters.ts";
 
 /** Spreads the campaigns of followers that lost their leader at the same moment. */
 const CAMPAIGN_JITTER_MS = 60;
@@ -15,7 +15,7 @@ export interface EarlyCampaignsOptions {
   /** The driver replaces the core when the cluster forms. */
   readonly raft: () => Raft;
   readonly peers: RaftPeers;
-  readonly voters: ConfiguredVoters;
+  readonly voters: WantedVoters;
   readonly reconnectGraceMs: number;
   readonly isClosing: () => boolean;
   readonly onCampaign: () => void;

@@ -35,6 +35,7 @@ export class MetadataLoader implements MetadataStateMachine {
   readonly #ports: LoaderPorts;
   readonly #publishers: MetadataPublisher[] = [];
   #listener: LeadershipListener | undefined;
+  #leader: readonly [id: BrokerId, term: Term] | undefined;
   #image: MetadataImage = EMPTY_IMAGE;
 
   constructor(options: { readonly ports: LoaderPorts; readonly history?: ReplicaHistory }) {
@@ -58,6 +59,7 @@ export class MetadataLoader implements MetadataStateMachine {
   /** Sets this node's controller. Only voters have one. */
   setLeadershipListener(listener: LeadershipListener): void {
     this.#listener = listener;
+    if (this.#leader !== undefined) listener.leaderChanged(...this.#leader);
   }
 
   apply(entries: readonly CommittedEntry[]): void {
@@ -117,6 +119,7 @@ export class MetadataLoader implements MetadataStateMachine {
   }
 
   leaderChanged(leaderId: BrokerId, term: Term): void {
+    this.#leader = [leaderId, term];
     this.#listener?.leaderChanged(leaderId, term);
   }
 

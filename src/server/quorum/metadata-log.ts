@@ -2,6 +2,7 @@
  * The interfaces of the replicated metadata log: what `RaftDriver` offers to the rest of the
  * broker, and what it requires of the state machine.
  */
+import type { MetadataImage } from "../../core/metadata/image.ts";
 import type { BrokerId, ClusterId, DirectoryId, LogIndex, Term } from "../../core/model/ids.ts";
 import type { RaftNode } from "../../core/raft/messages.ts";
 
@@ -15,6 +16,10 @@ export interface MetadataLog {
    */
   propose(term: Term, payload: Uint8Array): Promise<LogIndex>;
   status(): MetadataLogStatus;
+  /** On the leader: the voters that it works toward, sorted. */
+  wantedVoterIds(): readonly BrokerId[];
+  /** The voters that founded the cluster. Empty if neither this node nor a peer knows them. */
+  formation(): readonly RaftNode[];
   /** False if no majority has connected to this leader, or if it will hand over. See `reachOf`. */
   isBestConnected(): boolean;
   /** Whether the broker has a Raft stream to this node that it opened after `sinceMs`. */
@@ -57,6 +62,8 @@ export interface CommittedEntry {
 export interface MetadataStateMachine {
   /** See `lineage.ts`. Only `load` changes them. Default: none. */
   readonly recoveries?: readonly string[];
+  /** The stored voters, and the nodes' addresses. Default: none. */
+  readonly image?: Pick<MetadataImage, "brokers" | "voters">;
   /** Applies committed entries. Each is applied once per incarnation, after any `load`. */
   apply(entries: readonly CommittedEntry[]): void;
   /** Replaces the state with a snapshot, at startup or when this node has fallen too far behind. */

@@ -34,7 +34,7 @@ import { OncePerTurn } from "../concurrency/once-per-turn.ts";
 import { RaftLog } from "../storage/raft/raft-log.ts";
 import { nextFormationStep } from "./cluster-formation.ts";
 import { committedDigest, contradicts } from "./committed-digest.ts";
-import { ConfiguredVoters, type ConfiguredVotersOptions } from "./configured-voters.ts";
+import { type DialList, dialListOf, NOBODY } from "./dial-list.ts";
 import { EarlyCampaigns } from "./early-campaigns.ts";
 import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./metadata-log.ts";
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
@@ -43,8 +43,11 @@ import { type LostSessions, RaftReach } from "./raft-reach.ts";
 import { SnapshotSender } from "./raft-snapshot-sender.ts";
 import { type SnapshotSettings, SnapshotWriter } from "./raft-snapshot-writer.ts";
 import { TICK_MS } from "./raft-tick.ts";
+import { type ConfiguredVotersOptions, WantedVoters } from "./wanted-voters.ts";
 
 export interface RaftDriverOptions extends ConfiguredVotersOptions, SnapshotSettings {
+  /** The registered endpoint at which a stored voter is dialled. Default: INTERNAL. */
+  readonly listenerName?: string;
   /** A follower campaigns after one to two timeouts without hearing from a leader. At least 200. */
   readonly electionTimeoutMs: number;
   /** A leader is considered dead if its streams break and do not reconnect within this time. */
@@ -55,6 +58,8 @@ export interface RaftDriverOptions extends ConfiguredVotersOptions, SnapshotSett
   readonly lostSessions?: LostSessions | undefined;
   /** The cluster that the data directory belongs to, or undefined if there is none yet. */
   readonly clusterId: ClusterId | undefined;
+  /** Whether a new cluster would take its id from `cluster.id`. Default false. */
+  readonly isIdConfigured?: boolean;
   readonly stateMachine: MetadataStateMachine;
 }
 
@@ -71,10 +76,17 @@ const STALL_MS = 200;
 const SILENCE_MS = 10_000;
 /** After this time, a node that still has no leader logs the reason. */
 const NO_LEADER_WARNING_MS = 10_000;
+/**
+ * A cluster with a configured id forms no earlier. If that cluster exists with other voters by now,
+ * its nodes redial their former voters twice as often, and say so.
+ */
+const CONFIGURED_ID_WAIT_MS = 1_000;
 /** Limit on the messages that are buffered until this node has persisted its cluster formation. */
 const EARLY_MESSAGES_COUNT = 1_000;
 
 export class RaftDriver implements MetadataLog {
+  /** Called when `sessionVoters` may have changed. */
+  onVoters: () => void = () => undefined;
   readonly #ports: Ports;
   readonly #options: RaftDriverOptions;
   readonly #log: RaftLog;
@@ -82,7 +94,7 @@ export class RaftDriver implements MetadataLog {
   readonly #proposals = new RaftProposals();
   readonly #sender: SnapshotSender;
   readonly #snapshots: SnapshotWriter;
-  readonly #voters: ConfiguredVoters;
+  readonly #voters: WantedVoters;
   readonly #campaigns: EarlyCampaigns;
   readonly #reach: RaftReach;
   readonly #turns: OncePerTurn;
@@ -93,6 +105,9 @@ export class RaftDriver implements MetadataLog {
   /** The core runs only when `joined`. Until then it does not know its voters and must not send. */
   #membership: "unformed" | "forming" | "joined";
   #early: RaftMessage[] = [];
+  #dialList: DialList = NOBODY;
+  /** What the dial list was last made from, apart from the peers' hellos. */
+  #dialInputs: readonly unknown[] = [];
 
   /** The term for which `becomeActive` was called on the state machine. */
   #activeTerm: Term | undefined;
@@ -122,7 +137,7 @@ export class RaftDriver implements MetadataLog {
     this.#options = options;
     this.#log = log;
     this.#clusterId = options.clusterId;
-    this.#voters = new ConfiguredVoters(ports, options);
+    this.#voters = new WantedVoters(ports, options, () => options.stateMachine.image?.voters);
     const isNew = log.isPristine && options.clusterId === undefined;
     this.#membership = this.#voters.mayVote && isNew ? "unformed" : "joined";
     this.#raft = this.#newRaft(persisted);
@@ -135,17 +150,19 @@ export class RaftDriver implements MetadataLog {
     });
     this.#peers = new RaftPeers(ports, {
       self: this.#raft.self,
-      voters: options.voters,
+      isVoter: (id) =>
+        this.#dialList.voterIds.includes(id) || this.#voters.known.some((each) => each.id === id),
       hello: () => ({
         type: "hello",
         node: this.#raft.self,
         clusterId: this.#clusterId,
         empty: log.isPristine && this.#clusterId === undefined,
-        formation: log.formation,
+        formation: this.#ownFormation(),
         observer: !this.#voters.mayVote,
         recoveries: options.stateMachine.recoveries ?? [],
         committed: committedDigest(this.#raft, ports.codecs.crc32c),
         reach: this.#reach.reach,
+        ...(this.#dialList.voters.length > 0 && { voters: this.#dialList.voters }),
       }),
       recoveries: () => options.stateMachine.recoveries,
       contradicts: (digest) => contradicts(this.#raft, digest, ports.codecs.crc32c),
@@ -154,6 +171,7 @@ export class RaftDriver implements MetadataLog {
       onHello: () => this.#onHello(),
       onMessage: (message) => this.#onMessage(message),
       onLost: (node) => this.#onLost(node),
+      onMoved: () => this.onVoters(),
     });
     this.#reach = new RaftReach(ports.logger, this.#peers, options.lostSessions);
     const core = { raft: () => this.#raft, isClosing: () => this.#closing !== undefined };
@@ -185,6 +203,7 @@ export class RaftDriver implements MetadataLog {
       dataDirectory,
       brokerId,
       soleVoter,
+      mayHaveGrown: true,
     });
     if (soleVoter && log.isPristine && clusterId !== undefined) {
       await log.close();
@@ -202,7 +221,7 @@ export class RaftDriver implements MetadataLog {
       await driver.close();
       throw clusterOfOne(options);
     }
-    driver.#peers.start();
+    driver.#redial();
     driver.#maybeForm();
     driver.#turns.schedule();
     return driver;
@@ -213,12 +232,43 @@ export class RaftDriver implements MetadataLog {
     return this.#voters.known;
   }
 
+  /** Whether this node counts itself among the voters that the cluster should have. */
+  get isWanted(): boolean {
+    return this.#voters.includesSelf;
+  }
+
+  /** The nodes that may become the active controller. `undiscoveredCount` more have no address. */
+  get sessionVoters(): Required<Pick<ConfiguredVotersOptions, "voters" | "undiscoveredCount">> {
+    const { addresses, voterIds } = this.#dialList;
+    const { known, undiscoveredCount } = this.#voters;
+    if (voterIds.length === 0) return { voters: known, undiscoveredCount };
+    const voters = voterIds.flatMap(
+      (id) => this.#peers.addressOf(id) ?? addresses.findLast((each) => each.id === id) ?? [],
+    );
+    return { voters, undiscoveredCount: voterIds.length - voters.length };
+  }
+
+  wantedVoterIds(): readonly BrokerId[] {
+    return this.#voters.ids(this.#raft, this.#peers);
+  }
+
+  formation(): readonly RaftNode[] {
+    const known = [this.#ownFormation(), ...this.#peers.hellos().map((hello) => hello.formation)];
+    return known.find(({ length }) => length > 0) ?? [];
+  }
+
+  #ownFormation(): readonly RaftNode[] {
+    const { formation } = this.#log;
+    const stored = this.#options.stateMachine.image?.voters?.formation;
+    return formation.length > 0 ? formation : (stored ?? []);
+  }
+
   /** Adds a voter that discovery has identified. It is one of `undiscoveredCount`. */
   addVoter(voter: VoterAddress): void {
-    assert(this.#voters.hasUndiscovered, "a voter is discovered once");
+    assert(this.#voters.undiscoveredCount > 0, "a voter is discovered once");
     if (this.#closing !== undefined) return;
     this.#voters.addDiscovered(voter);
-    this.#peers.addVoter(voter);
+    this.#redial();
     if (this.#voters.mayVote) this.#onHello();
     else if (this.#membership === "unformed") this.#join();
     else this.#peers.sayHelloAgain();
@@ -366,6 +416,7 @@ export class RaftDriver implements MetadataLog {
   }
 
   #onHello(): void {
+    this.#redial();
     this.#raft.setContacts(this.#peers.connected());
     if (this.#peers.isSuperseded || this.#peers.lacksCommitted(this.#raft.lastIndex)) {
       this.#raft.resign();
@@ -380,6 +431,33 @@ export class RaftDriver implements MetadataLog {
     this.#campaigns.onLost(node);
   }
 
+  #redial(): void {
+    if (this.#closing !== undefined) return;
+    const { listenerName = "INTERNAL", stateMachine } = this.#options;
+    const before = this.#dialList;
+    this.#dialList = dialListOf({
+      configured: this.#voters.known,
+      image: stateMachine.image,
+      listenerName,
+      raftVoters: this.#raft.voters,
+      leads: this.#raft.role === "leader",
+      hellos: this.#peers.hellos(),
+    });
+    const { addresses, voters } = this.#dialList;
+    if (JSON.stringify(voters) !== JSON.stringify(before.voters)) this.#peers.sayHelloAgain();
+    this.#peers.dial(addresses);
+    this.onVoters();
+  }
+
+  #redialIfChanged(): void {
+    const { brokers, voters } = this.#options.stateMachine.image ?? {};
+    if (voters === undefined && this.#dialList.voterIds.length === 0) return;
+    const inputs = [brokers, voters, this.#raft.voters, this.#raft.role === "leader"];
+    if (inputs.every((input, at) => input === this.#dialInputs[at])) return;
+    this.#dialInputs = inputs;
+    this.#redial();
+  }
+
   #onTick(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const elapsedMs = nowMs - this.#lastTickMs;
@@ -388,6 +466,7 @@ export class RaftDriver implements MetadataLog {
     if (this.#raft.leader !== undefined || this.#membership !== "joined") this.#ledMs = nowMs;
     if (!this.#loggedNoLeader && nowMs - this.#openedMs >= NO_LEADER_WARNING_MS)
       this.#logWhyNoLeader();
+    if (this.#options.isIdConfigured) this.#maybeForm();
     if (this.#membership !== "joined") return;
     if (elapsedMs >= this.#timerMs + STALL_MS || this.#recovering) {
       // A write may have completed during the stall, so the stall does not count as disk latency.
@@ -488,7 +567,7 @@ export class RaftDriver implements MetadataLog {
     this.#loggedNoLeader = true;
     const { leader, self, voters } = this.#raft;
     // The discovery reports the addresses that have not answered.
-    if (leader !== undefined || voters.length > 0 || this.#voters.hasUndiscovered) return;
+    if (leader !== undefined || voters.length > 0 || this.#voters.undiscoveredCount > 0) return;
     const reached = this.#peers.connected().map(({ id }) => id);
     const missing = this.#voters.known
       .map(({ id }) => id)
@@ -511,7 +590,7 @@ export class RaftDriver implements MetadataLog {
     if (this.#membership !== "unformed" || this.#closing !== undefined) return;
     const voterIds = this.#voters.known.map(({ id }) => id);
     // No hello matches NONE, so a new cluster waits until every address has answered.
-    if (this.#voters.hasUndiscovered) voterIds.push(NONE);
+    if (this.#voters.undiscoveredCount > 0) voterIds.push(NONE);
     const step = nextFormationStep(this.#raft.self, voterIds, this.#peers.hellos());
     switch (step.type) {
       case "wait":
@@ -520,6 +599,11 @@ export class RaftDriver implements MetadataLog {
         this.#join();
         return;
       case "form":
+        if (
+          this.#options.isIdConfigured &&
+          this.#lastTickMs - this.#openedMs < CONFIGURED_ID_WAIT_MS
+        )
+          return;
         this.#membership = "forming";
         this.#form(step.voters).catch((error: unknown) => {
           this.#ports.fatal("failed to write the metadata log", error);
@@ -583,6 +667,7 @@ export class RaftDriver implements MetadataLog {
       this.#apply(ready.committed);
       this.#snapshots.maybeTake();
     }
+    this.#redialIfChanged();
     this.#reportRole();
     // There may be more to apply than one turn should take.
     this.#scheduleIfNeeded();
@@ -618,7 +703,10 @@ export class RaftDriver implements MetadataLog {
   }
 
   #finishWrite(write: RaftWrite): void {
-    if (write.snapshot !== undefined) this.#load(write.snapshot);
+    if (write.snapshot !== undefined) {
+      this.#load(write.snapshot);
+      this.#redialIfChanged();
+    }
     for (const message of this.#raft.advance(write)) this.#peers.send(message);
     this.#scheduleIfNeeded();
   }

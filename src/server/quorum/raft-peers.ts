@@ -1,5 +1,5 @@
 /**
- * Manages the Raft streams: an outbound one to every voter, reconnected with a short backoff, and
+ * Manages the Raft streams: an outbound one to every node of the dial list, and
  * the inbound ones. A message uses any open stream with its destination, so a leader reaches
  * observers without knowing their addresses. A message without a stream is dropped. Raft tolerates
  * loss, and a queue would only deliver stale messages.
@@ -21,12 +21,11 @@ import type { Timer } from "../../ports/clock.ts";
 import type { PeerStream } from "../../ports/peer-network.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { RaftHello } from "./cluster-formation.ts";
+import { Dialler } from "./dialler.ts";
 import { type Lineage, lineageOf, mayStep } from "./lineage.ts";
 
 export type RaftStream = PeerStream<RaftStreamMessage, RaftStreamMessage>;
 
-const BACKOFF_MIN_MS = 50;
-const BACKOFF_MAX_MS = 500;
 /** A stream is closed if the peer sends no hello within this time. */
 const HELLO_DEADLINE_MS = 5_000;
 /** A stream loses no chunk, so Raft's repeats of a slow one are dropped for this long. */
@@ -34,7 +33,7 @@ const CHUNK_REPEAT_MS = 10_000;
 
 interface Link {
   readonly stream: RaftStream;
-  /** The voter that the stream was opened to, or undefined for an inbound stream. */
+  /** The node that the stream was opened to, or undefined for an inbound stream. */
   readonly voter: VoterAddress | undefined;
   readonly openedMs: number;
   hello: RaftHello | undefined;
@@ -48,7 +47,8 @@ interface Link {
 
 export interface RaftPeersOptions {
   readonly self: RaftNode;
-  readonly voters: readonly VoterAddress[];
+  /** Whether a dialled node is a configured or stored voter. Default: true. */
+  readonly isVoter?: (id: BrokerId) => boolean;
   /** Returns this node's current hello. */
   readonly hello: () => RaftHello;
   /** Those of the hello, which costs more to build. Default: none. */
@@ -61,6 +61,8 @@ export interface RaftPeersOptions {
   readonly onMessage: (message: RaftMessage) => void;
   /** The last stream with the node ended. */
   readonly onLost: (node: RaftNode) => void;
+  /** A node is dialled at another address than before. */
+  readonly onMoved?: () => void;
 }
 
 export class RaftPeers {
@@ -70,7 +72,7 @@ export class RaftPeers {
   readonly #byNode = new Map<string, Link[]>();
   /** When each node last sent a message, on any stream. */
   readonly #heardMs = new Map<string, number>();
-  readonly #reconnects = new Map<number, { timer: Timer | undefined; delayMs: number }>();
+  readonly #dialler: Dialler;
   /** Refusal reasons that were already logged, so that a reconnecting peer is logged only once. */
   readonly #reported = new Set<string>();
   /** Voters that were refused, or have not joined the last recovery, when they last said hello. */
@@ -83,17 +85,22 @@ export class RaftPeers {
   constructor(ports: Ports, options: RaftPeersOptions) {
     this.#ports = ports;
     this.#options = options;
+    this.#dialler = new Dialler(ports, {
+      connect: (voter) => this.#connect(voter),
+      disconnect: (id) => {
+        for (const link of [...this.#links]) if (link.voter?.id === id) this.#drop(link);
+      },
+      onMoved: () => options.onMoved?.(),
+    });
   }
 
-  start(): void {
-    for (const voter of this.#options.voters) this.addVoter(voter);
+  /** Keeps a stream open to each of these nodes, and to no other. */
+  dial(addresses: readonly VoterAddress[]): void {
+    this.#dialler.set(addresses.filter(({ id }) => id !== this.#options.self.id));
   }
 
-  /** Keeps a stream open to the voter. */
-  addVoter(voter: VoterAddress): void {
-    if (voter.id === this.#options.self.id) return;
-    this.#reconnects.set(voter.id, { timer: undefined, delayMs: BACKOFF_MIN_MS });
-    this.#connect(voter);
+  addressOf(id: BrokerId): VoterAddress | undefined {
+    return this.#dialler.addressOf(id);
   }
 
   /** Accepts a stream that another broker opened. */
@@ -150,7 +157,7 @@ export class RaftPeers {
       const lostMs = lost.get(node.id) ?? Number.NEGATIVE_INFINITY;
       const inbound = links.some(({ voter, openedMs }) => voter === undefined && openedMs > lostMs);
       // While the voters change, this node may have no address for one. That is no failed link.
-      const hasAddress = this.#reconnects.has(node.id);
+      const hasAddress = this.addressOf(node.id) !== undefined;
       const outbound = !hasAddress || links.some(({ voter }) => voter !== undefined);
       return { node, inbound, outbound };
     });
@@ -249,7 +256,7 @@ export class RaftPeers {
 
   close(): void {
     this.#phase = "closed";
-    for (const { timer } of this.#reconnects.values()) timer?.cancel();
+    this.#dialler.close();
     for (const link of this.#links) {
       link.helloTimer?.cancel();
       link.stream.close();
@@ -317,7 +324,7 @@ export class RaftPeers {
       this.#refuse(link, hello);
       return;
     }
-    if (link.voter !== undefined) this.#noteLineage(hello);
+    if (link.voter && this.#options.isVoter?.(link.voter.id) !== false) this.#noteLineage(hello);
     else if (this.#lineageOf(hello.recoveries) === "newer" && !this.isSuperseded) {
       // Only a node at a voter's address can supersede this one. Any other may be a recovered copy
       // of a broker, from which an operator is reading records.
@@ -326,10 +333,7 @@ export class RaftPeers {
     }
     link.helloTimer?.cancel();
     link.helloTimer = undefined;
-    if (link.voter !== undefined) {
-      const reconnect = this.#reconnects.get(link.voter.id);
-      if (reconnect !== undefined) reconnect.delayMs = BACKOFF_MIN_MS;
-    }
+    if (link.voter !== undefined) this.#dialler.onAnswer(link.voter.id, true);
     if (link.hello === undefined) this.#register(link, hello);
     else link.hello = { ...hello, node: link.hello.node };
     this.#options.onHello();
@@ -377,7 +381,7 @@ export class RaftPeers {
       const { host, port } = link.voter;
       return {
         code: "INCONSISTENT_VOTER_SET",
-        reason: `controller.quorum.voters names broker ${link.voter.id} at ${host}:${port}, but broker ${id} answers there`,
+        reason: `controller.quorum.voters or a registration names broker ${link.voter.id} at ${host}:${port}, but broker ${id} answers there`,
       };
     }
     const { clusterId } = hello;
@@ -420,10 +424,7 @@ export class RaftPeers {
         reason: refusal.reason,
       });
     }
-    if (link.voter !== undefined) {
-      const reconnect = this.#reconnects.get(link.voter.id);
-      if (reconnect !== undefined) reconnect.delayMs = BACKOFF_MAX_MS;
-    }
+    if (link.voter !== undefined) this.#dialler.onAnswer(link.voter.id, false);
     this.#drop(link);
   }
 
@@ -435,7 +436,7 @@ export class RaftPeers {
   #ended(link: Link): void {
     if (!this.#links.delete(link) || this.#phase === "closed") return;
     link.helloTimer?.cancel();
-    if (link.voter !== undefined) this.#scheduleReconnect(link.voter);
+    if (link.voter !== undefined) this.#dialler.onEnd(link.voter.id, link.hello !== undefined);
     if (link.hello === undefined) return;
     const key = nodeKey(link.hello.node);
     const left = this.#byNode.get(key)?.filter((other) => other !== link) ?? [];
@@ -446,13 +447,5 @@ export class RaftPeers {
     this.#byNode.delete(key);
     this.#heardMs.delete(key);
     this.#options.onLost(link.hello.node);
-  }
-
-  #scheduleReconnect(voter: VoterAddress): void {
-    const reconnect = this.#reconnects.get(voter.id);
-    if (reconnect === undefined) return;
-    const { delayMs } = reconnect;
-    reconnect.delayMs = Math.min(2 * delayMs, BACKOFF_MAX_MS);
-    reconnect.timer = this.#ports.timers.after(delayMs, () => this.#connect(voter));
   }
 }

@@ -20,9 +20,11 @@ export function readIndex(
   return new Promise((resolve, reject) => {
     const terms = new Map<BrokerId, Term | undefined>();
     const claims: QuorumDescription[] = [];
-    // After a recovery, the quorum has fewer voters than the configuration lists.
-    const hasMajority = ({ term, voters }: QuorumDescription): boolean =>
-      2 * [...terms.values()].filter((each) => each === term).length > votersCount ||
+    // After a recovery, the quorum has fewer voters than the configuration lists. Once the voters
+    // are stored, the configuration may list only former ones.
+    const hasMajority = ({ areVotersStored, term, voters }: QuorumDescription): boolean =>
+      (!areVotersStored &&
+        2 * [...terms.values()].filter((each) => each === term).length > votersCount) ||
       2 * voters.filter(({ id }) => terms.get(id) === term).length > voters.length;
     const ask = async (link: VoterLink): Promise<void> => {
       // The heartbeat response carries the voter's term. It arrives before the response to the

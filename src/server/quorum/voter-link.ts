@@ -44,7 +44,8 @@ export const RECONNECT_LONGEST_MS = 500;
 const ROUND_TRIPS_COUNT = 8;
 
 export class VoterLink {
-  readonly voter: VoterAddress;
+  /** A new address is used for the next stream. */
+  voter: VoterAddress;
   readonly #ports: Ports;
   readonly #options: VoterLinkOptions;
   readonly #pending = new Map<number, PendingRequest>();
@@ -126,6 +127,7 @@ export class VoterLink {
 
   close(): void {
     this.#closed = true;
+    this.#options.clocks.close();
     this.#reconnect?.cancel();
     this.#stream?.close();
     this.#stream = undefined;

@@ -5,10 +5,11 @@ import { isStrict } from "../../core/metadata/image-configs.ts";
 import { isLostBroker, recoveriesOf } from "../../core/metadata/recoveries.ts";
 import { unknownChangesOf } from "../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { partitionKey, uuidFrom } from "../../core/model/ids.ts";
-import { majorityCount } from "../../core/raft/quorum.ts";
+import { type BrokerId, partitionKey, sortedIds, uuidFrom } from "../../core/model/ids.ts";
+import { majorityCount } from "../../core/model/majority.ts";
 import { hasClone } from "../../core/tier/clones.ts";
 import type { Ports } from "../../ports/ports.ts";
+import { withOnlyVoter } from "../lifecycle/voter-discovery.ts";
 import type { RaftHello } from "../quorum/cluster-formation.ts";
 import { lineageOf } from "../quorum/lineage.ts";
 import { listStoredReplicas, type StoredReplica } from "../storage/directory/inventory.ts";
@@ -58,10 +59,11 @@ export async function planRecovery(
   const stored = await storedReplicas(ports, config, verify);
   const before = await readStoredMetadata(ports, config);
   await checkCluster(ports, config, before);
-  const voters = [...before.voters, ...config.voters].map(({ id }) => id);
+  const wanted = before.image.voters?.ids ?? config.voters.map(({ id }) => id);
+  const voters = [...before.voters.map(({ id }) => id), ...wanted];
   const nodes = lostNodes(before.image, self, voters, named);
   const found = await withFoundTopics(ports, config, before.image, stored);
-  const { image, partitions } = recoverImage(found.image, {
+  const { image, partitions } = recoverImage(withUsableVoters(found.image, config), {
     id: uuidFrom(ports.random.bytes(16)),
     self,
     lost: nodes.lost,
@@ -100,7 +102,7 @@ export async function planRecovery(
     tiered: found.tiered,
     objection:
       notAVoter(config, before) ??
-      liveCluster(before, await runningVoters(ports, config)) ??
+      liveCluster(before, await runningVoters(ports, config, before)) ??
       (despiteClone ? undefined : knownClone(before, config)),
   };
 }
@@ -109,6 +111,18 @@ export async function planRecovery(
 export async function executeRecovery(ports: Ports, plan: RecoveryPlan): Promise<string> {
   await keepUnaccounted(ports, plan.image, plan.tiered);
   return await replaceStoredMetadata(ports, plan.before, plan.image);
+}
+
+/**
+ * The properties name the voters again if the survivor is not a stored one. They also do if they name
+ * no other node, as on a copy that must stay away from the running cluster.
+ */
+function withUsableVoters(image: MetadataImage, config: BrokerConfig): MetadataImage {
+  const { nodeId } = config;
+  const { voters, ...without } = image;
+  const namesOthers =
+    withOnlyVoter(config).bootstrapServers?.length || config.voters.some(({ id }) => id !== nodeId);
+  return namesOthers && voters?.ids.includes(nodeId) ? image : without;
 }
 
 function knownClone({ image }: StoredMetadata, config: BrokerConfig): OttlaError | undefined {
@@ -175,11 +189,12 @@ async function checkCluster(
   }
 }
 
-/** A node that its settings do not list has no controller, and no other node would find it. */
+/** A node that is neither listed nor a stored voter has no controller, and no other node would find it. */
 function notAVoter(config: BrokerConfig, before: StoredMetadata): OttlaError | undefined {
   const { bootstrapServers = [], nodeId } = config;
   const voters = bootstrapServers.length > 0 ? before.voters : config.voters;
   if (voters.some(({ id }) => id === nodeId)) return undefined;
+  if (before.image.voters?.ids.includes(nodeId)) return undefined;
   const message = `node ${nodeId} is not a voter. Recover on a voter. If none is left, first list this node in controller.quorum.voters on every node`;
   return new OttlaError("INVALID_CONFIG", message, { field: "controller.quorum.voters" });
 }
@@ -195,11 +210,15 @@ function liveCluster(before: StoredMetadata, hellos: readonly RaftHello[]): Ottl
     const message = `the cluster has already been recovered, and node ${recovered.node.id} runs in it. Start this node as it is, and it joins`;
     return new OttlaError("INVALID_REQUEST", message);
   }
-  const running = members
-    .filter(({ recoveries }) => lineageOf(recoveries, own) === "same")
-    .map(({ node }) => node.id)
-    .filter((id) => id !== self.id);
-  if (running.length === 0 || running.length + 1 < majorityCount(voters.length)) return undefined;
+  const peers = members.filter(({ recoveries }) => lineageOf(recoveries, own) === "same");
+  // Once the voters are stored, the peers name them, and a listed node may have lost its vote.
+  const named = sortedIds(peers.flatMap((hello) => hello.voters ?? []).map(({ id }) => id));
+  const votes = (id: BrokerId): boolean => named.length === 0 || named.includes(id);
+  const running = sortedIds(peers.map(({ node }) => node.id)).filter(
+    (id) => id !== self.id && votes(id),
+  );
+  const needed = majorityCount(named.length || voters.length);
+  if (running.length === 0 || running.length + Number(votes(self.id)) < needed) return undefined;
   const message = `the majority is not lost: with this node, the running voters (${running.join(", ")}) are enough for a quorum. Start this node. If no controller is elected, stop every node and run the command again`;
   return new OttlaError("INVALID_REQUEST", message);
 }

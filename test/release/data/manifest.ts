@@ -59,7 +59,7 @@ export function clusterFor(formatVersion: number): Promise<MixedCluster> {
     ...(formatVersion >= PLACEMENT_METADATA_VERSION && { "broker.machine": "server-1" }),
     ...(objectStore && STORE_SETTINGS),
   };
-  return MixedCluster.create(1, settings, { objectStore });
+  return MixedCluster.create(1, settings, { objectStore, observersCount: 1 });
 }
 
 export interface Manifest {

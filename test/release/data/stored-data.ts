@@ -15,6 +15,7 @@ import {
   SHARE_GROUPS_METADATA_VERSION,
   TOPIC_LIMITS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
+  VOTERS_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
 import { type FixtureSet, loadBuild, REPOSITORY } from "../builds.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
@@ -53,6 +54,7 @@ import {
   OPEN_ID,
   OPEN_TOPIC,
 } from "./transactions.ts";
+import { LEAVING } from "./voters.ts";
 
 const build = await loadBuild(REPOSITORY);
 
@@ -105,6 +107,17 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
     expect(await admin.describeTopicLimits()).toMatchObject(hasLimits ? [LIMIT] : []);
     if (!hasLimits)
       await expect(admin.alterTopicLimits([LIMIT])).rejects.toThrow("ottla cluster upgrade");
+  });
+
+  it("has the stored voters and the decommissioned machine, or refuses a change below their level", async () => {
+    await using admin = new build.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
+    const plan = admin.changeVoters([1], { validateOnly: true });
+    if (contents.metadataVersion < VOTERS_METADATA_VERSION) {
+      await expect(plan).rejects.toThrow("ottla cluster upgrade");
+      return;
+    }
+    expect(await plan).toMatchObject({ from: [1] });
+    expect(await admin.describeReassignment()).toMatchObject({ leaving: LEAVING });
   });
 
   if (contents.metadataVersion >= OPERATIONS_METADATA_VERSION) {

@@ -12,6 +12,7 @@ import {
   SHARE_GROUPS_METADATA_VERSION,
   TOPIC_LIMITS_METADATA_VERSION,
   TRANSACTIONS_METADATA_VERSION,
+  VOTERS_METADATA_VERSION,
 } from "../../../src/core/model/metadata-version.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build, FixtureSet } from "../builds.ts";
@@ -26,6 +27,7 @@ import { writeDelayedRetry, writeSchedules } from "./schedules.ts";
 import { LIMIT, writeSecurity } from "./security.ts";
 import { newProducer, SEQUENCED_TOPIC, sendSequenced } from "./sequenced-producer.ts";
 import { openTransaction, transactionalTopics, writeTransactions } from "./transactions.ts";
+import { writeVoters } from "./voters.ts";
 
 const FIRST_TIMESTAMP = 1_700_000_000_000;
 const CENTURY_MS = 100 * 365 * 86_400_000;
@@ -102,6 +104,7 @@ export async function writeFixture(
     await writeDelayedRetry(build, bootstrapServers, admin);
     await writeSchedules(build, bootstrapServers, admin);
   }
+  if (formatVersion >= VOTERS_METADATA_VERSION) await writeVoters(build, cluster, admin);
 
   const contents = await readContents(build, bootstrapServers);
   assert.equal(contents.metadataVersion, fixtures.formatVersion);

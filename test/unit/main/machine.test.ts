@@ -74,7 +74,7 @@ describe("a machine's brokers", () => {
   it("take over the ids of a replaced machine, but not that of another broker", () => {
     const check = (port: number): void => {
       const registered = new Map([[1002, [{ name: "PLAINTEXT", host: "old", port }]]]);
-      checkIdIsFree({ registered, drained: undefined }, further(2)[0] as BrokerConfig);
+      checkIdIsFree({ registered, drained: [] }, further(2)[0] as BrokerConfig);
     };
     check(9093);
     expect(() => check(9092)).toThrow("another broker with that id, at old:9092");

@@ -15,7 +15,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     name: "decommission-unregisters-a-running-broker",
     file,
-    find: '  if (!broker.fenced) return [end("drained")];\n',
+    find: '  if (isRunning) return [end("drained")];\n',
     replace: "",
     scenario: "decommission-failover",
     seeds: "cluster",

@@ -124,7 +124,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "half-is-a-majority",
-    file: "src/core/raft/quorum.ts",
+    file: "src/core/model/majority.ts",
     find: "return Math.floor(votersCount / 2) + 1;",
     replace: "return Math.max(1, Math.floor(votersCount / 2));",
     scenario: "unopened-term",

@@ -23,7 +23,7 @@ import { SUPPORTED_METADATA_VERSIONS } from "../../../src/core/model/metadata-ve
 import type { RaftStreamMessage } from "../../../src/core/raft/messages.ts";
 import type { Ports } from "../../../src/ports/ports.ts";
 import { Controller } from "../../../src/server/controller/controller.ts";
-import type { BrokerPorts } from "../../../src/server/lifecycle/lifecycle.ts";
+import type { BrokerPorts } from "../../../src/server/lifecycle/open-metadata.ts";
 import { withClusterClock } from "../../../src/server/quorum/cluster-clock.ts";
 import { ControllerSession } from "../../../src/server/quorum/controller-session.ts";
 import { MetadataLoader } from "../../../src/server/quorum/metadata-loader.ts";

@@ -7,7 +7,7 @@ import type { ReportSource } from "../../services/gateway/cluster-facts.ts";
 
 export interface AdminCall {
   readonly broker: CallerApi;
-  readonly ports: Pick<Ports, "clock" | "hashes" | "random" | "turns">;
+  readonly ports: Pick<Ports, "clock" | "hashes" | "random" | "timers" | "turns">;
   /** Reaches the other brokers. A forwarded or simulated call has none. */
   readonly gateway?: { load(): Promise<ReportSource> } | undefined;
   /** The time until the client's deadline, at most `request.timeout.ms`. */

@@ -107,5 +107,7 @@ export function quorumMessage(quorum: QuorumDescription): ottla.v1.Quorum.$Prope
     commitIndex: quorum.commitIndex,
     voters: quorum.voters.map(member),
     observers: quorum.observers.map(member),
+    wantedVoterIds: [...(quorum.wantedVoterIds ?? [])],
+    missingVoterIds: [...(quorum.missingVoterIds ?? [])],
   };
 }

@@ -1,6 +1,6 @@
 /** The unary methods of the Admin service. */
 
-import type { ConfigOperation } from "../../../core/metadata/commands.ts";
+import type { ConfigOperation, QuorumDescription } from "../../../core/metadata/commands.ts";
 import { configuredGroups } from "../../../core/metadata/group-configs.ts";
 import type { ConfigResourceType } from "../../../core/metadata/records.ts";
 import { remoteLogOf } from "../../../core/metadata/remote-logs.ts";
@@ -32,6 +32,7 @@ import { RESTORE_METHODS } from "./restore-admin.ts";
 import { SCHEDULE_METHODS } from "./schedules.ts";
 import { SECURITY_METHODS } from "./security-admin.ts";
 import { TOPIC_LIMIT_METHODS } from "./topic-limits.ts";
+import { VOTER_METHODS } from "./voter-admin.ts";
 
 const v1 = ottla.v1;
 const COORDINATOR_TOPICS: ReadonlySet<string> = new Set([OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC]);
@@ -74,6 +75,7 @@ export const ADMIN_METHODS = {
   ),
   DescribeLogDirs: method(v1.DescribeLogDirsRequest, v1.DescribeLogDirsResponse, describeLogDirs),
   InitProducerId: method(v1.InitProducerIdRequest, v1.InitProducerIdResponse, initProducerId),
+  ...VOTER_METHODS,
   ...BACKUP_METHODS,
   ...REASSIGNMENT_METHODS,
   ...RESTORE_METHODS,
@@ -126,15 +128,13 @@ async function metadata(
 /** Lists the brokers even without a quorum, which is when an operator needs them most. */
 async function describeCluster(
   { includeProblems }: ottla.v1.DescribeClusterRequest.$Properties,
-  { broker, gateway, ports, timeoutMs }: AdminCall,
+  call: AdminCall,
 ): Promise<ottla.v1.DescribeClusterResponse.$Properties> {
+  const { broker, gateway, ports, timeoutMs } = call;
   const askBrokers = async () =>
     brokerReports(broker, await gateway?.load(), Math.min(PATIENCE_MS, Math.ceil(timeoutMs / 2)));
   const [quorum, reports] = await Promise.all([
-    broker
-      .forListing()
-      .describeQuorum()
-      .catch(() => undefined),
+    quorumIfAny(call),
     includeProblems ? askBrokers() : undefined,
   ]);
   const known = { quorum, nowMs: ports.clock.wallMs() };
@@ -155,6 +155,21 @@ async function describeCluster(
     health: problems === undefined ? null : { problems },
     metadataVersion: image.metadataVersion,
   };
+}
+
+/** Waits for an election only so long that the answer arrives before the call's deadline. */
+function quorumIfAny({
+  broker,
+  ports,
+  timeoutMs,
+}: AdminCall): Promise<QuorumDescription | undefined> {
+  return new Promise((resolve) => {
+    const late = ports.timers.after(Math.ceil(0.75 * timeoutMs), () => {
+      if (broker.controllerId() === NONE) resolve(undefined);
+    });
+    const asked = broker.forListing().describeQuorum();
+    asked.finally(() => late.cancel()).then(resolve, () => resolve(undefined));
+  });
 }
 
 async function createTopics(

@@ -100,6 +100,7 @@ async function start(
     id,
     kind,
     brokerId: kind === "decommission" ? (request.brokerId ?? 0) : null,
+    ...(kind === "decommission" && request.machine ? { machine: request.machine } : {}),
     throttleBytesPerSecond: request.throttleBytesPerSecond || null,
     maxMovesPerBroker: request.maxMovesPerBroker || REASSIGNMENT_LIMITS.defaultMovesPerBroker,
     allowFewerRacks: request.allowFewerRacks ?? false,
@@ -147,5 +148,7 @@ function requireJobs(broker: AdminCall["broker"]): void {
 function responseOf({ job }: JobReply): JobResponse {
   if (job === null) return {};
   const moving = job.moving.map((move) => ({ ...move, from: [...move.from], to: [...move.to] }));
-  return { job: { ...job, moving } };
+  const { leaving, ...rest } = job;
+  const machine = leaving && { machine: leaving.machine, brokerIds: [...leaving.brokerIds] };
+  return { job: { ...rest, ...machine, moving } };
 }

@@ -44,6 +44,10 @@ const Load = z.object({ replicas: int, leaders: int, bytes: int });
 export const Plan = z.object({
   kind: Kind,
   brokerId: int.nullable().describe("The broker to decommission"),
+  voters: z
+    .object({ from: z.array(int), to: z.array(int) })
+    .optional()
+    .describe("Set if a decommission changes the voters"),
   allowFewerRacks: z.boolean(),
   moves: z.array(Move),
   bytes: int.describe("The bytes to copy"),
@@ -57,6 +61,10 @@ export const Job = z.object({
   id: z.string(),
   kind: Kind,
   brokerId: int.nullable(),
+  leaving: z
+    .object({ machine: z.string(), brokerIds: z.array(int) })
+    .optional()
+    .describe("The machine that is decommissioned, with its nodes"),
   state: z.enum(["running", "cancelling", "drained", "completed", "cancelled", "failed"]),
   message: z.string().describe("What the job waits for, or why it failed"),
   throttleBytesPerSecond: int.nullable(),

@@ -9,6 +9,7 @@ import { describeConfigs } from "./cluster/describe-configs.ts";
 import { describeLogDirs } from "./cluster/describe-log-dirs.ts";
 import { describeQuorum } from "./cluster/describe-quorum.ts";
 import { listConfigResources } from "./cluster/list-config-resources.ts";
+import { addRaftVoter, removeRaftVoter } from "./cluster/raft-voters.ts";
 import { unregisterBroker } from "./cluster/unregister-broker.ts";
 import { updateFeatures } from "./cluster/update-features.ts";
 import { findCoordinator } from "./find-coordinator.ts";
@@ -110,6 +111,8 @@ export const HANDLERS: Handlers = {
   DescribeCluster: describeCluster,
   DescribeProducers: describeProducers,
   UnregisterBroker: unregisterBroker,
+  AddRaftVoter: addRaftVoter,
+  RemoveRaftVoter: removeRaftVoter,
   DescribeTransactions: describeTransactions,
   ListTransactions: listTransactions,
   ConsumerGroupHeartbeat: consumerGroupHeartbeat,

@@ -1,7 +1,12 @@
 /** Gathers what `clusterProblems` needs, as far as the caller may see it. */
 
-import { badlySpreadTopics, badlySpreadVoters } from "../../../core/metadata/bad-spread.ts";
+import {
+  badlySpreadTopics,
+  badlySpreadVoters,
+  hasTooFewVoters,
+} from "../../../core/metadata/bad-spread.ts";
 import type { QuorumDescription } from "../../../core/metadata/commands.ts";
+import { differingSettings } from "../../../core/metadata/differing-settings.ts";
 import { configuredMinIsr } from "../../../core/metadata/image-configs.ts";
 import { mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { mirrorsState } from "../../../core/metadata/uncopied.ts";
@@ -45,6 +50,7 @@ export function clusterFacts(
   const { quorum, nowMs, reports } = known;
   const image = broker.image();
   const topics = [...image.topics.values()];
+  const voterIds = quorum?.wantedVoterIds ?? quorum?.voters.map(({ id }) => id) ?? [];
   return {
     // Only a caller that may describe the cluster can ask the quorum.
     hasController: broker.allows("describe", "cluster")
@@ -55,7 +61,13 @@ export function clusterFacts(
     minIsrOf: (topic: string) => configuredMinIsr(image, topic),
     reports,
     badlySpreadTopics: badlySpreadTopics(image),
-    badlySpreadVoters: badlySpreadVoters(image, quorum?.voters ?? []),
+    badlySpreadVoters: badlySpreadVoters(image, voterIds),
+    voters: quorum && {
+      ids: voterIds,
+      missingIds: quorum.missingVoterIds ?? [],
+      areTooFew: hasTooFewVoters(image, voterIds),
+    },
+    differingSettings: broker.allows("describe", "cluster") ? differingSettings(image) : [],
     repairWait: quorum?.repairWait,
     mirrors: mirrorsAmong(broker, topics, nowMs),
     uncopied: broker.allows("describe", "cluster") ? listUncopied(mirrorsState(image, nowMs)) : [],

@@ -6,6 +6,12 @@ import type { SetAsideBroker } from "../../../core/model/set-aside.ts";
 import { subjectOf, type Uncopied } from "../../../core/model/uncopied.ts";
 import { saturationProblem, setAsideProblem } from "./broker-conditions.ts";
 import type { BrokerState, PartitionState, TopicState } from "./cluster-tally.ts";
+import {
+  type DifferingSetting,
+  settingProblems,
+  type VoterState,
+  voterProblems,
+} from "./fragile-cluster.ts";
 import { span } from "./group-wording.ts";
 
 export interface ClusterState {
@@ -22,6 +28,8 @@ export interface ClusterState {
   /** The number of badly spread partitions, by topic. */
   readonly badlySpreadTopics?: ReadonlyMap<string, number>;
   readonly badlySpreadVoters?: readonly number[];
+  readonly voters?: VoterState | undefined;
+  readonly differingSettings?: readonly DifferingSetting[];
   readonly repairWait?: string | undefined;
 }
 
@@ -99,6 +107,8 @@ export function clusterProblems(state: ClusterState): readonly ClusterProblem[] 
       : `Broker ${id} is handing its partitions to other brokers: it is shutting down, or its disk is stuck.`;
     problems.push({ kind, severity: "warning", sentence, topics: [] });
   }
+  if (state.voters) problems.push(...voterProblems(state.voters));
+  problems.push(...settingProblems(state.differingSettings ?? []));
   const setAside = [...(state.reports?.values() ?? [])].flatMap((report) => report?.setAside ?? []);
   for (const { id } of state.brokers.filter(({ fenced }) => !fenced)) {
     const aside = setAside.find(({ brokerId }) => brokerId === id);

@@ -1,5 +1,7 @@
 /** Turns target assignments into a plan, with its effect on each broker and its refusals. */
+
 import type { BrokerId } from "../../../core/model/ids.ts";
+import { leavingBrokers } from "../../../core/model/leaving.ts";
 import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
 import { redundancyRefusal } from "../../../core/model/replica-rules.ts";
 import { diskOf, type LayoutBroker, type LayoutPartition } from "../../../core/placement/draft.ts";
@@ -12,7 +14,7 @@ import type {
 import type { Layout } from "./layout.ts";
 
 export interface PlanRequest
-  extends Pick<ReassignmentPlan, "kind" | "brokerId" | "allowFewerRacks"> {
+  extends Pick<ReassignmentPlan, "kind" | "brokerId" | "leaving" | "allowFewerRacks"> {
   /** `min.insync.replicas` by topic. Needed only for topics that lose replicas. */
   readonly minIsr?: ReadonlyMap<string, number>;
 }
@@ -36,7 +38,7 @@ export function checkPlan(
   request: PlanRequest,
   assignments: readonly PlannedAssignment[],
 ): ReassignmentPlan {
-  const { kind, brokerId, allowFewerRacks } = request;
+  const { kind, brokerId, leaving, allowFewerRacks } = request;
   const brokers: Brokers = new Map(layout.brokers.map((broker) => [broker.id, broker]));
   const partitions = new Map(layout.partitions.map((each) => [nameOf(each), each]));
   const targets = new Map<LayoutPartition, readonly BrokerId[]>();
@@ -61,10 +63,7 @@ export function checkPlan(
     moves.push({ topic, partition, from, to, bytes: sizeBytes * added.length });
   }
   const after = (each: LayoutPartition): readonly BrokerId[] => targets.get(each) ?? each.replicas;
-  const general = [
-    ...(brokerId === null ? [] : drainRefusals(layout, brokerId, after)),
-    ...diskRefusals(layout, incoming),
-  ];
+  const general = [...drainRefusals(layout, request, after), ...diskRefusals(layout, incoming)];
   if (moves.length > REASSIGNMENT_LIMITS.movesCount) {
     general.push(
       `The plan has ${moves.length} moves; the limit is ${REASSIGNMENT_LIMITS.movesCount}.`,
@@ -77,6 +76,7 @@ export function checkPlan(
   return {
     kind,
     brokerId,
+    ...(leaving && { leaving }),
     allowFewerRacks,
     moves,
     bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0),
@@ -85,23 +85,23 @@ export function checkPlan(
       .sort((left, right) => left.id - right.id),
     refusals: [...general, ...refusals],
     warnings: [
-      ...(brokerId !== null && layout.voters.includes(brokerId)
+      ...(brokerId !== null && layout.voters.includes(brokerId) && !layout.handsOverVotes
         ? [
             `Broker ${brokerId} is a voter. Remove it from controller.quorum.voters on all brokers and do a rolling restart, or the quorum tolerates one failure fewer once it stops. Do that first: a drained broker that restarts is an ordinary broker again.`,
           ]
         : []),
-      ...spreadWarnings(layout, brokerId, moves),
+      ...spreadWarnings(layout, leavingBrokers(request), moves),
     ],
   };
 }
 
 function spreadWarnings(
   layout: Layout,
-  leaving: BrokerId | null,
+  leaving: readonly BrokerId[],
   moves: readonly PartitionMove[],
 ): readonly string[] {
   const topology = new Topology(
-    layout.brokers.map((each) => ({ ...each, live: each.live && each.id !== leaving })),
+    layout.brokers.map((each) => ({ ...each, live: each.live && !leaving.includes(each.id) })),
   );
   const [first, ...others] = moves.filter(
     ({ from, to }) =>
@@ -143,22 +143,26 @@ function refusalOf(
 
 function drainRefusals(
   layout: Layout,
-  brokerId: BrokerId,
+  request: PlanRequest,
   after: (partition: LayoutPartition) => readonly BrokerId[],
 ): readonly string[] {
-  if (!layout.brokers.some(({ id }) => id === brokerId)) {
+  const { brokerId, leaving } = request;
+  if (brokerId === null) return [];
+  if (leaving === undefined && !layout.brokers.some(({ id }) => id === brokerId)) {
     return [`Broker ${brokerId} is not registered, or holds no partitions.`];
   }
-  const left = layout.partitions.filter((each) => after(each).includes(brokerId));
+  const ids = leavingBrokers(request);
+  const left = layout.partitions.filter((each) => after(each).some((id) => ids.includes(id)));
   const [first] = left;
   if (first === undefined) return [];
-  const others = layout.brokers.filter(({ id, live }) => live && id !== brokerId).length;
+  const others = layout.brokers.filter(({ id, live }) => live && !ids.includes(id)).length;
   const why =
     first.replicas.length > others
       ? `its replication factor is ${first.replicas.length}, and the other live brokers are only ${others}. Add a broker first`
       : "the plan does not move it. Plan again";
   const more = left.length > 1 ? ` (and ${left.length - 1} more)` : "";
-  return [`${nameOf(first)}${more} cannot leave broker ${brokerId}: ${why}.`];
+  const subject = leaving ? `machine ${leaving.machine}` : `broker ${brokerId}`;
+  return [`${nameOf(first)}${more} cannot leave ${subject}: ${why}.`];
 }
 
 function diskRefusals(layout: Layout, incoming: ReadonlyMap<BrokerId, number>): readonly string[] {

@@ -1,9 +1,15 @@
 /** Makes reassignment plans. Every plan, computed or hand-written, passes the same checks. */
+
 import type { BrokerId } from "../../../core/model/ids.ts";
+import { leavingBrokers } from "../../../core/model/leaving.ts";
 import { REASSIGNMENT_LIMITS } from "../../../core/model/reassignment-limits.ts";
 import { Draft, type DraftPartition } from "../../../core/placement/draft.ts";
 import { evacuate, spreadReplicas } from "../../../core/placement/move-replicas.ts";
-import type { PartitionAssignment, ReassignmentPlan } from "../reassignment-types.ts";
+import type {
+  LeavingMachine,
+  PartitionAssignment,
+  ReassignmentPlan,
+} from "../reassignment-types.ts";
 import { balanceLeaders } from "./balance-leaders.ts";
 import { balanceReplicas } from "./balance-replicas.ts";
 import { checkPlan, type PlanRequest } from "./check-plan.ts";
@@ -31,18 +37,20 @@ export function planRebalance(layout: Layout): ReassignmentPlan {
   return { ...plan, warnings: [...plan.warnings, warning] };
 }
 
-/** Changes only the partitions that have a replica on the broker. */
+/** Changes only the partitions that have a replica on the broker, or on its machine with `leaving`. */
 export function planDecommission(
   layout: Layout,
   brokerId: BrokerId,
   allowFewerRacks: boolean,
+  leaving?: LeavingMachine,
 ): ReassignmentPlan {
   const draft = new Draft(layout);
-  if (draft.broker(brokerId) !== undefined) {
-    evacuate(draft, (id) => id === brokerId);
+  const request: PlanRequest = { kind: "decommission", brokerId, leaving, allowFewerRacks };
+  const ids = leavingBrokers(request);
+  if (ids.some((id) => draft.broker(id) !== undefined)) {
+    evacuate(draft, (id) => ids.includes(id));
     balanceLeaders(draft, isChanged);
   }
-  const request: PlanRequest = { kind: "decommission", brokerId, allowFewerRacks };
   return checkPlan(layout, request, assignmentsOf(draft));
 }
 

@@ -120,7 +120,7 @@ const CONSEQUENCES: readonly (readonly [patterns: string, consequence: string])[
   ],
   [
     "controller.quorum.auto.join.enable",
-    "A broker does not become a voter through this setting; use controller.quorum.voters.",
+    "A broker does not become a voter through this setting; use ottla cluster voters.",
   ],
   [
     "controller.quorum.*.ms controller.socket.timeout.ms",

@@ -30,7 +30,7 @@ controller.quorum.fetch.snapshot.max.bytes | int | 1048576 | 1.. | read-only | n
 controller.quorum.fetch.timeout.ms | int | 2000 | 0.. | read-only | no | A metadata follower starts an election if it cannot fetch for this long.
 controller.quorum.request.timeout.ms | int | 2000 | 0.. | read-only | no | Timeout for quorum requests.
 controller.quorum.retry.backoff.ms | int | 20 | 0.. | read-only | no | Wait before a failed quorum request is sent again.
-controller.quorum.voters | list |  | * | read-only | yes | The voters of the metadata quorum, as id@host:port.
+controller.quorum.voters | list |  | * | read-only | yes | The voters of the metadata quorum, as id@host:port. After ottla cluster voters, an unchanged list only says where to find the cluster.
 controller.quota.window.num | int | 11 | 1.. | read-only | yes | Samples in a burst of controller_mutation_rate.
 controller.quota.window.size.seconds | int | 1 | 1.. | read-only | yes | Length of one sample of controller_mutation_rate.
 controller.socket.timeout.ms | int | 30000 | * | read-only | no | Timeout of a connection to the controller.
@@ -67,7 +67,7 @@ metrics.sample.window.ms | long | 30000 | 1.. | read-only | no | Length of one s
 node.id | int | ~ | 0.. | read-only | yes | Identity of this broker in its cluster.
 num.io.threads | int | 8 | 1.. | cluster-wide | no | Threads that process requests.
 num.network.threads | int | 3 | 1.. | cluster-wide | no | Threads that read requests from the network.
-process.roles | list | ~ | broker,controller | read-only | yes | Roles of this process: controller if controller.quorum.voters names it, and broker unless it is to hold no partitions.
+process.roles | list | ~ | broker,controller | read-only | yes | Roles of this process: controller if it may be a voter, and broker unless it is to hold no partitions.
 producer.id.expiration.check.interval.ms | int | 600000 | 1.. | read-only | no | Interval between checks for expired producer ids.
 producer.id.expiration.ms | int | 86400000 | 1.. | read-only | yes | A producer id expires after writing nothing for this long; the latest 32 of each partition are kept.
 producer.purgatory.purge.interval.requests | int | 1000 | * | read-only | no | Number of completed produce requests between purges.

@@ -6,14 +6,16 @@ import type { ItemError } from "../commands.ts";
 import { MetadataDelta } from "../delta.ts";
 import type { BrokerRegistration, MetadataImage } from "../image.ts";
 import type { MetadataRecord } from "../records.ts";
+import type { QuorumFacts } from "../voters.ts";
 
 export interface DecideContext {
   /**
    * The active controller's properties: defaults for new topics and for keys without an override.
    */
   readonly properties: ReadonlyMap<string, string>;
-  /** The size of `controller.quorum.voters`. A new cluster expects that many brokers. */
+  /** The number of voters that the cluster should have. A new cluster expects that many brokers. */
   readonly votersCount: number;
+  readonly quorum: () => QuorumFacts;
   /** Whether a voter, and with it another machine, is expected to register soon. */
   readonly awaitsVoter?: boolean;
   /** Whether automatic repair has given up waiting for the broker. Default: false. */

@@ -12,12 +12,12 @@ import type { Health } from "./reports.ts";
 /** The cluster, as a ready broker sees it. */
 export interface ClusterView {
   readonly registered: ReadonlyMap<BrokerId, readonly Endpoint[]>;
-  /** A decommission has moved all replicas off this broker, and waits for it to stop. */
-  readonly drained: BrokerId | undefined;
+  /** A decommission has moved all replicas off these brokers, and waits for them to stop. */
+  readonly drained: readonly BrokerId[];
 }
 
 export function isMember({ drained, registered }: ClusterView, id: BrokerId): boolean {
-  return registered.has(id) && id !== drained;
+  return registered.has(id) && !drained.includes(id);
 }
 
 /** Throws if a start with `count` processes would leave out one of the `stored` brokers. */

@@ -16,7 +16,7 @@ import {
   uuidFrom,
 } from "../../../core/model/ids.ts";
 import { BEFORE_FIRST, type EntryId, LogView } from "../../../core/raft/log-view.ts";
-import { formationEntry } from "../../../core/raft/membership.ts";
+import { formationEntry, VoterHistory } from "../../../core/raft/membership.ts";
 import type { RaftEntry, RaftNode } from "../../../core/raft/messages.ts";
 import type {
   HardState,
@@ -63,6 +63,8 @@ export interface RaftLogOptions {
    * directory id.
    */
   readonly soleVoter: boolean;
+  /** Whether `soleVoter` gives way to a log that names several voters. Default false. */
+  readonly mayHaveGrown?: boolean;
 }
 
 export interface OpenedRaftLog {
@@ -147,6 +149,7 @@ export class RaftLog {
     mark: RaftMark | undefined,
   ): Promise<OpenedRaftLog> {
     const directory = options.dataDirectory;
+    let { soleVoter } = options;
     let reason: string | undefined;
     const store = await ports.stores
       .open(`${directory}/raft`, STORE_OPTIONS)
@@ -163,10 +166,14 @@ export class RaftLog {
       if (store !== undefined) {
         const contents = await readContents(store, ports);
         const found = typeof contents === "string" ? contents : joinSnapshot(contents, newest);
+        if (options.mayHaveGrown && typeof found !== "string") {
+          const base = { index: 0, voters: newest?.head.voters ?? [] };
+          soleVoter &&= new VoterHistory(base, found.entries).current.length <= 1;
+        }
         if (typeof found === "string") reason = found;
         // The mark covers only the log's end. A lost write may have replaced entries before it, which
         // cannot happen to a sole voter.
-        else if (store.hasLostWrites === true && !options.soleVoter) reason = "a write is missing";
+        else if (store.hasLostWrites === true && !soleVoter) reason = "a write is missing";
         else if (mark === undefined && isEmpty(found)) {
           const fresh = freshMark(ports, options.brokerId, { renewed: false });
           await markFile.write(encodeMark(fresh));
@@ -188,7 +195,7 @@ export class RaftLog {
     }
     await store?.close();
     assert(reason !== undefined, "a rejected log has a reason");
-    return RaftLog.#quarantineAndRestart(ports, options, markFile, reason);
+    return RaftLog.#quarantineAndRestart(ports, { ...options, soleVoter }, markFile, reason);
   }
 
   /**

@@ -145,11 +145,11 @@ describe("parseBrokerConfig", () => {
     [{ "process.roles": "broker" }, "expected broker,controller or controller"],
     [
       {
-        "process.roles": "broker,controller",
+        "process.roles": "",
         "controller.quorum.voters": "2@b:1",
         "advertised.listeners": "GRPC://a:1,INTERNAL://a:2",
       },
-      "controller.quorum.voters does not name node 1",
+      "broker, controller, or both",
     ],
     [{ "broker.session.timeout.ms": "300" }, "two heartbeat intervals"],
     [{ "auto.create.topic.enable": "true" }, "did you mean auto.create.topics.enable?"],

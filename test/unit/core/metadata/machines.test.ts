@@ -160,7 +160,7 @@ it("names badly spread topics and voters, and a waiting repair", () => {
       minIsrOf: () => 2,
       repairWait,
       badlySpreadTopics: badlySpreadTopics(cluster.image),
-      badlySpreadVoters: badlySpreadVoters(cluster.image, [{ id: 11 }, { id: 12 }, { id: 21 }]),
+      badlySpreadVoters: badlySpreadVoters(cluster.image, [11, 12, 21]),
     })
       .map(({ sentence }) => sentence)
       .join("\n");

@@ -682,6 +682,8 @@ describe("what people see", () => {
         ["ottla_controller_pending_requests{}", 0],
         ["ottla_controller_badly_spread_partitions{}", 0],
         ["ottla_controller_badly_spread_voters{}", 0],
+        ["ottla_controller_missing_voters{}", 0],
+        ["ottla_controller_differing_settings{}", 0],
         ['ottla_controller_repair_waiting{reason="none"}', 0],
         ["ottla_controller_reassignment_remaining_moves{}", 0],
         ["ottla_controller_reassignment_remaining_bytes{}", 0],

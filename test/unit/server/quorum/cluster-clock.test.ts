@@ -106,7 +106,7 @@ it("stays unconfirmed until another clock agrees with the cluster time", () => {
 it("is unconfirmed from the start, before the clock check has passed", () => {
   const { world, own, links, beat } = cluster(2);
   links[0].here.close();
-  const options = { clock: own, toleranceMs: 300_000, votersCount: 1, isVoter: () => false };
+  const options = { clock: own, toleranceMs: 300_000, votersCount: () => 1, isVoter: () => false };
   const check = new ClockCheck({} as never, options);
   expect(own.isUnconfirmed).toBe(true);
   world.offsets[1] = YEAR;

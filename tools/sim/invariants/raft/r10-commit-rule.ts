@@ -11,9 +11,9 @@
  * majority of any set that such a leader wrote, until a leader of that term or a later one is seen.
  */
 import type { LogIndex, Term } from "../../../../src/core/model/ids.ts";
+import { majorityCount } from "../../../../src/core/model/majority.ts";
 import { decodeVoters } from "../../../../src/core/raft/membership.ts";
 import type { RaftNode } from "../../../../src/core/raft/messages.ts";
-import { majorityCount } from "../../../../src/core/raft/quorum.ts";
 import type { ObservedRaftLog, StoredEntry } from "../../observers/logs/observed-quorum.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
 import { raftName } from "./raft-names.ts";

@@ -6,7 +6,7 @@
  * messages, and a gap in which it cannot have run counts as at most one tick. Contact means that a
  * response was delivered to it.
  */
-import { majorityCount } from "../../../../src/core/raft/quorum.ts";
+import { majorityCount } from "../../../../src/core/model/majority.ts";
 import type { Invariant, RunContext } from "../../observers/run-context.ts";
 
 const TICK_MS = 50;

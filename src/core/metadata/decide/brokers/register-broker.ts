@@ -8,7 +8,11 @@
 import { OttlaError } from "../../../model/errors.ts";
 import type { BrokerEpoch, BrokerId, IncarnationId, TopicId } from "../../../model/ids.ts";
 import { partitionKey } from "../../../model/ids.ts";
-import { formatRange, PLACEMENT_METADATA_VERSION } from "../../../model/metadata-version.ts";
+import {
+  formatRange,
+  PLACEMENT_METADATA_VERSION,
+  VOTERS_METADATA_VERSION,
+} from "../../../model/metadata-version.ts";
 import type { RegisterBroker } from "../../commands.ts";
 import type { BrokerRegistration, MetadataImage, TopicImage } from "../../image.ts";
 import { isStrict } from "../../image-configs.ts";
@@ -75,6 +79,17 @@ export function decideMachine(
   if (machine === undefined || !storesMachines(image)) return [];
   if (broker?.epoch !== brokerEpoch || broker.machine === machine) return [];
   return [{ type: "broker-change", brokerId, brokerEpoch, machine }];
+}
+
+/** A registration has no profile, so that one path serves a start and a raised level alike. */
+export function decideProfile(
+  image: MetadataImage,
+  { brokerId, brokerEpoch, profile }: Pick<Heartbeat, "brokerId" | "brokerEpoch" | "profile">,
+): readonly MetadataRecord[] {
+  const broker = image.brokers.get(brokerId);
+  if (profile === undefined || image.metadataVersion < VOTERS_METADATA_VERSION) return [];
+  if (broker?.epoch !== brokerEpoch || broker.profile !== undefined) return [];
+  return [{ type: "broker-change", brokerId, brokerEpoch, profile }];
 }
 
 function storesMachines(image: MetadataImage): boolean {

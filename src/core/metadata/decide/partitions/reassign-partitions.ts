@@ -15,7 +15,7 @@ import { type MetadataImage, type TopicImage, topicByName } from "../../image.ts
 import { minIsrOf } from "../../image-configs.ts";
 import { holdsPartitions } from "../../node-roles.ts";
 import { changePartition, electableIn, withEnd } from "../../partition-change.ts";
-import { drainingBroker } from "../../reassignment-job.ts";
+import { drainingBrokers } from "../../reassignment-job.ts";
 import type { MetadataRecord, PartitionChangeRecord, PartitionState } from "../../records.ts";
 import { type Decision, itemErrorOf } from "../decision.ts";
 import { LimitCheck } from "../topics/limit-check.ts";
@@ -98,7 +98,7 @@ function begun(
   if (new Set(target).size !== target.length) refuse("a broker is listed more than once");
   const unknown = target.find((id) => !holdsPartitions(image, id));
   if (unknown !== undefined) refuse(`broker ${unknown} is not registered`);
-  const draining = target.find((id) => id === drainingBroker(image.reassignmentJob));
+  const draining = target.find((id) => drainingBrokers(image.reassignmentJob).includes(id));
   if (draining !== undefined && !state.replicas.includes(draining)) {
     refuse(`broker ${draining} is being decommissioned`);
   }

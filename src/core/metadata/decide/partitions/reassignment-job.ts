@@ -1,6 +1,8 @@
 /** Starts, describes, throttles and cancels the reassignment job. A new job replaces a repair. */
+import { named } from "../../../base/text.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../model/ids.ts";
+import { leavingBrokers } from "../../../model/leaving.ts";
 import {
   OPERATIONS_METADATA_VERSION,
   requireMetadataVersion,
@@ -8,6 +10,7 @@ import {
 import { redundancyRefusal } from "../../../model/replica-rules.ts";
 import { type MetadataImage, topicByName } from "../../image.ts";
 import { configuredMinIsr } from "../../image-configs.ts";
+import { chosenNodes } from "../../machines.ts";
 import { holdsPartitions } from "../../node-roles.ts";
 import type {
   JobReply,
@@ -24,12 +27,13 @@ import {
 } from "../../reassignment-job.ts";
 import { type DecideContext, type Decision, imageAfter } from "../decision.ts";
 import { LimitCheck } from "../topics/limit-check.ts";
+import { decideHandOverVotes } from "../voters/change-voters.ts";
 import { endAtOnce, isMoving, replicasCountOn, sameReplicas } from "./reassignment-step.ts";
 
 export function decideStartReassignment(
   image: MetadataImage,
   { moves, ...request }: StartReassignment,
-  context: Pick<DecideContext, "wallMs">,
+  context: Pick<DecideContext, "wallMs"> & Partial<Pick<DecideContext, "quorum">>,
 ): Decision<JobReply> {
   requireMetadataVersion(image.metadataVersion, OPERATIONS_METADATA_VERSION, "a reassignment job");
   const current = image.reassignmentJob;
@@ -40,7 +44,7 @@ export function decideStartReassignment(
     return { ...next, records: [...ended, ...next.records] };
   }
   if (current !== undefined && isActive(current)) {
-    const next = current.state === "drained" ? `stop broker ${current.brokerId}` : "wait for it";
+    const next = current.state === "drained" ? `stop ${subjectOf(current)}` : "wait for it";
     throw new OttlaError(
       "REASSIGNMENT_IN_PROGRESS",
       `a ${current.kind} job is ${current.state}; ${next}, or cancel the job`,
@@ -55,12 +59,15 @@ export function decideStartReassignment(
   }
   const seen = new Set<string>();
   const waiting = moves.map((move) => checkedMove(image, move, seen));
-  if (request.brokerId !== null) checkDrains(image, request.brokerId, waiting);
+  const { brokerId, machine } = request;
+  const brokerIds = brokerId === null ? [] : leavingNodes(image, brokerId, machine);
+  for (const id of brokerIds) checkDrains(image, id, waiting);
   checkRedundancy(image, moves, request.allowFewerRacks ?? false);
   const job: ReassignmentJob = {
     id: request.id,
     kind: request.kind,
-    brokerId: request.brokerId,
+    brokerId,
+    ...(machine !== undefined && brokerId !== null && { leaving: { machine, brokerIds } }),
     state: "running",
     throttleBytesPerSecond: request.throttleBytesPerSecond,
     maxMovesPerBroker: request.maxMovesPerBroker,
@@ -73,7 +80,12 @@ export function decideStartReassignment(
     waiting,
     moving: [],
   };
-  return { records: [{ type: "reassignment-job", ...job }], reply: replyOf(image, job, context) };
+  const quorum = brokerIds.length > 0 ? context.quorum?.() : undefined;
+  const votes = quorum ? decideHandOverVotes(image, quorum, brokerIds) : [];
+  return {
+    records: [...votes, { type: "reassignment-job", ...job }],
+    reply: replyOf(image, job, context),
+  };
 }
 
 export function decideDescribeReassignment(
@@ -154,12 +166,18 @@ function checkRedundancy(
   }
 }
 
+function leavingNodes(
+  image: MetadataImage,
+  brokerId: BrokerId,
+  machine: string | undefined,
+): readonly BrokerId[] {
+  const ids = chosenNodes(image, machine === undefined ? { brokerIds: [brokerId] } : { machine });
+  if (!ids.includes(brokerId))
+    refuse(`broker ${brokerId} is not on machine ${machine}; plan again`);
+  return ids;
+}
+
 function checkDrains(image: MetadataImage, brokerId: BrokerId, moves: readonly JobMove[]): void {
-  if (!image.brokers.has(brokerId)) {
-    throw new OttlaError("BROKER_ID_NOT_REGISTERED", `broker ${brokerId} is not registered`, {
-      field: "brokerId",
-    });
-  }
   let left = replicasCountOn(image, brokerId);
   for (const { from, to } of moves) {
     left += Number(to.includes(brokerId)) - Number(from.includes(brokerId));
@@ -200,12 +218,19 @@ function replyOf(
   };
 }
 
+function subjectOf({ brokerId, leaving }: ReassignmentJob): string {
+  return leaving ? `machine ${leaving.machine}` : `broker ${brokerId}`;
+}
+
 function messageOf(image: MetadataImage, job: ReassignmentJob): string {
   if (job.state === "drained") {
-    return `Broker ${job.brokerId} holds no replicas. Stop it, unless its supervisor does, and the controller unregisters it.`;
+    return job.leaving
+      ? `Machine ${job.leaving.machine} holds no replicas. Stop it, and the controller unregisters ${named("node", leavingBrokers(job))}.`
+      : `Broker ${job.brokerId} holds no replicas. Stop it, unless its supervisor does, and the controller unregisters it.`;
   }
   if (job.state === "failed") {
-    return `Broker ${job.brokerId} still held replicas after the last move, because some moves were skipped. Decommission it again.`;
+    const subject = job.leaving ? `Machine ${job.leaving.machine}` : `Broker ${job.brokerId}`;
+    return `${subject} still held replicas after the last move, because some moves were skipped. Decommission it again.`;
   }
   const down = new Set<BrokerId>();
   let offlineCount = 0;

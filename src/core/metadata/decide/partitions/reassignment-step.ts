@@ -4,6 +4,7 @@
  * partition twice.
  */
 import { type BrokerId, NONE } from "../../../model/ids.ts";
+import { leavingBrokers } from "../../../model/leaving.ts";
 import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
 import type { MetadataImage } from "../../image.ts";
 import { holdsPartitions } from "../../node-roles.ts";
@@ -125,19 +126,21 @@ function endJob(
   job: ReassignmentJob,
   wallMs: number,
 ): readonly MetadataRecord[] {
-  const { brokerId } = job;
   const end = (state: JobState): MetadataRecord => {
     return { type: CHANGE, state, endedMs: job.endedMs ?? wallMs };
   };
   if (job.state === "cancelling") return [end("cancelled")];
-  if (brokerId === null) return [end("completed")];
-  const broker = image.brokers.get(brokerId);
-  if (job.state === "drained" && broker?.fenced === false) return [];
-  if (replicasCountOn(image, brokerId) > 0) return [end("failed")];
-  if (broker === undefined) return [end("completed")];
+  const leaving = leavingBrokers(job);
+  const isRunning = leaving.some((id) => !isDown(image, id));
+  if (job.state === "drained" && isRunning) return [];
+  if (leaving.some((id) => replicasCountOn(image, id) > 0)) return [end("failed")];
   // A running broker would register again at once.
-  if (!broker.fenced) return [end("drained")];
-  return [{ type: "unregister-broker", brokerId }, end("completed")];
+  if (isRunning) return [end("drained")];
+  const registered = leaving.filter((id) => image.brokers.has(id));
+  return [
+    ...registered.map((brokerId) => ({ type: "unregister-broker", brokerId }) as const),
+    end("completed"),
+  ];
 }
 
 function reassign(

@@ -3,7 +3,7 @@
  * other brokers, and a bad spread is repaired once no broker has started or stopped for that long. A
  * repair is an ordinary reassignment job, so an old replica stays until the new one is in sync.
  */
-import { count } from "../../../base/text.ts";
+import { count, named } from "../../../base/text.ts";
 import type { BrokerId } from "../../../model/ids.ts";
 import { PLACEMENT_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import { REASSIGNMENT_LIMITS } from "../../../model/reassignment-limits.ts";
@@ -50,22 +50,25 @@ export function decideRepair(image: MetadataImage, facts: RepairFacts): RepairDe
   if (wanted.length === 0) return { wait: unrepairable(survey) ?? delayWait(survey, facts) };
   const rackless = brokers.filter(({ live, rack }) => live && !rack).map(({ id }) => id);
   if (degraded.length === 0 && rackless.length > 0 && brokers.some(({ rack }) => rack)) {
-    const message = `broker.rack is set on some brokers, but not on ${named(rackless)}. Set it on all, or on none.`;
+    const message = `broker.rack is set on some brokers, but not on ${named("broker", rackless)}. Set it on all, or on none.`;
     return { wait: { reason: "missing-racks", message } };
   }
   const silent = brokers.filter(({ id, live }) => live && !facts.storage.has(id));
   if (silent.length > 0) {
-    const message = `the controller has asked ${named(silent.map(({ id }) => id))} for the free disk space.`;
+    const message = `the controller has asked ${named(
+      "broker",
+      silent.map(({ id }) => id),
+    )} for the free disk space.`;
     return { needsStorage: true, wait: { reason: "measuring", message } };
   }
   const { moves, full } = planRepair(image, wanted, facts.storage);
   if (moves.length === 0) {
-    const message = `the copies would fill the disk of ${named(full)}. Free space, or add a broker.`;
+    const message = `the copies would fill the disk of ${named("broker", full)}. Free space, or add a broker.`;
     return { needsStorage: true, wait: { reason: "disk-space", message } };
   }
   const why =
     degraded.length > 0
-      ? `${named([...missing].filter(isDue))} did not return`
+      ? `${named("broker", [...missing].filter(isDue))} did not return`
       : "replicas share a rack or a machine";
   return { change: { records: startJob(image, moves, facts), why } };
 }
@@ -97,14 +100,14 @@ function reasonToCancel(
   if (afterMs < 0) return "auto.repair.after.ms is -1";
   for (const { from, to } of [...job.moving, ...job.waiting]) {
     const gone = to.filter((id) => isDown(image, id) && unchangedMs(id) >= afterMs);
-    if (gone.length > 0) return `a move needs ${named(gone)}, which did not return`;
+    if (gone.length > 0) return `a move needs ${named("broker", gone)}, which did not return`;
     const full = addedBy({ from, to }).filter(
       (id) => roomIn(fullestOf(storage.get(id)?.directories)) === 0,
     );
-    if (full.length > 0) return `the disk of ${named(full)} is nearly full`;
+    if (full.length > 0) return `the disk of ${named("broker", full)} is nearly full`;
     const removed = from.filter((id) => !to.includes(id));
     const isNeeded = removed.some((id) => isDown(image, id)) || topology.improves(from, to);
-    if (!isNeeded) return `${named(removed)} returned`;
+    if (!isNeeded) return `${named("broker", removed)} returned`;
   }
   return undefined;
 }
@@ -136,7 +139,7 @@ function obstacle(
 function outageWait(image: MetadataImage): RepairWait | undefined {
   const down = wideOutage(image);
   if (down.length === 0) return undefined;
-  const message = `too many brokers are down at once (${named(down)}). Start them, or run "ottla cluster unregister" for those that will not return.`;
+  const message = `too many brokers are down at once (${named("broker", down)}). Start them, or run "ottla cluster unregister" for those that will not return.`;
   return { reason: "many-missing", message };
 }
 
@@ -153,12 +156,7 @@ function unrepairable({ noSourceCount, noTargetCount }: Survey): RepairWait | un
 function delayWait({ missing }: Survey, { afterMs }: RepairFacts): RepairWait {
   const message =
     missing.size > 0
-      ? `${named(missing)} may still return within auto.repair.after.ms (${afterMs}).`
+      ? `${named("broker", missing)} may still return within auto.repair.after.ms (${afterMs}).`
       : `a broker started or stopped within the last auto.repair.after.ms (${afterMs}).`;
   return { reason: "delay", message };
-}
-
-function named(brokers: Iterable<BrokerId>): string {
-  const ids = [...brokers].sort((left, right) => left - right);
-  return `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
 }

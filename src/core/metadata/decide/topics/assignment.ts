@@ -6,15 +6,15 @@ import type { BrokerRegistration, MetadataImage } from "../../image.ts";
 import { placeOf } from "../../machines.ts";
 import { holdsPartitions, partitionHosts } from "../../node-roles.ts";
 import { electableIn } from "../../partition-change.ts";
-import { drainingBroker } from "../../reassignment-job.ts";
+import { drainingBrokers } from "../../reassignment-job.ts";
 import type { PartitionRecord } from "../../records.ts";
 import { isLostBroker } from "../../recoveries.ts";
 import type { DecideContext } from "../decision.ts";
 
 /** The brokers that may get new replicas. */
 export function placeableBrokers(image: MetadataImage): readonly BrokerRegistration[] {
-  const draining = drainingBroker(image.reassignmentJob);
-  return partitionHosts(image).filter(({ id }) => id !== draining);
+  const draining = drainingBrokers(image.reassignmentJob);
+  return partitionHosts(image).filter(({ id }) => !draining.includes(id));
 }
 
 /** Throws INVALID_REPLICATION_FACTOR if too few brokers are registered, or if none is live. */
@@ -73,7 +73,7 @@ export function checkAssignment(
       refuse(`${shown}: a broker is listed more than once`);
     const unknown = replicas.find((id) => !holdsPartitions(image, id));
     if (unknown !== undefined) refuse(`${shown}: broker ${unknown} is not registered`);
-    const draining = replicas.find((id) => id === drainingBroker(image.reassignmentJob));
+    const draining = replicas.find((id) => drainingBrokers(image.reassignmentJob).includes(id));
     if (draining !== undefined) refuse(`${shown}: broker ${draining} is being decommissioned`);
     if (replicas.every((id) => electable(id) === "no")) refuse(`${shown}: none of them is alive`);
   });

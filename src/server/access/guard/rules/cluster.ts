@@ -46,6 +46,10 @@ const electLeaders = onCluster<"elect-leaders">(
   }),
 );
 
+const changeVoters = onCluster<"change-voters">("ChangeVoters", "alter", ({ voterIds }) => ({
+  resources: [`voters ${voterIds?.join() ?? "of the quorum"}`],
+}));
+
 /** Hides the moves of topics that the caller may not describe. */
 function withVisibleMoves<Name extends keyof ReassignmentRequests>(
   rule: AdminRule<Name>,
@@ -87,11 +91,11 @@ export const ADMIN_RULES: {
     };
   },
   "start-reassignment": withVisibleMoves<"start-reassignment">(
-    onCluster("StartReassignment", "alter", ({ brokerId, id, kind, moves }) => ({
-      resources: [
-        `${kind} job ${id} with ${moves.length} moves${brokerId === null ? "" : ` off broker ${brokerId}`}`,
-      ],
-    })),
+    onCluster("StartReassignment", "alter", ({ brokerId, id, kind, machine, moves }) => {
+      const subject = machine === undefined ? `broker ${brokerId}` : `machine ${machine}`;
+      const off = brokerId === null ? "" : ` off ${subject}`;
+      return { resources: [`${kind} job ${id} with ${moves.length} moves${off}`] };
+    }),
   ),
   "describe-reassignment": withVisibleMoves<"describe-reassignment">(async (call, asked, send) => {
     call.rights.require("DescribeReassignment", "describe", "cluster");
@@ -108,6 +112,17 @@ export const ADMIN_RULES: {
   "unregister-broker": onCluster("UnregisterBroker", "alter", ({ brokerId }) => ({
     resources: [`broker ${brokerId}`],
   })),
+  "change-voters": async (call, asked, send) => {
+    if (!asked.validateOnly) return await changeVoters(call, asked, send);
+    call.rights.require("ChangeVoters", "describe", "cluster");
+    return await send(asked);
+  },
+  "check-stop": async (call, asked, send) => {
+    call.rights.require("CheckStop", "describe", "cluster");
+    const reply = await send(asked);
+    const topics = reply.topics.filter((topic) => call.rights.allows("describe", "topic", topic));
+    return { ...reply, topics };
+  },
   "create-acls": onCluster("CreateAcls", "alter", ({ acls }) => ({
     resources: acls.map(formatAcl),
     errors: ({ errors }) => errors,

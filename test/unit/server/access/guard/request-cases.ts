@@ -248,6 +248,12 @@ export const KAFKA_CASES: Readonly<Record<string, KafkaCase>> = {
   ],
   ElectLeaders: [[ALTER], 2, { timeoutMs, topicPartitions: null }],
   UnregisterBroker: [[ALTER], 0, { brokerId: 9 }],
+  AddRaftVoter: [
+    [ALTER],
+    1,
+    { clusterId: null, timeoutMs, voterId: 9, voterDirectoryId: ZERO_UUID, listeners: [] },
+  ],
+  RemoveRaftVoter: [[ALTER], 0, { clusterId: null, voterId: 9, voterDirectoryId: ZERO_UUID }],
   UpdateFeatures: [
     [ALTER],
     1,
@@ -333,6 +339,8 @@ export const GRPC_CASES: Readonly<Record<string, GrpcCase>> = {
   DeleteRecords: [[topic("delete")], { partitions }],
   ElectLeaders: [[ALTER], { partitions }],
   UnregisterBroker: [[ALTER], { brokerId: 9 }],
+  ChangeVoters: [[ALTER], { voterIds: [9] }],
+  CheckStop: [[DESCRIBE], { brokerIds: [1] }],
   AlterPartitionReassignments: [[ALTER], { partitions: [{ ...partitions[0], cancel: true }] }],
   ListPartitionReassignments: [[DESCRIBE], {}],
   StartReassignment: [[ALTER], { id: "job", kind: "rebalance" }],

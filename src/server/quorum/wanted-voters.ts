@@ -1,7 +1,11 @@
-/** The voters that the configuration names, and how a leader brings the quorum in line with them. */
+/**
+ * The voters that the cluster should have, and how a leader brings the quorum in line with them. Those
+ * in the metadata take precedence over those in the configuration.
+ */
 
 import type { VoterAddress } from "../../core/config/broker-config.ts";
-import type { BrokerId } from "../../core/model/ids.ts";
+import type { StoredVoters } from "../../core/metadata/voters.ts";
+import { type BrokerId, sortedIds } from "../../core/model/ids.ts";
 import { sameNode } from "../../core/raft/messages.ts";
 import type { Raft } from "../../core/raft/raft.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -22,48 +26,51 @@ export interface ConfiguredVotersOptions {
   readonly undiscoveredCount?: number;
 }
 
-export class ConfiguredVoters {
+export class WantedVoters {
   readonly #ports: Ports;
   readonly #brokerId: BrokerId;
   readonly #voters: VoterAddress[];
+  readonly #stored: () => StoredVoters | undefined;
   #undiscoveredCount: number;
-  #includesSelf: boolean;
 
-  constructor(ports: Ports, { brokerId, voters, undiscoveredCount = 0 }: ConfiguredVotersOptions) {
+  constructor(
+    ports: Ports,
+    { brokerId, voters, undiscoveredCount = 0 }: ConfiguredVotersOptions,
+    stored: () => StoredVoters | undefined,
+  ) {
     this.#ports = ports;
     this.#brokerId = brokerId;
     this.#voters = [...voters];
     this.#undiscoveredCount = undiscoveredCount;
-    this.#includesSelf = voters.some(({ id }) => id === brokerId);
+    this.#stored = stored;
   }
 
-  /** The voters whose ids are known. */
+  /** The configured voters whose ids are known. */
   get known(): readonly VoterAddress[] {
     return this.#voters;
   }
 
-  get hasUndiscovered(): boolean {
-    return this.#undiscoveredCount > 0;
+  get undiscoveredCount(): number {
+    return this.#undiscoveredCount;
   }
 
-  /** A node that is not a configured voter leads only if no other can, and hands over at once. */
+  /** A node that is not wanted leads only if no other can, and hands over at once. */
   get includesSelf(): boolean {
-    return this.#includesSelf;
+    return this.#includes(this.#brokerId);
   }
 
   /** An address that has not answered yet may be this node's own. */
   get mayVote(): boolean {
-    return this.#includesSelf || this.#undiscoveredCount > 0;
+    return this.includesSelf || (this.#undiscoveredCount > 0 && this.#stored() === undefined);
   }
 
   addDiscovered(voter: VoterAddress): void {
     this.#undiscoveredCount--;
     this.#voters.push(voter);
-    if (voter.id === this.#brokerId) this.#includesSelf = true;
   }
 
   /**
-   * Transfers leadership to a configured voter that has all committed entries. The choice is random
+   * Transfers leadership to a wanted voter that has all committed entries. The choice is random
    * because, during a rolling restart, the chosen node may not know yet that it is a configured
    * voter and may transfer leadership back.
    */
@@ -71,10 +78,7 @@ export class ConfiguredVoters {
     const { commitIndex, followers } = raft;
     const candidates = followers.filter(
       ({ node, voter, matchIndex }) =>
-        voter &&
-        matchIndex >= commitIndex &&
-        peers.isConnected(node) &&
-        this.#voters.some(({ id }) => id === node.id),
+        voter && matchIndex >= commitIndex && peers.isConnected(node) && this.#includes(node.id),
     );
     if (candidates.length === 0) return false;
     const target = candidates[this.#ports.random.below(candidates.length)];
@@ -82,7 +86,9 @@ export class ConfiguredVoters {
   }
 
   maybeReplaceVoter(raft: Raft, peers: RaftPeers): void {
-    const next = raft.replacementStep([...this.#desiredIds(raft, peers)]);
+    // Until then, the log may hold other voters than this node has applied.
+    if (!raft.hasOpenedTerm) return;
+    const next = raft.replacementStep(this.ids(raft, peers));
     if (next === undefined) return;
     const result = raft.proposeVoters(next);
     if ("index" in result) {
@@ -93,12 +99,21 @@ export class ConfiguredVoters {
     }
   }
 
+  /** Only the leader knows all of them. */
+  ids(raft: Raft, peers: RaftPeers): readonly BrokerId[] {
+    return this.#stored()?.ids ?? sortedIds(this.#configuredIds(raft, peers));
+  }
+
+  #includes(id: BrokerId): boolean {
+    return this.#stored()?.ids.includes(id) ?? this.#voters.some((voter) => voter.id === id);
+  }
+
   /**
-   * Returns the ids that should be voters: those in the local configuration, current voters that
-   * still consider themselves voters, and current voters that may only be restarting. A leader
-   * whose configuration lists too few voters must not remove the others.
+   * Returns the ids in the local configuration, current voters that still consider themselves voters,
+   * and current voters that may only be restarting. A leader whose configuration lists too few voters
+   * must not remove the others.
    */
-  #desiredIds(raft: Raft, peers: RaftPeers): Set<BrokerId> {
+  #configuredIds(raft: Raft, peers: RaftPeers): Set<BrokerId> {
     const ids = new Set(this.#voters.map(({ id }) => id));
     // A voter that is down may be behind an address that has not answered: it keeps its vote.
     if (this.#undiscoveredCount > 0) for (const { id } of raft.voters) ids.add(id);

@@ -1,0 +1,66 @@
+/**
+ * The voters that the cluster should have. They come from `controller.quorum.voters` until they are
+ * first changed while the cluster runs, and from the metadata afterwards.
+ */
+import type { BrokerId, DirectoryId } from "../model/ids.ts";
+
+export interface StoredVoters {
+  /** Sorted. */
+  readonly ids: readonly BrokerId[];
+  /** Values of `controller.quorum.voters` that a change has replaced, as ids joined by commas. */
+  readonly outdatedLists: readonly string[];
+  /** The voters that founded the cluster, which tell it from another cluster with the same id. */
+  readonly formation: readonly { readonly id: BrokerId; readonly directoryId: DirectoryId }[];
+}
+
+export interface VotersRecord extends StoredVoters {
+  readonly type: "voters";
+}
+
+/** What the leader of the metadata log knows beyond the image. All lists are sorted. */
+export interface QuorumFacts {
+  /** The voters that Raft counts now. */
+  readonly voterIds: readonly BrokerId[];
+  /** The voters that the leader works toward. */
+  readonly wantedIds: readonly BrokerId[];
+  /** Those of `voterIds` that have recently answered this leader. */
+  readonly heardIds: readonly BrokerId[];
+  readonly formation: StoredVoters["formation"];
+}
+
+/** The nodes of one machine, and those with the given ids. */
+export interface NodeChoice {
+  readonly machine?: string | undefined;
+  readonly brokerIds?: readonly BrokerId[] | undefined;
+}
+
+export interface ChangeVoters {
+  /** The new voters. Absent: the current ones. */
+  readonly voterIds?: readonly BrokerId[] | undefined;
+  /** Each of these nodes hands its vote to another node, if one can take it. */
+  readonly leaving?: NodeChoice | undefined;
+  /** The request is refused unless these are the current voters. */
+  readonly expectedIds?: readonly BrokerId[] | undefined;
+  readonly validateOnly: boolean;
+}
+
+export interface VotersChange {
+  readonly from: readonly BrokerId[];
+  readonly to: readonly BrokerId[];
+  /** The nodes that `leaving` names. */
+  readonly leavingIds: readonly BrokerId[];
+  readonly warnings: readonly string[];
+}
+
+export interface StopCheck {
+  readonly brokerIds: readonly BrokerId[];
+  /** Why the nodes must not stop now. The sentences name no topic, because a reader may not see all. */
+  readonly reasons: readonly string[];
+  /** The topics that would lose a writable partition. */
+  readonly topics: readonly string[];
+}
+
+export interface VoterRequests {
+  readonly "change-voters": { readonly request: ChangeVoters; readonly reply: VotersChange };
+  readonly "check-stop": { readonly request: NodeChoice; readonly reply: StopCheck };
+}

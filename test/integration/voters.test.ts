@@ -1,0 +1,54 @@
+/** Changes the voters of real processes with the command and with Kafka's requests. */
+import { expect, test } from "vitest";
+import { Admin } from "../../src/client/index.ts";
+import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { startCluster } from "../../src/testing/index.ts";
+import { withKafka } from "../release/data/groups.ts";
+import { ottla } from "../support/cli.ts";
+
+test("one voter becomes three, and then leaves, with no change of the properties", async () => {
+  await using cluster = await startCluster({ brokers: 4, voters: 1 });
+  const { bootstrapServers, kafkaBootstrapServers } = cluster;
+  const run = (line: string) => ottla([...line.split(" "), "-b", bootstrapServers.join()]);
+  await using admin = new Admin({ bootstrapServers });
+  const quorum = async () => (await admin.describeCluster()).quorum;
+
+  expect(await run("cluster voters 3,1,2")).toMatchObject({
+    code: 0,
+    stdout: "Voters: 1 -> 1,2,3\n",
+    stderr: expect.stringMatching(/node 1 names no other voter.*Add --execute/s),
+  });
+  expect(await run("cluster voters 1,9 --execute")).toMatchObject({
+    code: 3,
+    stderr: expect.stringContaining("node 9 is not registered"),
+  });
+  expect(await run("cluster voters 1,x")).toMatchObject({ code: 2 });
+  expect((await run("cluster voters 1,2,3 --execute")).stdout).toContain("are now 1,2,3");
+
+  const { observers, voters } = (await quorum())!;
+  await withKafka(kafkaBootstrapServers, async (client) => {
+    const add = async (voterId: number, voterDirectoryId: string, clusterId = null) => {
+      const request = { clusterId, timeoutMs: 30_000, voterId, voterDirectoryId, listeners: [] };
+      return (await client.ask("AddRaftVoter", 1, request)).errorCode;
+    };
+    const remove = async (voterId: number, voterDirectoryId: string) => {
+      const request = { clusterId: null, voterId, voterDirectoryId };
+      return (await client.ask("RemoveRaftVoter", 0, request)).errorCode;
+    };
+    const [first, fourth] = [voters[0]!.directoryId, observers[0]!.directoryId];
+    expect([await add(2, ZERO_UUID), await add(4, first), await add(4, fourth, "other")]).toEqual([
+      126, 42, 104,
+    ]);
+    expect([await remove(4, fourth), await remove(1, fourth)]).toEqual([127, 127]);
+    expect([await add(4, fourth), await remove(1, first)]).toEqual([0, 0]);
+  });
+  expect((await quorum())?.voters.map(({ id }) => id)).toEqual([2, 3, 4]);
+
+  for (const id of [1, 2, 3, 4]) await cluster.killBroker(id);
+  await Promise.all([2, 3].map((id) => cluster.startBroker(id)));
+  await expect.poll(async () => (await quorum())?.missingVoterIds).toEqual([4]);
+  await cluster.killBroker(3);
+  await expect
+    .poll(() => run("cluster describe"))
+    .toMatchObject({ code: 0, stdout: expect.stringContaining("There is no active controller") });
+});

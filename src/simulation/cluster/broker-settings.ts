@@ -41,6 +41,6 @@ export function defaultBrokerConfig(id: number, settings: ClusterSettings): Brok
   );
 }
 
-function idsUpTo(count: number): number[] {
+export function idsUpTo(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index + 1);
 }

@@ -8,6 +8,7 @@ import {
   brokerName,
   GRPC_PORT,
   INTERNAL_PORT,
+  idsUpTo,
   LOG_DIR,
 } from "../../../src/simulation/cluster/broker-settings.ts";
 
@@ -25,6 +26,8 @@ export interface Location {
 export interface ClusterShape {
   readonly brokersCount: number;
   readonly votersCount: number;
+  /** A broker's `controller.quorum.voters` at its next start. Default: the first `votersCount`. */
+  readonly listedVoters?: ReadonlyMap<number, readonly number[]>;
   /** The voters hold no partitions. Default false. */
   readonly dedicatedControllers?: boolean;
   readonly properties: ReadonlyMap<string, string>;
@@ -129,9 +132,10 @@ export function brokerConfig(id: number, shape: ClusterShape): BrokerConfig {
   const grpc: Listener = { name: "GRPC", protocol: "GRPC", host, port: GRPC_PORT };
   const kafka = { name: "PLAINTEXT", protocol: "PLAINTEXT", host, port: KAFKA_PORT } as const;
   const listeners = [internal, grpc, ...(shape.kafkaListener === true ? [kafka] : [])];
-  const voters = Array.from({ length: shape.votersCount }, (_, index) => ({
-    id: index + 1,
-    host: brokerName(index + 1),
+  const listed = shape.listedVoters?.get(id) ?? idsUpTo(shape.votersCount);
+  const voters = listed.map((voter) => ({
+    id: voter,
+    host: brokerName(voter),
     port: INTERNAL_PORT,
   }));
   return {

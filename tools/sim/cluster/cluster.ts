@@ -5,9 +5,10 @@ import type { BrokerConfig } from "../../../src/core/config/broker-config.ts";
 import { remoteConfig } from "../../../src/core/config/remote/remote-config.ts";
 import type { MetadataImage } from "../../../src/core/metadata/image.ts";
 import { toOttlaError } from "../../../src/core/model/errors.ts";
+import { decodeVoters } from "../../../src/core/raft/membership.ts";
 import type { MetadataLogStatus } from "../../../src/server/quorum/metadata-log.ts";
 import { parseDirectoryName } from "../../../src/server/storage/directory/replica-names.ts";
-import { brokerName, LOG_DIR } from "../../../src/simulation/cluster/broker-settings.ts";
+import { brokerName, idsUpTo, LOG_DIR } from "../../../src/simulation/cluster/broker-settings.ts";
 import type { RunningBroker, StartBroker } from "../../../src/simulation/cluster/running-broker.ts";
 import { type SimBroker, SimCluster } from "../../../src/simulation/cluster/sim-cluster.ts";
 import type { SimListener } from "../../../src/simulation/transport/sim-grpc-listener.ts";
@@ -64,6 +65,7 @@ export class Cluster extends SimCluster implements RunContext {
   /** Where acknowledged batches lie: see `tappedBroker`. */
   readonly #placed = new PositionMap<number>();
   readonly #observation: Observation;
+  #committedVoters = "";
 
   constructor(options: ClusterOptions) {
     const { world, shape } = options;
@@ -77,7 +79,26 @@ export class Cluster extends SimCluster implements RunContext {
     this.transactions.isMirrored = this.logs.isMirrored;
     while (this.brokers.length < shape.brokersCount) this.addBroker();
     world.observers.push(() => this.#observe());
-    this.watch([this.#shown]);
+    const voterSets: Invariant = {
+      onCommitted: (entry) => {
+        if (entry.kind !== "config") return;
+        this.#committedVoters = decodeVoters(entry.payload)
+          .map(({ id }) => id)
+          .join();
+      },
+    };
+    this.watch([this.#shown, voterSets]);
+  }
+
+  /** The voters that the cluster should have. */
+  get voterIds(): readonly number[] {
+    return this.newestImage().voters?.ids ?? idsUpTo(this.shape.votersCount);
+  }
+
+  /** Meanwhile the quorum may have fewer voters than before or after, and survive no lost disk. */
+  get isChangingVoters(): boolean {
+    const { voters } = this.newestImage();
+    return voters !== undefined && voters.ids.join() !== this.#committedVoters;
   }
 
   /** The object store that the shape's properties name. */

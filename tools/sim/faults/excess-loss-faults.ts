@@ -21,17 +21,18 @@ const wipeSome = defineFault({
   },
   begin(stage, { on, spreadMs, durationMs }) {
     const { cluster, lossBudget } = stage;
-    if (cluster.shape.votersCount < 3) return false;
-    const minority = Math.floor((cluster.shape.votersCount - 1) / 2);
+    const { isChangingVoters, voterIds } = cluster;
+    if (voterIds.length < 3 || isChangingVoters) return false;
+    const minority = Math.floor((voterIds.length - 1) / 2);
     const unwhole = cluster.brokers.filter(
-      (broker) => broker.id <= cluster.shape.votersCount && !lossBudget.isWhole(broker),
+      (broker) => voterIds.includes(broker.id) && !lossBudget.isWhole(broker),
     );
     let votersLeft = minority - unwhole.length;
     let hit = false;
     for (const [index, each] of on.entries()) {
       const broker = stage.resolve(each);
       if (broker === undefined) continue;
-      const isVoter = broker.id <= cluster.shape.votersCount;
+      const isVoter = voterIds.includes(broker.id);
       if (isVoter && votersLeft <= 0) continue;
       if (isVoter) votersLeft--;
       hit = true;

@@ -17,10 +17,12 @@ import { linksBetween, type Stage } from "./stage.ts";
 export function chooseCore(stage: Stage, draw: number): readonly SimBroker[] | undefined {
   const { cluster, lossBudget } = stage;
   const order = new Prng(draw).shuffle(cluster.brokers);
-  const { votersCount } = cluster.shape;
-  const majority = Math.floor(votersCount / 2) + 1;
-  const voters = order.filter((broker) => broker.id <= votersCount && lossBudget.isWhole(broker));
-  if (voters.length < majority) return undefined;
+  const { isChangingVoters, voterIds } = cluster;
+  const majority = Math.floor(voterIds.length / 2) + 1;
+  const voters = order.filter(
+    (broker) => voterIds.includes(broker.id) && lossBudget.isWhole(broker),
+  );
+  if (voters.length < majority || isChangingVoters) return undefined;
   const core = new Set(voters.slice(0, majority));
   for (const [, { isr, elr }] of partitionsOf(cluster.newestImage())) {
     const holders = order.filter(

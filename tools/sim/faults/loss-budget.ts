@@ -93,9 +93,9 @@ export class LossBudget {
 
   /** Whether the broker may lose its whole disk now. */
   mayLose(broker: SimBroker): boolean {
-    const { shape } = this.#cluster;
+    const { isChangingVoters, voterIds } = this.#cluster;
     // A sole voter that forgets everything forms another cluster, as it must.
-    if (this.#minIsr < 2 || shape.votersCount < 3) return false;
+    if (this.#minIsr < 2 || voterIds.length < 3 || isChangingVoters) return false;
     if (this.#lost.size > 0) return false;
     for (const other of this.#damaged) if (other !== broker) return false;
     return this.#heldWithout(broker);

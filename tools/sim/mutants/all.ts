@@ -38,11 +38,13 @@ import { STREAMS_TIME_MUTANTS } from "./streams-time-mutants.ts";
 import { TIERED_READ_MUTANTS } from "./tiered-read-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
+import { VOTER_MUTANTS } from "./voter-mutants.ts";
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,
   ...LINK_MUTANTS,
   ...MACHINE_MUTANTS,
+  ...VOTER_MUTANTS,
   ...REPLICA_MUTANTS,
   ...OVERLOAD_MUTANTS,
   ...FENCING_MUTANTS,

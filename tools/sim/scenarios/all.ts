@@ -58,6 +58,7 @@ import { oneWayVoter } from "./quorum/one-way-voter.ts";
 import { partialPartition } from "./quorum/partial-partition.ts";
 import { unopenedTerm } from "./quorum/unopened-term.ts";
 import { voteAndPowerLoss } from "./quorum/vote-and-power-loss.ts";
+import { VOTER_CHANGES } from "./quorum/voter-changes.ts";
 import { voterReplacement } from "./quorum/voter-replacement.ts";
 import { wipedVoter } from "./quorum/wiped-voter.ts";
 import { wrongClockScenarios } from "./quorum/wrong-clock.ts";
@@ -142,6 +143,7 @@ export const SCENARIOS: readonly Scenario[] = [
   readBound,
   unopenedTerm,
   voterReplacement,
+  ...VOTER_CHANGES,
   wipedVoter,
   oneWayVoter,
   partialPartition,

@@ -14,6 +14,7 @@ import { DeduplicationWorkload } from "../clients/programs/deduplication-workloa
 import { JobWorkload } from "../clients/programs/job-workload.ts";
 import { QUEUE_PROPERTIES, QueueWorkload } from "../clients/programs/queue-workload.ts";
 import { ScheduleWorkload } from "../clients/programs/schedule-workload.ts";
+import { VoterWorkload } from "../clients/programs/voter-workload.ts";
 import { Workload } from "../clients/workload.ts";
 import { drawWorkload, EXPIRY_CHECK_MS, type WorkloadPlan } from "../clients/workload-plan.ts";
 import { Cluster } from "../cluster/cluster.ts";
@@ -100,9 +101,9 @@ interface Drawn {
 }
 
 function draw(seed: number, prng: Prng): Drawn {
-  const brokersCount = prng.chance(1, 8) ? 5 : 3;
-  const minIsr = prng.chance(1, 6) ? 1 : 2;
   const features = featuresOf(seed);
+  const brokersCount = prng.chance(1, 8) || features.has("voters") ? 5 : 3;
+  const minIsr = prng.chance(1, 6) ? 1 : 2;
   const workload = drawWorkload(prng.fork("workload"), features, minIsr);
   const extreme = prng.fork("properties");
   return {
@@ -158,6 +159,7 @@ class Run implements Play {
   readonly #deduplication: DeduplicationWorkload | undefined;
   readonly #schedules: ScheduleWorkload | undefined;
   readonly #jobs: JobWorkload | undefined;
+  readonly #voters: VoterWorkload | undefined;
   readonly #backups: BackupWorkload | undefined;
   readonly #commitStale: () => void;
   #unknown: string | undefined;
@@ -169,7 +171,8 @@ class Run implements Play {
     this.#drawn = drawn;
     const { features } = drawn;
     const { startBroker } = options;
-    const cluster = new Cluster({ world, shape: drawn.shape, startBroker });
+    const listedVoters = new Map<number, readonly number[]>();
+    const cluster = new Cluster({ world, shape: { ...drawn.shape, listedVoters }, startBroker });
     this.#cluster = cluster;
     this.#probes = watchProbes(cluster);
     cluster.watch([...allInvariants(cluster), requestsEnd(cluster), noFencingAfterStall(cluster)]);
@@ -190,6 +193,9 @@ class Run implements Play {
       ? new ScheduleWorkload(cluster, this.#own("schedules"), features)
       : undefined;
     this.#jobs = features.has("jobs") ? new JobWorkload(cluster, this.#own("jobs")) : undefined;
+    this.#voters = features.has("voters")
+      ? new VoterWorkload(cluster, this.#own("voters"), listedVoters)
+      : undefined;
     this.#backups = features.has("backups")
       ? new BackupWorkload(cluster, this.#own("backups"), this.#probes)
       : undefined;
@@ -224,6 +230,7 @@ class Run implements Play {
     this.#acls?.start();
     this.#jobs?.start();
     this.#backups?.start();
+    this.#voters?.start(this.#nemesis.stage.lossBudget, this.#nemesis.plan.durationMs);
     this.#nemesis.start();
     await world.runFor(this.#nemesis.plan.durationMs);
     this.#jobs?.stop();
@@ -237,6 +244,7 @@ class Run implements Play {
     await world.runFor(1_500);
     const jobs = this.#jobs;
     if (jobs !== undefined) await this.#waitUntil("J5 the reassignment job ends", () => jobs.ended);
+    await this.#waitUntil("the voters are the wanted ones", () => !this.#cluster.isChangingVoters);
     await this.#loseLeader();
     await this.#outlastFault(waitUntil);
     await this.#deduplication?.end(waitUntil);

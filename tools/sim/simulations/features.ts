@@ -24,6 +24,7 @@ const TABLE = {
   backups: { percent: 30, description: "restore points, restored and compared at the end" },
   acls: { percent: 25, description: "an authorizer, and changes of ACLs" },
   limits: { percent: 25, description: "concurrent topic changes under a limit, at the end" },
+  voters: { percent: 30, description: "five brokers, whose voters and their listed voters change" },
   light: { percent: 40, description: "fewer records, with as many faults" },
 } as const;
 

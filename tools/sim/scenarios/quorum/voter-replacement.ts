@@ -27,16 +27,21 @@ async function replace(script: Script, id: number, step: number): Promise<void> 
   script.wipe(id);
   await script.until("it is missed", () => !script.partition.isr.includes(id));
   script.start(id);
+  const leader = await untilVoterSet(script, step);
+  script.kill(leader);
+  await script.wait(500);
+  script.start(leader);
+  await script.untilAtRest();
+}
+
+/** Until a leader sends that many voter sets, counted from now. Returns the leader. */
+export async function untilVoterSet(script: Script, step: number): Promise<number> {
   const seen = new Set<number>();
   const { from } = await script.untilSent(`voter set ${step} is sent`, (sent) => {
     for (const index of voterSetsOf(sent)) seen.add(index);
     return seen.size >= step;
   });
-  const leader = Number(from.node.name.slice("broker-".length));
-  script.kill(leader);
-  await script.wait(500);
-  script.start(leader);
-  await script.untilAtRest();
+  return script.cluster.brokerIdOf(from.node.name);
 }
 
 function voterSetsOf({ channel, message }: SentMessage): readonly number[] {

@@ -78,6 +78,8 @@ export class Script {
   readonly world: World;
   readonly cluster: Cluster;
   readonly clients: ScriptedClients;
+  /** Each broker's `controller.quorum.voters` at its next start, if it differs from the first. */
+  readonly listedVoters = new Map<BrokerId, readonly BrokerId[]>();
   readonly #shape: ScriptShape;
   readonly #said: LogLine[] = [];
   #stepsCount = 0;
@@ -92,6 +94,7 @@ export class Script {
       shape: {
         brokersCount: brokers,
         votersCount: voters,
+        listedVoters: this.listedVoters,
         properties: new Map(Object.entries(shape.properties ?? {})),
         snapshotBytes,
         kafkaListener,

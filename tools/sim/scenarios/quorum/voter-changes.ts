@@ -1,0 +1,238 @@
+/** The voters change while the cluster runs. No node's properties change unless a script says so. */
+import type { ControllerRequests } from "../../../../src/core/metadata/commands.ts";
+import { toOttlaError } from "../../../../src/core/model/errors.ts";
+import type { BrokerId } from "../../../../src/core/model/ids.ts";
+import type { AdminRequestName } from "../../../../src/server/access/broker-api.ts";
+import type { Scenario } from "../scenario.ts";
+import { type Script, scenario } from "../script/script.ts";
+import { Disaster } from "../tiering/disaster.ts";
+import { untilVoterSet } from "./voter-replacement.ts";
+
+const FIVE = { brokers: 5, replicas: [1, 2, 5] };
+const SEVEN = { brokers: 7, replicas: [4, 5, 6] };
+const CLUSTER_ID = "5L6g3nShT-eMCtK--X86sw";
+
+const oldProperties = scenario(
+  "voters-outlast-properties",
+  "a dead voter is replaced, and neither old properties nor its return undo that",
+  { ...FIVE, snapshotBytes: 600 },
+  async (script) => {
+    await lose(script, 3);
+    script.expectEqual("a dead majority", await change(script, [1, 3]), "INVALID_REQUEST");
+    await changeAndWait(script, [1, 2, 4]);
+    await restart(script, 1, 2, 4, 5);
+    await lose(script, 1);
+    await script.produce("without voters 1 and 3");
+    script.start(1, 3);
+    await script.untilAtRest();
+    await expectToStay(script, [1, 2, 4]);
+
+    script.kill(4);
+    script.wipe(4);
+    script.start(4);
+    await script.until(
+      "the new voter is missed",
+      () => script.image.brokers.get(4)?.fenced === true,
+    );
+    await script.untilAtRest();
+    await lose(script, 2);
+  },
+);
+
+const interrupted = scenario(
+  "voter-change-interrupted",
+  "the new voter dies as the change begins, and the controller at each step of the next one",
+  FIVE,
+  async (script) => {
+    await lose(script, 3);
+    await change(script, [1, 2, 4], false);
+    await untilVoterSet(script, 1);
+    await lose(script, 4);
+    script.start(3, 4);
+    await untilVoters(script, [1, 2, 4]);
+    for (const [step, voters] of [
+      [1, [3, 4, 5]],
+      [2, [1, 2, 3]],
+      [3, [3, 4, 5]],
+    ] as const) {
+      await script.untilAtRest();
+      await change(script, voters, false);
+      const leader = await untilVoterSet(script, step);
+      script.losePower(leader);
+      await script.wait(500);
+      script.start(leader);
+      await untilVoters(script, voters);
+    }
+  },
+);
+
+const allReplaced = scenario(
+  "all-voters-replaced",
+  "a broker that slept finds the new voters, and the old ones return empty and found no cluster",
+  { ...SEVEN, overrides: { clusterId: CLUSTER_ID } },
+  async (script) => {
+    await lose(script, 7);
+    await changeAndWait(script, [4, 5, 6]);
+    await lose(script, 1, 2, 3);
+    await script.produce("without the first voters");
+    script.start(7);
+    await script.until("broker 7 serves", () => script.image.brokers.get(7)?.fenced === false);
+
+    for (const brokerId of [1, 2, 3]) {
+      await ask(script, "unregister-broker", { brokerId });
+      script.wipe(brokerId);
+    }
+    script.start(1, 2, 3);
+    await script.untilAtRest();
+    await expectToStay(script, [4, 5, 6]);
+  },
+);
+
+const newcomer = scenario(
+  "newcomer-with-old-voters",
+  "a new broker that lists only former voters is told of the current ones",
+  SEVEN,
+  async (script) => {
+    await lose(script, 7);
+    await ask(script, "unregister-broker", { brokerId: 7 });
+    script.wipe(7);
+    await changeAndWait(script, [4, 5, 6]);
+    script.start(7);
+    await script.untilAtRest();
+  },
+);
+
+const edited = scenario(
+  "voters-edited-after-change",
+  "controller.quorum.voters counts again once a majority of the voters runs with a new list",
+  FIVE,
+  async (script) => {
+    const edit = async (ids: readonly BrokerId[], list: readonly BrokerId[]): Promise<void> => {
+      for (const id of ids) script.listedVoters.set(id, list);
+      for (const id of ids) await restart(script, id);
+    };
+    await changeAndWait(script, [1, 2, 4]);
+    await edit([1], [1, 2, 5]);
+    await edit([2], [2, 3, 4]);
+    await expectToStay(script, [1, 2, 4]);
+    await edit([4], [1, 2, 5]);
+    await untilVoters(script, [1, 2, 5]);
+    await expectToStay(script, [1, 2, 5]);
+    // The first list is outdated until every voter has been given the current one.
+    await edit([2, 5], [1, 2, 5]);
+    await edit([1, 2], [1, 2, 3]);
+    await untilVoters(script, [1, 2, 3]);
+  },
+);
+
+const repaired = scenario(
+  "voters-repaired",
+  "automatic repair replaces two lost voters in turn, by nodes on machines without a voter",
+  {
+    brokers: 7,
+    replicas: [1, 6, 7],
+    machineOf: (id) => `machine-${id <= 5 ? ((id - 1) % 3) + 1 : id}`,
+    properties: { "auto.repair.after.ms": "3000" },
+  },
+  async (script) => {
+    await lose(script, 3);
+    await untilVoters(script, [1, 2, 6]);
+    await lose(script, 2, 5);
+    await untilVoters(script, [1, 6, 7]);
+    await lose(script, 7);
+    await script.wait(5_000);
+    await expectToStay(script, [1, 6, 7]);
+  },
+);
+
+const recovered: Scenario = {
+  name: "recover-after-voter-change",
+  title: "a cluster is recovered after its voters have changed, and the lost voters return",
+  run: () =>
+    Disaster.play({ brokers: 5, voters: 3 }, async (it) => {
+      const voters = async (): Promise<unknown> => {
+        await it.world.runFor(5_000);
+        const { quorum } = await it.admin((admin) => admin.describeCluster());
+        return quorum?.voters.map(({ id }) => id);
+      };
+      await it.create("orders", { "min.insync.replicas": "2" }, [1, 2, 3]);
+      await it.write("orders", 3);
+      await it.admin((admin) => admin.changeVoters([1, 4, 5]));
+      it.expect("the voters", await voters(), [1, 4, 5]);
+      it.kill(1, 2, 3);
+      it.lose(4, 5);
+      await it.recover(0);
+      await it.start(2, 3);
+      await it.write("orders", 3);
+      await it.start(4, 5);
+      it.expect("the voters", await voters(), [1, 4, 5]);
+      await it.expectLedger("orders");
+    }),
+};
+
+export const VOTER_CHANGES = [
+  oldProperties,
+  interrupted,
+  allReplaced,
+  newcomer,
+  edited,
+  repaired,
+  recovered,
+];
+
+/** Returns the error's code, or "" if the request succeeded or is not awaited. */
+async function ask<Name extends AdminRequestName>(
+  script: Script,
+  name: Name,
+  request: ControllerRequests[Name]["request"],
+  isAwaited = true,
+): Promise<string> {
+  const called = script.clients.call(script.controller, name, (api) =>
+    api.controller(name, request, 5_000),
+  );
+  if (isAwaited) await script.until(`${name} is answered`, () => called.settled);
+  return called.error === undefined ? "" : toOttlaError(called.error).code;
+}
+
+function change(script: Script, voterIds: readonly BrokerId[], isAwaited = true): Promise<string> {
+  return ask(script, "change-voters", { voterIds, validateOnly: false }, isAwaited);
+}
+
+async function changeAndWait(script: Script, ids: readonly BrokerId[]): Promise<void> {
+  script.expectEqual("the change is accepted", await change(script, ids), "");
+  await untilVoters(script, ids);
+}
+
+function hasVoters({ cluster }: Script, ids: readonly BrokerId[]): boolean {
+  return cluster.voterIds.join() === ids.join() && !cluster.isChangingVoters;
+}
+
+function untilVoters(script: Script, ids: readonly BrokerId[]): Promise<void> {
+  return script.until(`the voters are ${ids}`, () => hasVoters(script, ids));
+}
+
+async function expectToStay(script: Script, ids: readonly BrokerId[]): Promise<void> {
+  await script.wait(2_000);
+  script.expect(`the voters stay ${ids}`, hasVoters(script, ids));
+}
+
+/** Only a working quorum can fence them. */
+async function lose(script: Script, ...ids: readonly BrokerId[]): Promise<void> {
+  script.kill(...ids);
+  await script.until(`brokers ${ids} are fenced`, () =>
+    ids.every((id) => script.image.brokers.get(id)?.fenced === true),
+  );
+  await script.wait(1_200);
+}
+
+async function restart(script: Script, ...ids: readonly BrokerId[]): Promise<void> {
+  const { lastBrokerEpoch } = script.image;
+  script.losePower(...ids);
+  script.start(...ids);
+  await script.until(`brokers ${ids} serve again`, () =>
+    ids.every((id) => {
+      const { epoch = 0, fenced } = script.image.brokers.get(id) ?? {};
+      return epoch > lastBrokerEpoch && !fenced;
+    }),
+  );
+}

@@ -35,6 +35,7 @@ import { reassignment } from "./workloads/reassignment.ts";
 import { registry } from "./workloads/registry.ts";
 import { remote } from "./workloads/remote/remote.ts";
 import { smallBackups } from "./workloads/remote/small-backups.ts";
+import { replaceVoter } from "./workloads/replace-voter.ts";
 import { scheduleLateness, scheduleMemory } from "./workloads/schedules.ts";
 import { sdkBuilds } from "./workloads/sdk-builds.ts";
 import { consumerCrash, streamsDeploy, urgentJob } from "./workloads/services/services.ts";
@@ -65,7 +66,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -135,6 +136,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "cores-unreplicated": () => coresUnreplicated(sizing),
   "idle-cpu": () => idleCpu(sizing, options.baseline),
   failover: () => failover(kills),
+  "replace-voter": () => replaceVoter(runs),
   "slow-broker": slowBroker,
   overload: () => overload(Number(options.scale), options.against?.includes("kafka") === true),
   "overload-mixed": () => mixedOverload(Number(options.scale), [], options.baseline),

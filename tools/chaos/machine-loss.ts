@@ -5,8 +5,9 @@ import type { ChaosCluster } from "./cluster.ts";
 import type { Load } from "./load.ts";
 import { until } from "./waiting.ts";
 
-/** Each machine has one voter, so three of the five remain. */
 const MACHINES = 5;
+/** Two of them are lost, so the quorum survives only if it is repaired in between. */
+const VOTERS = 3;
 const WRITES_MS = 60_000;
 const REPAIR_MS = 300_000;
 const NEW_ACKS = 20;
@@ -15,7 +16,7 @@ const machineOf = (id: number): string => `machine-${((id - 1) % MACHINES) + 1}`
 
 export const MACHINES_LAYOUT = {
   brokers: 2 * MACHINES,
-  voters: MACHINES,
+  voters: VOTERS,
   small: undefined,
   // `deploy/compose.yaml` has only three brokers.
   composeFiles: [],
@@ -68,15 +69,31 @@ export async function loseMachines(on: MachineLoss): Promise<string | undefined>
     return (await inSyncOn(2, WRITES_MS)) ?? (await takesWrites());
   };
 
-  // Both machines have a replica of one partition, which would take no writes without the repair.
+  const hasAllVoters = () =>
+    expect(`${VOTERS} voters run`, REPAIR_MS, async () => {
+      const { voters = [] } = (await admin.describeCluster()).quorum ?? {};
+      const ids = voters.map(({ id }) => id);
+      const machines = new Set(ids.filter((id) => !lost.includes(id)).map(machineOf));
+      return ids.length === VOTERS && machines.size === VOTERS
+        ? undefined
+        : `the voters are ${ids}`;
+    });
+
+  // Both machines have a voter, and a replica of one partition, which would take no writes without the repair.
   const [described] = await admin.describeTopics([topic]);
-  const [first = 0, second = 0] = prng.shuffle(prng.pick(described?.partitions ?? []).replicas);
+  const besideVoters = (described?.partitions ?? [])
+    .map(({ replicas }) => replicas.filter((id) => (id - 1) % MACHINES < VOTERS))
+    .filter(({ length }) => length >= 2);
+  if (besideVoters.length === 0) return "no partition has replicas on two voters' machines";
+  const [first = 0, second = 0] = prng.shuffle(prng.pick(besideVoters));
   return (
     (await takesWrites()) ??
     (await inSyncOn(3, WRITES_MS)) ??
     (await lose(first)) ??
     (await inSyncOn(3, REPAIR_MS)) ??
+    (await hasAllVoters()) ??
     (await lose(second)) ??
+    (await hasAllVoters()) ??
     (await inSyncOn(3, REPAIR_MS)) ??
     (await takesWrites())
   );

@@ -2,8 +2,11 @@
 import { expect, test } from "vitest";
 import { Admin } from "../../src/client/index.ts";
 import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
+import { freePorts } from "../../src/main/local-cluster.ts";
 import { startCluster } from "../../src/testing/index.ts";
+import { loadBuild, REPOSITORY } from "../release/builds.ts";
 import { withKafka } from "../release/data/groups.ts";
+import { MixedCluster } from "../release/mixed-cluster.ts";
 import { ottla } from "../support/cli.ts";
 
 test("one voter becomes three, and then leaves, with no change of the properties", async () => {
@@ -51,4 +54,29 @@ test("one voter becomes three, and then leaves, with no change of the properties
   await expect
     .poll(() => run("cluster describe"))
     .toMatchObject({ code: 0, stdout: expect.stringContaining("There is no active controller") });
+});
+
+test("stored voters that all move to other addresses find each other by their edited lists", async () => {
+  const build = await loadBuild(REPOSITORY);
+  await using cluster = await MixedCluster.create(1, {}, { observersCount: 1 });
+  await Promise.all([1, 2].map((id) => cluster.start(id, build)));
+  await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
+  await admin.changeVoters([1, 2]);
+  await expect.poll(async () => (await admin.describeCluster()).quorum?.voters).toHaveLength(2);
+  const { brokers } = await admin.describeCluster();
+  await Promise.all([1, 2].map((id) => cluster.kill(id)));
+
+  const ports = await freePorts(2);
+  const voters = ports.map((port, at) => `${at + 1}@127.0.0.1:${port}`).join();
+  await Promise.all(
+    brokers.map(({ endpoints, id }) => {
+      const listeners = endpoints.map(
+        ({ host, name, port }) => `${name}://${host}:${name === "INTERNAL" ? ports[id - 1] : port}`,
+      );
+      const settings = { listeners: listeners.join(), "controller.quorum.voters": voters };
+      return cluster.start(id, build, settings);
+    }),
+  );
+  const moved = (await admin.describeCluster()).brokers.flatMap(({ endpoints }) => endpoints);
+  expect(moved.filter(({ name }) => name === "INTERNAL").map(({ port }) => port)).toEqual(ports);
 });

@@ -151,7 +151,7 @@ export class Lifecycle {
     this.session = new ControllerSession(ports, {
       brokerId: config.nodeId,
       incarnationId,
-      ...this.metadataLog.sessionVoters,
+      ...this.#sessionVoters(),
       heartbeatIntervalMs: config.heartbeatIntervalMs,
       sessionTimeoutMs: config.sessionTimeoutMs,
       requestTimeoutMs: config.requestTimeoutMs,
@@ -183,7 +183,7 @@ export class Lifecycle {
         ports.logger.info("registered with the controller", { brokerEpoch, index });
       },
     });
-    this.metadataLog.onVoters = () => this.session.setVoters(this.metadataLog.sessionVoters);
+    this.metadataLog.onVoters = () => this.session.setVoters(this.#sessionVoters());
     this.#discovery = new VoterDiscovery(ports, {
       config,
       metadataLog: this.metadataLog,
@@ -353,6 +353,21 @@ export class Lifecycle {
     const isInDoubt = !this.#hasServed && this.logs.cleanShutdownEpoch === NONE;
     const logEnds = isInDoubt ? logEndsOf(this.replicas) : undefined;
     return { appliedIndex, wantFence: disk.stuck !== "", disk, logEnds };
+  }
+
+  /** This node's registration may have an old address, and it needs a session to replace that. */
+  #sessionVoters(): RaftDriver["sessionVoters"] {
+    const { config, loader, metadataLog } = this;
+    const { undiscoveredCount, voters } = metadataLog.sessionVoters;
+    if (loader.image.voters === undefined) return { undiscoveredCount, voters };
+    const listed = metadataLog.knownVoters.find(({ id }) => id === config.nodeId);
+    const bound = this.#listener?.address ?? internalListener(config);
+    const { host, port } =
+      advertisedEndpoints(config, listed, bound).find(
+        ({ name }) => name === config.interBrokerListenerName,
+      ) ?? bound;
+    const own = { id: config.nodeId, host, port };
+    return { undiscoveredCount, voters: voters.map((each) => (each.id === own.id ? own : each)) };
   }
 
   #lacksProfile(): boolean {

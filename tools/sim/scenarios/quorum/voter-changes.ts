@@ -161,7 +161,7 @@ const recovered: Scenario = {
       it.expect("the voters", await voters(), [1, 4, 5]);
       it.kill(1, 2, 3);
       it.lose(4, 5);
-      await it.recover(0);
+      it.expect("the lost nodes", (await it.recover(0)).lost, [4, 5]);
       await it.start(2, 3);
       await it.write("orders", 3);
       await it.start(4, 5);

@@ -1,6 +1,6 @@
 /**
- * AddRaftVoter and RemoveRaftVoter. The cluster knows each node's address from its registration, and
- * its directory id from its metadata log, so the request's are only compared with them.
+ * AddRaftVoter and RemoveRaftVoter. A voter's address comes from its registration, and not from the
+ * request. The request's directory id must be that of the node's metadata log, or zero.
  */
 import type { Requests, ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../../core/kafka-wire/reader.ts";

@@ -195,6 +195,7 @@ const reuse = scenario(
   { ...SHAPE, overrides: { journalMaxBytes: 10_600 } },
   async (script) => {
     const values: string[] = [];
+    const producer = script.clients.producer();
     const isHalfOverwritten = ({ content, stale }: PlainFileNode): boolean =>
       content.length > 0 && 2 * content.length < (stale?.length ?? 0);
     for (let round = 1; round <= 3; round++) {
@@ -202,7 +203,7 @@ const reuse = scenario(
         script.expect("a file is reused", values.length < 100 * round);
         const value = `m${values.length}`.padEnd(10 + ((values.length * 37) % 150), ".");
         values.push(value);
-        await script.produce(value);
+        await script.deliver(script.clients.prepare(value, { producer }));
       }
       // Recovery also skips old offsets, which would hide most stale frames that pass their CRC.
       for (const [path, node] of script.broker(A).node.disk.below(JOURNAL_PATH)) {

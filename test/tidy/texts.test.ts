@@ -160,6 +160,7 @@ it("error codes and settings named in the docs exist", () => {
     "receive.buffer.bytes",
     "socket.timeout.ms",
     "zookeeper.connect",
+    "directory.id",
     "metadata.version",
     "transaction.version",
     "group.version",

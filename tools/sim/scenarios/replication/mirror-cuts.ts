@@ -34,7 +34,7 @@ async function copyToCut(script: Script, source: Cluster, offset: number) {
   const gates = { cut: true, fetch: true, cutsCount: 0 };
   const { ask, fetch } = remote;
   remote.ask = async (...call) => {
-    if (call[1] === "DescribeCluster") {
+    if (call[1] === "DescribeCluster" && "cutAttempt" in call[2](0)) {
       while (!gates.cut) await ports.timers.sleep(50);
       gates.cutsCount++;
     }

@@ -34,6 +34,12 @@ export interface Awaited {
   readonly leaders: ReadonlySet<BrokerId>;
 }
 
+/** False for a broker of an older release, for which a wait would never end. */
+export function reportsLogEnds(image: MetadataImage, id: BrokerId): boolean {
+  const [, highest = 0] = image.brokers.get(id)?.features ?? [];
+  return highest >= LOG_REPORTS_METADATA_VERSION;
+}
+
 export class LogEnds {
   readonly brokers: readonly BrokerId[];
   readonly #ends = new Map<string, Map<BrokerId, LogEnd>>();
@@ -61,16 +67,14 @@ export class LogEnds {
   }
 
   /**
-   * The running replica for which an unclean election must wait: it has not reported since the last
-   * leader, or it has the longest log and is not yet unfenced. Brokers of older levels may never report.
+   * The running replicas for which an unclean election must wait: they have not reported since the last
+   * leader, or have the longest log and are not yet unfenced.
    */
   pending(
-    { metadataVersion }: MetadataImage,
     { partition, topicId }: TopicPartition,
     state: PartitionState,
     isUnfenced: (id: BrokerId) => boolean,
-  ): BrokerId | undefined {
-    if (metadataVersion < LOG_REPORTS_METADATA_VERSION) return undefined;
+  ): readonly BrokerId[] {
     const ends = this.#ends.get(partitionKey(topicId, partition));
     const running = state.replicas.filter(
       (id, at) =>
@@ -78,13 +82,11 @@ export class LogEnds {
         !state.adding.includes(id) &&
         (isUnfenced(id) || ends?.has(id)),
     );
-    if (running.length < 2) return undefined;
+    if (running.length < 2) return [];
     const isReported = (id: BrokerId): boolean =>
       state.leader === NONE && ends?.get(id)?.leaderEpoch === state.leaderEpoch;
-    const longest = this.ranked(topicId, partition, state).filter((id) => running.includes(id));
-    return (
-      running.find((id) => !isReported(id)) ?? longest.slice(0, 1).find((id) => !isUnfenced(id))
-    );
+    const longest = this.ranked(topicId, partition, state).find((id) => running.includes(id));
+    return running.filter((id) => !isReported(id) || (id === longest && !isUnfenced(id)));
   }
 
   awaited(image: MetadataImage): Awaited {

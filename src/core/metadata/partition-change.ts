@@ -23,7 +23,7 @@
 import { type BrokerId, NONE, type PartitionIndex, type TopicId } from "../model/ids.ts";
 import type { MetadataImage, TopicImage } from "./image.ts";
 import { configuredMinIsr, effectiveMinIsr, isUncleanAllowed } from "./image-configs.ts";
-import { LogEnds } from "./log-ends.ts";
+import { LogEnds, reportsLogEnds } from "./log-ends.ts";
 import type { MetadataRecord, PartitionChangeRecord, PartitionState } from "./records.ts";
 
 export interface PartitionGoal {
@@ -322,9 +322,12 @@ export function changePartitions(
         minIsr = configuredMinIsr(image, topic.name);
       }
       const ranked = options.logEnds?.ranked(topic.id, partition, state);
+      // The setting puts availability first, so it does not wait for a broker that cannot report.
       const isCompared =
         unclean &&
-        logEnds.pending(image, { topicId: topic.id, partition }, state, isUnfenced) === undefined;
+        !logEnds
+          .pending({ topicId: topic.id, partition }, state, isUnfenced)
+          .some((id) => reportsLogEnds(image, id));
       const change = changePartition(
         topic.id,
         partition,

@@ -82,7 +82,7 @@ export const HOLD_EXCLUSIONS_METADATA_VERSION = 13;
 /** Values of settings that are beyond what Ottla supports, in the metadata log. */
 export const UNSUPPORTED_VALUES_METADATA_VERSION = 13;
 
-/** From this level on, every broker reports its log ends for partitions without a leader. Nothing new is stored. */
+/** A broker that supports this level reports its log ends for partitions without a leader. Nothing new is stored. */
 export const LOG_REPORTS_METADATA_VERSION = 13;
 
 /** The level at which a new cluster starts. */

@@ -46,8 +46,8 @@ export const OUTAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "unclean-election-waits-for-no-report",
     file: "src/core/metadata/log-ends.ts",
-    find: "if (running.length < 2) return undefined;",
-    replace: "return undefined;",
+    find: "if (running.length < 2) return [];",
+    replace: "return [];",
     scenario: "unclean-failover-compares-logs",
     seeds: "cluster",
   },

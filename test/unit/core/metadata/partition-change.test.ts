@@ -1,5 +1,7 @@
-import { expect, test } from "vitest";
-import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
+import { describe, expect, test } from "vitest";
+import { decideElectLeaders } from "../../../../src/core/metadata/decide/partitions/elect-leaders.ts";
+import { decideReconcile } from "../../../../src/core/metadata/decide/partitions/reconcile.ts";
+import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/core/metadata/image.ts";
 import { LogEnds } from "../../../../src/core/metadata/log-ends.ts";
 import { changePartition } from "../../../../src/core/metadata/partition-change.ts";
 import type { PartitionState } from "../../../../src/core/metadata/records.ts";
@@ -30,22 +32,56 @@ test.each([
   expect(change).toMatchObject({ leader, isr: [leader], unclean: true });
 });
 
+const AT = { topicId: "t", partition: 0 };
+
+/** `reports` has each broker's leader epoch and log end. */
+function logEndsOf(reports: Record<string, number[]>) {
+  const ends = Object.entries(reports).map(
+    ([id, [leaderEpoch = 0, endOffset = 0]]) =>
+      [Number(id), [{ ...AT, leaderEpoch, lastEpoch: 0, endOffset }]] as const,
+  );
+  return new LogEnds(new Map(ends));
+}
+
 test.each([
-  ["a running replica that has not reported", { 2: [5, 10] }, [2, 3], 13, 3],
-  ["one whose report is from an earlier leader epoch", { 2: [5, 10], 3: [4, 90] }, [2, 3], 13, 3],
-  ["a fenced broker that has reported the longest log", { 2: [5, 10], 3: [5, 90] }, [2], 13, 3],
-  ["no fenced broker with a shorter log", { 2: [5, 10], 3: [5, 0] }, [2], 13, undefined],
-  ["no report of the only running replica", {}, [2], 13, undefined],
-  ["no report at a level whose brokers may send none", {}, [2, 3], 12, undefined],
-])("an unclean election waits for %s", (_, reports, unfenced, metadataVersion, expected) => {
-  const at = { topicId: "t", partition: 0 };
-  const ends = Object.entries(reports as Record<string, [number, number]>).map(
-    ([id, [leaderEpoch, endOffset]]) =>
-      [Number(id), [{ ...at, leaderEpoch, lastEpoch: 0, endOffset }]] as const,
-  );
-  const image = { ...EMPTY_IMAGE, metadataVersion };
-  const pending = new LogEnds(new Map(ends)).pending(image, at, OFFLINE, (id) =>
-    unfenced.includes(id),
-  );
-  expect(pending).toBe(expected);
+  ["a running replica that has not reported", { 2: [5, 10] }, [2, 3], [3]],
+  ["one whose report is from an earlier leader epoch", { 2: [5, 10], 3: [4, 90] }, [2, 3], [3]],
+  ["a fenced broker that has reported the longest log", { 2: [5, 10], 3: [5, 90] }, [2], [3]],
+  ["no fenced broker with a shorter log", { 2: [5, 10], 3: [5, 0] }, [2], []],
+  ["no report of the only running replica", {}, [2], []],
+])("an unclean election waits for %s", (_, reports, unfenced, expected) => {
+  expect(logEndsOf(reports).pending(AT, OFFLINE, (id) => unfenced.includes(id))).toEqual(expected);
+});
+
+describe("at level 12, while broker 3 has not reported its log end", () => {
+  const logEnds = logEndsOf({ 2: [5, 10] });
+  const imageWith = (levelOfThree: number) => {
+    const broker = (id: number, level: number) =>
+      [id, { id, fenced: false, features: [1, level] }] as const;
+    return {
+      ...EMPTY_IMAGE,
+      metadataVersion: 12,
+      brokers: new Map([broker(2, 13), broker(3, levelOfThree)]),
+      topics: new Map([["t", { id: "t", name: "orders", partitions: [OFFLINE] }]]),
+      topicIds: new Map([["orders", "t"]]),
+    } as unknown as MetadataImage;
+  };
+
+  test.each([
+    [12, "upgrade it, or stop every replica except the one to elect"],
+    [13, "try again in a few seconds"],
+  ])("a requested election is refused if it supports level %i", (level, advice) => {
+    const request = { type: "unclean", partitions: null } as const;
+    const decision = decideElectLeaders(imageWith(level), request, { logEnds: () => logEnds });
+    expect(decision.records).toEqual([]);
+    expect(decision.reply.partitions[0]?.error?.message).toContain(advice);
+  });
+
+  test("the topic setting waits only for a broker that can report", () => {
+    const properties = new Map([["unclean.leader.election.enable", "true"]]);
+    const elect = (image: MetadataImage) =>
+      decideReconcile(image, properties, [...image.topics.values()], logEnds);
+    expect(elect(imageWith(12))).toMatchObject([{ leader: 2, unclean: true }]);
+    expect(elect(imageWith(13))).toEqual([]);
+  });
 });

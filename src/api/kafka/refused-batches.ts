@@ -1,10 +1,15 @@
 /**
- * A producer that is new to a partition must start at sequence 0, so that its second batch cannot
- * overtake its first. If the first is refused for good, aiokafka goes on with the next sequence, and
- * Kafka accepts that. So the listener remembers such refusals, and accepts the batch that follows.
+ * The listener remembers the batches that it refused, because each leaves a gap in a producer's sequence.
+ *
+ * - A producer that is new to a partition must start at sequence 0, so that its second batch cannot
+ *   overtake its first. If the first is refused for good, aiokafka goes on with the next sequence, and
+ *   Kafka accepts that. So the listener accepts the batch that follows.
+ * - After a retriable refusal, the batches in flight behind it get a retriable error too. At
+ *   OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka takes a new epoch for all partitions, and then writes
+ *   their unanswered batches twice (librdkafka issue 4953).
  */
 
-import type { ErrorCode } from "../../core/model/errors.ts";
+import { ERRORS, type ErrorCode } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { type BatchHeader, lastSequence, readBatchHeader } from "../../core/record/batch.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -30,6 +35,8 @@ interface Refusal {
 
 class RefusedBatches {
   readonly #refusals = new Map<string, Refusal>();
+  /** The last sequence of each producer's latest batch that got a retriable error. */
+  readonly #retried = new Map<string, number>();
 
   /** Takes the failure of a batch, and returns the result that its producer gets. */
   settle(
@@ -48,30 +55,44 @@ class RefusedBatches {
       this.#remember(key, header, mayBeSplit);
       return failed;
     }
+    const isBehindRetry =
+      code === "OUT_OF_ORDER_SEQUENCE_NUMBER" && this.#retried.get(key) === header.baseSequence - 1;
+    if (isBehindRetry || ERRORS[code].retriable) {
+      keep(this.#retried, key, lastSequence(header));
+      return isBehindRetry ? sendAgain(failed) : failed;
+    }
     const refusal = code === "UNKNOWN_PRODUCER_ID" ? this.#refusals.get(key) : undefined;
     if (refusal === undefined || header.baseSequence <= refusal.lastSequence) return failed;
     if (header.baseSequence === refusal.lastSequence + 1) {
       if (!refusal.mayBeSplit) return produce({ startsAnywhere: true, ...one });
       refusal.mayBeSplit = false;
     }
-    // Every client retries after this error, in the order of its sequences, so the parts of a split
-    // batch and the batches in between come first.
-    const message = "an earlier batch of the producer was refused; send this one again";
-    return { ...failed, error: { code: "NOT_ENOUGH_REPLICAS", message } };
+    // The parts of a split batch and the batches in between come first.
+    return sendAgain(failed);
   }
 
   /** Only an unbroken run of refusals from sequence 0 counts. An earlier batch may still be retried. */
   #remember(key: string, header: BatchHeader, mayBeSplit: boolean): void {
     const before = header.baseSequence === 0 ? undefined : this.#refusals.get(key);
     if (header.baseSequence !== (before?.lastSequence ?? -1) + 1) return;
-    this.#refusals.set(key, {
+    keep(this.#refusals, key, {
       lastSequence: lastSequence(header),
       mayBeSplit: mayBeSplit || before?.mayBeSplit === true,
     });
-    if (this.#refusals.size <= REMEMBERED_COUNT) return;
-    const [oldest = key] = this.#refusals.keys();
-    this.#refusals.delete(oldest);
   }
+}
+
+function keep<Value>(remembered: Map<string, Value>, key: string, value: Value): void {
+  remembered.set(key, value);
+  if (remembered.size <= REMEMBERED_COUNT) return;
+  const [oldest = key] = remembered.keys();
+  remembered.delete(oldest);
+}
+
+/** Every client retries after this error, in the order of its sequences. */
+function sendAgain(failed: ProduceResult): ProduceResult {
+  const message = "an earlier batch of the producer was refused; send this one again";
+  return { ...failed, error: { code: "NOT_ENOUGH_REPLICAS", message } };
 }
 
 const BY_BROKER = new WeakMap<Ports, RefusedBatches>();

@@ -1,10 +1,12 @@
-/** A new idempotent producer whose first batch is refused, through the codec and a whole broker. */
+/** An idempotent producer whose batch is refused, through the codec and a whole broker. */
 import { beforeAll, expect, it } from "vitest";
 import { ERRORS, type ErrorCode } from "../../../../src/core/model/errors.ts";
 import { makeBatch } from "../../../support/storage.ts";
 import { GuardedBroker } from "../../server/access/guard/guard-fixture.ts";
 
 const TOO_LARGE = { valueBytes: 1_100_000 };
+/** Its error, CORRUPT_MESSAGE, is retriable. */
+const DAMAGED = {};
 let broker: GuardedBroker;
 let lastProducerId = 5_000;
 
@@ -16,6 +18,7 @@ function newProducer() {
   const producer = { baseOffset: 0, producerId: ++lastProducerId, producerEpoch: 0 };
   return async (baseSequence: number, plan: object = {}, user = "root") => {
     const records = makeBatch({ ...producer, baseSequence, ...plan }).bytes;
+    if (plan === DAMAGED) records.fill(1, -1);
     const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
     const request = { transactionalId: null, acks: -1, timeoutMs: 5_000, topicData };
     const { responses } = await broker.kafka(user, "Produce", 7, request as never);
@@ -52,3 +55,20 @@ it.each([[[]], [[0, 1]]])(
     for (const sequence of [...parts, 2]) expect(await send(sequence)).toBe(0);
   },
 );
+
+it("retries the batches that were in flight behind a retriable refusal", async () => {
+  const send = newProducer();
+  await send(0);
+  expect(await send(1, DAMAGED)).toBe(numberOf("CORRUPT_MESSAGE"));
+  for (const sequence of [2, 3]) expect(await send(sequence)).toBe(numberOf("NOT_ENOUGH_REPLICAS"));
+  for (const sequence of [1, 2, 3]) expect(await send(sequence)).toBe(0);
+});
+
+it("learns of the gap if it gives the refused batch up", async () => {
+  const send = newProducer();
+  await send(0);
+  await send(1, DAMAGED);
+  expect(await send(3)).toBe(numberOf("OUT_OF_ORDER_SEQUENCE_NUMBER"));
+  expect(await send(2)).toBe(numberOf("NOT_ENOUGH_REPLICAS"));
+  expect(await send(2)).toBe(numberOf("OUT_OF_ORDER_SEQUENCE_NUMBER"));
+});

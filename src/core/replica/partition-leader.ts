@@ -159,6 +159,24 @@ export class PartitionLeader {
     return this.#maximalIsr;
   }
 
+  /**
+   * The offset up to which `acks=1` is acknowledged: this leader's durable end, or the whole ISR's while
+   * a move of the leadership is planned. A follower that has disconnected still counts, because it may
+   * be the next leader already. Unlike the high watermark, this advances below `min.insync.replicas`.
+   */
+  acksOneOffset(isStopping: boolean): Offset {
+    if (!isStopping && !this.#isStandIn) return this.#durableEndOffset;
+    return Math.max(this.#highWatermark, this.#lowestDurableEnd(this.#maximalIsr));
+  }
+
+  /** Whether a reassignment or a preferred election may replace this leader at any time. */
+  get #isStandIn(): boolean {
+    const { removing, replicas } = this.#state;
+    const preferred = replicas[0] as BrokerId;
+    if (removing.includes(this.#self)) return true;
+    return preferred !== this.#self && this.#maximalIsr.includes(preferred);
+  }
+
   *followers(): IterableIterator<{
     readonly id: BrokerId;
     readonly durableEnd: Offset;
@@ -522,15 +540,22 @@ export class PartitionLeader {
     }
   }
 
-  #maybeRaiseHighWatermark(): boolean {
-    if (this.underMinIsr) return false;
+  #lowestDurableEnd(ids: readonly BrokerId[]): Offset {
     let lowest = this.#durableEndOffset;
-    const { length } = this.#joining;
-    for (const id of length === 0 ? this.#maximalIsr : [...this.#maximalIsr, ...this.#joining]) {
+    for (const id of ids) {
       if (id === this.#self) continue;
       const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;
       if (durableEnd < lowest) lowest = durableEnd;
     }
+    return lowest;
+  }
+
+  #maybeRaiseHighWatermark(): boolean {
+    if (this.underMinIsr) return false;
+    const { length } = this.#joining;
+    const lowest = this.#lowestDurableEnd(
+      length === 0 ? this.#maximalIsr : [...this.#maximalIsr, ...this.#joining],
+    );
     if (lowest <= this.#highWatermark) return false;
     assert(lowest <= this.#logEndOffset, "the high watermark stays within the log");
     this.#highWatermark = lowest;

@@ -61,6 +61,8 @@ import { LogScrubber } from "./scrub/log-scrubber.ts";
 import { storageReporter } from "./storage-reporter.ts";
 import { VoterDiscovery, warnOfListedVoters, withOnlyVoter } from "./voter-discovery.ts";
 
+/** How long a stopping broker waits for its followers to fetch what it acknowledged with acks=1. */
+const DRAIN_MS = 5_000;
 /** How long a stopping Raft leader waits for a successor. */
 const TRANSFER_MS = 500;
 /** How long a stopping voter waits for a broker that is set aside to take its place in the ISRs. */
@@ -547,6 +549,13 @@ export class Lifecycle {
     };
   }
 
+  async #moveLeaders(timeoutMs: number): Promise<boolean> {
+    const { clock } = this.#ports;
+    const startMs = clock.monotonicMs();
+    await this.replicas.drain(startMs + Math.min(DRAIN_MS, timeoutMs / 2));
+    return this.session.requestShutdown(startMs + timeoutMs - clock.monotonicMs());
+  }
+
   /** Without this voter, the ISR changes that let writes resume could wait for the slow one's disk. */
   #awaitStandIns(): Promise<void> {
     const { controlledShutdownMaxMs, nodeId } = this.config;
@@ -582,7 +591,7 @@ export class Lifecycle {
     await this.moves.close();
     let moved = false;
     if (controlled && config.controlledShutdownMaxMs > 0) {
-      moved = await session.requestShutdown(config.controlledShutdownMaxMs);
+      moved = await this.#moveLeaders(config.controlledShutdownMaxMs);
       this.#ports.logger.info(
         moved ? "leaders were moved away" : "stopping without a completed controlled shutdown",
       );

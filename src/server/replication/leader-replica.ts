@@ -43,6 +43,7 @@ export interface LeaderReplicaOptions {
   readonly config: TopicConfig;
   readonly highWatermark: Offset;
   readonly lagTimeMaxMs: number;
+  readonly isStopping: () => boolean;
   /** Called when a follower outside the ISR may have caught up. */
   readonly onIsrDue: (replica: LeaderReplica) => void;
   /** Called when the log refuses an append because the disk is full. */
@@ -69,6 +70,7 @@ export class LeaderReplica implements ReadableReplica {
   readonly #core: PartitionLeader;
   readonly #waits: WriteWaits;
   readonly #cleaned: FollowersCleaned;
+  readonly #isStopping: () => boolean;
   readonly #onIsrDue: (replica: LeaderReplica) => void;
   readonly #onDiskFull: () => void;
   readonly #onDeleted: () => void;
@@ -76,11 +78,13 @@ export class LeaderReplica implements ReadableReplica {
   /** This broker, and the followers that have fetched in this epoch. */
   readonly #matched: Set<BrokerId>;
   readonly #readers = new Set<LeaderListener>();
-  /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for the disk. */
+  /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for `#acksOneOffset`. */
   readonly #replicated = new AckQueue();
   readonly #durable = new AckQueue();
   /** DeleteRecords requests, which wait for the low watermark. */
   readonly #deleting = new AckQueue();
+  /** The end of the last batch with acks=1. */
+  #acksOneEnd: Offset = 0;
   #config: TopicConfig;
   #state: PartitionState;
   #expiry: { readonly timer: Timer; readonly atMs: number } | undefined;
@@ -106,6 +110,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#config = config;
     this.#matched = new Set([options.self]);
     this.#state = state;
+    this.#isStopping = options.isStopping;
     this.#onIsrDue = options.onIsrDue;
     this.#onDiskFull = options.onDiskFull;
     this.#onDeleted = options.onDeleted;
@@ -207,12 +212,11 @@ export class LeaderReplica implements ReadableReplica {
     return baseOffset;
   }
 
-  /**
-   * Settles the waiter when the high watermark (`acks` -1) or the local disk (1) reaches its end.
-   */
+  /** Settles the waiter when the high watermark (`acks` -1) or `#acksOneOffset` (1) reaches its end. */
   wait(acks: -1 | 1, given: AckWaiter): void {
     const waiter = this.tap?.watch(given) ?? given;
-    const reached = acks === 1 ? this.log.durableEndOffset : this.#core.highWatermark;
+    if (acks === 1) this.#acksOneEnd = Math.max(this.#acksOneEnd, waiter.endOffset);
+    const reached = acks === 1 ? this.#acksOneOffset : this.#core.highWatermark;
     if (waiter.endOffset <= reached) {
       waiter.settle(undefined);
       return;
@@ -221,13 +225,29 @@ export class LeaderReplica implements ReadableReplica {
     this.#armExpiry(waiter.deadlineMs);
   }
 
+  /** For a broker that is stopping. Resolves to whether the followers got its acks=1 batches in time. */
+  drain(deadlineMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const settle: AckWaiter["settle"] = (error) => resolve(error !== "REQUEST_TIMED_OUT");
+      this.wait(1, { endOffset: this.#acksOneEnd, deadlineMs, settle });
+    });
+  }
+
+  get #acksOneOffset(): Offset {
+    return this.#core.acksOneOffset(this.#isStopping());
+  }
+
+  #releaseAcksOne(): void {
+    if (this.#durable.size > 0) this.#durable.release(this.#acksOneOffset);
+  }
+
   /** Called when the local durable end offset has advanced. */
   onDurable(): void {
     this.tap?.onReached("durable", this.log.durableEndOffset);
     this.diskMovedMs = this.#ports.clock.monotonicMs();
     this.#waits.onDurable(this.#state.leader, this.log.durableEndOffset, this.diskMovedMs);
-    this.#durable.release(this.log.durableEndOffset);
     if (this.#core.onOwnDurable(this.log.durableEndOffset)) this.#onHighWatermark();
+    this.#releaseAcksOne();
   }
 
   onMetadata(state: PartitionState, config: TopicConfig): void {
@@ -244,6 +264,7 @@ export class LeaderReplica implements ReadableReplica {
     if (!this.#closed) this.#onReplicas(this.#state.replicas, state.replicas);
     this.#state = state;
     if (rose) this.#onHighWatermark();
+    this.#releaseAcksOne();
     this.#onLowWatermark();
     for (const feed of this.#feeds.values()) feed.onLimitChanged();
   }
@@ -302,6 +323,7 @@ export class LeaderReplica implements ReadableReplica {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#waits.onDurable(id, progress.durableEnd, nowMs);
     if (this.#core.onProgress(id, progress, nowMs)) this.#onHighWatermark();
+    this.#releaseAcksOne();
     this.#onLowWatermark();
     if (this.#core.isr.includes(id)) return;
     this.#onIsrDue(this);
@@ -374,6 +396,7 @@ export class LeaderReplica implements ReadableReplica {
 
   onProposalRefused(): void {
     if (!this.#closed && this.#core.onProposalRefused()) this.#onHighWatermark();
+    this.#releaseAcksOne();
   }
 
   onProposalLost(): void {

@@ -51,6 +51,7 @@ export interface ReplicaOwner extends TierOwner {
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
+  readonly isStopping: boolean;
   follow(replica: FollowerReplica): void;
   unfollow(replica: FollowerReplica): void;
   onFollowerDurable(replica: FollowerReplica): void;
@@ -532,6 +533,7 @@ export class ReplicaHost {
       config,
       highWatermark: this.#highWatermark,
       lagTimeMaxMs: this.#owner.lagTimeMaxMs,
+      isStopping: () => this.#owner.isStopping,
       onIsrDue: (replica) => this.#owner.onIsrDue(replica),
       onDiskFull: () => this.#onDiskFull(),
       onDeleted: () => this.#onLogStartRaised(),

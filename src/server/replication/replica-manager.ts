@@ -102,6 +102,7 @@ export class ReplicaManager implements ReplicaOwner {
   readonly logs: Logs;
   readonly tier: RemoteTier;
   readonly lagTimeMaxMs: number;
+  isStopping = false;
   readonly #ports: Ports;
   readonly #options: ReplicaManagerOptions;
   /** The replicas of partitions that have no leader. Heartbeats report them, without a scan of all. */
@@ -273,6 +274,17 @@ export class ReplicaManager implements ReplicaOwner {
     }
     this.#fetchers.onMetadata(image);
     if (this.#isRetentionPostponed && !isBackupRunning(image)) this.#startRetention();
+  }
+
+  /** Before a controlled shutdown, lets the followers fetch what only this broker has acknowledged. */
+  async drain(deadlineMs: number): Promise<void> {
+    this.isStopping = true;
+    const drains = [...this.hosts()].flatMap(({ leader }) => leader?.drain(deadlineMs) ?? []);
+    const partitionsCount = (await Promise.all(drains)).filter((isDrained) => !isDrained).length;
+    if (partitionsCount === 0) return;
+    this.#ports.logger.warn("followers lag, so records with acks=1 may be lost in this shutdown", {
+      partitionsCount,
+    });
   }
 
   async close(): Promise<void> {

@@ -83,6 +83,7 @@ import { leaderWithoutFollowers } from "./replication/leader-without-followers.t
 import { MIRROR_COPIER_SCENARIOS } from "./replication/mirror-copier.ts";
 import { MIRROR_CUT_SCENARIOS } from "./replication/mirror-cuts.ts";
 import { MIRRORED_LOG_SCENARIOS } from "./replication/mirrored-log.ts";
+import { PLANNED_MOVE_SCENARIOS } from "./replication/planned-moves.ts";
 import { readBound } from "./replication/read-bound.ts";
 import { staleIsrProposal } from "./replication/stale-isr-proposal.ts";
 import { wipedEligibleReplica } from "./replication/wiped-eligible-replica.ts";
@@ -128,6 +129,7 @@ export const SCENARIOS: readonly Scenario[] = [
   fallenLeader,
   isolatedLeader,
   leaderWithoutFollowers,
+  ...PLANNED_MOVE_SCENARIOS,
   writeFlood,
   fullUplink,
   isrChangeUnderWay,

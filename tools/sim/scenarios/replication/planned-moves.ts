@@ -1,0 +1,128 @@
+/** A leader change that nothing forces loses no record that was acknowledged with acks=1. */
+import type { BrokerId } from "../../../../src/core/model/ids.ts";
+import { distanceOf } from "../../../../src/simulation/world/network/sim-links.ts";
+import type { Scenario } from "../scenario.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
+import type { Sent } from "../script/scripted-clients.ts";
+
+const [CONTROLLER, A, B, C] = [1, 2, 3, 4];
+const PLACE = { topic: TOPIC, partition: 0 };
+const WRITES_COUNT = 40;
+
+/** The replicas are far from each other, so the controller's news overtakes the leader's records. */
+function separate(script: Script): void {
+  script.setQuality([A, B, C], [A, B, C], distanceOf(200));
+}
+
+/** Writes to the present leader before, during and after `move`. */
+async function expectNoLossIn(script: Script, next: BrokerId, move: () => unknown): Promise<void> {
+  const to = script.leader;
+  const sent: Sent[] = [];
+  for (let index = 0; index < WRITES_COUNT; index++) {
+    if (index === WRITES_COUNT / 2) move();
+    sent.push(script.send(`m${index}`, { to, acks: 1 }));
+    await script.wait(20);
+  }
+  await script.untilLeader(next);
+  const values = await script.everything();
+  const acknowledged = sent.filter(({ outcome }) => outcome === "acknowledged");
+  script.expect("some were acknowledged", acknowledged.length > 0);
+  const lost = acknowledged.map(({ value }) => value).filter((value) => !values.includes(value));
+  script.expectEqual("what was acknowledged is read", lost, []);
+}
+
+async function leaveToStandIn(script: Script): Promise<void> {
+  await script.stop(A);
+  await script.untilLeader(B);
+  script.start(A);
+  await script.untilIsr(A, B, C);
+}
+
+function stop(script: Script, id: BrokerId): void {
+  script.cluster.stop(script.broker(id), 10_000);
+}
+
+const shutdown = scenario(
+  "acks-one-in-a-shutdown",
+  "a leader shuts down under acks=1 writes: its followers get them before one is elected",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    separate(script);
+    await expectNoLossIn(script, B, () => stop(script, A));
+    await script.until("it has stopped", () => script.broker(A).node.incarnation === undefined);
+  },
+);
+
+const preferred = scenario(
+  "acks-one-in-a-preferred-election",
+  "the preferred replica takes over under acks=1 writes: the stand-in had waited for it",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    await leaveToStandIn(script);
+    separate(script);
+    const election = { type: "preferred", partitions: [PLACE] } as const;
+    await expectNoLossIn(script, A, () =>
+      script.clients.call(CONTROLLER, "elect", (api) =>
+        api.controller("elect-leaders", election, 5_000),
+      ),
+    );
+  },
+);
+
+const reassignment = scenario(
+  "acks-one-in-a-reassignment",
+  "a reassignment removes the leader under acks=1 writes: it had waited for the ISR",
+  { ...DEDICATED_CONTROLLER, replicas: [A, B] },
+  async (script) => {
+    separate(script);
+    const partitions = [{ ...PLACE, replicas: [C, B] }];
+    const request = { partitions, allowReplicationFactorChange: true };
+    script.cut([A], [C]);
+    script.clients.call(CONTROLLER, "reassign", (api) =>
+      api.controller("reassign-partitions", request, 5_000),
+    );
+    await script.wait(100);
+    await expectNoLossIn(script, C, () => script.join([A], [C]));
+  },
+);
+
+const belowMinIsr = scenario(
+  "acks-one-of-a-stand-in",
+  "acks=1 needs no min.insync.replicas on a stand-in, and no follower on the preferred leader",
+  { ...DEDICATED_CONTROLLER, minIsr: 3 },
+  async (script) => {
+    const write = (value: string): Promise<string> =>
+      script.answer(script.send(value, { acks: 1, timeoutMs: 9_000 }));
+    script.cut([A], [B, C]);
+    script.expectEqual("alone", await write("m1"), "acknowledged");
+    script.expectEqual("before the ISR shrinks", script.isr, "2,3,4");
+    script.join([A], [B, C]);
+    await leaveToStandIn(script);
+    script.kill(C);
+    script.expectEqual("once the dead follower has left", await write("m2"), "acknowledged");
+    script.expectEqual("the preferred replica has it", script.logEnd(A), 2);
+  },
+);
+
+const laggingFollowers = scenario(
+  "acks-one-with-lagging-followers",
+  "followers that lag delay a shutdown for 5 s at most, and the broker warns of the loss",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    script.setQuality([A], [B, C], { ...distanceOf(1), bytesPerSecond: 2_000 });
+    const sent = script.send("m".repeat(20_000), { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    await script.stop(A);
+    script.expectEqual("warnings", script.said(/acks=1 may be lost/).length, 1);
+    script.expectEqual("the leaders were moved", script.said(/leaders were moved/).length, 1);
+    script.setQuality([A], [B, C], distanceOf(1));
+  },
+);
+
+export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
+  shutdown,
+  preferred,
+  reassignment,
+  belowMinIsr,
+  laggingFollowers,
+];

@@ -29,5 +29,5 @@ export interface Pace {
   onLightBatch(nowMs: number): void;
   hasLightProducer(nowMs: number): boolean;
   /** Begins to measure a turn, and returns a function that gives the steps that it has earned. */
-  measureTurn(work: "appends" | "reads"): () => number;
+  measureTurn(): () => number;
 }

@@ -37,26 +37,20 @@ export const OVERLOAD = {
   },
 
   /**
-   * Bulk appends beside a light producer. Each turn earns one step, or one for each `usualTurnMs` that it
-   * took, so that other work cannot starve them.
+   * Consumers' disk reads, and bulk appends beside a light producer, run in steps. Each turn earns one
+   * step of each, or one for each `usualTurnMs` that it took, so that other work cannot starve them.
    */
-  appends: {
+  steps: {
     /** A burst of more would delay the light producer's commit. */
-    stepBytes: 64 * KIB,
-    /** Far more than a step takes on a slow machine, or each long turn would cause a longer one. */
+    appendBytes: 64 * KIB,
+    /** Reads that start together end together, and checking and sending more would delay replication. */
+    readBytes: 2 * MIB,
+    /** While a light producer is active. Larger reads would take half of the bulk appends' rate. */
+    shortReadBytes: 512 * KIB,
+    /** More than a step takes on a slow machine, or each long turn would cause a longer one. */
     usualTurnMs: 10,
     /** A longer turn earns no more, so that a pause is not followed by a burst. */
     longestTurnMs: 200,
-  },
-
-  /** Consumers' disk reads. They earn their steps as appends do. */
-  reads: {
-    /** Reads that start together end together, and checking and sending more would delay replication. */
-    stepBytes: 2 * MIB,
-    /** The step while a light producer is active. */
-    shortStepBytes: 512 * KIB,
-    usualTurnMs: 16,
-    longestTurnMs: 64,
   },
 
   /** The uncommitted bytes of partitions with the same ISR: the commit rate times a target time. */
@@ -117,26 +111,23 @@ export const OVERLOAD = {
   },
 } as const;
 
-const { appends, light, pools, reads, saturation, turn, waiting, window } = OVERLOAD;
+const { light, pools, saturation, steps, turn, waiting, window } = OVERLOAD;
 
 assert(turn.workMs < turn.urgentMs, "urgent requests must be able to start in a spent turn");
 assert(
   turn.urgentCount >= LIMITS.producerBatchesCount,
   "a producer's in-flight requests must be able to start in one turn",
 );
+assert(turn.workMs < steps.usualTurnMs, "a turn that keeps to its time must earn no extra step");
 assert(
-  turn.workMs < appends.usualTurnMs && turn.workMs < reads.usualTurnMs,
-  "a turn that keeps to its time must earn no extra step",
-);
-assert(
-  appends.usualTurnMs < appends.longestTurnMs && reads.usualTurnMs < reads.longestTurnMs,
+  steps.usualTurnMs < steps.longestTurnMs,
   "a long turn must earn more steps than a usual one",
 );
 assert(
-  light.inFlightBytes < appends.stepBytes && appends.stepBytes < window.leastBytes,
+  light.inFlightBytes < steps.appendBytes && steps.appendBytes < window.leastBytes,
   "a step must be more than a light producer sends, and less than any window admits",
 );
-assert(reads.shortStepBytes < reads.stepBytes, "a light producer must shorten the steps of reads");
+assert(steps.shortReadBytes < steps.readBytes, "a light producer must shorten the steps of reads");
 assert(
   window.leastBytes < window.efficientBytes &&
     window.efficientBytes <= window.firstBytes &&

@@ -22,8 +22,8 @@ export class BulkPace implements Pace {
   }
 
   /** A turn earns one step, and more for its length and its light batches. */
-  measureTurn(work: "appends" | "reads"): () => number {
-    const { longestTurnMs, usualTurnMs } = OVERLOAD[work];
+  measureTurn(): () => number {
+    const { longestTurnMs, usualTurnMs } = OVERLOAD.steps;
     const { mostStepsCount, perStepCount } = OVERLOAD.light;
     const sinceMs = this.#clock.monotonicMs();
     const earlierCount = this.#lightCount;

@@ -14,7 +14,7 @@ import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import { CommitQueue, type Queued } from "./commit-queue.ts";
 import type { ProduceOne } from "./produce-api.ts";
 
-const { stepBytes } = OVERLOAD.appends;
+const stepBytes = OVERLOAD.steps.appendBytes;
 const { reviewMs } = OVERLOAD.waiting;
 
 interface Waiter extends Queued {
@@ -54,7 +54,7 @@ export class CommitGate {
 
   constructor(ports: Ports) {
     this.#ports = ports;
-    this.#earnedSteps = ports.turns.pace.measureTurn("appends");
+    this.#earnedSteps = ports.turns.pace.measureTurn();
     this.#drain = new OncePerTurn(ports, () => this.#startWaiters());
   }
 
@@ -171,7 +171,7 @@ export class CommitGate {
   #startWaiters(): void {
     const earnedBytes = stepBytes * this.#earnedSteps();
     this.#turnBytes = Math.max(stepBytes, this.#turnBytes) - earnedBytes;
-    this.#earnedSteps = this.#ports.turns.pace.measureTurn("appends");
+    this.#earnedSteps = this.#ports.turns.pace.measureTurn();
     for (const queue of this.#holding) {
       if (this.#turnBytes >= stepBytes) break;
       const next = queue.take();

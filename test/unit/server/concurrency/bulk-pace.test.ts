@@ -11,7 +11,7 @@ test.each([
   let nowMs = 500;
   const pace = new BulkPace({ monotonicMs: () => nowMs });
   for (let count = 0; count < 1_000; count++) pace.onLightBatch(nowMs);
-  const earned = pace.measureTurn("appends");
+  const earned = pace.measureTurn();
   nowMs += tookMs;
   for (let count = 0; count < lightCount; count++) pace.onLightBatch(nowMs);
   expect(earned()).toBe(stepsCount);

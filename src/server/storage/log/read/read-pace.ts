@@ -36,8 +36,8 @@ export class ReadPace {
 
   #count(bytes: number): void {
     const { clock, turns } = this.#ports;
-    const { shortStepBytes, stepBytes } = OVERLOAD.reads;
-    const turnBytes = turns.pace.hasLightProducer(clock.monotonicMs()) ? shortStepBytes : stepBytes;
+    const { readBytes, shortReadBytes } = OVERLOAD.steps;
+    const turnBytes = turns.pace.hasLightProducer(clock.monotonicMs()) ? shortReadBytes : readBytes;
     this.#startedBytes += bytes;
     for (; this.#startedBytes >= turnBytes; this.#startedBytes -= turnBytes) {
       this.#last = (this.#last ?? Promise.resolve()).then(() => this.#nextTurn());
@@ -46,7 +46,7 @@ export class ReadPace {
 
   async #nextTurn(): Promise<void> {
     if (this.#earnedCount < 1) {
-      const earnedSteps = this.#ports.turns.pace.measureTurn("reads");
+      const earnedSteps = this.#ports.turns.pace.measureTurn();
       await this.#ports.timers.yield();
       this.#earnedCount += earnedSteps();
     }

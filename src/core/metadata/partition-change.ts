@@ -321,13 +321,15 @@ export function changePartitions(
         unclean = isUncleanAllowed(image, topic.name, options.properties);
         minIsr = configuredMinIsr(image, topic.name);
       }
-      const ranked = options.logEnds?.ranked(topic.id, partition, state);
-      // The setting puts availability first, so it does not wait for a broker that cannot report.
-      const isCompared =
-        unclean &&
-        !logEnds
-          .pending({ topicId: topic.id, partition }, state, isUnfenced)
-          .some((id) => reportsLogEnds(image, id));
+      const at = { topicId: topic.id, partition };
+      const pending = unclean ? logEnds.pending(at, state, isUnfenced) : [];
+      // The setting puts availability first, so it does not wait for a broker that cannot report. Such
+      // a broker ranks above those that have reported an empty log.
+      const isCompared = unclean && !pending.some((id) => reportsLogEnds(image, id));
+      const ranked = [
+        ...logEnds.ranked(topic.id, partition, state),
+        ...(isCompared ? pending : []),
+      ];
       const change = changePartition(
         topic.id,
         partition,

@@ -79,8 +79,9 @@ describe("at level 12, while broker 3 has not reported its log end", () => {
 
   test("the topic setting waits only for a broker that can report", () => {
     const properties = new Map([["unclean.leader.election.enable", "true"]]);
-    const elect = (image: MetadataImage) =>
-      decideReconcile(image, properties, [...image.topics.values()], logEnds);
+    const elect = (image: MetadataImage, ends = logEnds) =>
+      decideReconcile(image, properties, [...image.topics.values()], ends);
+    expect(elect(imageWith(12), logEndsOf({ 2: [5, 0] }))).toMatchObject([{ leader: 3 }]);
     expect(elect(imageWith(12))).toMatchObject([{ leader: 2, unclean: true }]);
     expect(elect(imageWith(13))).toEqual([]);
   });

@@ -9,9 +9,8 @@
  * - The high watermark never decreases within the epoch (P5). It advances only while the committed
  *   ISR has `min.insync.replicas` members, and never past the durable end of a maximal ISR member.
  * - A follower's progress is what it has fsynced in this epoch, never what it has only received.
- * - A follower joins the ISR once it has every record below the high watermark. Under steady writes
- *   a follower with a slower disk would never get there, so the high watermark briefly waits for a
- *   follower that is close.
+ * - A follower joins the ISR once it has every record that all members have. Under steady writes a
+ *   follower with a slower disk would never get there, so one that is close briefly counts as a member.
  */
 
 import { assert } from "../base/assert.ts";
@@ -97,6 +96,11 @@ export class PartitionLeader {
   #logEndOffset: Offset;
   #durableEndOffset: Offset;
   #highWatermark: Offset;
+  /**
+   * The log end that a follower needs to join the ISR. It starts at the epoch's start, and follows the
+   * members also below `min.insync.replicas`, where acks=1 writes go on above the high watermark.
+   */
+  #joinOffset: Offset;
   #inFlight: readonly BrokerId[] | undefined;
   #leaving: readonly Leaving[] = [];
   /** Members of proposals whose responses were lost. They count until newer metadata arrives. */
@@ -124,6 +128,7 @@ export class PartitionLeader {
     this.#logEndOffset = options.logEndOffset;
     this.#durableEndOffset = options.durableEndOffset;
     this.#highWatermark = options.highWatermark;
+    this.#joinOffset = options.logEndOffset;
     this.#updateMaximalIsr();
     this.#syncFollowers(options.nowMs);
     this.#maybeRaiseHighWatermark();
@@ -161,12 +166,16 @@ export class PartitionLeader {
 
   /**
    * The offset up to which `acks=1` is acknowledged: this leader's durable end, or the whole ISR's while
-   * a move of the leadership is planned. A follower that has disconnected still counts, because it may
-   * be the next leader already. Unlike the high watermark, this advances below `min.insync.replicas`.
+   * a move of the leadership is planned. A follower that has just disconnected still counts, because it
+   * may be the next leader already. One that has failed does not, because without a controller it stays in the ISR.
    */
-  acksOneOffset(isStopping: boolean): Offset {
+  acksOneOffset(isStopping: boolean, nowMs: number): Offset {
     if (!isStopping && !this.#isStandIn) return this.#durableEndOffset;
-    return Math.max(this.#highWatermark, this.#lowestDurableEnd(this.#maximalIsr));
+    const working = this.#awaited.filter((id) => {
+      const follower = this.#followers.get(id);
+      return follower !== undefined && this.#faultOf(follower, nowMs) === undefined;
+    });
+    return Math.max(this.#highWatermark, this.#lowestDurableEnd(working));
   }
 
   /** Whether a reassignment or a preferred election may replace this leader at any time. */
@@ -174,7 +183,12 @@ export class PartitionLeader {
     const { removing, replicas } = this.#state;
     const preferred = replicas[0] as BrokerId;
     if (removing.includes(this.#self)) return true;
-    return preferred !== this.#self && this.#maximalIsr.includes(preferred);
+    return preferred !== this.#self && this.#awaited.includes(preferred);
+  }
+
+  /** The maximal ISR, and the followers that are about to join it. */
+  get #awaited(): readonly BrokerId[] {
+    return this.#joining.length === 0 ? this.#maximalIsr : [...this.#maximalIsr, ...this.#joining];
   }
 
   *followers(): IterableIterator<{
@@ -334,10 +348,9 @@ export class PartitionLeader {
    * returns a broker's current epoch if it is eligible for an ISR (registered, unfenced, not
    * shutting down).
    *
-   * A follower joins (P8) when its current incarnation has an open stream, it is durable up to the
-   * high watermark and to the start of this epoch, and it has deleted the records that the leader
-   * has deleted. It must also have a directory: without one its storage has failed and its reports
-   * are stale.
+   * A follower joins (P8) when its current incarnation has an open stream, it is durable up to
+   * `#joinOffset`, and it has deleted the records that the leader has deleted. It must also have a
+   * directory: without one its storage has failed and its reports are stale.
    *
    * A follower leaves when its stream has been broken for `brokenStreamMs`, it has lost its tail, or
    * it is not eligible. Followers that have lagged for `replica.lag.time.max.ms`, or are set aside
@@ -499,8 +512,7 @@ export class PartitionLeader {
       follower.brokenSinceMs === undefined &&
       !follower.lostTail &&
       follower.brokerEpoch === brokerEpoch &&
-      follower.durableEnd >= this.#highWatermark &&
-      follower.durableEnd >= this.#epochStartOffset &&
+      follower.durableEnd >= this.#joinOffset &&
       follower.logStartOffset >= this.#logStartOffset
     );
   }
@@ -551,11 +563,9 @@ export class PartitionLeader {
   }
 
   #maybeRaiseHighWatermark(): boolean {
+    const lowest = this.#lowestDurableEnd(this.#awaited);
+    if (lowest > this.#joinOffset) this.#joinOffset = lowest;
     if (this.underMinIsr) return false;
-    const { length } = this.#joining;
-    const lowest = this.#lowestDurableEnd(
-      length === 0 ? this.#maximalIsr : [...this.#maximalIsr, ...this.#joining],
-    );
     if (lowest <= this.#highWatermark) return false;
     assert(lowest <= this.#logEndOffset, "the high watermark stays within the log");
     this.#highWatermark = lowest;

@@ -234,10 +234,11 @@ export class LeaderReplica implements ReadableReplica {
   }
 
   get #acksOneOffset(): Offset {
-    return this.#core.acksOneOffset(this.#isStopping());
+    return this.#core.acksOneOffset(this.#isStopping(), this.#ports.clock.monotonicMs());
   }
 
-  #releaseAcksOne(): void {
+  /** Time alone can raise the offset, so this is also called periodically. */
+  releaseAcksOne(): void {
     if (this.#durable.size > 0) this.#durable.release(this.#acksOneOffset);
   }
 
@@ -247,7 +248,7 @@ export class LeaderReplica implements ReadableReplica {
     this.diskMovedMs = this.#ports.clock.monotonicMs();
     this.#waits.onDurable(this.#state.leader, this.log.durableEndOffset, this.diskMovedMs);
     if (this.#core.onOwnDurable(this.log.durableEndOffset)) this.#onHighWatermark();
-    this.#releaseAcksOne();
+    this.releaseAcksOne();
   }
 
   onMetadata(state: PartitionState, config: TopicConfig): void {
@@ -264,7 +265,7 @@ export class LeaderReplica implements ReadableReplica {
     if (!this.#closed) this.#onReplicas(this.#state.replicas, state.replicas);
     this.#state = state;
     if (rose) this.#onHighWatermark();
-    this.#releaseAcksOne();
+    this.releaseAcksOne();
     this.#onLowWatermark();
     for (const feed of this.#feeds.values()) feed.onLimitChanged();
   }
@@ -323,7 +324,7 @@ export class LeaderReplica implements ReadableReplica {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#waits.onDurable(id, progress.durableEnd, nowMs);
     if (this.#core.onProgress(id, progress, nowMs)) this.#onHighWatermark();
-    this.#releaseAcksOne();
+    this.releaseAcksOne();
     this.#onLowWatermark();
     if (this.#core.isr.includes(id)) return;
     this.#onIsrDue(this);
@@ -396,7 +397,7 @@ export class LeaderReplica implements ReadableReplica {
 
   onProposalRefused(): void {
     if (!this.#closed && this.#core.onProposalRefused()) this.#onHighWatermark();
-    this.#releaseAcksOne();
+    this.releaseAcksOne();
   }
 
   onProposalLost(): void {

@@ -589,6 +589,7 @@ export class ReplicaManager implements ReplicaOwner {
     const checksAll = nowMs <= this.#checked.untilMs;
     for (const { leader, assignment } of this.hosts()) {
       if (leader === undefined || assignment.state.replicas.length === 1) continue;
+      leader.releaseAcksOne();
       if (checksAll || !leader.isComplete) this.#proposals.check(leader);
     }
   }

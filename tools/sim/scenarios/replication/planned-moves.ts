@@ -99,8 +99,38 @@ const belowMinIsr = scenario(
     script.join([A], [B, C]);
     await leaveToStandIn(script);
     script.kill(C);
-    script.expectEqual("once the dead follower has left", await write("m2"), "acknowledged");
+    script.expectEqual("without the dead follower", await write("m2"), "acknowledged");
     script.expectEqual("the preferred replica has it", script.logEnd(A), 2);
+  },
+);
+
+const backlog = scenario(
+  "acks-one-backlog-below-min-isr",
+  "acks=1 writes go on above a frozen high watermark: a follower needs them to join the ISR",
+  { ...DEDICATED_CONTROLLER, replicas: [A, B] },
+  async (script) => {
+    await script.stop(A);
+    await script.untilLeader(B);
+    const sent = script.send("m1", { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    script.start(A);
+    await script.untilFetching(A);
+    script.broker(A).node.disk.hang(1_500);
+    await script.wait(1_000);
+    script.expectEqual("it lacks the record and stays out", script.isr, `${B}`);
+    await script.untilIsr(A, B);
+  },
+);
+
+const withoutController = scenario(
+  "acks-one-without-a-controller",
+  "a stand-in's followers die with the controller: acks=1 goes on although the ISR cannot shrink",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    await leaveToStandIn(script);
+    script.kill(CONTROLLER, A, C);
+    const sent = script.send("m1", { to: B, acks: 1, timeoutMs: 9_000 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
   },
 );
 
@@ -124,5 +154,7 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   preferred,
   reassignment,
   belowMinIsr,
+  backlog,
+  withoutController,
   laggingFollowers,
 ];

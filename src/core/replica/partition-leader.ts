@@ -304,7 +304,7 @@ export class PartitionLeader {
     if (follower.durableEnd >= follower.sampleEnd) {
       follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.sampleMs);
       follower.lostTail = false;
-      const isClose = nowMs - follower.sampleMs <= follower.joiningMs;
+      const isClose = nowMs - follower.sampleMs <= this.#joiningMsOf(follower);
       if (isClose && follower.admissible) this.#awaitJoining(id, follower, nowMs);
       this.#sample(follower, nowMs);
     }
@@ -339,6 +339,10 @@ export class PartitionLeader {
     this.#minIsr = minIsr;
     this.#updateMaximalIsr();
     this.#syncFollowers(nowMs);
+    for (const follower of this.#followers.values()) {
+      const latestMs = nowMs + this.#joiningMsOf(follower);
+      follower.joiningUntilMs = Math.min(follower.joiningUntilMs, latestMs);
+    }
     return this.#maybeRaiseHighWatermark();
   }
 
@@ -517,11 +521,16 @@ export class PartitionLeader {
     );
   }
 
+  /** Below `min.insync.replicas` no commit can be delayed, so any follower that is not lagging is close. */
+  #joiningMsOf({ joiningMs }: Follower): number {
+    return this.underMinIsr ? Math.max(joiningMs, this.#lagTimeMaxMs) : joiningMs;
+  }
+
   #awaitJoining(id: BrokerId, follower: Follower, nowMs: number): void {
     if (this.#maximalIsr.includes(id) || nowMs < follower.joiningUntilMs + JOINING_PAUSE_MS) return;
     const { directories, replicas } = this.#state;
     if (directories[replicas.indexOf(id)] === "") return;
-    follower.joiningUntilMs = nowMs + follower.joiningMs;
+    follower.joiningUntilMs = nowMs + this.#joiningMsOf(follower);
     this.#joining = [...this.#joining, id];
   }
 

@@ -265,6 +265,10 @@ export class LeaderReplica implements ReadableReplica {
     if (!this.#closed) this.#onReplicas(this.#state.replicas, state.replicas);
     this.#state = state;
     if (rose) this.#onHighWatermark();
+    // A wait that began below min.insync.replicas may end sooner now.
+    this.#joining?.cancel();
+    this.#joining = undefined;
+    if (!this.#closed) this.#armJoining();
     this.releaseAcksOne();
     this.#onLowWatermark();
     for (const feed of this.#feeds.values()) feed.onLimitChanged();

@@ -212,6 +212,14 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "needed-follower-must-be-close",
+    file: "src/core/replica/partition-leader.ts",
+    find: "Math.max(joiningMs, this.#lagTimeMaxMs)",
+    replace: "joiningMs",
+    scenario: "acks-one-ahead-of-a-follower",
+    seeds: "cluster",
+  },
+  {
     name: "followers-not-waited-for",
     file: "src/core/replica/partition-leader.ts",
     find: "const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;",

@@ -380,3 +380,16 @@ describe("a follower that is set aside and 500 ms behind steady writes", () => {
     expect(proposed.includes(2)).toBe(joins);
   });
 });
+
+it("waits long for a joining follower only while the ISR is too small to commit", () => {
+  const leader = leaderOf({ state: stateOf({ isr: [1] }) });
+  leader.onStreamStarted(3, { brokerEpoch: 30, fetchOffset: 0 }, 0);
+  leader.proposeIsr(0, allEligible);
+  leader.onAppend(200, 0);
+  leader.onOwnDurable(200);
+  leader.onProgress(3, { durableEnd: 100, logStartOffset: 0 }, 5_000);
+  expect(leader.joiningUntilMs).toBe(5_000 + LAG_MS);
+  expect(leader.proposeIsr(5_000, allEligible)).toBeUndefined();
+  leader.onMetadata(stateOf({ isr: [1, 2], partitionEpoch: 11 }), 2, 6_000);
+  expect(leader.joiningUntilMs).toBe(6_200);
+});

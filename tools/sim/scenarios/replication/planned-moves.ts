@@ -122,6 +122,23 @@ const backlog = scenario(
   },
 );
 
+const distantJoiner = scenario(
+  "acks-one-ahead-of-a-follower",
+  "steady acks=1 writes stay ahead of a follower on a thin link: it joins an ISR that needs it",
+  { ...DEDICATED_CONTROLLER, replicas: [A, B] },
+  async (script) => {
+    await script.stop(B);
+    script.setQuality([A], [B], { ...distanceOf(1), bytesPerSecond: 100_000 });
+    const producer = script.clients.producer();
+    for (let index = 0; script.isr !== `${A},${B}`; index++) {
+      script.expect("the follower joins within 4 s", index < 50);
+      if (index === 10) script.start(B);
+      script.send(String(index).padEnd(10_000), { acks: 1, producer, key: "k" });
+      await script.wait(100);
+    }
+  },
+);
+
 const withoutController = scenario(
   "acks-one-without-a-controller",
   "a stand-in's followers die with the controller: acks=1 goes on although the ISR cannot shrink",
@@ -155,6 +172,7 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   reassignment,
   belowMinIsr,
   backlog,
+  distantJoiner,
   withoutController,
   laggingFollowers,
 ];

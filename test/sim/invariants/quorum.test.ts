@@ -372,6 +372,13 @@ test("R14: a node outside its voter set that asks for votes, or leads", async ()
   };
   expect(await play(removedVoter, asks([1, 2]))).toMatch(/^R14/);
   expect(await play(removedVoter, asks([1, 2, 3]))).toBeUndefined();
+  const asksAfterRemoval = (commitIndex: number) => async (fixture: Fixture) => {
+    await fixture.entries(3, [config(1, 1, VOTERS), config(2, 1, [1, 2].map(raftNode))]);
+    await fixture.status(3, { role: "follower", term: 1, commitIndex });
+    await fixture.send(3, ask(3, 1, 2));
+  };
+  expect(await play(removedVoter, asksAfterRemoval(2))).toMatch(/^R14/);
+  expect(await play(removedVoter, asksAfterRemoval(1))).toBeUndefined();
   const leads = (commitIndex: number) => async (fixture: Fixture) => {
     const voters = [1, 2].map(raftNode);
     await fixture.entries(3, [config(1, 1, VOTERS), config(2, 1, voters)]);

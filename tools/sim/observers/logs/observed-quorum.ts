@@ -103,9 +103,15 @@ export class ObservedRaftLog {
 
   /** The newest voter set that its log has; undefined if it has none. */
   get voters(): readonly RaftNode[] | undefined {
+    return this.votersAt(Number.POSITIVE_INFINITY);
+  }
+
+  /** The newest set up to `index`, or else the snapshot's. */
+  votersAt(index: LogIndex): readonly RaftNode[] | undefined {
     let newest: StoredEntry | undefined;
     for (const entry of this.entries.values()) {
-      if (entry.kind === "config" && entry.index > (newest?.index ?? 0)) newest = entry;
+      if (entry.kind !== "config" || entry.index > index) continue;
+      if (entry.index > (newest?.index ?? 0)) newest = entry;
     }
     const snapshot = this.snapshot();
     if (newest === undefined || newest.index <= (snapshot?.index ?? 0)) return snapshot?.voters;

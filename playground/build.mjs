@@ -27,6 +27,18 @@ const DESCRIPTIONS = [
   [/core.model.errors\.ts$/, /(?<=(?:true|false),\s+"[A-Z_]+",\s+")[^"\\]+(?=")/g],
 ];
 
+/**
+ * Generated codecs that the page never calls. The SDK's decoders read no requests, the broker's read no
+ * responses, and nothing sends the messages of mirrors, backups or security.
+ */
+const UNUSED_CODECS = [
+  [
+    /gen.ottla\.js$/,
+    /^( +)(?:\w+Request\.decode|\w*(?:Mirror|Backup|Restore|Acl|Scram|Quota)\w*\.(?:en|de)code) = function[\s\S]*?^\1\};$/gm,
+  ],
+  [/gen.ottla\.codecs\.js$/, /(?<!(?:Request|Calls)\.encode), decode: .+(?= \},$)/gm],
+];
+
 /** The page has no second cluster, object store or repair. The functions that these files export throw. */
 const UNREACHABLE =
   /(?:decide.(?:mirrors|mirror-cuts|restore|repair.decide-repair)|admin.(?:mirror|restore)-batches|groups.mirror-group|rejoin.rejoin|sweep.sweep|upload.partition-uploader|read.remote-partition|backup.(?:verify|make-point|standby-cut))\.ts$/;
@@ -59,6 +71,16 @@ const worker = await build({
         onLoad({ filter: UNREACHABLE }, ({ path }) => ({
           contents: refusals(readFileSync(path, "utf8")),
         })),
+    },
+    {
+      name: "without-unused-codecs",
+      setup({ onLoad }) {
+        for (const [filter, codec] of UNUSED_CODECS) {
+          onLoad({ filter }, ({ path }) => ({
+            contents: readFileSync(path, "utf8").replace(codec, ""),
+          }));
+        }
+      },
     },
     {
       name: "without-descriptions",

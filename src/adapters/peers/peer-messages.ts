@@ -164,12 +164,13 @@ const NO_STAMP: ClockStamp = { wallMs: undefined, sentMs: undefined, echoMs: und
 ({}) satisfies Record<Exclude<keyof BrokerLabels, keyof In.Heartbeat>, never>;
 
 function heartbeatOf(heartbeat: In.Heartbeat): Heartbeat {
-  const { logEnds, machine, peers, roundTripMs, setAside, wallMs } = heartbeat;
+  const { intervalMs, logEnds, machine, peers, roundTripMs, setAside, wallMs } = heartbeat;
   return {
     type: "heartbeat",
     ...heartbeat,
     ...(wallMs === 0 && NO_STAMP),
     machine: machine || undefined,
+    intervalMs: intervalMs || undefined,
     roundTripMs: roundTripMs || undefined,
     logEnds: logEnds.length > 0 ? logEnds : undefined,
     peers: peers as PeerReport | undefined,

@@ -46,6 +46,8 @@ export interface Heartbeat extends ClockStamp, BrokerLabels {
   readonly profile?: NodeProfile | undefined;
   /** The shortest recent round trip to this voter. Absent from brokers of 0.5.0 and earlier. */
   readonly roundTripMs?: number | undefined;
+  /** The broker's own `broker.heartbeat.interval.ms`. Absent from brokers of 0.5.0 and earlier. */
+  readonly intervalMs?: number | undefined;
   /** The last list that an active controller sent, for its successor. */
   readonly setAside?: readonly SetAsideBroker[] | undefined;
 }

@@ -25,6 +25,7 @@ export const HEARTBEAT: is.Shape<Heartbeat> = is.object({
   wallMs: is.optional(is.integer(0)),
   sentMs: is.optional(is.integer(0)),
   echoMs: is.optional(is.integer(0)),
+  intervalMs: is.optional(is.integer(0)),
   roundTripMs: is.optional(is.integer(0)),
   disk: is.optional(
     is.object({ pendingMs: is.integer(0), stuck: is.name, slowestMs: is.optional(is.integer(0)) }),

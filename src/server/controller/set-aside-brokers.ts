@@ -76,9 +76,10 @@ export class SetAsideBrokers {
 
   #live(nowMs: number): ReadonlyMap<BrokerId, LiveBroker> {
     const { active, config, heartbeats, liveness } = this.#options;
-    const sinceMs = nowMs - SLOW.verdicts.missedHeartbeatsCount * config.heartbeatIntervalMs;
     const live = new Map<BrokerId, LiveBroker>();
-    for (const { brokerId, incarnationId, peers: report } of heartbeats()) {
+    for (const { brokerId, incarnationId, intervalMs, peers: report } of heartbeats()) {
+      const gapMs = intervalMs ?? config.heartbeatIntervalMs;
+      const sinceMs = nowMs - SLOW.verdicts.missedHeartbeatsCount * gapMs;
       const broker = active.image.brokers.get(brokerId);
       if (report === undefined || broker?.incarnationId !== incarnationId) continue;
       if (broker.fenced || !liveness.isHeardSince(brokerId, incarnationId, sinceMs)) continue;

@@ -299,6 +299,7 @@ export class ControllerSession {
       incarnationId,
       brokerEpoch: this.#brokerEpoch,
       wantShutdown: this.#wantShutdown,
+      intervalMs: this.#options.heartbeatIntervalMs,
       ...condition(),
     };
   }

@@ -98,4 +98,12 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     scenario: "cut-off-broker-is-not-ready",
     seeds: "cluster",
   },
+  {
+    name: "controller-expects-its-own-heartbeat-interval",
+    file: "src/server/controller/set-aside-brokers.ts",
+    find: "intervalMs ?? config.heartbeatIntervalMs",
+    replace: "config.heartbeatIntervalMs",
+    scenario: "rare-heartbeats-are-no-silence",
+    seeds: "cluster",
+  },
 ];

@@ -58,6 +58,22 @@ const slowLeader = scenario(
   },
 );
 
+const rareHeartbeats = scenario(
+  "rare-heartbeats-are-no-silence",
+  "a slow broker sends far fewer heartbeats than the controller would: it still returns when well",
+  {
+    ...DEDICATED_CONTROLLER,
+    overrides: BALANCING,
+    overridesOf: { 1: { heartbeatIntervalMs: 80 }, [A]: { heartbeatIntervalMs: 500 } },
+  },
+  async (script) => {
+    const heal = beginLasting(script.cluster, { kind: "slow-disk", on: A, syncMs: 100 });
+    await expectSetAside(script, A);
+    heal();
+    await script.untilLeader(A, 40_000);
+  },
+);
+
 const pausingController = scenario(
   "pausing-controller-is-set-aside",
   "the controller, which also leads, pauses for 400 ms every 1.5 s: it sets itself aside",
@@ -192,6 +208,7 @@ const readiness = scenario(
 
 export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   slowLeader,
+  rareHeartbeats,
   pausingController,
   fencedAgainAndAgain,
   unreachableLeader,

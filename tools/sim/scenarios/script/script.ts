@@ -43,6 +43,8 @@ export interface ScriptShape {
   readonly snapshotBytes?: number;
   /** What the brokers are to do otherwise than by default, e.g. a retention check each second. */
   readonly overrides?: Partial<BrokerConfig>;
+  /** The same for single brokers. */
+  readonly overridesOf?: Readonly<Record<number, Partial<BrokerConfig>>>;
   /** Broker properties by Kafka's keys, for what `overrides` has no field for. */
   readonly properties?: Readonly<Record<string, string>>;
   /** Each broker's `broker.machine`. Default: a machine of its own. */
@@ -107,6 +109,7 @@ export class Script {
           autoLeaderRebalanceEnable: false,
           ...(shape.machineOf && { machine: shape.machineOf(config.nodeId) }),
           ...shape.overrides,
+          ...shape.overridesOf?.[config.nodeId],
         }),
     });
     const invariants = allInvariants(this.cluster);

@@ -41,3 +41,15 @@ test.each<[string, Partial<Script>]>([
 ])("a quarantine excuses nothing if %s", async (_, change) => {
   expect(await isBeyond({ ...TWO_COPIES_GONE, ...change })).toBe(false);
 });
+
+test("the last node with metadata in a list of voters keeps its disk", async () => {
+  const fixture = new Fixture(() => ({}));
+  const { cluster } = fixture;
+  const lossBudget = new LossBudget({ cluster, minIsr: 2, whole: () => false });
+  await fixture.start();
+  await fixture.cluster3(partitionState({}));
+  lossBudget.lose(cluster.broker(2));
+  expect(lossBudget.isLastListed(cluster.broker(1))).toBe(false);
+  lossBudget.lose(cluster.broker(3));
+  expect(lossBudget.isLastListed(cluster.broker(1))).toBe(true);
+});

@@ -31,7 +31,7 @@ const wipeSome = defineFault({
     let hit = false;
     for (const [index, each] of on.entries()) {
       const broker = stage.resolve(each);
-      if (broker === undefined) continue;
+      if (broker === undefined || lossBudget.isLastListed(broker)) continue;
       const isVoter = voterIds.includes(broker.id);
       if (isVoter && votersLeft <= 0) continue;
       if (isVoter) votersLeft--;

@@ -13,6 +13,7 @@
  * said so.
  */
 import { type PartitionIndex, partitionKey } from "../../../src/core/model/ids.ts";
+import { idsUpTo } from "../../../src/simulation/cluster/broker-settings.ts";
 import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
 import type { LogLine } from "../../../src/simulation/world/sim-node.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -99,6 +100,18 @@ export class LossBudget {
     if (this.#lost.size > 0) return false;
     for (const other of this.#damaged) if (other !== broker) return false;
     return this.#heldWithout(broker);
+  }
+
+  /**
+   * Whether it is the last node with metadata in some node's `controller.quorum.voters`. The nodes of
+   * a list that are all empty found a second cluster, unless the first one reaches them in time.
+   */
+  isLastListed(broker: SimBroker): boolean {
+    const { listedVoters, votersCount } = this.#cluster.shape;
+    const lists = [idsUpTo(votersCount), ...(listedVoters?.values() ?? [])];
+    const hasMetadata = (id: number): boolean =>
+      id !== broker.id && this.isWhole(this.#cluster.broker(id));
+    return lists.some((ids) => !ids.some(hasMetadata));
   }
 
   /** Whether some of what lies on its disk may rot unseen: then nobody else's may, ever. */

@@ -307,6 +307,22 @@ describe("a leader and its followers", () => {
     },
   );
 
+  test("the long wait for a joining follower ends once the ISR can commit without it", async () => {
+    await cluster.begin(image([partition({ isr: [1], directories: ["directory", "", ""] })]));
+    cluster.log(3).autoSync = false;
+    cluster.append(1, "a");
+    await cluster.until(() => cluster.log(2).durableEndOffset === 1);
+    cluster.publish(image([partition({ isr: [1], partitionEpoch: 2 })]));
+    cluster.append(1, "b");
+    await cluster.run(20);
+    cluster.log(3).sync(1);
+    await cluster.run(5);
+    cluster.publish(image([partition({ isr: [1, 2], partitionEpoch: 3 })]));
+    await cluster.run(100);
+    expect(cluster.leader(1)?.highWatermark).toBe(1);
+    await cluster.until(() => cluster.leader(1)?.highWatermark === 2, 120);
+  });
+
   // The network may bring what a stream carried after the follower has given it up for another.
   test("of a follower's streams the one that was opened last counts, whichever speaks first", async () => {
     const now = image([partition()]);

@@ -40,7 +40,12 @@ async function start(processes: string, health = /^ok\n$/): Promise<void> {
   supervisor.stdout?.on("data", (chunk: Buffer) => {
     log += chunk.toString();
   });
-  await expect.poll(() => get("/health/caught-up"), PATIENT).toMatch(health);
+  // If nothing listens, the failure shows why the command refused to start.
+  let stderr = "";
+  supervisor.stderr?.on("data", (chunk: Buffer) => {
+    stderr += chunk.toString();
+  });
+  await expect.poll(() => get("/health/caught-up").catch(() => stderr), PATIENT).toMatch(health);
 }
 
 const stored = async () => (await readStoredBrokers([directory])).brokerIds;

@@ -393,12 +393,15 @@ export class ControllerSession {
     // deposed controller may have refused a registration that its successor then committed. In both
     // cases the broker registers again.
     if (!active.status.registered) this.#isRegistered = false;
-    if (!this.#isRegistered) {
-      if (this.#registering || (isStarting && !this.#clockCheck.passes())) return;
-      this.#register().catch((error: unknown) => this.#fatal(error));
+    // A stopping broker never registers, because that would undo its decommission. Without a
+    // registration, it has no leaderships to hand over.
+    if (this.#wantShutdown) {
+      if (active.status.mayShutDown || !active.status.registered) this.#onMayShutDown?.();
       return;
     }
-    if (active.status.mayShutDown) this.#onMayShutDown?.();
+    if (this.#isRegistered || this.#registering) return;
+    if (isStarting && !this.#clockCheck.passes()) return;
+    this.#register().catch((error: unknown) => this.#fatal(error));
   }
 
   #wakeWaiters(): void {

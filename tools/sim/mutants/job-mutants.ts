@@ -21,6 +21,14 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "stopping-broker-registers-again",
+    file: "src/server/quorum/controller-session.ts",
+    find: "if (this.#wantShutdown) {",
+    replace: "if (this.#wantShutdown && this.#isRegistered) {",
+    scenario: "decommissioned-broker-stops-slowly",
+    seeds: "cluster",
+  },
+  {
     name: "repair-counts-brokers-instead-of-machines",
     file: "src/core/metadata/decide/repair/outage.ts",
     find: "topology.machinesCountOf(down)",

@@ -253,7 +253,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = [
   {
     name: "registers-with-an-unconfirmed-clock",
     file: "src/server/quorum/controller-session.ts",
-    find: "(isStarting && !this.#clockCheck.passes())",
+    find: "isStarting && !this.#clockCheck.passes()",
     replace: "false",
     scenario: "wrong-clock-at-start",
     seeds: "cluster",

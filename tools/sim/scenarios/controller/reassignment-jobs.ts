@@ -82,4 +82,24 @@ const decommissionFailover = scenario(
   },
 );
 
-export const JOB_SCENARIOS = [rebalanceFailover, decommissionFailover];
+const slowStop = scenario(
+  "decommissioned-broker-stops-slowly",
+  "a broker that is unregistered before its process has ended does not register again",
+  SHAPE,
+  async (script) => {
+    await begin(script, () => planDecommission(layoutOf(script.image), FULL, false));
+    await untilState(script, "drained");
+    const broker = script.broker(FULL);
+    script.cluster.stop(broker, 10_000);
+    await script.untilSent(
+      "the broker asks to be fenced",
+      ({ message }) => (message as { readonly wantFence?: boolean }).wantFence === true,
+    );
+    broker.node.disk.hang(1_500);
+    await untilState(script, "completed");
+    await script.wait(3_000);
+    script.expect("the broker stays unregistered", !script.image.brokers.has(FULL));
+  },
+);
+
+export const JOB_SCENARIOS = [rebalanceFailover, decommissionFailover, slowStop];

@@ -61,6 +61,10 @@ export class Contacts {
       this.#onAnswer(contact);
     };
     const failed = (error: unknown): void => this.#onFailure(contact, error);
+    // A broker that has answered something else during a wait is slow, but still connected.
+    const timedOut = (answersBefore: number, error: unknown): void => {
+      if (answersCount === answersBefore) failed(error);
+    };
     const watched = <Response>(events: StreamEvents<Response>): StreamEvents<Response> => ({
       onMessage: (response) => {
         answered();
@@ -77,9 +81,9 @@ export class Contacts {
         const response = connection.call(name, request, options);
         const before = answersCount;
         response.then(answered, (error: unknown) => {
-          // A broker that has answered something else meanwhile is slow, but still connected.
           const isLate = error instanceof OttlaError && error.code === "REQUEST_TIMED_OUT";
-          if (!isLate || answersCount === before) failed(error);
+          if (isLate) timedOut(before, error);
+          else failed(error);
         });
         return response;
       },
@@ -89,8 +93,9 @@ export class Contacts {
       openShare: (events) => connection.openShare(watched(events)),
       ready: (timeoutMs) => {
         const ready = connection.ready(timeoutMs);
+        const before = answersCount;
         // Success is no answer, because the connection to a frozen broker stays open.
-        ready.catch(failed);
+        ready.catch((error: unknown) => timedOut(before, error));
         return ready;
       },
       mayBeQueued: () => connection.mayBeQueued?.() === true,

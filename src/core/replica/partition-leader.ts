@@ -9,8 +9,9 @@
  * - The high watermark never decreases within the epoch (P5). It advances only while the committed
  *   ISR has `min.insync.replicas` members, and never past the durable end of a maximal ISR member.
  * - A follower's progress is what it has fsynced in this epoch, never what it has only received.
- * - A follower joins the ISR once it has every record that all members have. Under steady writes a
- *   follower with a slower disk would never get there, so one that is close briefly counts as a member.
+ * - A follower joins the ISR once it has every record that all members have or that was acknowledged.
+ *   Under steady writes a follower with a slower disk would never get there, so acknowledgements wait
+ *   briefly for one that is close.
  */
 
 import { assert } from "../base/assert.ts";
@@ -97,10 +98,12 @@ export class PartitionLeader {
   #durableEndOffset: Offset;
   #highWatermark: Offset;
   /**
-   * The log end that a follower needs to join the ISR. It starts at the epoch's start, and follows the
-   * members also below `min.insync.replicas`, where acks=1 writes go on above the high watermark.
+   * The log end that all members have, and at least the epoch's start. Unlike the high watermark, it
+   * advances below `min.insync.replicas`.
    */
-  #joinOffset: Offset;
+  #membersEnd: Offset;
+  /** The end of the records that this leader has acknowledged with acks=1. */
+  #acknowledgedEnd: Offset = 0;
   #inFlight: readonly BrokerId[] | undefined;
   #leaving: readonly Leaving[] = [];
   /** Members of proposals whose responses were lost. They count until newer metadata arrives. */
@@ -128,7 +131,7 @@ export class PartitionLeader {
     this.#logEndOffset = options.logEndOffset;
     this.#durableEndOffset = options.durableEndOffset;
     this.#highWatermark = options.highWatermark;
-    this.#joinOffset = options.logEndOffset;
+    this.#membersEnd = options.logEndOffset;
     this.#updateMaximalIsr();
     this.#syncFollowers(options.nowMs);
     this.#maybeRaiseHighWatermark();
@@ -165,17 +168,22 @@ export class PartitionLeader {
   }
 
   /**
-   * The offset up to which `acks=1` is acknowledged: this leader's durable end, or the whole ISR's while
-   * a move of the leadership is planned. A follower that has just disconnected still counts, because it
+   * Returns how far the acks=1 writes up to `endOffset` may be acknowledged, and records that as done.
+   * They wait for this leader's disk, for the followers that are about to join the ISR, and for the ISR
+   * while a move of the leadership is planned. A member that has just disconnected still counts, because it
    * may be the next leader already. One that has failed does not, because without a controller it stays in the ISR.
    */
-  acksOneOffset(isStopping: boolean, nowMs: number): Offset {
-    if (!isStopping && !this.#isStandIn) return this.#durableEndOffset;
-    const working = this.#awaited.filter((id) => {
-      const follower = this.#followers.get(id);
-      return follower !== undefined && this.#faultOf(follower, nowMs) === undefined;
-    });
-    return Math.max(this.#highWatermark, this.#lowestDurableEnd(working));
+  acknowledge(endOffset: Offset, isStopping: boolean, nowMs: number): Offset {
+    const expectsMove = isStopping || this.#isStandIn;
+    let offset = Math.min(endOffset, this.#durableEndOffset);
+    for (const [id, follower] of this.#followers) {
+      const isAwaited = this.#maximalIsr.includes(id)
+        ? expectsMove && this.#faultOf(follower, nowMs) === undefined
+        : this.#joining.includes(id) || (follower.admissible && this.#keepsUp(follower));
+      if (isAwaited) offset = Math.min(offset, follower.durableEnd);
+    }
+    this.#acknowledgedEnd = Math.max(this.#acknowledgedEnd, offset);
+    return Math.max(this.#highWatermark, offset);
   }
 
   /** Whether a reassignment or a preferred election may replace this leader at any time. */
@@ -183,12 +191,7 @@ export class PartitionLeader {
     const { removing, replicas } = this.#state;
     const preferred = replicas[0] as BrokerId;
     if (removing.includes(this.#self)) return true;
-    return preferred !== this.#self && this.#awaited.includes(preferred);
-  }
-
-  /** The maximal ISR, and the followers that are about to join it. */
-  get #awaited(): readonly BrokerId[] {
-    return this.#joining.length === 0 ? this.#maximalIsr : [...this.#maximalIsr, ...this.#joining];
+    return preferred !== this.#self && this.#maximalIsr.includes(preferred);
   }
 
   *followers(): IterableIterator<{
@@ -353,8 +356,8 @@ export class PartitionLeader {
    * shutting down).
    *
    * A follower joins (P8) when its current incarnation has an open stream, it is durable up to
-   * `#joinOffset`, and it has deleted the records that the leader has deleted. It must also have a
-   * directory: without one its storage has failed and its reports are stale.
+   * `#membersEnd` and `#acknowledgedEnd`, and it has deleted the records that the leader has deleted.
+   * It must also have a directory: without one its storage has failed and its reports are stale.
    *
    * A follower leaves when its stream has been broken for `brokenStreamMs`, it has lost its tail, or
    * it is not eligible. Followers that have lagged for `replica.lag.time.max.ms`, or are set aside
@@ -511,12 +514,15 @@ export class PartitionLeader {
     return nowMs - follower.caughtUpMs > this.#lagTimeMaxMs;
   }
 
+  #keepsUp({ brokenSinceMs, durableEnd, lostTail }: Follower): boolean {
+    return brokenSinceMs === undefined && !lostTail && durableEnd >= this.#membersEnd;
+  }
+
   #mayJoin(follower: Follower, brokerEpoch: BrokerEpoch): boolean {
     return (
-      follower.brokenSinceMs === undefined &&
-      !follower.lostTail &&
+      this.#keepsUp(follower) &&
       follower.brokerEpoch === brokerEpoch &&
-      follower.durableEnd >= this.#joinOffset &&
+      follower.durableEnd >= this.#acknowledgedEnd &&
       follower.logStartOffset >= this.#logStartOffset
     );
   }
@@ -561,19 +567,15 @@ export class PartitionLeader {
     }
   }
 
-  #lowestDurableEnd(ids: readonly BrokerId[]): Offset {
+  #maybeRaiseHighWatermark(): boolean {
     let lowest = this.#durableEndOffset;
-    for (const id of ids) {
+    const { length } = this.#joining;
+    for (const id of length === 0 ? this.#maximalIsr : [...this.#maximalIsr, ...this.#joining]) {
       if (id === this.#self) continue;
       const durableEnd = this.#followers.get(id)?.durableEnd ?? -1;
       if (durableEnd < lowest) lowest = durableEnd;
     }
-    return lowest;
-  }
-
-  #maybeRaiseHighWatermark(): boolean {
-    const lowest = this.#lowestDurableEnd(this.#awaited);
-    if (lowest > this.#joinOffset) this.#joinOffset = lowest;
+    if (lowest > this.#membersEnd) this.#membersEnd = lowest;
     if (this.underMinIsr) return false;
     if (lowest <= this.#highWatermark) return false;
     assert(lowest <= this.#logEndOffset, "the high watermark stays within the log");

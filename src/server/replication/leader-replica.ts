@@ -78,7 +78,7 @@ export class LeaderReplica implements ReadableReplica {
   /** This broker, and the followers that have fetched in this epoch. */
   readonly #matched: Set<BrokerId>;
   readonly #readers = new Set<LeaderListener>();
-  /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for `#acksOneOffset`. */
+  /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for `#acknowledge`. */
   readonly #replicated = new AckQueue();
   readonly #durable = new AckQueue();
   /** DeleteRecords requests, which wait for the low watermark. */
@@ -212,11 +212,11 @@ export class LeaderReplica implements ReadableReplica {
     return baseOffset;
   }
 
-  /** Settles the waiter when the high watermark (`acks` -1) or `#acksOneOffset` (1) reaches its end. */
+  /** Settles the waiter when the high watermark (`acks` -1) or `#acknowledge` (1) reaches its end. */
   wait(acks: -1 | 1, given: AckWaiter): void {
     const waiter = this.tap?.watch(given) ?? given;
     if (acks === 1) this.#acksOneEnd = Math.max(this.#acksOneEnd, waiter.endOffset);
-    const reached = acks === 1 ? this.#acksOneOffset : this.#core.highWatermark;
+    const reached = acks === 1 ? this.#acknowledge() : this.#core.highWatermark;
     if (waiter.endOffset <= reached) {
       waiter.settle(undefined);
       return;
@@ -233,13 +233,14 @@ export class LeaderReplica implements ReadableReplica {
     });
   }
 
-  get #acksOneOffset(): Offset {
-    return this.#core.acksOneOffset(this.#isStopping(), this.#ports.clock.monotonicMs());
+  #acknowledge(): Offset {
+    const nowMs = this.#ports.clock.monotonicMs();
+    return this.#core.acknowledge(this.#acksOneEnd, this.#isStopping(), nowMs);
   }
 
   /** Time alone can raise the offset, so this is also called periodically. */
   releaseAcksOne(): void {
-    if (this.#durable.size > 0) this.#durable.release(this.#acksOneOffset);
+    if (this.#durable.size > 0) this.#durable.release(this.#acknowledge());
   }
 
   /** Called when the local durable end offset has advanced. */
@@ -488,6 +489,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#joining = this.#ports.timers.after(delayMs, () => {
       this.#joining = undefined;
       if (this.#core.endJoining(this.#ports.clock.monotonicMs())) this.#onHighWatermark();
+      this.releaseAcksOne();
       this.#armJoining();
     });
   }

@@ -393,3 +393,58 @@ it("waits long for a joining follower only while the ISR is too small to commit"
   leader.onMetadata(stateOf({ isr: [1, 2], partitionEpoch: 11 }), 2, 6_000);
   expect(leader.joiningUntilMs).toBe(6_200);
 });
+
+describe("a follower that returns under acks=1 writes", () => {
+  const report = (leader: PartitionLeader, id: number, durableEnd: number, nowMs: number) =>
+    leader.onProgress(id, { durableEnd, logStartOffset: 0 }, nowMs);
+  const proposed = (leader: PartitionLeader, nowMs: number) =>
+    leader.proposeIsr(nowMs, allEligible)?.map(({ brokerId }) => brokerId);
+  function write(leader: PartitionLeader, end: number, nowMs: number): number {
+    leader.onAppend(end, nowMs);
+    leader.onOwnDurable(end);
+    return leader.acknowledge(end, false, nowMs);
+  }
+  function behindLaggingMember(): PartitionLeader {
+    const leader = leaderOf({ state: stateOf({ isr: [1, 3] }) });
+    connect(leader, 3, 100);
+    expect(write(leader, 200, 0)).toBe(200);
+    leader.onStreamStarted(2, { brokerEpoch: 20, fetchOffset: 50 }, 0);
+    expect(proposed(leader, 0)).toBeUndefined();
+    return leader;
+  }
+
+  it("delays none of them while it is behind the members", () => {
+    const leader = behindLaggingMember();
+    report(leader, 2, 99, 1_000);
+    expect(write(leader, 300, 1_000)).toBe(300);
+  });
+
+  it("needs them although a member lags, and later ones wait until it has joined", () => {
+    const leader = behindLaggingMember();
+    report(leader, 2, 150, 1_000);
+    expect(proposed(leader, 1_000)).toBeUndefined();
+    expect(write(leader, 300, 1_000)).toBeLessThanOrEqual(200);
+    report(leader, 2, 200, 2_000);
+    expect(proposed(leader, 2_000)).toEqual([1, 2, 3]);
+    expect(leader.acknowledge(300, false, 2_000)).toBe(300);
+  });
+
+  it("delays them no longer once the members have passed it", () => {
+    const leader = behindLaggingMember();
+    report(leader, 2, 150, 1_000);
+    write(leader, 300, 1_000);
+    report(leader, 3, 151, 2_000);
+    expect(leader.acknowledge(300, false, 2_000)).toBe(300);
+  });
+
+  it("is waited for from its last catch-up on, when the leader is alone", () => {
+    const leader = leaderOf({ state: stateOf({ isr: [1] }) });
+    leader.onStreamStarted(3, { brokerEpoch: 30, fetchOffset: 0 }, 0);
+    proposed(leader, 0);
+    expect(write(leader, 200, 0)).toBe(200);
+    report(leader, 3, 100, 5_000);
+    expect(write(leader, 300, 5_000)).toBeLessThanOrEqual(200);
+    report(leader, 3, 200, 9_000);
+    expect(proposed(leader, 9_000)).toEqual([1, 3]);
+  });
+});

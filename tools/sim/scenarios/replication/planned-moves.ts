@@ -139,6 +139,23 @@ const distantJoiner = scenario(
   },
 );
 
+const laggingMember = scenario(
+  "acks-one-past-a-lagging-member",
+  "an in-sync follower lags behind acks=1 writes: the preferred replica needs them all to join",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    await script.stop(A);
+    await script.untilLeader(B);
+    script.setQuality([B], [A, C], { ...distanceOf(1), bytesPerSecond: 20_000 });
+    const sent = script.send("m".repeat(20_000), { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    script.start(A);
+    await script.untilIsr(A, B, C);
+    script.expectEqual("it joined with the record", script.logEnd(A), 1);
+    script.setQuality([B], [A, C], distanceOf(1));
+  },
+);
+
 const withoutController = scenario(
   "acks-one-without-a-controller",
   "a stand-in's followers die with the controller: acks=1 goes on although the ISR cannot shrink",
@@ -173,6 +190,7 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   belowMinIsr,
   backlog,
   distantJoiner,
+  laggingMember,
   withoutController,
   laggingFollowers,
 ];

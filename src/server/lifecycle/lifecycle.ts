@@ -61,8 +61,6 @@ import { LogScrubber } from "./scrub/log-scrubber.ts";
 import { storageReporter } from "./storage-reporter.ts";
 import { VoterDiscovery, warnOfListedVoters, withOnlyVoter } from "./voter-discovery.ts";
 
-/** How long a stopping broker waits for its followers to fetch what it acknowledged with acks=1. */
-const DRAIN_MS = 5_000;
 /** How long a stopping Raft leader waits for a successor. */
 const TRANSFER_MS = 500;
 /** How long a stopping voter waits for a broker that is set aside to take its place in the ISRs. */
@@ -549,10 +547,11 @@ export class Lifecycle {
     };
   }
 
+  /** The followers get half of the time to fetch what this broker acknowledged with acks=1. */
   async #moveLeaders(timeoutMs: number): Promise<boolean> {
     const { clock } = this.#ports;
     const startMs = clock.monotonicMs();
-    await this.replicas.drain(startMs + Math.min(DRAIN_MS, timeoutMs / 2));
+    await this.replicas.drain(startMs + timeoutMs / 2);
     return this.session.requestShutdown(startMs + timeoutMs - clock.monotonicMs());
   }
 

@@ -164,6 +164,14 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "shutdown-waits-less-than-a-member-may-lag",
+    file: "src/server/lifecycle/lifecycle.ts",
+    find: "startMs + timeoutMs / 2",
+    replace: "startMs + Math.min(5_000, timeoutMs / 2)",
+    scenario: "acks-one-with-followers-far-behind",
+    seeds: "cluster",
+  },
+  {
     name: "stand-in-acknowledges-alone",
     file: "src/core/replica/partition-leader.ts",
     find: "return preferred !== this.#self && this.#maximalIsr.includes(preferred);",

@@ -168,9 +168,24 @@ const withoutController = scenario(
   },
 );
 
+const distantFollowers = scenario(
+  "acks-one-with-followers-far-behind",
+  "in-sync followers are 8 s behind acks=1 writes: a shutdown with the default time waits for them",
+  { ...DEDICATED_CONTROLLER, overrides: { controlledShutdownMaxMs: 30_000 } },
+  async (script) => {
+    for (const id of [B, C]) script.broker(id).node.disk.hang(8_000);
+    const sent = script.send("m1", { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    script.cluster.stop(script.broker(A), 30_000);
+    await script.until("it has stopped", () => script.broker(A).node.incarnation === undefined);
+    script.expectEqual("warnings", script.said(/acks=1 may be lost/), []);
+    script.expectEqual("what is read", await script.everything(), ["m1"]);
+  },
+);
+
 const laggingFollowers = scenario(
   "acks-one-with-lagging-followers",
-  "followers that lag delay a shutdown for 5 s at most, and the broker warns of the loss",
+  "followers that lag delay a shutdown for half of its time at most, and the broker warns of the loss",
   DEDICATED_CONTROLLER,
   async (script) => {
     script.setQuality([A], [B, C], { ...distanceOf(1), bytesPerSecond: 2_000 });
@@ -192,5 +207,6 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   distantJoiner,
   laggingMember,
   withoutController,
+  distantFollowers,
   laggingFollowers,
 ];

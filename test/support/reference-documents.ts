@@ -92,6 +92,7 @@ properties, such a value needs [\`metadata.version\` 13](upgrading.md#format-ver
 
 Unlike Kafka, Ottla refuses 0 or less for \`broker.heartbeat.interval.ms\`, \`replica.lag.time.max.ms\` and
 \`request.timeout.ms\`, and a \`broker.session.timeout.ms\` below two heartbeat intervals. A cluster could not work with them.
+The controller warns if a broker's interval is too long for the controller's session timeout.
 
 ## Refused
 

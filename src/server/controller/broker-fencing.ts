@@ -81,6 +81,7 @@ export class BrokerFencing {
     this.#noteReports(logEnds ?? []);
     if (fenced) {
       if (!this.#mayUnfence(heartbeat)) return false;
+      this.#warnOfRareHeartbeats(heartbeat);
       if (logEnds?.length) this.#unfenceAfterOutage();
       else this.#unfence(brokerId);
     } else if (wantFence && !disk?.stuck) {
@@ -244,6 +245,19 @@ export class BrokerFencing {
       committed: (index) => {
         for (const id of reasons.keys()) this.#unfenceFrom.set(id, index);
       },
+    });
+  }
+
+  /** A broker checks its interval only against its own session timeout, but the controller's applies. */
+  #warnOfRareHeartbeats({ brokerId, intervalMs = 0 }: Heartbeat): void {
+    const { sessionTimeoutMs } = this.#options.config;
+    if (2 * intervalMs <= sessionTimeoutMs) return;
+    this.#ports.logger.warn("a broker's heartbeats are too rare, so it may be fenced", {
+      broker: brokerId,
+      intervalMs,
+      sessionTimeoutMs,
+      action:
+        "Lower its broker.heartbeat.interval.ms, or raise broker.session.timeout.ms on every node to at least twice that.",
     });
   }
 

@@ -106,4 +106,12 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     scenario: "rare-heartbeats-are-no-silence",
     seeds: "cluster",
   },
+  {
+    name: "controller-hides-too-rare-heartbeats",
+    file: "src/server/controller/broker-fencing.ts",
+    find: "2 * intervalMs <= sessionTimeoutMs",
+    replace: "intervalMs <= sessionTimeoutMs",
+    scenario: "too-rare-heartbeats-are-named",
+    seeds: "cluster",
+  },
 ];

@@ -74,6 +74,20 @@ const rareHeartbeats = scenario(
   },
 );
 
+const tooRareHeartbeats = scenario(
+  "too-rare-heartbeats-are-named",
+  "one broker's heartbeat interval fits only its own session timeout: the controller names it",
+  {
+    ...DEDICATED_CONTROLLER,
+    overridesOf: { [A]: { heartbeatIntervalMs: 1_100, sessionTimeoutMs: 9_000 } },
+  },
+  async (script) => {
+    await script.untilIsr(A, B, C);
+    const named = script.said(/heartbeats are too rare/).map(({ fields }) => fields?.broker);
+    script.expectEqual("the brokers that it names", named, [A]);
+  },
+);
+
 const pausingController = scenario(
   "pausing-controller-is-set-aside",
   "the controller, which also leads, pauses for 400 ms every 1.5 s: it sets itself aside",
@@ -209,6 +223,7 @@ const readiness = scenario(
 export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   slowLeader,
   rareHeartbeats,
+  tooRareHeartbeats,
   pausingController,
   fencedAgainAndAgain,
   unreachableLeader,

@@ -83,8 +83,8 @@ export class LeaderReplica implements ReadableReplica {
   readonly #durable = new AckQueue();
   /** DeleteRecords requests, which wait for the low watermark. */
   readonly #deleting = new AckQueue();
-  /** The end of the last batch with acks=1. */
-  #acksOneEnd: Offset = 0;
+  /** The end of the last batch that may have had acks=1. Any batch of an earlier leader may. */
+  #acksOneEnd: Offset;
   #config: TopicConfig;
   #state: PartitionState;
   #expiry: { readonly timer: Timer; readonly atMs: number } | undefined;
@@ -107,6 +107,7 @@ export class LeaderReplica implements ReadableReplica {
     this.log = log;
     this.leaderEpoch = state.leaderEpoch;
     this.epochStartOffset = log.logEndOffset;
+    this.#acksOneEnd = log.logEndOffset;
     this.#config = config;
     this.#matched = new Set([options.self]);
     this.#state = state;

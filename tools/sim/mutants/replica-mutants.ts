@@ -172,6 +172,14 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "shutdown-forgets-the-last-leaders-records",
+    file: "src/server/replication/leader-replica.ts",
+    find: "this.#acksOneEnd = log.logEndOffset;",
+    replace: "this.#acksOneEnd = 0;",
+    scenario: "acks-one-of-the-last-leader",
+    seeds: "cluster",
+  },
+  {
     name: "stand-in-acknowledges-alone",
     file: "src/core/replica/partition-leader.ts",
     find: "return preferred !== this.#self && this.#maximalIsr.includes(preferred);",

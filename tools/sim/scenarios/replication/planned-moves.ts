@@ -183,6 +183,25 @@ const distantFollowers = scenario(
   },
 );
 
+const inherited = scenario(
+  "acks-one-of-the-last-leader",
+  "a new leader shuts down before any write: a follower first gets what the last one acknowledged",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    script.cut([A], [C]);
+    const sent = script.send("m1", { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    await script.until("one follower has it", () => script.logEnd(B) === 1);
+    script.setQuality([B], [C], distanceOf(200));
+    script.kill(A);
+    script.join([A], [C]);
+    await script.untilLeader(B);
+    await script.stop(B);
+    script.expectEqual("the next leader has it", script.logEnd(C), 1);
+    script.start(A, B);
+  },
+);
+
 const laggingFollowers = scenario(
   "acks-one-with-lagging-followers",
   "followers that lag delay a shutdown for half of its time at most, and the broker warns of the loss",
@@ -208,5 +227,6 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   laggingMember,
   withoutController,
   distantFollowers,
+  inherited,
   laggingFollowers,
 ];

@@ -116,6 +116,8 @@ export class PartitionLeader {
   #joining: readonly BrokerId[] = [];
   /** The brokers that were set aside at the last call of `proposeIsr`. */
   #slow: ReadonlySet<BrokerId> = new Set();
+  /** How many members lagged at that call. They count as no copy, so one that is set aside can replace them. */
+  #laggingCount = 0;
 
   constructor(options: PartitionLeaderOptions) {
     assert(options.state.leader === options.self, "a leader's state names itself as the leader");
@@ -370,6 +372,7 @@ export class PartitionLeader {
     roundTripMs: (id: BrokerId) => number = () => 0,
   ): readonly IsrMember[] | undefined {
     this.#slow = slow;
+    this.#laggingCount = this.laggingMembers(nowMs).length;
     if (this.#inFlight !== undefined) return undefined;
     const ownEpoch = epochOf(this.#self);
     if (ownEpoch === undefined) return undefined;
@@ -455,7 +458,8 @@ export class PartitionLeader {
   }
 
   get #needsSlow(): boolean {
-    return this.#moveWaitsOnlyForSlow || this.#state.isr.length < this.#copiesNeeded;
+    const copiesCount = this.#state.isr.length - this.#laggingCount;
+    return this.#moveWaitsOnlyForSlow || copiesCount < this.#copiesNeeded;
   }
 
   /** A reassignment ends only when all target replicas are in the ISR, so a slow one joins last. */

@@ -1,5 +1,6 @@
 /** One broker is slow or unreachable, and the other two do the work. */
 import type { BrokerId } from "../../../../src/core/model/ids.ts";
+import { distanceOf } from "../../../../src/simulation/world/network/sim-links.ts";
 import { beginLasting } from "../../faults/lasting-faults.ts";
 import type { Scenario } from "../scenario.ts";
 import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
@@ -55,6 +56,25 @@ const slowLeader = scenario(
     await expectCalm(script);
     heal();
     await script.untilLeader(A, 30_000);
+  },
+);
+
+const laggingMember = scenario(
+  "set-aside-follower-replaces-a-lagging-one",
+  "the only in-sync follower lags behind acks=1 writes: the one that is set aside takes its place",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const heal = beginLasting(script.cluster, { kind: "slow-disk", on: C, syncMs: 150 });
+    await expectSetAside(script, C);
+    script.setQuality([A], [B], { ...distanceOf(1), bytesPerSecond: 2_000 });
+    const producer = script.clients.producer();
+    for (let index = 0; script.isr !== `${A},${C}`; index++) {
+      script.expect("it is replaced within 40 s", index < 200);
+      script.send(String(index).padEnd(1_000), { acks: 1, producer, key: "k" });
+      await script.wait(200);
+    }
+    script.setQuality([A], [B], distanceOf(1));
+    heal();
   },
 );
 
@@ -222,6 +242,7 @@ const readiness = scenario(
 
 export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   slowLeader,
+  laggingMember,
   rareHeartbeats,
   tooRareHeartbeats,
   pausingController,

@@ -181,7 +181,7 @@ export class PartitionLeader {
     for (const [id, follower] of this.#followers) {
       const isAwaited = this.#maximalIsr.includes(id)
         ? expectsMove && this.#faultOf(follower, nowMs) === undefined
-        : this.#joining.includes(id) || (follower.admissible && this.#keepsUp(follower));
+        : this.#joining.includes(id) || this.#isNext(follower, nowMs);
       if (isAwaited) offset = Math.min(offset, follower.durableEnd);
     }
     this.#acknowledgedEnd = Math.max(this.#acknowledgedEnd, offset);
@@ -518,13 +518,20 @@ export class PartitionLeader {
     return nowMs - follower.caughtUpMs > this.#lagTimeMaxMs;
   }
 
-  #keepsUp({ brokenSinceMs, durableEnd, lostTail }: Follower): boolean {
+  #hasMembersEnd({ brokenSinceMs, durableEnd, lostTail }: Follower): boolean {
     return brokenSinceMs === undefined && !lostTail && durableEnd >= this.#membersEnd;
+  }
+
+  /** It lacks at most the acks=1 records of `replica.lag.time.max.ms` to join. */
+  #isNext(follower: Follower, nowMs: number): boolean {
+    return (
+      follower.admissible && this.#hasMembersEnd(follower) && !this.#isLagging(follower, nowMs)
+    );
   }
 
   #mayJoin(follower: Follower, brokerEpoch: BrokerEpoch): boolean {
     return (
-      this.#keepsUp(follower) &&
+      this.#hasMembersEnd(follower) &&
       follower.brokerEpoch === brokerEpoch &&
       follower.durableEnd >= this.#acknowledgedEnd &&
       follower.logStartOffset >= this.#logStartOffset

@@ -214,7 +214,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "joins-without-the-acks-one-backlog",
     file: "src/core/replica/partition-leader.ts",
-    find: "this.#keepsUp(follower) &&\n      follower.brokerEpoch === brokerEpoch &&\n      follower.durableEnd >= this.#acknowledgedEnd",
+    find: "this.#hasMembersEnd(follower) &&\n      follower.brokerEpoch === brokerEpoch &&\n      follower.durableEnd >= this.#acknowledgedEnd",
     replace: "follower.brokerEpoch === brokerEpoch && follower.durableEnd >= this.#highWatermark",
     scenario: "acks-one-backlog-below-min-isr",
     seeds: "cluster",

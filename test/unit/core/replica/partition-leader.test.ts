@@ -343,14 +343,22 @@ describe("the fetch limit of a follower that is set aside", () => {
 
   it("lets it repair a lost tail, so that it can replace a lagging member", () => {
     const leader = leaderOf({ state: stateOf({ isr: [1, 3] }) });
-    const propose = () => leader.proposeIsr(2 * LAG_MS, allEligible, new Set([2]));
+    const propose = (nowMs: number) => leader.proposeIsr(nowMs, allEligible, new Set([2]));
     for (const id of [2, 3]) connect(leader, id, 100);
     leader.onAppend(110, 0);
     connect(leader, 2, 95);
-    expect(propose()).toBeUndefined();
-    leader.onProgress(2, { durableEnd: leader.fetchLimitOf(2), logStartOffset: 0 }, 2 * LAG_MS);
+    expect(propose(0)).toBeUndefined();
+    leader.onProgress(2, { durableEnd: leader.fetchLimitOf(2), logStartOffset: 0 }, 0);
     expect(leader.fetchLimitOf(2)).toBe(100);
-    expect(propose()?.map(({ brokerId }) => brokerId)).toEqual([1, 2]);
+    expect(propose(2 * LAG_MS)?.map(({ brokerId }) => brokerId)).toEqual([1, 2]);
+  });
+
+  it("is the log end once the only in-sync follower lags", () => {
+    const leader = leaderOf({ state: stateOf({ isr: [1, 3] }) });
+    connect(leader, 3, 100);
+    leader.onAppend(110, 0);
+    leader.proposeIsr(2 * LAG_MS, allEligible, new Set([2]));
+    expect(leader.fetchLimitOf(2)).toBe(110);
   });
 });
 
@@ -435,6 +443,14 @@ describe("a follower that returns under acks=1 writes", () => {
     write(leader, 300, 1_000);
     report(leader, 3, 151, 2_000);
     expect(leader.acknowledge(300, false, 2_000)).toBe(300);
+  });
+
+  it("delays them for replica.lag.time.max.ms at most", () => {
+    const leader = behindLaggingMember();
+    report(leader, 2, 150, 1_000);
+    write(leader, 300, 1_000);
+    expect(leader.acknowledge(300, false, LAG_MS)).toBeLessThanOrEqual(200);
+    expect(leader.acknowledge(300, false, LAG_MS + 1)).toBe(300);
   });
 
   it("is waited for from its last catch-up on, when the leader is alone", () => {

@@ -171,18 +171,23 @@ export class PartitionLeader {
 
   /**
    * Returns how far the acks=1 writes up to `endOffset` may be acknowledged, and records that as done.
-   * They wait for this leader's disk, for the followers that are about to join the ISR, and for the ISR
-   * while a move of the leadership is planned. A member that has just disconnected still counts, because it
-   * may be the next leader already. One that has failed does not, because without a controller it stays in the ISR.
+   * They wait for this leader's disk, for the followers that are about to join the ISR, and for those
+   * that may be elected in a planned change.
+   *
+   * A stand-in waits for a member that has just disconnected, because it may be the next leader already.
+   * It does not wait for one that has failed, because without a controller that one stays in the ISR.
+   * A shutdown has a time limit, so it waits for every replica in the ISR or ELR that `mayTakeOver`.
    */
-  acknowledge(endOffset: Offset, isStopping: boolean, nowMs: number): Offset {
-    const expectsMove = isStopping || this.#isStandIn;
+  acknowledge(endOffset: Offset, mayTakeOver: (id: BrokerId) => boolean, nowMs: number): Offset {
+    const isStandIn = this.#isStandIn;
     let offset = Math.min(endOffset, this.#durableEndOffset);
     for (const [id, follower] of this.#followers) {
-      const isAwaited = this.#maximalIsr.includes(id)
-        ? expectsMove && this.#faultOf(follower, nowMs) === undefined
+      const isMember = this.#maximalIsr.includes(id);
+      const isAwaited = isMember
+        ? isStandIn && this.#faultOf(follower, nowMs) === undefined
         : this.#joining.includes(id) || this.#isNext(follower, nowMs);
-      if (isAwaited) offset = Math.min(offset, follower.durableEnd);
+      const isSuccessor = mayTakeOver(id) && (isMember || this.#state.elr.includes(id));
+      if (isAwaited || isSuccessor) offset = Math.min(offset, follower.durableEnd);
     }
     this.#acknowledgedEnd = Math.max(this.#acknowledgedEnd, offset);
     return Math.max(this.#highWatermark, offset);
@@ -402,7 +407,8 @@ export class PartitionLeader {
       } else if (
         brokerEpoch === undefined ||
         this.#state.directories[place] === "" ||
-        !this.#mayJoin(follower, brokerEpoch)
+        !this.#mayJoin(follower, brokerEpoch) ||
+        this.#moveWaitsForMember(nowMs)
       )
         continue;
       members.push({ brokerId: id, brokerEpoch });
@@ -467,6 +473,18 @@ export class PartitionLeader {
     const { adding, isr, removing, replicas } = this.#state;
     if (adding.length === 0 && removing.length === 0) return false;
     return replicas.every((id) => isr.includes(id) || removing.includes(id) || this.#slow.has(id));
+  }
+
+  /** The last follower to join ends a reassignment, and any member may then replace this leader. */
+  #moveWaitsForMember(nowMs: number): boolean {
+    if (!this.#state.removing.includes(this.#self)) return false;
+    return this.#state.isr.some((id) => {
+      const member = this.#followers.get(id);
+      if (member === undefined || this.#isLagging(member, nowMs)) return false;
+      return (
+        member.durableEnd < this.#acknowledgedEnd && this.#faultOf(member, nowMs) === undefined
+      );
+    });
   }
 
   /** Whether a proposal is needed even though the ISR is unchanged. */

@@ -43,7 +43,8 @@ export interface LeaderReplicaOptions {
   readonly config: TopicConfig;
   readonly highWatermark: Offset;
   readonly lagTimeMaxMs: number;
-  readonly isStopping: () => boolean;
+  /** Whether this broker is shutting down, and the other one could be elected. */
+  readonly mayTakeOver: (id: BrokerId) => boolean;
   /** Called when a follower outside the ISR may have caught up. */
   readonly onIsrDue: (replica: LeaderReplica) => void;
   /** Called when the log refuses an append because the disk is full. */
@@ -70,7 +71,7 @@ export class LeaderReplica implements ReadableReplica {
   readonly #core: PartitionLeader;
   readonly #waits: WriteWaits;
   readonly #cleaned: FollowersCleaned;
-  readonly #isStopping: () => boolean;
+  readonly #mayTakeOver: (id: BrokerId) => boolean;
   readonly #onIsrDue: (replica: LeaderReplica) => void;
   readonly #onDiskFull: () => void;
   readonly #onDeleted: () => void;
@@ -111,7 +112,7 @@ export class LeaderReplica implements ReadableReplica {
     this.#config = config;
     this.#matched = new Set([options.self]);
     this.#state = state;
-    this.#isStopping = options.isStopping;
+    this.#mayTakeOver = options.mayTakeOver;
     this.#onIsrDue = options.onIsrDue;
     this.#onDiskFull = options.onDiskFull;
     this.#onDeleted = options.onDeleted;
@@ -236,7 +237,7 @@ export class LeaderReplica implements ReadableReplica {
 
   #acknowledge(): Offset {
     const nowMs = this.#ports.clock.monotonicMs();
-    return this.#core.acknowledge(this.#acksOneEnd, this.#isStopping(), nowMs);
+    return this.#core.acknowledge(this.#acksOneEnd, this.#mayTakeOver, nowMs);
   }
 
   /** Time alone can raise the offset, so this is also called periodically. */

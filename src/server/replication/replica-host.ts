@@ -51,7 +51,7 @@ export interface ReplicaOwner extends TierOwner {
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
-  readonly isStopping: boolean;
+  mayTakeOver(id: BrokerId): boolean;
   follow(replica: FollowerReplica): void;
   unfollow(replica: FollowerReplica): void;
   onFollowerDurable(replica: FollowerReplica): void;
@@ -533,7 +533,7 @@ export class ReplicaHost {
       config,
       highWatermark: this.#highWatermark,
       lagTimeMaxMs: this.#owner.lagTimeMaxMs,
-      isStopping: () => this.#owner.isStopping,
+      mayTakeOver: (id) => this.#owner.mayTakeOver(id),
       onIsrDue: (replica) => this.#owner.onIsrDue(replica),
       onDiskFull: () => this.#onDiskFull(),
       onDeleted: () => this.#onLogStartRaised(),

@@ -102,7 +102,7 @@ export class ReplicaManager implements ReplicaOwner {
   readonly logs: Logs;
   readonly tier: RemoteTier;
   readonly lagTimeMaxMs: number;
-  isStopping = false;
+  #isStopping = false;
   readonly #ports: Ports;
   readonly #options: ReplicaManagerOptions;
   /** The replicas of partitions that have no leader. Heartbeats report them, without a scan of all. */
@@ -276,9 +276,13 @@ export class ReplicaManager implements ReplicaOwner {
     if (this.#isRetentionPostponed && !isBackupRunning(image)) this.#startRetention();
   }
 
+  mayTakeOver(id: BrokerId): boolean {
+    return this.#isStopping && this.#isrEpochOf(id) !== undefined;
+  }
+
   /** Before a controlled shutdown, lets the followers fetch what only this broker has acknowledged. */
   async drain(deadlineMs: number): Promise<void> {
-    this.isStopping = true;
+    this.#isStopping = true;
     const drains = [...this.hosts()].flatMap(({ leader }) => leader?.drain(deadlineMs) ?? []);
     const partitionsCount = (await Promise.all(drains)).filter((isDrained) => !isDrained).length;
     if (partitionsCount === 0) return;

@@ -410,7 +410,7 @@ describe("a follower that returns under acks=1 writes", () => {
   function write(leader: PartitionLeader, end: number, nowMs: number): number {
     leader.onAppend(end, nowMs);
     leader.onOwnDurable(end);
-    return leader.acknowledge(end, false, nowMs);
+    return leader.acknowledge(end, () => false, nowMs);
   }
   function behindLaggingMember(): PartitionLeader {
     const leader = leaderOf({ state: stateOf({ isr: [1, 3] }) });
@@ -434,7 +434,7 @@ describe("a follower that returns under acks=1 writes", () => {
     expect(write(leader, 300, 1_000)).toBeLessThanOrEqual(200);
     report(leader, 2, 200, 2_000);
     expect(proposed(leader, 2_000)).toEqual([1, 2, 3]);
-    expect(leader.acknowledge(300, false, 2_000)).toBe(300);
+    expect(leader.acknowledge(300, () => false, 2_000)).toBe(300);
   });
 
   it("delays them no longer once the members have passed it", () => {
@@ -442,15 +442,15 @@ describe("a follower that returns under acks=1 writes", () => {
     report(leader, 2, 150, 1_000);
     write(leader, 300, 1_000);
     report(leader, 3, 151, 2_000);
-    expect(leader.acknowledge(300, false, 2_000)).toBe(300);
+    expect(leader.acknowledge(300, () => false, 2_000)).toBe(300);
   });
 
   it("delays them for replica.lag.time.max.ms at most", () => {
     const leader = behindLaggingMember();
     report(leader, 2, 150, 1_000);
     write(leader, 300, 1_000);
-    expect(leader.acknowledge(300, false, LAG_MS)).toBeLessThanOrEqual(200);
-    expect(leader.acknowledge(300, false, LAG_MS + 1)).toBe(300);
+    expect(leader.acknowledge(300, () => false, LAG_MS)).toBeLessThanOrEqual(200);
+    expect(leader.acknowledge(300, () => false, LAG_MS + 1)).toBe(300);
   });
 
   it("is waited for from its last catch-up on, when the leader is alone", () => {

@@ -18,7 +18,8 @@ function separate(script: Script): void {
 async function expectNoLossIn(script: Script, next: BrokerId, move: () => unknown): Promise<void> {
   const to = script.leader;
   const sent: Sent[] = [];
-  for (let index = 0; index < WRITES_COUNT; index++) {
+  for (let index = 0; index < WRITES_COUNT || script.leader !== next; index++) {
+    script.expect("the leadership moves while the writes go on", index < 3 * WRITES_COUNT);
     if (index === WRITES_COUNT / 2) move();
     sent.push(script.send(`m${index}`, { to, acks: 1 }));
     await script.wait(20);
@@ -75,6 +76,7 @@ const reassignment = scenario(
   { ...DEDICATED_CONTROLLER, replicas: [A, B] },
   async (script) => {
     separate(script);
+    script.setQuality([A], [B], distanceOf(400));
     const partitions = [{ ...PLACE, replicas: [C, B] }];
     const request = { partitions, allowReplicationFactorChange: true };
     script.cut([A], [C]);
@@ -83,6 +85,24 @@ const reassignment = scenario(
     );
     await script.wait(100);
     await expectNoLossIn(script, C, () => script.join([A], [C]));
+  },
+);
+
+const reassignmentWithLag = scenario(
+  "acks-one-in-a-reassignment-to-a-member",
+  "a reassignment hands over to a member that is behind: it ends once that one has the records",
+  { ...DEDICATED_CONTROLLER, replicas: [A, B] },
+  async (script) => {
+    script.setQuality([A], [B], { ...distanceOf(1), bytesPerSecond: 20_000 });
+    const sent = script.send("m".repeat(20_000), { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    const partitions = [{ ...PLACE, replicas: [B, C] }];
+    const request = { partitions, allowReplicationFactorChange: true };
+    script.clients.call(CONTROLLER, "reassign", (api) =>
+      api.controller("reassign-partitions", request, 5_000),
+    );
+    await script.untilLeader(B);
+    script.expectEqual("the next leader has the record", script.logEnd(B), 1);
   },
 );
 
@@ -202,6 +222,26 @@ const inherited = scenario(
   },
 );
 
+const eligibleFollower = scenario(
+  "acks-one-with-an-eligible-follower",
+  "a leader shuts down while its only follower, in the ELR, catches up: it waits for that one",
+  { ...DEDICATED_CONTROLLER, replicas: [A, B] },
+  async (script) => {
+    await script.stop(B);
+    const sent = script.send("m".repeat(20_000), { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    script.setQuality([A], [B], { ...distanceOf(1), bytesPerSecond: 20_000 });
+    script.start(B);
+    await script.untilFetching(B);
+    await script.wait(600);
+    script.expectEqual("it is only eligible", [script.isr, script.elr], [`${A}`, `${B}`]);
+    await script.stop(A);
+    script.expectEqual("the next leader has the record", script.logEnd(B), 1);
+    script.setQuality([A], [B], distanceOf(1));
+    script.start(A);
+  },
+);
+
 const laggingFollowers = scenario(
   "acks-one-with-lagging-followers",
   "followers that lag delay a shutdown for half of its time at most, and the broker warns of the loss",
@@ -221,6 +261,7 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   shutdown,
   preferred,
   reassignment,
+  reassignmentWithLag,
   belowMinIsr,
   backlog,
   distantJoiner,
@@ -228,5 +269,6 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   withoutController,
   distantFollowers,
   inherited,
+  eligibleFollower,
   laggingFollowers,
 ];

@@ -17,11 +17,12 @@ function separate(script: Script): void {
 /** Writes to the present leader before, during and after `move`. */
 async function expectNoLossIn(script: Script, next: BrokerId, move: () => unknown): Promise<void> {
   const to = script.leader;
+  const producer = script.clients.producer();
   const sent: Sent[] = [];
   for (let index = 0; index < WRITES_COUNT || script.leader !== next; index++) {
-    script.expect("the leadership moves while the writes go on", index < 3 * WRITES_COUNT);
+    script.expect("the leadership moves while the writes go on", index < 10 * WRITES_COUNT);
     if (index === WRITES_COUNT / 2) move();
-    sent.push(script.send(`m${index}`, { to, acks: 1 }));
+    sent.push(script.send(`m${index}`, { to, acks: 1, producer }));
     await script.wait(20);
   }
   await script.untilLeader(next);

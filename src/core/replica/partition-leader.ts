@@ -102,8 +102,8 @@ export class PartitionLeader {
    * advances below `min.insync.replicas`.
    */
   #membersEnd: Offset;
-  /** The end of the records that this leader has acknowledged with acks=1. */
-  #acknowledgedEnd: Offset = 0;
+  /** The end of the records that this leader has acknowledged with acks=1, or an earlier one may have. */
+  #acknowledgedEnd: Offset;
   #inFlight: readonly BrokerId[] | undefined;
   #leaving: readonly Leaving[] = [];
   /** Members of proposals whose responses were lost. They count until newer metadata arrives. */
@@ -134,6 +134,7 @@ export class PartitionLeader {
     this.#durableEndOffset = options.durableEndOffset;
     this.#highWatermark = options.highWatermark;
     this.#membersEnd = options.logEndOffset;
+    this.#acknowledgedEnd = options.logEndOffset;
     this.#updateMaximalIsr();
     this.#syncFollowers(options.nowMs);
     this.#maybeRaiseHighWatermark();
@@ -407,8 +408,7 @@ export class PartitionLeader {
       } else if (
         brokerEpoch === undefined ||
         this.#state.directories[place] === "" ||
-        !this.#mayJoin(follower, brokerEpoch) ||
-        this.#moveWaitsForMember(nowMs)
+        !this.#mayJoin(follower, brokerEpoch)
       )
         continue;
       members.push({ brokerId: id, brokerEpoch });
@@ -429,6 +429,7 @@ export class PartitionLeader {
       members.length === this.#state.isr.length &&
       members.every(({ brokerId }) => this.#state.isr.includes(brokerId));
     if (same && !this.#mustProposeAnyway()) return undefined;
+    if (this.#moveWaitsForMember(members)) return undefined;
     this.#inFlight = members.map(({ brokerId }) => brokerId);
     this.#updateMaximalIsr();
     this.#leaving = leaving;
@@ -476,15 +477,13 @@ export class PartitionLeader {
   }
 
   /** The last follower to join ends a reassignment, and any member may then replace this leader. */
-  #moveWaitsForMember(nowMs: number): boolean {
-    if (!this.#state.removing.includes(this.#self)) return false;
-    return this.#state.isr.some((id) => {
-      const member = this.#followers.get(id);
-      if (member === undefined || this.#isLagging(member, nowMs)) return false;
-      return (
-        member.durableEnd < this.#acknowledgedEnd && this.#faultOf(member, nowMs) === undefined
-      );
-    });
+  #moveWaitsForMember(members: readonly IsrMember[]): boolean {
+    const { isr, removing } = this.#state;
+    if (!removing.includes(this.#self)) return false;
+    const ids = members.map(({ brokerId }) => brokerId);
+    const isBehind = (id: BrokerId): boolean =>
+      id !== this.#self && (this.#followers.get(id)?.durableEnd ?? -1) < this.#acknowledgedEnd;
+    return ids.some((id) => !isr.includes(id)) && ids.some(isBehind);
   }
 
   /** Whether a proposal is needed even though the ISR is unchanged. */

@@ -283,8 +283,17 @@ export class ReplicaManager implements ReplicaOwner {
   /** Before a controlled shutdown, lets the followers fetch what only this broker has acknowledged. */
   async drain(deadlineMs: number): Promise<void> {
     this.#isStopping = true;
-    const drains = [...this.hosts()].flatMap(({ leader }) => leader?.drain(deadlineMs) ?? []);
-    const partitionsCount = (await Promise.all(drains)).filter((isDrained) => !isDrained).length;
+    const seen = new Set<LeaderReplica>();
+    let partitionsCount = 0;
+    // The controller does not know of the shutdown yet, so it may elect this broker meanwhile.
+    for (;;) {
+      const leaders = [...this.hosts()].flatMap(({ leader }) => leader ?? []);
+      const fresh = leaders.filter((leader) => !seen.has(leader));
+      if (fresh.length === 0) break;
+      for (const leader of fresh) seen.add(leader);
+      const outcomes = await Promise.all(fresh.map((leader) => leader.drain(deadlineMs)));
+      partitionsCount += outcomes.filter((isDrained) => !isDrained).length;
+    }
     if (partitionsCount === 0) return;
     this.#ports.logger.warn("followers lag, so records with acks=1 may be lost in this shutdown", {
       partitionsCount,

@@ -206,7 +206,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "reassignment-ends-before-its-members-catch-up",
     file: "src/core/replica/partition-leader.ts",
-    find: "this.#moveWaitsForMember(nowMs)",
+    find: "this.#moveWaitsForMember(members)",
     replace: "false",
     scenario: "acks-one-in-a-reassignment-to-a-member",
     seeds: "cluster",

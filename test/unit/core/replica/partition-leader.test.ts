@@ -464,3 +464,19 @@ describe("a follower that returns under acks=1 writes", () => {
     expect(proposed(leader, 9_000)).toEqual([1, 3]);
   });
 });
+
+describe("the join that ends a reassignment without the leader", () => {
+  it.each([
+    { what: "a member that lacks the last leader's records", minIsr: 2, nowMs: 0 },
+    { what: "lagging members that the ISR needs", minIsr: 3, nowMs: 2 * LAG_MS },
+  ])("waits for $what", ({ minIsr, nowMs }) => {
+    const directories = ["two", "three", "four", "one"];
+    const state = stateOf({ replicas: [2, 3, 4, 1], directories, adding: [4], removing: [1] });
+    const leader = leaderOf({ state, minIsr });
+    for (const id of [2, 3]) connect(leader, id, 95);
+    connect(leader, 4, 100, nowMs);
+    expect(leader.proposeIsr(nowMs, allEligible)).toBeUndefined();
+    for (const id of [2, 3]) leader.onProgress(id, { durableEnd: 100, logStartOffset: 0 }, nowMs);
+    expect(leader.proposeIsr(nowMs, allEligible)).toHaveLength(4);
+  });
+});

@@ -69,7 +69,7 @@ test("a firewall affects only connections from one side, and may spare existing 
   await world.runFor(10);
   network.firewall(["left", "right"], "reset", "new");
   stream.send(numbered(1));
-  open().stream.send(numbered(2));
+  open("replication").stream.send(numbered(2));
   await world.runFor(100);
   const end = network.firewall(["left", "right"], "hold", "all");
   stream.send(numbered(3));
@@ -78,6 +78,22 @@ test("a firewall affects only connections from one side, and may spare existing 
   end();
   await world.runFor(100);
   expect(answers).toEqual([1, 3]);
+});
+
+test("a firewall for new connections refuses a shared stream only if no other is open", async () => {
+  const { left, heard, open } = await twoMachines();
+  const { world, network } = left;
+  const first = open();
+  await world.runFor(10);
+  network.firewall(["left", "right"], "reset", "new");
+  const second = open();
+  second.stream.send(numbered(1));
+  await world.runFor(100);
+  expect(heard.numbers).toEqual([1]);
+  for (const { stream } of [first, second]) stream.close();
+  const third = open();
+  await world.runFor(100);
+  expect(third.ends).toEqual(["connection refused"]);
 });
 
 test("a machine's bandwidth delays what it sends", async () => {

@@ -349,10 +349,11 @@ export class SimNetwork {
     const connectMs = this.link(from, host).quality?.connectMs ?? 0;
     this.world.schedule(this.delayMs() + connectMs, "connect", () => {
       if (connection.opener.ended) return;
+      const { connects } = this.link(from, host);
       const states = [
         this.linkState(from, host),
         this.linkState(host, from),
-        this.link(from, host).connects,
+        connects !== "open" && this.#hasSocket(connection) ? "open" : connects,
       ];
       if (states.includes("reset")) {
         connection.opener.breakAfter(this.delayMs(), "connection refused");
@@ -377,6 +378,20 @@ export class SimNetwork {
         accept(end);
       });
     });
+  }
+
+  /** Real brokers open most streams on one connection to a peer, so a firewall sees only the first. */
+  #hasSocket({ channel, ends }: Connection): boolean {
+    const isShared = (name: PeerChannel): boolean => name !== "replication" && name !== "gateway";
+    const isOpen = (other: Connection): boolean =>
+      other.acceptor?.ended === false && !other.opener.ended && !other.isDropped;
+    const others = [...this.#connections].filter(
+      (other) => isShared(other.channel) && isOpen(other),
+    );
+    return (
+      isShared(channel) &&
+      others.some((other) => other.ends.from === ends.from && other.ends.to === ends.to)
+    );
   }
 
   #listen(

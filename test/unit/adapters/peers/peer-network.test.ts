@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Client, credentials } from "@grpc/grpc-js";
@@ -130,6 +132,38 @@ describe("the network between brokers", () => {
   });
 
   // Who is away comes back on the same address: what waits for it must not wait for a back-off.
+  // The simulator's firewall relies on this.
+  test("a port that takes no new connection still takes a stream, except for replication", async () => {
+    const network = new GrpcPeerNetwork(logger, { count: () => {} });
+    const accepted: string[] = [];
+    const listener = await network.listen(LOOPBACK, {
+      ...REFUSE,
+      offsets: () => accepted.push("offsets"),
+      transactions: () => accepted.push("transactions"),
+    });
+    const firewall = createServer((socket) => {
+      firewall.close();
+      const onward = connect(listener.address);
+      for (const one of [socket, onward]) one.on("error", () => {});
+      socket.pipe(onward).pipe(socket);
+    }).listen(LOOPBACK);
+    await once(firewall, "listening");
+    onTestFinished(async () => {
+      network.close();
+      await listener.close();
+    });
+    const address = { ...LOOPBACK, port: (firewall.address() as AddressInfo).port };
+    network.open(address, "offsets");
+    await until(() => accepted.length === 1);
+    network.open(address, "transactions");
+    await until(() => accepted.length === 2);
+    const reason = await new Promise((resolve) => {
+      network.open(address, "replication").onEnd = resolve;
+    });
+    expect(accepted).toEqual(["offsets", "transactions"]);
+    expect(reason).toContain("ECONNREFUSED");
+  });
+
   test("reaches a peer that comes back, by trying again", async () => {
     const network = new GrpcPeerNetwork(logger, { count: () => {} });
     const other = new GrpcPeerNetwork(logger, { count: () => {} });

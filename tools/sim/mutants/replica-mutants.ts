@@ -286,8 +286,9 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
   {
     name: "joins-below-epoch-start",
     file: "src/core/replica/partition-leader.ts",
-    find: "durableEnd >= this.#membersEnd",
-    replace: "durableEnd >= this.#highWatermark",
+    find: "this.#hasMembersEnd(follower) &&\n      follower.brokerEpoch === brokerEpoch &&\n      follower.durableEnd >= this.#acknowledgedEnd",
+    replace:
+      "follower.brokenSinceMs === undefined && !follower.lostTail && follower.brokerEpoch === brokerEpoch && follower.durableEnd >= this.#highWatermark",
     scenario: "join-before-epoch-start",
     seeds: "cluster",
   },

@@ -90,7 +90,10 @@ describe("replication", () => {
       "replicated",
     ]);
     expect(all.slice(4)).toEqual(["committed", "acknowledged"]);
-    expect((await typesOf("1")).join()).toMatch(/durable,acknowledged.*committed/);
+    // If the leader's disk is the last of the three, its fsync also commits the record.
+    expect((await typesOf("1")).join()).toMatch(
+      /durable,acknowledged.*committed|replicated,replicated,durable,committed,acknowledged/,
+    );
     expect((await typesOf("0")).sort(compareText)).toEqual(all.slice(0, 5).sort(compareText));
   });
 });

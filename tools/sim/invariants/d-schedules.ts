@@ -25,8 +25,10 @@ export class ScheduleLedger {
   readonly #cluster: Cluster;
   readonly #topic: string;
   readonly #records = new Map<string, Scheduled>();
-  /** The latest time that any broker's clock has shown. */
+  /** The latest time that any broker's clock has shown, or that it can have counted up to. */
   #latestMs = 0;
+  /** By node: the lowest lead of its monotonic clock over the true time. */
+  readonly #lowestLeadMs = new Map<string, number>();
   #behindMs = 0;
   #aheadMs = 0;
   #isClosed = false;
@@ -108,8 +110,12 @@ export class ScheduleLedger {
 
   #sample(): void {
     for (const { node } of this.#cluster.brokers) {
-      const { wallMs } = node.clock;
-      this.#latestMs = Math.max(this.#latestMs, wallMs);
+      const { wallMs, monotonicMs } = node.clock;
+      // A broker that ignores its wall clock counts on from the cluster time, at its own pace.
+      const leadMs = monotonicMs - this.#cluster.world.nowMs;
+      const lowestMs = Math.min(leadMs, this.#lowestLeadMs.get(node.name) ?? leadMs);
+      this.#lowestLeadMs.set(node.name, lowestMs);
+      this.#latestMs = Math.max(this.#latestMs, wallMs, this.nowMs + leadMs - lowestMs);
       this.#behindMs = Math.max(this.#behindMs, this.nowMs - wallMs);
       this.#aheadMs = Math.max(this.#aheadMs, wallMs - this.nowMs);
     }

@@ -194,11 +194,11 @@ export class PartitionLeader {
     return Math.max(this.#highWatermark, offset);
   }
 
-  /** Whether a reassignment or a preferred election may replace this leader at any time. */
+  /** Whether a reassignment, its cancellation or a preferred election may replace this leader at any time. */
   get #isStandIn(): boolean {
-    const { removing, replicas } = this.#state;
+    const { adding, removing, replicas } = this.#state;
     const preferred = replicas[0] as BrokerId;
-    if (removing.includes(this.#self)) return true;
+    if (removing.includes(this.#self) || adding.includes(this.#self)) return true;
     return preferred !== this.#self && this.#maximalIsr.includes(preferred);
   }
 
@@ -476,10 +476,10 @@ export class PartitionLeader {
     return replicas.every((id) => isr.includes(id) || removing.includes(id) || this.#slow.has(id));
   }
 
-  /** The last follower to join ends a reassignment, and any member may then replace this leader. */
+  /** The last follower to join ends a reassignment, and a member may then replace a stand-in. */
   #moveWaitsForMember(members: readonly IsrMember[]): boolean {
-    const { isr, removing } = this.#state;
-    if (!removing.includes(this.#self)) return false;
+    const { adding, isr, removing } = this.#state;
+    if (adding.length + removing.length === 0 || !this.#isStandIn) return false;
     const ids = members.map(({ brokerId }) => brokerId);
     const isBehind = (id: BrokerId): boolean =>
       id !== this.#self && (this.#followers.get(id)?.durableEnd ?? -1) < this.#acknowledgedEnd;

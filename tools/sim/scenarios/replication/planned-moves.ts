@@ -44,6 +44,20 @@ function stop(script: Script, id: BrokerId): void {
   script.cluster.stop(script.broker(id), 10_000);
 }
 
+function reassign(script: Script, replicas: BrokerId[] | null): void {
+  const request = { partitions: [{ ...PLACE, replicas }], allowReplicationFactorChange: true };
+  script.clients.call(CONTROLLER, "reassign", (api) =>
+    api.controller("reassign-partitions", request, 5_000),
+  );
+}
+
+function electPreferred(script: Script): void {
+  const election = { type: "preferred", partitions: [PLACE] } as const;
+  script.clients.call(CONTROLLER, "elect", (api) =>
+    api.controller("elect-leaders", election, 5_000),
+  );
+}
+
 const shutdown = scenario(
   "acks-one-in-a-shutdown",
   "a leader shuts down under acks=1 writes: its followers get them before one is elected",
@@ -62,12 +76,7 @@ const preferred = scenario(
   async (script) => {
     await leaveToStandIn(script);
     separate(script);
-    const election = { type: "preferred", partitions: [PLACE] } as const;
-    await expectNoLossIn(script, A, () =>
-      script.clients.call(CONTROLLER, "elect", (api) =>
-        api.controller("elect-leaders", election, 5_000),
-      ),
-    );
+    await expectNoLossIn(script, A, () => electPreferred(script));
   },
 );
 
@@ -78,12 +87,8 @@ const reassignment = scenario(
   async (script) => {
     separate(script);
     script.setQuality([A], [B], distanceOf(400));
-    const partitions = [{ ...PLACE, replicas: [C, B] }];
-    const request = { partitions, allowReplicationFactorChange: true };
     script.cut([A], [C]);
-    script.clients.call(CONTROLLER, "reassign", (api) =>
-      api.controller("reassign-partitions", request, 5_000),
-    );
+    reassign(script, [C, B]);
     await script.wait(100);
     await expectNoLossIn(script, C, () => script.join([A], [C]));
   },
@@ -97,13 +102,53 @@ const reassignmentWithLag = scenario(
     script.setQuality([A], [B], { ...distanceOf(1), bytesPerSecond: 20_000 });
     const sent = script.send("m".repeat(20_000), { acks: 1 });
     script.expectEqual("the write", await script.answer(sent), "acknowledged");
-    const partitions = [{ ...PLACE, replicas: [B, C] }];
-    const request = { partitions, allowReplicationFactorChange: true };
-    script.clients.call(CONTROLLER, "reassign", (api) =>
-      api.controller("reassign-partitions", request, 5_000),
-    );
+    reassign(script, [B, C]);
     await script.untilLeader(B);
     script.expectEqual("the next leader has the record", script.logEnd(B), 1);
+  },
+);
+
+const reassignmentWithElection = scenario(
+  "acks-one-in-a-reassignment-that-prefers-a-member",
+  "an election follows a reassignment that keeps the leader: the elected member has the records",
+  { ...DEDICATED_CONTROLLER, replicas: [A, B] },
+  async (script) => {
+    script.setQuality([A], [B], { ...distanceOf(1), bytesPerSecond: 20_000 });
+    const sent = script.send("m".repeat(20_000), { acks: 1 });
+    script.expectEqual("the write", await script.answer(sent), "acknowledged");
+    reassign(script, [B, A, C]);
+    await script.untilIsr(B, A, C);
+    electPreferred(script);
+    await script.untilLeader(B);
+    script.expectEqual("the next leader has the record", script.logEnd(B), 1);
+  },
+);
+
+const changedTarget = scenario(
+  "acks-one-in-a-changed-reassignment",
+  "a stuck reassignment gets a target that is in sync already: the leader had waited for the ISR",
+  { ...DEDICATED_CONTROLLER, replicas: [A, B], minIsr: 1 },
+  async (script) => {
+    script.cut([A, B], [C]);
+    reassign(script, [C, B]);
+    await script.wait(100);
+    script.setQuality([A], [B], distanceOf(200));
+    await expectNoLossIn(script, B, () => reassign(script, [B]));
+  },
+);
+
+const cancellation = scenario(
+  "acks-one-in-a-cancelled-reassignment",
+  "a reassignment is cancelled while a new replica leads: it had waited for the old ones",
+  { ...DEDICATED_CONTROLLER, replicas: [A], minIsr: 1 },
+  async (script) => {
+    script.cut([A, B], [C]);
+    reassign(script, [B, C]);
+    await script.untilIsr(B, A);
+    electPreferred(script);
+    await script.untilLeader(B);
+    script.setQuality([A], [B], distanceOf(200));
+    await expectNoLossIn(script, A, () => reassign(script, null));
   },
 );
 
@@ -263,6 +308,9 @@ export const PLANNED_MOVE_SCENARIOS: readonly Scenario[] = [
   preferred,
   reassignment,
   reassignmentWithLag,
+  reassignmentWithElection,
+  changedTarget,
+  cancellation,
   belowMinIsr,
   backlog,
   distantJoiner,

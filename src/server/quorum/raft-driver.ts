@@ -108,7 +108,8 @@ export class RaftDriver implements MetadataLog {
   /** The term for which `becomeActive` was called on the state machine. */
   #activeTerm: Term | undefined;
   #announced: { readonly leaderId: BrokerId; readonly term: Term };
-  #appliedVoters: readonly RaftNode[];
+  /** Includes former voters, because a voter's old identity is removed before its new one is added. */
+  readonly #voterDirectories = new Map<BrokerId, string>();
   /** `othersMs`: how long the other voters took to commit the write's first entry without this one. */
   #writing: { sinceMs: number; othersMs?: number; readonly done: Promise<void> } | undefined;
 
@@ -137,7 +138,7 @@ export class RaftDriver implements MetadataLog {
     const isNew = log.isPristine && options.clusterId === undefined;
     this.#membership = this.#voters.mayVote && isNew ? "unformed" : "joined";
     this.#raft = this.#newRaft(persisted);
-    this.#appliedVoters = persisted.snapshot?.voters ?? [];
+    this.#voterSetApplied(persisted.snapshot?.voters ?? []);
     this.#announced = { leaderId: NONE, term: this.#raft.term };
     this.#turns = new OncePerTurn(ports, () => this.#turn());
     this.#sender = new SnapshotSender(ports, log, {
@@ -719,7 +720,7 @@ export class RaftDriver implements MetadataLog {
   #load({ head, bytes }: SnapshotInstall): void {
     this.#options.stateMachine.load({ index: head.index, term: head.term, bytes });
     this.#peers.sayHelloAgain();
-    this.#appliedVoters = head.voters;
+    this.#voterSetApplied(head.voters);
     this.#snapshots.onLoaded(bytes.length);
   }
 
@@ -740,11 +741,10 @@ export class RaftDriver implements MetadataLog {
   }
 
   #voterSetApplied(voters: readonly RaftNode[]): void {
-    const before = this.#appliedVoters;
-    this.#appliedVoters = voters;
-    if (this.#raft.role !== "leader" || before.length === 0) return;
     for (const { id, directoryId } of voters) {
-      if (includesNode(before, { id, directoryId })) continue;
+      const before = this.#voterDirectories.get(id) ?? directoryId;
+      this.#voterDirectories.set(id, directoryId);
+      if (before === directoryId || this.#raft.role !== "leader") continue;
       this.#options.stateMachine.voterReplaced(id, directoryId);
     }
   }

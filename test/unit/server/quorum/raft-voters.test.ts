@@ -77,9 +77,13 @@ test("a quorum moves to other brokers, all but one at once", async () => {
   cluster.voterIds = [3, 4, 5];
   await restart(cluster, [1, 2, 3, 4, 5]);
   await untilVoters(cluster);
-  for (const id of [1, 2]) cluster.crash(id);
   await cluster.say("b");
   await cluster.untilAllSaid(["a", "b"]);
+  const events = [1, 2, 3, 4, 5].flatMap((id) => cluster.host(id).machine.events);
+  expect(events.filter((event) => event.startsWith("replaced"))).toEqual([]);
+  for (const id of [1, 2]) cluster.crash(id);
+  await cluster.say("c");
+  await cluster.untilAllSaid(["a", "b", "c"]);
 });
 
 test("who votes no more still brings what it alone holds of the committed log", async () => {

@@ -70,6 +70,17 @@ test("L9: a second election may follow the leader's death, or a term from the ti
   expect(await judgeCore(wasAhead)).toBeUndefined();
 });
 
+test("L9: a leader that is no longer among the wanted voters hands over at once", async () => {
+  const withVoters = (ids: number[]) =>
+    judgeCore((fixture) => {
+      electTwice(fixture);
+      const image = { ...fixture.cluster.newestImage(), voters: { ids, outdatedLists: [] } };
+      fixture.cluster.newestImage = () => image;
+    });
+  expect(await withVoters([1, 2, 3])).toMatch(/^L9 /);
+  expect(await withVoters([1, 2])).toBeUndefined();
+});
+
 test("L11: an unread heartbeat counts only if the fenced process sent it", async () => {
   const fenceBefore = async (incarnationId: string): Promise<string | undefined> => {
     const fixture = await started();

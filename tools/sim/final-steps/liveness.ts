@@ -6,7 +6,8 @@
  *   is up and unfenced;
  * - L3: every replica on a healed broker is in sync within 30 s and what its bytes take;
  * - L9: whoever flaps, or hears or is heard one way only, changes the quorum's leader at most once an
- *   election timeout. A leader outside the core whose process ends is replaced at once, as designed.
+ *   election timeout. A leader outside the core whose process ends is replaced at once, as designed, and
+ *   so is one that was asked to give up its vote.
  */
 
 import type { SimBroker } from "../../../src/simulation/cluster/sim-cluster.ts";
@@ -150,7 +151,9 @@ export class Liveness {
       ({ term } = roles);
       const leader = roles.resolve("active controller") as SimBroker;
       const { incarnation } = leader.node;
-      leaderEnded = () => !members.includes(leader) && leader.node.incarnation !== incarnation;
+      leaderEnded = () =>
+        (!members.includes(leader) && leader.node.incarnation !== incarnation) ||
+        cluster.newestImage().voters?.ids.includes(leader.id) === false;
     }
   }
 

@@ -56,6 +56,8 @@ interface Lock {
 interface RecordState {
   readonly attempts: Attempts;
   lock?: Lock | undefined;
+  /** An acknowledgement that found no live lock. It ends one whose fetch is still to be answered. */
+  early?: Called;
   /** Acceptances that were sent and not refused. */
   acceptancesCount: number;
   confirmed?: {
@@ -101,14 +103,9 @@ export class ShareRecordInvariants implements Invariant {
     if (clock === undefined) return;
     const isWorker = call.request.isWorker === true;
     const released: Called["released"] = [];
-    this.#calls.set(call, {
-      step: ++this.#step,
-      clock,
-      atMs: clock.monotonicMs,
-      holder,
-      isWorker,
-      released,
-    });
+    const atMs = clock.monotonicMs;
+    const called = { step: ++this.#step, clock, atMs, holder, isWorker, released };
+    this.#calls.set(call, called);
     const end = (): void => {
       holder.endedStep = ++this.#step;
     };
@@ -126,9 +123,10 @@ export class ShareRecordInvariants implements Invariant {
           if (isRelease) released.push({ key, delivery });
         }
         if (type === ACKNOWLEDGE.accept) record.acceptancesCount++;
-        if (type < ACKNOWLEDGE.renew && record.lock?.called.holder.memberId === memberId) {
-          record.lock = undefined;
-        }
+        if (type >= ACKNOWLEDGE.renew) continue;
+        const isOwn = record.lock?.called.holder.memberId === memberId;
+        if (!isOwn || !isLive(record.lock)) record.early = called;
+        if (isOwn) record.lock = undefined;
       }
     }
   }
@@ -231,7 +229,7 @@ export class ShareRecordInvariants implements Invariant {
 
   #acquire(key: string, offset: Offset, next: Lock): void {
     const record = this.#record(key, offset);
-    const { confirmed, lock } = record;
+    const { confirmed, early, lock } = record;
     const { holder, step } = next.called;
     // A replaced leader delivers for up to a second after the coordinator's last answer to it.
     const isReplaced = next.leaderEpoch < (confirmed?.leaderEpoch ?? NONE);
@@ -239,11 +237,12 @@ export class ShareRecordInvariants implements Invariant {
       const detail = `is delivered to ${holder.memberId} in leader epoch ${next.leaderEpoch}, and was finished in ${confirmed.leaderEpoch}`;
       this.#fail("Q2 a confirmed outcome is final", key, offset, detail);
     }
-    const isLive =
-      lock !== undefined &&
-      lock.called.holder.endedStep < lock.called.step &&
-      lock.called.clock.monotonicMs < lock.untilMs;
-    if (isLive && lock.leaderEpoch === next.leaderEpoch && next.leaderEpoch !== NONE) {
+    if (
+      lock &&
+      isLive(lock) &&
+      lock.leaderEpoch === next.leaderEpoch &&
+      next.leaderEpoch !== NONE
+    ) {
       const detail = `is delivered to ${holder.memberId} while ${lock.called.holder.memberId} holds it`;
       this.#fail("Q1 a record has one live lock", key, offset, detail);
     }
@@ -255,7 +254,7 @@ export class ShareRecordInvariants implements Invariant {
       const detail = `is delivered to ${holder.memberId} while ${lock.called.holder.memberId} works on it`;
       this.#fail("Q7 a worker's lock outlives a planned leader change", key, offset, detail);
     }
-    record.lock = next;
+    record.lock = early?.holder === holder && early.step > step ? undefined : next;
   }
 
   #record(key: string, offset: Offset): RecordState {
@@ -270,6 +269,14 @@ export class ShareRecordInvariants implements Invariant {
   #fail(invariant: string, key: string, offset: Offset, detail: string): void {
     this.#context.fail(invariant, `${key}:${offset} ${detail}`);
   }
+}
+
+function isLive(lock: Lock | undefined): boolean {
+  return (
+    lock !== undefined &&
+    lock.called.holder.endedStep < lock.called.step &&
+    lock.called.clock.monotonicMs < lock.untilMs
+  );
 }
 
 function epochOf(image: MetadataImage, key: string): number {

@@ -194,11 +194,14 @@ export class PartitionLeader {
     return Math.max(this.#highWatermark, offset);
   }
 
+  get #isMoving(): boolean {
+    return this.#state.adding.length + this.#state.removing.length > 0;
+  }
+
   /** Whether a reassignment, its cancellation or a preferred election may replace this leader at any time. */
   get #isStandIn(): boolean {
-    const { adding, removing, replicas } = this.#state;
-    const preferred = replicas[0] as BrokerId;
-    if (removing.includes(this.#self) || adding.includes(this.#self)) return true;
+    const preferred = this.#state.replicas[0] as BrokerId;
+    if (this.#isMoving) return true;
     return preferred !== this.#self && this.#maximalIsr.includes(preferred);
   }
 
@@ -476,10 +479,10 @@ export class PartitionLeader {
     return replicas.every((id) => isr.includes(id) || removing.includes(id) || this.#slow.has(id));
   }
 
-  /** The last follower to join ends a reassignment, and a member may then replace a stand-in. */
+  /** The last follower to join ends a reassignment, and any member may then replace this leader. */
   #moveWaitsForMember(members: readonly IsrMember[]): boolean {
-    const { adding, isr, removing } = this.#state;
-    if (adding.length + removing.length === 0 || !this.#isStandIn) return false;
+    if (!this.#isMoving) return false;
+    const { isr } = this.#state;
     const ids = members.map(({ brokerId }) => brokerId);
     const isBehind = (id: BrokerId): boolean =>
       id !== this.#self && (this.#followers.get(id)?.durableEnd ?? -1) < this.#acknowledgedEnd;

@@ -465,7 +465,19 @@ describe("a follower that returns under acks=1 writes", () => {
   });
 });
 
-describe("the join that ends a reassignment without the leader", () => {
+describe("a join during a reassignment", () => {
+  it("waits for the members if the leader stays, and acks=1 lets them catch up", () => {
+    const directories = ["four", "five", "three", "one", "two"];
+    const state = stateOf({ replicas: [4, 5, 3, 1, 2], directories, adding: [4, 5] });
+    const leader = leaderOf({ state });
+    for (const id of [2, 3]) connect(leader, id, 95);
+    connect(leader, 4, 100);
+    expect(leader.proposeIsr(0, allEligible)).toBeUndefined();
+    expect(leader.acknowledge(100, () => false, 0)).toBe(95);
+    for (const id of [2, 3]) leader.onProgress(id, { durableEnd: 100, logStartOffset: 0 }, 0);
+    expect(leader.proposeIsr(0, allEligible)).toHaveLength(4);
+  });
+
   it.each([
     { what: "a member that lacks the last leader's records", minIsr: 2, nowMs: 0 },
     { what: "lagging members that the ISR needs", minIsr: 3, nowMs: 2 * LAG_MS },

@@ -70,7 +70,8 @@ export class PartitionMoves {
   advanceJob(active: ActiveTerm): void {
     const { image } = active;
     if (!isActive(image.reassignmentJob) || image === this.#jobWaitsIn) return;
-    const records = decideReassignmentStep(image, Math.floor(this.#ports.clock.wallMs()));
+    const wallMs = Math.floor(this.#ports.clock.wallMs());
+    const records = decideReassignmentStep(this.#forElections(image), wallMs);
     this.#jobWaitsIn = records.length === 0 ? image : undefined;
     const committed = (): void => {
       const last = records.at(-1);

@@ -198,14 +198,7 @@ export class RequestHandler {
     const { reply } = await this.#decided<ControllerRequests[Name]["reply"]>(
       active,
       leaveReasonOf(name, request),
-      (image, previous) =>
-        decideRequest(
-          name,
-          name === "elect-leaders" ? this.#options.forElections(image) : image,
-          request,
-          context,
-          previous,
-        ),
+      (image, previous) => decideRequest(name, image, request, context, previous),
     );
     return reply;
   }
@@ -272,6 +265,7 @@ export class RequestHandler {
       quorum: this.#options.quorum,
       awaitsVoter: topicsCount > 0 && this.#awaitsVoter(),
       isGone: (image, id) => this.#options.repair.isGone(image, id),
+      forElections: this.#options.forElections,
       logEnds: () => this.#options.fencing()?.reportedLogEnds(),
       seed: random.below(2 ** 32),
       topicIds: Array.from({ length: topicsCount }, () => uuidFrom(random.bytes(16))),

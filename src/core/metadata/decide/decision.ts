@@ -21,6 +21,8 @@ export interface DecideContext {
   readonly awaitsVoter?: boolean;
   /** Whether automatic repair has given up waiting for the broker. Default: false. */
   readonly isGone?: ((image: MetadataImage, id: BrokerId) => boolean) | undefined;
+  /** Returns the image in which no broker that is set aside is preferred. */
+  readonly forElections?: ((image: MetadataImage) => MetadataImage) | undefined;
   /** What the running replicas of partitions without a leader hold. */
   readonly logEnds?: (() => LogEnds | undefined) | undefined;
   /**

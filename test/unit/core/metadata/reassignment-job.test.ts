@@ -1,6 +1,7 @@
 /** The reassignment job's decisions. The simulator runs them amid faults. */
 import { beforeEach, expect, it } from "vitest";
 import { decideFenceBrokers } from "../../../../src/core/metadata/decide/brokers/fence-brokers.ts";
+import { withoutPreference } from "../../../../src/core/metadata/decide/brokers/hand-over.ts";
 import { decideAlterPartition } from "../../../../src/core/metadata/decide/partitions/alter-partition.ts";
 import { decideReassignPartitions } from "../../../../src/core/metadata/decide/partitions/reassign-partitions.ts";
 import {
@@ -203,4 +204,16 @@ it("is the same after a replay of the log and of a snapshot", () => {
     const { reassignmentJob } = recordsToImage(decodeRecords(encodeRecords(records)), 1, 1);
     expect(reassignmentJob).toEqual(cluster.image.reassignmentJob);
   }
+});
+
+it("a reassignment that ends at once passes over a broker that is set aside", () => {
+  create("wide", [[1, 2, 3]]);
+  const partitions = [{ topic: "wide", partition: 0, replicas: [3, 2] }];
+  const request = { partitions, allowReplicationFactorChange: true };
+  cluster.run((image) =>
+    decideReassignPartitions(image, request, {
+      forElections: (given) => withoutPreference(given, [3]),
+    }),
+  );
+  expect(cluster.partition("wide", 0)).toMatchObject({ replicas: [3, 2], leader: 2 });
 });

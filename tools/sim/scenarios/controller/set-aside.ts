@@ -3,7 +3,7 @@ import type { BrokerId } from "../../../../src/core/model/ids.ts";
 import { distanceOf } from "../../../../src/simulation/world/network/sim-links.ts";
 import { beginLasting } from "../../faults/lasting-faults.ts";
 import type { Scenario } from "../scenario.ts";
-import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
+import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];
 const BALANCING = { autoLeaderRebalanceEnable: true, leaderImbalanceCheckIntervalMs: 1_000 };
@@ -74,6 +74,29 @@ const laggingMember = scenario(
       await script.wait(200);
     }
     script.setQuality([A], [B], distanceOf(1));
+    heal();
+  },
+);
+
+const reassignment = scenario(
+  "reassignment-passes-over-a-broker-set-aside",
+  "a job's target begins with a broker that is set aside: that one joins the ISR, and never leads",
+  DEDICATED_CONTROLLER,
+  async (script) => {
+    const heal = beginLasting(script.cluster, { kind: "slow-disk", on: C, syncMs: 150 });
+    await expectSetAside(script, C);
+    const { leaderEpoch } = script.partition;
+    const place = { topic: TOPIC, partition: 0 };
+    const moves = [{ ...place, from: [A, B, C], to: [C, B], bytes: 0 }];
+    const limits = { throttleBytesPerSecond: null, maxMovesPerBroker: 1 };
+    const job = { id: "job", kind: "reassign", brokerId: null, moves, ...limits } as const;
+    script.clients.call(B, "start", (api) => api.controller("start-reassignment", job, 5_000));
+    await script.until("the job ends", () => script.image.reassignmentJob?.state === "completed");
+    const election = { type: "preferred", partitions: [place] } as const;
+    script.clients.call(B, "elect", (api) => api.controller("elect-leaders", election, 5_000));
+    await script.wait(2_000);
+    const elected = [script.leader, script.partition.leaderEpoch];
+    script.expectEqual("the only election", elected, [B, leaderEpoch + 1]);
     heal();
   },
 );
@@ -243,6 +266,7 @@ const readiness = scenario(
 export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   slowLeader,
   laggingMember,
+  reassignment,
   rareHeartbeats,
   tooRareHeartbeats,
   pausingController,

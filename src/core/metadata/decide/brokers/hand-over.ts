@@ -45,8 +45,9 @@ export function decideHandOver(
   return records;
 }
 
-/** A view for preferred leader elections, which pass over a broker that is shutting down. */
-export function withoutPreference(image: MetadataImage, ids: Iterable<BrokerId>): MetadataImage {
+/** A view for planned elections, which pass over a broker that is shutting down. */
+export function withoutPreference(image: MetadataImage, ids: readonly BrokerId[]): MetadataImage {
+  if (ids.length === 0) return image;
   const brokers = new Map(image.brokers);
   for (const id of ids) {
     const broker = brokers.get(id);

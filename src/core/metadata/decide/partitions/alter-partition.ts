@@ -15,7 +15,7 @@ import type { ItemError } from "../../item-error.ts";
 import { changePartition, electableIn, withEnd } from "../../partition-change.ts";
 import type { MetadataRecord, PartitionState } from "../../records.ts";
 import * as is from "../../shapes.ts";
-import { checkBrokerEpoch, type Decision, itemErrorOf } from "../decision.ts";
+import { checkBrokerEpoch, type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
 
 const ITEM = is.object({
   topicId: is.id,
@@ -44,11 +44,12 @@ export interface AlterPartitionResult extends TopicPartition {
 export function decideAlterPartition(
   image: MetadataImage,
   request: AlterPartition,
+  context: Pick<DecideContext, "forElections"> = {},
 ): Decision<{ readonly partitions: readonly AlterPartitionResult[] }> {
   checkBrokerEpoch(image, request.brokerId, request.brokerEpoch);
   const records: MetadataRecord[] = [];
   const seen = new Set<string>();
-  const electable = electableIn(image);
+  const electable = electableIn(context.forElections?.(image) ?? image);
   const partitions = request.partitions.map((item) => {
     const { topicId, partition } = item;
     const error = itemErrorOf(() => {

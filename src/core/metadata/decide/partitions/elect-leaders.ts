@@ -38,10 +38,11 @@ export interface ElectLeaderResult {
 }
 
 export function decideElectLeaders(
-  image: MetadataImage,
+  given: MetadataImage,
   request: ElectLeaders,
-  context: Pick<DecideContext, "logEnds"> = {},
+  context: Pick<DecideContext, "forElections" | "logEnds"> = {},
 ): Decision<{ readonly partitions: readonly ElectLeaderResult[] }> {
+  const image = context.forElections?.(given) ?? given;
   const records: MetadataRecord[] = [];
   const seen = new Set<string>();
   // An election of all partitions is not meant to elect replicas that are still being added.

@@ -14,7 +14,7 @@ import { changePartition, electableIn, withEnd } from "../../partition-change.ts
 import { drainingBrokers } from "../../reassignment-job.ts";
 import type { MetadataRecord, PartitionChangeRecord, PartitionState } from "../../records.ts";
 import * as is from "../../shapes.ts";
-import { type Decision, itemErrorOf } from "../decision.ts";
+import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
 import { LimitCheck } from "../topics/limit-check.ts";
 
 const ITEM = is.object({
@@ -39,9 +39,11 @@ export interface ReassignPartitionResult {
 }
 
 export function decideReassignPartitions(
-  image: MetadataImage,
+  given: MetadataImage,
   request: ReassignPartitions,
+  context: Pick<DecideContext, "forElections"> = {},
 ): Decision<{ readonly partitions: readonly ReassignPartitionResult[] }> {
+  const image = context.forElections?.(given) ?? given;
   if (request.partitions.length > LIMITS.partitionsPerTopicCount) {
     throw new OttlaError(
       "LIMIT_EXCEEDED",

@@ -592,6 +592,21 @@ test("P22: another offset than the first of a timestamp", async () => {
   expect(await play(timestamps, script(-1, 2_500))).toBeUndefined();
 });
 
+test("P22: a replica that is removed meanwhile answers from the log that it had", async () => {
+  const script = (offset: number) => async (fixture: Fixture) => {
+    await fixture.batch(1, { base: 0, epoch: 0, timestamp: 1_000 });
+    await fixture.batch(1, { base: 1, epoch: 0, timestamp: 2_000 });
+    const item = { topic: TOPIC, partition: 0, timestamp: 1_500 };
+    const call: ListCall = { where: where(1), key: KEY, item };
+    await fixture.emit(1, "onListCall", call);
+    for (const base of [1, 0]) await fixture.dropBatch(1, base);
+    const result = { ...item, error: undefined, offset, leaderEpoch: 0, leader: undefined };
+    await fixture.emit(1, "onListed", call, result);
+  };
+  expect(await play(timestamps, script(1))).toBeUndefined();
+  expect(await play(timestamps, script(0))).toMatch(/^P22/);
+});
+
 test("P22: a record that is cleaned away is the answer only while its segment is put in its place", async () => {
   const script =
     ({ isUnderWay, offset }: { isUnderWay: boolean; offset: number }) =>

@@ -5,7 +5,8 @@
  *
  * The cleaner may remove the record before the response is sent. The answer then lies between the
  * correct one at request time and the correct one at response time. During a segment swap the disk
- * may be ahead of the process, so the log before the swap counts for the request time.
+ * may be ahead of the process, so the log before the swap counts for the request time. If the
+ * replica is removed before the response is sent, only the request time counts.
  */
 import { readInt64 } from "../../../../src/core/base/bytes.ts";
 import type { Offset } from "../../../../src/core/model/ids.ts";
@@ -47,7 +48,10 @@ export function timestamps(context: RunContext): Invariant {
     { readonly id: string; readonly before: Map<Offset, CompactedBatch | undefined> }
   >();
   /** What the leader had saved as committed when it was asked, and what it would have found. */
-  const asked = new WeakMap<ListCall, { readonly least: Offset; readonly first: Offset }>();
+  const asked = new WeakMap<
+    ListCall,
+    { readonly least: Offset; readonly first: Offset; readonly isCompacted: boolean }
+  >();
 
   /** Undefined: none is under way. */
   function swapId({ node, key }: Pick<ObservedLog, "node" | "key">): string | undefined {
@@ -95,17 +99,15 @@ export function timestamps(context: RunContext): Invariant {
       const least = context.states.savedHighWatermark(where.node, key);
       const log = context.logs.log(where.node, key);
       const start = context.states.head(where.node, key)?.logStartOffset ?? 0;
-      const cleaned =
-        log?.originals !== undefined
-          ? firstFrom(log, { start, before: beforeSwap(log) }, item.timestamp)
-          : undefined;
-      asked.set(call, { least, first: cleaned ?? Number.POSITIVE_INFINITY });
+      const first = log && firstFrom(log, { start, before: beforeSwap(log) }, item.timestamp);
+      const isCompacted = log?.originals !== undefined;
+      asked.set(call, { least, first: first ?? Number.POSITIVE_INFINITY, isCompacted });
     },
     onListed(call, { error, offset }) {
       const { key, where, item } = call;
       const before = asked.get(call);
       if (key === undefined || before === undefined || error !== undefined) return;
-      const { least, first } = before;
+      const { least, first, isCompacted } = before;
       const log = context.logs.log(where.node, key);
       const start = context.states.head(where.node, key)?.logStartOffset ?? 0;
       const wanted = log === undefined ? undefined : firstFrom(log, { start }, item.timestamp);
@@ -115,7 +117,8 @@ export function timestamps(context: RunContext): Invariant {
       // The record may have been above the last stable offset.
       const isBounded = item.isolationLevel === "read_committed" && context.transactions.has(key);
       if (offset === -1 && isBounded) return;
-      if (first <= offset && offset < wanted) return;
+      if (isCompacted && first <= offset && offset < wanted) return;
+      if (log?.batches.length === 0 && offset === first) return;
       context.fail(
         "P22 the first offset of a timestamp",
         `${where.node} says ${offset} for ${item.timestamp} in ${key}, its log has ${wanted}`,

@@ -120,6 +120,10 @@ export class FakeMetadataLog implements MetadataLog {
     this.fall();
   }
 
+  resign(): void {
+    this.fall();
+  }
+
   close(): Promise<void> {
     return Promise.resolve();
   }

@@ -206,6 +206,7 @@ export class Controller implements LeadershipListener {
       config: this.#config,
       active,
       liveness: this.#liveness,
+      log: this.#log(),
       changes: this.#changes,
       heartbeats,
     });

@@ -8,13 +8,16 @@ import type { MetadataImage } from "../../core/metadata/image.ts";
 import { partitionHosts } from "../../core/metadata/node-roles.ts";
 import type { Heartbeat } from "../../core/metadata/session-messages.ts";
 import type { BrokerId } from "../../core/model/ids.ts";
+import { majorityCount } from "../../core/model/majority.ts";
 import { SET_ASIDE_ADVICE, type SetAsideBroker } from "../../core/model/set-aside.ts";
 import { SLOW } from "../../core/model/slow-brokers.ts";
 import type { Ports } from "../../ports/ports.ts";
+import type { MetadataLog } from "../quorum/metadata-log.ts";
 import type { ActiveTerm } from "./active-term.ts";
 import type { BrokerLiveness } from "./broker-liveness.ts";
 import type { MetadataChanges } from "./metadata-changes.ts";
 import { STEP_PARTITIONS } from "./partition-moves.ts";
+import { quorumFacts } from "./quorum.ts";
 
 export interface SetAsideBrokersOptions {
   readonly config: BrokerConfig;
@@ -22,6 +25,7 @@ export interface SetAsideBrokersOptions {
   readonly liveness: BrokerLiveness;
   readonly changes: MetadataChanges;
   /** The last heartbeat of each session. */
+  readonly log: MetadataLog;
   readonly heartbeats: () => readonly Heartbeat[];
 }
 
@@ -30,6 +34,8 @@ export class SetAsideBrokers {
   readonly #options: SetAsideBrokersOptions;
   readonly #verdicts: BrokerVerdicts;
   #scanAtMs = 0;
+  /** The log's last entry at that time. It is replaced once it is committed. */
+  #awaited = { index: 0, sinceMs: 0 };
 
   constructor(ports: Ports, options: SetAsideBrokersOptions) {
     this.#ports = ports;
@@ -58,7 +64,7 @@ export class SetAsideBrokers {
   }
 
   tick(): void {
-    const { active, changes, heartbeats } = this.#options;
+    const { active, changes, config, heartbeats } = this.#options;
     const { clock } = this.#ports;
     const now = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     const before = this.all;
@@ -68,10 +74,30 @@ export class SetAsideBrokers {
     }
     this.#verdicts.observe(registered, this.#live(now.monotonicMs), now);
     this.#report(before, this.all);
+    if (this.all.some(({ brokerId }) => brokerId === config.nodeId)) this.#resignIfStuck();
     if (this.all.length === 0 || now.monotonicMs < this.#scanAtMs) return;
     const records = decideHandOver(active.image, this.#verdicts, STEP_PARTITIONS);
     if (records.length < STEP_PARTITIONS) this.#scanAtMs = now.monotonicMs + SLOW.verdicts.scanMs;
     changes.start(active, "replace a slow or unreachable leader", records);
+  }
+
+  /** A controller that cannot commit cannot move its own partitions either, so another must. */
+  #resignIfStuck(): void {
+    const { config, log } = this.#options;
+    const nowMs = this.#ports.clock.monotonicMs();
+    const { commitIndex, lastIndex, role } = log.status();
+    if (commitIndex >= this.#awaited.index) this.#awaited = { index: lastIndex, sinceMs: nowMs };
+    const pendingMs = Math.round(nowMs - this.#awaited.sinceMs);
+    if (role !== "leader" || pendingMs <= SLOW.disk.stuckMs) return;
+    const { heardIds, voterIds } = quorumFacts(log, config.sessionTimeoutMs);
+    if (heardIds.length - 1 < majorityCount(voterIds.length)) return;
+    this.#ports.logger.warn(
+      "resigning as controller: this broker is set aside and commits slowly",
+      {
+        pendingMs,
+      },
+    );
+    log.resign();
   }
 
   #live(nowMs: number): ReadonlyMap<BrokerId, LiveBroker> {

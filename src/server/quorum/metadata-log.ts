@@ -24,6 +24,8 @@ export interface MetadataLog {
   hasDialledSince(id: BrokerId, sinceMs: number): boolean;
   /** Transfers leadership to the most up-to-date voter, for a controlled shutdown. Best effort. */
   transferLeadership(): void;
+  /** Steps down without a successor. Unlike a transfer, this needs no message to arrive in time. */
+  resign(): void;
   close(): Promise<void>;
 }
 

@@ -368,6 +368,11 @@ export class RaftDriver implements MetadataLog {
     if (this.#raft.transferLeadership()) this.#turns.schedule();
   }
 
+  resign(): void {
+    this.#raft.resign();
+    this.#turns.schedule();
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

@@ -83,6 +83,22 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "stuck-controller-stays",
+    file: "src/server/controller/set-aside-brokers.ts",
+    find: "log.resign();",
+    replace: "",
+    scenario: "controller-on-a-thin-link-resigns",
+    seeds: "cluster",
+  },
+  {
+    name: "needed-controller-resigns",
+    file: "src/server/controller/set-aside-brokers.ts",
+    find: "heardIds.length - 1 <",
+    replace: "heardIds.length <",
+    scenario: "controller-on-a-thin-link-stays-if-needed",
+    seeds: "cluster",
+  },
+  {
     name: "balancing-prefers-a-broker-set-aside",
     file: "src/server/controller/partition-moves.ts",
     find: "this.#forElections(active.image)",

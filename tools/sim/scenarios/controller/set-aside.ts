@@ -101,6 +101,46 @@ const reassignment = scenario(
   },
 );
 
+const slowController = scenario(
+  "controller-on-a-thin-link-resigns",
+  "the controller's link is so thin that its commits take seconds: it sets itself aside and resigns",
+  { brokers: 3, voters: 3, replicas: [1, 2, 3] },
+  async (script) => {
+    const on = script.controller;
+    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 4_000 });
+    const producer = script.clients.producer();
+    for (let index = 0; script.said(/^resigning as controller/).length === 0; index++) {
+      script.expect("it resigns within 60 s", index < 120);
+      script.send(`m${index}`, { producer });
+      await script.wait(500);
+    }
+    const isOut = () => script.controller !== on && !script.partition.isr.includes(on);
+    await script.until("the next controller takes it out of the ISR", isOut, 40_000);
+    heal();
+  },
+);
+
+const neededController = scenario(
+  "controller-on-a-thin-link-stays-if-needed",
+  "the controller is set aside and commits slowly, but a voter is dead: nobody could replace it",
+  { brokers: 4, voters: 3, replicas: [1, 2, 3, 4] },
+  async (script) => {
+    const on = script.controller;
+    const dead = on === 1 ? 2 : 1;
+    await script.stop(dead);
+    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 3_000 });
+    const producer = script.clients.producer();
+    for (let index = 0; index < 120; index++) {
+      script.send(`m${index}`, { producer });
+      await script.wait(500);
+    }
+    script.expect("it is set aside", script.said(/^setting a broker aside/).length > 0);
+    script.expectEqual("resignations", script.said(/^resigning as controller/), []);
+    heal();
+    script.start(dead);
+  },
+);
+
 const rareHeartbeats = scenario(
   "rare-heartbeats-are-no-silence",
   "a slow broker sends far fewer heartbeats than the controller would: it still returns when well",
@@ -267,6 +307,8 @@ export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   slowLeader,
   laggingMember,
   reassignment,
+  slowController,
+  neededController,
   rareHeartbeats,
   tooRareHeartbeats,
   pausingController,

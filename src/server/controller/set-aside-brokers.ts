@@ -24,8 +24,8 @@ export interface SetAsideBrokersOptions {
   readonly active: ActiveTerm;
   readonly liveness: BrokerLiveness;
   readonly changes: MetadataChanges;
-  /** The last heartbeat of each session. */
   readonly log: MetadataLog;
+  /** The last heartbeat of each session. */
   readonly heartbeats: () => readonly Heartbeat[];
 }
 

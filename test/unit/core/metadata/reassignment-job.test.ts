@@ -217,3 +217,19 @@ it("a reassignment that ends at once passes over a broker that is set aside", ()
   );
   expect(cluster.partition("wide", 0)).toMatchObject({ replicas: [3, 2], leader: 2 });
 });
+
+it("a job that replaces a repair passes over a broker that is set aside", () => {
+  const moves = [{ topic: "t", partition: 0, from: [1, 2], to: [2, 1], bytes: 0 }];
+  const repair = { ...REQUEST, id: "repair", kind: "repair", brokerId: null, moves } as const;
+  cluster.run((image, context) => decideStartReassignment(image, repair, context));
+  cluster.apply(decideReassignmentStep(cluster.image, 0));
+  const request = { ...REQUEST, kind: "reassign", brokerId: null, moves: MOVES.slice(1) } as const;
+  cluster.run((image) =>
+    decideStartReassignment(image, request, {
+      wallMs: 0,
+      forElections: (given) => withoutPreference(given, [2]),
+    }),
+  );
+  expect(cluster.image.reassignmentJob?.id).toBe("job");
+  expect(cluster.partition("t", 0)).toMatchObject({ replicas: [2, 1], leader: 1 });
+});

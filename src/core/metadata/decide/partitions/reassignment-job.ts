@@ -30,12 +30,12 @@ import { endAtOnce, isMoving, replicasCountOn, sameReplicas } from "./reassignme
 export function decideStartReassignment(
   image: MetadataImage,
   { moves, ...request }: StartReassignment,
-  context: Pick<DecideContext, "wallMs"> & Partial<Pick<DecideContext, "quorum">>,
+  context: Pick<DecideContext, "forElections" | "wallMs"> & Partial<Pick<DecideContext, "quorum">>,
 ): Decision<JobReply> {
   const current = image.reassignmentJob;
   if (current?.id === request.id) return { records: [], reply: replyOf(image, current, context) };
   if (current?.kind === "repair" && isActive(current)) {
-    const ended = endAtOnce(image, current);
+    const ended = endAtOnce(context.forElections?.(image) ?? image, current);
     const next = decideStartReassignment(imageAfter(image, ended), { moves, ...request }, context);
     return { ...next, records: [...ended, ...next.records] };
   }

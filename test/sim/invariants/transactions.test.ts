@@ -175,27 +175,36 @@ function served(lastStableOffset: number, isListed: boolean, isEmptied = false) 
     if (isEmptied) await fixture.compactedCluster3();
     await write(fixture, ...batches, data(2), data(3));
     if (isEmptied) await fixture.stored(1, emptied(data(2).bytes), 1);
-    const place = { handle: 0, topic: TOPIC, partition: 0, offset: 0, currentLeaderEpoch: 0 };
-    const start = { ...place, maxBytes: 1_000, isolationLevel: "read_committed" } as const;
     const offsets = { highWatermark: 4, lastStableOffset, logStartOffset: 0 };
     const abortedTransactions = isListed ? [{ producerId, firstOffset: 0 }] : [];
-    const fetched = {
-      handle: 0,
-      error: undefined,
-      leader: undefined,
-      batches,
-      abortedTransactions,
-      ...offsets,
-    };
-    const where = { node: "broker-1", boot: 1 };
-    fixture.cluster.emit("onFetched", { where, key: KEY, start, image: fixture.image }, fetched);
+    answer(fixture, { ...offsets, batches, abortedTransactions });
   };
+}
+
+function answer(fixture: Fixture, content) {
+  const place = { handle: 0, topic: TOPIC, partition: 0, offset: 0, currentLeaderEpoch: 0 };
+  const start = { ...place, maxBytes: 1_000, isolationLevel: "read_committed" } as const;
+  const fetched = { handle: 0, error: undefined, leader: undefined, ...content };
+  const where = { node: "broker-1", boot: 1 };
+  fixture.cluster.emit("onFetched", { where, key: KEY, start, image: fixture.image }, fetched);
 }
 
 test("T8: a last stable offset that is not the oldest open transaction", async () => {
   expect(await play(stableOffset, served(3, true))).toMatch(/^T8.*has no marker/);
   expect(await play(stableOffset, served(1, true))).toMatch(/^T8.*the log has 2/);
   expect(await play(stableOffset, served(2, true))).toBeUndefined();
+});
+
+test("T8: retention removes the marker's segment before that of its transaction", async () => {
+  const script = (second: Batch) => async (fixture: Fixture) => {
+    await fixture.stored(1, data(0).bytes);
+    await fixture.stored(1, second.bytes, 1);
+    fixture.cluster.diskOf("broker-1").remove(segmentPath(1));
+    const offsets = { highWatermark: 2, lastStableOffset: 2, logStartOffset: 0 };
+    answer(fixture, { ...offsets, batches: [], abortedTransactions: [] });
+  };
+  expect(await play(stableOffset, script(marker(1, true)))).toBeUndefined();
+  expect(await play(stableOffset, script(data(1)))).toMatch(/^T8.*has no marker/);
 });
 
 test("T8: a batch that a cleaner has emptied does not hold back the last stable offset", async () => {

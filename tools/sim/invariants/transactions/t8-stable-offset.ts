@@ -40,7 +40,7 @@ export function stableOffset(context: RunContext): Invariant {
   };
 
   function checkNotTooHigh(log: ObservedLog, stable: Offset, start: Offset, known: Offset): void {
-    const { open } = transactions.below(log, Math.min(known, log.endOffset));
+    const { open } = transactions.below(log, known);
     for (const [producerId, { firstOffset }] of open) {
       const from = log.indexOf(Math.max(firstOffset, start));
       const passed = log.batches.slice(from, log.indexOf(stable));
@@ -73,7 +73,7 @@ export function stableOffset(context: RunContext): Invariant {
     fetched: StreamedPartition & { readonly abortedTransactions?: readonly ListedAbort[] },
     known: Offset,
   ): void {
-    const fold = transactions.below(log, Math.min(known, log.endOffset));
+    const fold = transactions.below(log, known);
     const isHidden = hiddenBatches(fetched.abortedTransactions ?? []);
     for (const batch of fetched.batches) {
       const { header } = batch;
@@ -101,7 +101,9 @@ export function stableOffset(context: RunContext): Invariant {
       if (key === undefined || fetched.error !== undefined || !transactions.has(key)) return;
       const log = context.logs.log(where.node, key);
       if (log === undefined || fetched.highWatermark < 0) return;
-      const known = learn(key, fetched.highWatermark);
+      // Retention removes directories in any order, so the disk may end below the high watermark.
+      const end = Math.max(log.endOffset, fetched.highWatermark);
+      const known = Math.min(learn(key, fetched.highWatermark), end);
       checkNotTooHigh(log, fetched.lastStableOffset, fetched.logStartOffset, known);
       checkNotTooLow(log, fetched);
       if (start.isolationLevel === "read_committed") checkBatches(log, fetched, known);

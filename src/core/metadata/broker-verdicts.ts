@@ -15,8 +15,8 @@ import {
 import { SLOW } from "../model/slow-brokers.ts";
 import { isMuchFaster } from "../model/slow-disk.ts";
 
-const { busyCpuPercent, busyTimes, doublingsCount, failedLinkMs, forgetMs, roundMs, roundsCount } =
-  SLOW.verdicts;
+const { busyBytesPerSecond, busyCpuPercent, busyTimes } = SLOW.verdicts;
+const { doublingsCount, failedLinkMs, forgetMs, roundMs, roundsCount } = SLOW.verdicts;
 
 /** The most specific one comes first: a broker that answers late also writes late. */
 const MEASURES = ["response", "disk", "test", "replication"] as const;
@@ -244,9 +244,10 @@ export class BrokerVerdicts {
       const usual = others.map(loadOf).sort((left, right) => left - right)[rank] ?? 0;
       return loadOf(own) >= busyTimes * usual;
     };
-    const { backlog, cpuPercent, samplesCount } = own.round;
+    const { backlog, cpuPercent, samplesCount, sentBytesPerSecond } = own.round;
     const usesCpu = cpuPercent >= busyCpuPercent * samplesCount;
     if (usesCpu && exceeds("cpuPercent", (others.length - 1) >> 1)) return "cpu";
+    if (sentBytesPerSecond < busyBytesPerSecond * samplesCount) return undefined;
     const hasBacklog = 2 * backlog.samplesCount > samplesCount;
     if (!hasBacklog || backlog.pauseMs / backlog.samplesCount > this.#thresholdMs) return undefined;
     // Of two peers, one that sends as much without a delay shows that this uplink is worse.

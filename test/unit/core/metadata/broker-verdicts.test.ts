@@ -53,6 +53,7 @@ test.each<[string, Reports, number[]]>([
     [],
   ],
   ["the slow one's uplink is full", { ...SLOW, 3: sends(6e6, 5) }, []],
+  ["its uplink is full at a trickle", { ...SLOW, 3: sends(30_000, 5) }, [3]],
   ["it sends most, but has no backlog", { ...SLOW, 3: sends(6e6) }, [3]],
   ["its uplink is full, and it pauses", { ...SLOW, 3: sends(6e6, 80) }, [3]],
   [

@@ -71,21 +71,28 @@ function beginCampaign(
   state.leader = undefined;
   state.leaderUnreachable = false;
   state.resetElectionTimer();
+  requestVotes(state);
+  maybeConclude(state);
+}
+
+/** Asks the voters that have not answered this candidate. */
+function requestVotes(state: RaftState): void {
+  const { role } = state;
+  if (role.name !== "candidate") return;
   const last = state.log.last;
   for (const voter of state.voters.current) {
-    if (sameNode(voter, state.self)) continue;
+    if (sameNode(voter, state.self) || role.votes.has(nodeKey(voter))) continue;
     state.send({
       type: "vote-request",
       from: state.self,
       to: voter,
       term: state.term,
-      preVote: kind.preVote,
-      transfer: kind.transfer,
+      preVote: role.preVote,
+      transfer: role.transfer,
       lastIndex: last.index,
       lastTerm: last.term,
     });
   }
-  maybeConclude(state);
 }
 
 /** Called when a write has become durable. */
@@ -262,6 +269,9 @@ export function tickElection(state: RaftState): void {
       state.leader = undefined;
       state.resetElectionTimer();
     }
+  } else if (!isWritingVote && state.electionElapsed % state.electionTicks === 0) {
+    // That wait can be long, and must not be spent on a request that was lost.
+    requestVotes(state);
   }
   tickObserve(state);
 }

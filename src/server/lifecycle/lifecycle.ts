@@ -174,7 +174,10 @@ export class Lifecycle {
         ...this.#condition(),
       }),
       writesCount: () => logs.appendedCount,
-      onAnswer: (voter, tookMs) => this.#peerWatch.onHeartbeatAnswer(voter, tookMs),
+      onAnswer: (voter, tookMs, lateMs) => {
+        this.#peerWatch.onHeartbeatAnswer(voter, tookMs);
+        this.metadataLog.onHeartbeatAnswer(voter.id, lateMs);
+      },
       onActiveStatus: ({ reportStorage, setAside = [] }) => {
         if (reportStorage && this.#replicasStarted) sendStorageReport();
         this.#setAside = setAside;

@@ -364,6 +364,16 @@ export class RaftDriver implements MetadataLog {
     return this.#peers.hasDialledSince(id, sinceMs);
   }
 
+  /**
+   * A voter's answer to this broker's heartbeat was queued for `lateMs`. A leader's appends queue
+   * too, and would hold off an election for long after it has stepped down.
+   */
+  onHeartbeatAnswer(id: BrokerId, lateMs: number): void {
+    const { leader } = this.#raft;
+    if (leader?.id !== id || lateMs <= SILENCE_MS) return;
+    this.#peers.endLagging(leader, this.#ports.clock.monotonicMs() - SILENCE_MS);
+  }
+
   transferLeadership(): void {
     if (this.#raft.transferLeadership()) this.#turns.schedule();
   }

@@ -91,6 +91,22 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "late-appends-are-read",
+    file: "src/server/lifecycle/lifecycle.ts",
+    find: "this.metadataLog.onHeartbeatAnswer(voter.id, lateMs);",
+    replace: "",
+    scenario: "late-appends-hold-off-no-election",
+    seeds: "cluster",
+  },
+  {
+    name: "own-queue-counts-as-lateness",
+    file: "src/server/quorum/voter-link.ts",
+    find: "return gapMs - this.#clockGapMs;",
+    replace: "return tookMs;",
+    scenario: "late-appends-hold-off-no-election",
+    seeds: "cluster",
+  },
+  {
     name: "needed-controller-resigns",
     file: "src/server/controller/set-aside-brokers.ts",
     find: "heardIds.length - 1 <",

@@ -1,5 +1,5 @@
 /** One broker is slow or unreachable, and the other two do the work. */
-import type { BrokerId } from "../../../../src/core/model/ids.ts";
+import { type BrokerId, NONE } from "../../../../src/core/model/ids.ts";
 import { distanceOf } from "../../../../src/simulation/world/network/sim-links.ts";
 import { beginLasting } from "../../faults/lasting-faults.ts";
 import type { Scenario } from "../scenario.ts";
@@ -116,6 +116,31 @@ const slowController = scenario(
     }
     const isOut = () => script.controller !== on && !script.partition.isr.includes(on);
     await script.until("the next controller takes it out of the ISR", isOut, 40_000);
+    heal();
+  },
+);
+
+const lateController = scenario(
+  "late-appends-hold-off-no-election",
+  "the controller's messages queue up on its link: its followers drop them, and elect another",
+  { brokers: 4, voters: 3, replicas: [1, 2, 3, 4] },
+  async (script) => {
+    const on = script.controller;
+    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 3_000 });
+    const producer = script.clients.producer();
+    for (let index = 0; script.said(/^resigning as controller/).length === 0; index++) {
+      script.expect("it resigns within 60 s", index < 120);
+      script.send(`m${index}`, { producer });
+      await script.wait(500);
+    }
+    const isReplaced = () => ![on, NONE].includes(script.controller);
+    await script.until("another is elected once the appends are 10 s late", isReplaced, 12_000);
+    await script.wait(60_000);
+    const closers = script.said(/arrive late/).map(({ node }) => node);
+    script.expect(
+      "its own queue is no reason to leave the new leader",
+      !closers.includes(script.cluster.nodeOf(on)),
+    );
     heal();
   },
 );
@@ -308,6 +333,7 @@ export const SET_ASIDE_SCENARIOS: readonly Scenario[] = [
   laggingMember,
   reassignment,
   slowController,
+  lateController,
   neededController,
   rareHeartbeats,
   tooRareHeartbeats,

@@ -66,8 +66,8 @@ export const SLOW = {
     busyTimes: 1.25,
     /** Below this CPU use, a difference between brokers does not explain a delay. 100 is one core. */
     busyCpuPercent: 20,
-    /** An uplink that is full below this rate is faulty, and not busy. It is 2 Mbit/s. */
-    busyBytesPerSecond: 250_000,
+    /** An uplink that is full below this rate is faulty, and not busy. It is 1 Mbit/s. */
+    busyBytesPerSecond: 125_000,
     /** Between searches for leaderships to move, because each reads all partitions. */
     scanMs: 1_000,
   },

@@ -174,9 +174,9 @@ export class Lifecycle {
         ...this.#condition(),
       }),
       writesCount: () => logs.appendedCount,
-      onAnswer: (voter, tookMs, lateMs) => {
+      onAnswer: (voter, tookMs) => {
         this.#peerWatch.onHeartbeatAnswer(voter, tookMs);
-        this.metadataLog.onHeartbeatAnswer(voter.id, lateMs);
+        this.metadataLog.onHeartbeatAnswer(voter.id, tookMs);
       },
       onActiveStatus: ({ reportStorage, setAside = [] }) => {
         if (reportStorage && this.#replicasStarted) sendStorageReport();

@@ -37,6 +37,7 @@ import { nextFormationStep } from "./cluster-formation.ts";
 import { committedDigest, contradicts } from "./committed-digest.ts";
 import { type DialList, dialListOf, NOBODY } from "./dial-list.ts";
 import { EarlyCampaigns } from "./early-campaigns.ts";
+import { LateLeader } from "./late-leader.ts";
 import type { MetadataLog, MetadataLogStatus, MetadataStateMachine } from "./metadata-log.ts";
 import { RaftPeers, type RaftStream } from "./raft-peers.ts";
 import { RaftProposals } from "./raft-proposals.ts";
@@ -93,6 +94,7 @@ export class RaftDriver implements MetadataLog {
   readonly #voters: WantedVoters;
   readonly #campaigns: EarlyCampaigns;
   readonly #reach: RaftReach;
+  readonly #lateLeader: LateLeader;
   readonly #turns: OncePerTurn;
   readonly #timerMs: number;
   readonly #tickTimer: Timer;
@@ -171,6 +173,7 @@ export class RaftDriver implements MetadataLog {
       onMoved: () => this.onVoters(),
     });
     this.#reach = new RaftReach(ports.logger, this.#peers, options.lostSessions);
+    this.#lateLeader = new LateLeader(this.#peers, SILENCE_MS);
     const core = { raft: () => this.#raft, isClosing: () => this.#closing !== undefined };
     this.#snapshots = new SnapshotWriter(ports, log, { ...options, ...core });
     this.#campaigns = new EarlyCampaigns(ports, {
@@ -364,14 +367,9 @@ export class RaftDriver implements MetadataLog {
     return this.#peers.hasDialledSince(id, sinceMs);
   }
 
-  /**
-   * A voter's answer to this broker's heartbeat was queued for `lateMs`. A leader's appends queue
-   * too, and would hold off an election for long after it has stepped down.
-   */
-  onHeartbeatAnswer(id: BrokerId, lateMs: number): void {
-    const { leader } = this.#raft;
-    if (leader?.id !== id || lateMs <= SILENCE_MS) return;
-    this.#peers.endLagging(leader, this.#ports.clock.monotonicMs() - SILENCE_MS);
+  /** A voter has answered a heartbeat of this broker's session. */
+  onHeartbeatAnswer(id: BrokerId, tookMs: number): void {
+    this.#lateLeader.onAnswer(this.#raft, id, tookMs, this.#ports.clock.monotonicMs());
   }
 
   transferLeadership(): void {

@@ -34,8 +34,8 @@ export interface VoterLinkOptions {
   readonly heartbeat: () => Heartbeat;
   /** Called when a status arrives, or when the stream ends and the status is cleared. */
   readonly onStatus: (link: VoterLink) => void;
-  /** Called with the round trip of each heartbeat, and with how long its answer was queued. */
-  readonly onAnswer?: ((voter: VoterAddress, tookMs: number, lateMs: number) => void) | undefined;
+  /** Called with the round trip of each heartbeat. */
+  readonly onAnswer?: ((voter: VoterAddress, tookMs: number) => void) | undefined;
 }
 
 export const RECONNECT_LONGEST_MS = 500;
@@ -53,8 +53,6 @@ export class VoterLink {
   #status: VoterStatus | undefined;
   #lastHeardMs = 0;
   #roundTripsMs: readonly number[] = [];
-  /** This node's monotonic clock minus the voter's, at the arrival of the quickest answer. */
-  #clockGapMs = Number.POSITIVE_INFINITY;
   #lastRequestId = 0;
   #reconnectsCount = 0;
   #reconnect: Timer | undefined;
@@ -147,7 +145,7 @@ export class VoterLink {
       if (message.echoMs && isAnswer) {
         const tookMs = Math.max(0, Math.floor(this.#lastHeardMs) - message.echoMs);
         this.#roundTripsMs = [...this.#roundTripsMs, tookMs].slice(-ROUND_TRIPS_COUNT);
-        this.#options.onAnswer?.(this.voter, tookMs, this.#lateMs(message, tookMs));
+        this.#options.onAnswer?.(this.voter, tookMs);
       }
       this.#options.clocks.receive(this.voter.id, message);
       this.#options.onStatus(this);
@@ -162,13 +160,6 @@ export class VoterLink {
         ? { kind: "reply", body: message.body }
         : { kind: "error", error: message.error },
     );
-  }
-
-  /** No answer is later than its round trip, which corrects for drift and for a voter's restart. */
-  #lateMs({ sentMs = 0 }: VoterStatus, tookMs: number): number {
-    const gapMs = this.#lastHeardMs - sentMs;
-    this.#clockGapMs = Math.min(gapMs, Math.max(this.#clockGapMs, gapMs - tookMs));
-    return gapMs - this.#clockGapMs;
   }
 
   #onEnd(): void {

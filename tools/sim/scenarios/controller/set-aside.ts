@@ -137,10 +137,8 @@ const lateController = scenario(
     await script.until("another is elected once the appends are 10 s late", isReplaced, 12_000);
     await script.wait(60_000);
     const closers = script.said(/arrive late/).map(({ node }) => node);
-    script.expect(
-      "its own queue is no reason to leave the new leader",
-      !closers.includes(script.cluster.nodeOf(on)),
-    );
+    const hasLeft = closers.includes(script.cluster.nodeOf(on));
+    script.expect("its own queue is no reason to leave the new leader", !hasLeft);
     heal();
   },
 );
@@ -155,9 +153,10 @@ const neededController = scenario(
     await script.stop(dead);
     const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 3_000 });
     const producer = script.clients.producer();
-    for (let index = 0; index < 120; index++) {
+    for (let index = 0; index < 240; index++) {
       script.send(`m${index}`, { producer });
       await script.wait(500);
+      script.expectEqual("its late messages leave it the controller", script.controller, on);
     }
     script.expect("it is set aside", script.said(/^setting a broker aside/).length > 0);
     script.expectEqual("resignations", script.said(/^resigning as controller/), []);

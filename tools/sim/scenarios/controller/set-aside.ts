@@ -114,6 +114,8 @@ const slowController = scenario(
       script.send(`m${index}`, { producer });
       await script.wait(500);
     }
+    const role = script.cluster.quorumOf(script.cluster.nodeOf(on))?.role;
+    script.expect("it steps down, before its followers find it late", role !== "leader");
     const isOut = () => script.controller !== on && !script.partition.isr.includes(on);
     await script.until("the next controller takes it out of the ISR", isOut, 40_000);
     heal();

@@ -14,7 +14,7 @@ export interface FeatureLevel {
 }
 
 /** Each new stored format takes the next level, and gets a fixture and a line in docs/upgrading.md. */
-export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 13];
+export const SUPPORTED_METADATA_VERSIONS: MetadataVersionRange = [1, 14];
 
 /** Transactional batches, markers and `__transaction_state`. */
 export const TRANSACTIONS_METADATA_VERSION = 2;
@@ -84,6 +84,12 @@ export const UNSUPPORTED_VALUES_METADATA_VERSION = 13;
 
 /** A broker that supports this level reports its log ends for partitions without a leader. Nothing new is stored. */
 export const LOG_REPORTS_METADATA_VERSION = 13;
+
+/** When partitions and consumer groups began, so that a group reads a later partition from its start. */
+export const BEGINNINGS_METADATA_VERSION = 14;
+
+/** The sources of a queue's default dead-letter topic, which decide who may read it. */
+export const DEAD_LETTERS_METADATA_VERSION = 14;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

@@ -47,7 +47,16 @@ export const RELEASES: readonly Release[] = [
     formatVersion: 12,
     hasStreams: true,
   },
+  {
+    version: "0.6.0",
+    commit: "eafbb46d6973e95cd145517af138bcd177a3823a",
+    formatVersion: 13,
+    hasStreams: true,
+  },
 ];
+
+/** Programs and rolling upgrades are checked against this release alone. Stored data is checked for all. */
+export const LAST_RELEASE: Release = RELEASES.at(-1)!;
 
 /** Each format after the first has data from the build that introduced it, released or not. */
 export const FORMATS: readonly FixtureSet[] = Array.from(

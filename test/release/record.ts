@@ -2,9 +2,17 @@
  * `npm run release:record -- NAME` writes a folder of test/release/fixtures. NAME is a release that
  * `builds.ts` lists, or `format-N` for the highest format of the built working tree.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { formatSnapshot, snapshotFileOf, takeSnapshot } from "./api/snapshot.ts";
-import { buildRelease, FORMATS, fixturesOf, loadBuild, RELEASES, REPOSITORY } from "./builds.ts";
+import {
+  buildRelease,
+  FORMATS,
+  fixturesOf,
+  LAST_RELEASE,
+  loadBuild,
+  RELEASES,
+  REPOSITORY,
+} from "./builds.ts";
 import { SHUTDOWNS } from "./data/manifest.ts";
 import { hasMirrors, writeMirrorFixture } from "./data/mirrors.ts";
 import { writeStreamsFixture } from "./data/streams.ts";
@@ -22,7 +30,8 @@ if (fixtures === undefined) {
 const release = RELEASES.find((each) => each === fixtures);
 const build = await (release === undefined ? loadBuild(REPOSITORY) : buildRelease(release));
 mkdirSync(fixturesOf(fixtures), { recursive: true });
-if (release !== undefined) {
+if (release === LAST_RELEASE) {
+  for (const older of RELEASES) rmSync(snapshotFileOf(older), { force: true });
   writeFileSync(snapshotFileOf(release), formatSnapshot(await takeSnapshot(build.root)));
 }
 for (const shutdown of SHUTDOWNS) await writeFixture(build, fixtures, shutdown);

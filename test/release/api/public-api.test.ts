@@ -1,4 +1,4 @@
-/** The current build keeps the public API of each release. */
+/** The current build keeps the public API of the last release, except for the listed breaks. */
 import {
   cpSync,
   mkdtempSync,
@@ -11,8 +11,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { RELEASES, REPOSITORY } from "../builds.ts";
+import { LAST_RELEASE, REPOSITORY } from "../builds.ts";
 import { breakingChanges } from "./breaking-changes.ts";
+import { compareBreaks, readDeliberateBreaks } from "./deliberate-breaks.ts";
 import { parseSnapshot, type Snapshot, snapshotFileOf, takeSnapshot } from "./snapshot.ts";
 
 /** A folder of the package, the end of a file name, and a replacement in the files that match. */
@@ -50,23 +51,32 @@ async function snapshotAfter(edits: readonly Edit[]): Promise<Snapshot> {
   }
 }
 
-/** Wrong results that a later release corrected. docs/upgrading.md names them. */
-const CORRECTED = [
-  "error CLUSTER_AUTHORIZATION_FAILED lost grpc FAILED_PRECONDITION",
-  "error TRANSACTIONAL_ID_AUTHORIZATION_FAILED lost grpc FAILED_PRECONDITION",
-];
-
 let current: Snapshot;
 beforeAll(async () => {
   current = await takeSnapshot(REPOSITORY);
 });
 
-it.each(RELEASES)("nothing of release $version was removed or changed", (release) => {
-  const released = parseSnapshot(readFileSync(snapshotFileOf(release), "utf8"));
+it(`nothing of release ${LAST_RELEASE.version} was removed or changed without a listed reason`, () => {
+  const released = parseSnapshot(readFileSync(snapshotFileOf(LAST_RELEASE), "utf8"));
   expect(released.size).toBeGreaterThan(3_000);
-  expect(breakingChanges(released, current).filter((each) => !CORRECTED.includes(each))).toEqual(
-    [],
-  );
+  expect(compareBreaks(breakingChanges(released, current), readDeliberateBreaks())).toEqual({
+    unlisted: [],
+    stale: [],
+    withoutReason: [],
+  });
+});
+
+it("a listed break needs a reason and a match, and covers only what it names", () => {
+  const found = ["value a:B new().c was removed", "value a:D lost 0", "value a:D lost 0.5"];
+  const listed = [
+    { reason: "It was unsafe.", changes: ["value a:* new().c was removed", "error E was removed"] },
+    { reason: "", changes: ["value a:D lost 0"] },
+  ];
+  expect(compareBreaks(found, listed)).toEqual({
+    unlisted: ["value a:D lost 0.5"],
+    stale: ["error E was removed"],
+    withoutReason: ["value a:D lost 0"],
+  });
 });
 
 describe("a planted breaking change is reported", () => {

@@ -3,7 +3,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished } from "vitest";
 import { buildRelease, loadBuild, REPOSITORY, type Release } from "../builds.ts";
-import { hasCuts } from "../data/mirrors.ts";
 import { newCluster } from "../data/streams.ts";
 import { readPartition } from "../read-partition.ts";
 import { runCommand } from "./clients.ts";
@@ -35,9 +34,7 @@ export async function expectMirrorContinues(release: Release): Promise<void> {
 
   await copyWith(current, 1);
   await runCommand(current, ["mirror", "verify", ...flags]);
-  const cuts = runCommand(current, ["mirror", "run", ...flags, "--consistent", "--dry-run"]);
-  if (hasCuts(release)) await cuts;
-  else await expect(cuts).rejects.toMatchObject({ stderr: expect.stringMatching(/needs.*Ottla/) });
+  await runCommand(current, ["mirror", "run", ...flags, "--consistent", "--dry-run"]);
   await target.stop(1);
   await target.start(1, current);
   await runCommand(current, ["cluster", "upgrade", ...here]);

@@ -1,10 +1,7 @@
 /** A cluster of a release is upgraded to the current build under load, then rolled back. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Admin } from "../../../src/client/index.ts";
-import {
-  HIGHEST_METADATA_VERSION,
-  REMOTE_STORAGE_METADATA_VERSION,
-} from "../../../src/core/model/metadata-version.ts";
+import { HIGHEST_METADATA_VERSION } from "../../../src/core/model/metadata-version.ts";
 import { type Build, buildRelease, loadBuild, REPOSITORY, type Release } from "../builds.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition } from "../read-partition.ts";
@@ -20,7 +17,6 @@ function keysOf({ acknowledged, name }: Writer): string[] {
 /** The tests are the steps of one scenario, and run in order. */
 export function testRollingUpgrade(release: Release): void {
   const load = new Load();
-  const objectStore = release.formatVersion >= REMOTE_STORAGE_METADATA_VERSION;
   let released: Build;
   let current: Build;
   let cluster: MixedCluster;
@@ -35,7 +31,7 @@ export function testRollingUpgrade(release: Release): void {
         // Each build also has to read the other's metadata snapshots.
         "metadata.log.max.record.bytes.between.snapshots": "2048",
       },
-      { objectStore },
+      { objectStore: true },
     );
     await Promise.all(BROKERS.map((id) => cluster.start(id, released)));
     admin = new released.sdk.Admin({ bootstrapServers: cluster.bootstrapServers });
@@ -73,7 +69,7 @@ export function testRollingUpgrade(release: Release): void {
   async function replace(id: number, build: Build): Promise<void> {
     await load.during(() => restart(id, build));
     // Controllers and leaders of both builds make backups together, and continue each other's objects.
-    if (objectStore) expect(await admin.createBackup()).toMatchObject({ incomplete: null });
+    expect(await admin.createBackup()).toMatchObject({ incomplete: null });
   }
 
   it("serves the current SDK and command", async () => {
@@ -120,7 +116,7 @@ export function testRollingUpgrade(release: Release): void {
     await load.stopWriting();
     expect(load.failures).toEqual([]);
     await expectEveryRecord();
-    if (objectStore) expect((await admin.verifyBackup()).damaged).toEqual([]);
+    expect((await admin.verifyBackup()).damaged).toEqual([]);
   });
 
   it("has delivered every record to the group once, and stored its offsets", async () => {

@@ -22,7 +22,7 @@ RUN npm run --silent build \
 
 FROM node:24-bookworm-slim
 # The image has the same version as the package.
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=
 LABEL org.opencontainers.image.title="ottla" \
       org.opencontainers.image.description="A Kafka-compatible distributed commit log in TypeScript, without a JVM." \

@@ -56,7 +56,7 @@ Brokers recognize every setting of Kafka 4.4. The [topic](#topic-settings), [gro
 values, if they are limited. Lists are separated by commas.
 
 These defaults differ from Kafka's, and their descriptions give the reason:
-${listOf(namesOf(brokers.filter((each) => isUsed(each) && each.name in DEFAULT_DIFFERENCES)))}.
+${listOf(namesOf([...brokers, ...groups].filter((each) => isUsed(each) && each.name in DEFAULT_DIFFERENCES)))}.
 
 ## Topic settings
 

@@ -313,7 +313,7 @@ function parseLine(scope: ConfigScope, line: string): ConfigDefinition {
   const [allowed, supported] = values.split(" => ") as [string, string | undefined];
   const kafkaDefault = written === "~" ? null : written;
   const synonyms = scope === "broker" ? [] : parseSynonyms(fifth);
-  const difference = DEFAULT_DIFFERENCES[scope === "broker" ? name : (synonyms[0]?.key ?? "")];
+  const difference = DEFAULT_DIFFERENCES[synonyms[0]?.key ?? name];
   const definition: ConfigDefinition = {
     name,
     type: type as ConfigType,

@@ -1,6 +1,7 @@
 /**
  * Finds the record that kills its consumers. A record that was running when its member died is a
- * suspect. After four deaths, a worker runs it alone. A death gives up only a record that ran alone.
+ * suspect. After four deaths in a row it runs alone, and a crash then makes it a dead letter, however
+ * many attempts it has left.
  */
 import { SUSPICION } from "../model/share-state.ts";
 import { isFinished, type Range, sizeOf } from "./ranges.ts";
@@ -10,8 +11,8 @@ export type History = Readonly<Pick<Range, "deliveryCount" | "suspicion">>;
 
 export const UNDELIVERED: History = { deliveryCount: 0, suspicion: SUSPICION.none };
 
-/** For a member that is no worker, each delivery of a suspect comes with this many times fewer records than the one before. */
-const NARROWING = 8;
+/** For a member that is no worker, the delivery before the isolated one has at most this many records. */
+const NARROWED_COUNT = 8;
 /** The deaths of a record up to its first one in isolation. */
 const PROVING_DEATHS = SUSPICION.isolated - SUSPICION.ran + 2;
 const PROBATION_SLACK_MS = 1_000;
@@ -29,9 +30,12 @@ export function fetchLimit(
   const { deliveryCount, suspicion } = history;
   if (suspicion < SUSPICION.ran) return Infinity;
   if (isWorker) return suspicion >= SUSPICION.isolated ? 1 : Infinity;
-  const laterCount = deliveryCountLimit - 1 - deliveryCount;
+  const laterCount = Math.min(
+    deliveryCountLimit - 1 - deliveryCount,
+    SUSPICION.isolated - suspicion,
+  );
   if (laterCount <= 0) return 1;
-  return deliveryCount >= deliveryCountLimit / 2 ? NARROWING ** laterCount : Infinity;
+  return laterCount === 1 ? NARROWED_COUNT : Infinity;
 }
 
 export function fetchLimitOf(locked: Range, deliveryCountLimit: number): number {
@@ -51,6 +55,11 @@ export function separatedCount(all: readonly Range[]): number {
   return all
     .filter((one) => !isFinished(one) && one.unsettledCount > 1)
     .reduce((sum, one) => sum + sizeOf(one), 0);
+}
+
+/** Whether a crash of its member shows that the locked record is the cause. */
+export function isProvenByCrash({ isStarted, suspicion }: Range): boolean {
+  return isStarted && suspicion >= SUSPICION.isolated;
 }
 
 /**
@@ -81,12 +90,13 @@ export function afterDeath(locked: Range, deliveryCountLimit: number): History {
 }
 
 /**
- * A record that is given up explains the deaths of the others, so they return to one death. A worker
+ * A record that is given up explains the deaths of the others, so they return to one death. A member
  * that crashes for no record's fault then loses a record only at every fourth death.
  */
 export function lowerSuspicions(all: readonly Range[]): void {
   for (const range of all) {
-    if (range.state === "available") range.suspicion = Math.min(range.suspicion, SUSPICION.ran);
+    if (range.state !== "available" && range.state !== "delayed") continue;
+    range.suspicion = Math.min(range.suspicion, SUSPICION.ran);
   }
 }
 

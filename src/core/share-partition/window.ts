@@ -24,6 +24,7 @@ import {
   fetchLimitOf,
   HOLDING,
   holdingOf,
+  isProvenByCrash,
   lowerSuspicions,
   probationAfter,
   UNDELIVERED,
@@ -67,6 +68,9 @@ export interface DeadRange extends Span {
   readonly deliveryCount: number;
   readonly reason: string;
 }
+
+/** How a member lost a lock: it ran out, the member closed its session, or the connection broke. */
+export type LockEnd = "expired" | "closed" | "disconnected";
 
 /** Counts of records, which the host adds to its metrics. */
 export type WindowEvent =
@@ -304,7 +308,7 @@ export class ShareWindow {
     return undefined;
   }
 
-  expire(nowMs: number): void {
+  expire(nowMs: number, wallMs?: number): void {
     if (nowMs < this.#nextDeadlineMs) return;
     for (const range of this.#ranges.all) {
       if (range.state !== "acquired") continue;
@@ -315,7 +319,7 @@ export class ShareWindow {
         continue;
       }
       this.#count("expired", sizeOf(range));
-      this.#onDeath(range, nowMs, "its lock expired");
+      this.#onDeath(range, "expired", nowMs, wallMs);
     }
     this.#tidy();
   }
@@ -345,11 +349,16 @@ export class ShareWindow {
     this.#tidy();
   }
 
-  releaseAll(owner: string, nowMs = Infinity): void {
+  releaseAll(
+    owner: string,
+    nowMs = Infinity,
+    end: LockEnd = "disconnected",
+    wallMs?: number,
+  ): void {
     const held = this.#ranges.all.filter((one) => one.state === "acquired" && one.owner === owner);
     for (const range of held) {
       this.#count("released", sizeOf(range));
-      this.#onDeath(range, nowMs, "its consumer disconnected or closed");
+      this.#onDeath(range, end, nowMs, wallMs);
     }
     this.#tidy();
   }
@@ -522,19 +531,36 @@ export class ShareWindow {
     this.#version++;
   }
 
-  #onDeath(range: Range, nowMs: number, cause: string): void {
+  /**
+   * A worker renews and returns its locks by itself, so it loses one only by a crash. Another member
+   * also loses locks while it is alive, as when its database is down. Such a loss is a failed attempt.
+   */
+  #onDeath(range: Range, end: LockEnd, nowMs: number, wallMs: number | undefined): void {
     if (range.isStarted) range.probationMs = probationAfter(range, nowMs);
+    const isPoison = (range.isWorker || end === "disconnected") && isProvenByCrash(range);
+    const isRepeated = range.suspicion >= SUSPICION.ran;
     const { deliveryCount, suspicion } = afterDeath(range, this.settings.deliveryCountLimit);
     range.suspicion = suspicion;
-    if (deliveryCount < range.deliveryCount) {
+    if (!isPoison && deliveryCount < range.deliveryCount) {
       const wasLast = range.deliveryCount >= this.settings.deliveryCountLimit;
       if (range.isWorker && range.isStarted && wasLast) range.unsettledCount++;
       this.#giveBack(range, deliveryCount);
       return;
     }
     range.deliveryCount = deliveryCount;
-    this.#release(range, cause);
-    if (range.isWorker && range.state !== "available") lowerSuspicions(this.#ranges.all);
+    const cause = end === "expired" ? "its lock expired" : "its consumer disconnected or closed";
+    if (isPoison && deliveryCount < this.settings.deliveryCountLimit) {
+      this.#exhaust(
+        range,
+        `its consumer died each time it ran, at last with no other job: ${cause}`,
+      );
+    } else this.#release(range, cause);
+    if (range.state !== "available") {
+      if (range.isWorker || isPoison) lowerSuspicions(this.#ranges.all);
+    } else if (isRepeated && wallMs !== undefined) {
+      // Without a backoff, a consumer that restarts in a loop would use up every attempt in seconds.
+      this.#backOff(range, {}, { monotonicMs: nowMs, wallMs });
+    }
   }
 
   /** A delivery that does not count never exhausts a record, even if the limit was lowered. */
@@ -547,18 +573,19 @@ export class ShareWindow {
 
   #release(range: Range, cause: string): void {
     if (range.deliveryCount >= this.settings.deliveryCountLimit) {
-      this.#count("exhausted", sizeOf(range));
-      this.#giveUp(
-        range,
-        range.isKafkaClient ? KAFKA_EXHAUSTED : `delivery count limit reached: ${cause}`,
-      );
+      this.#exhaust(range, `delivery count limit reached: ${cause}`);
       return;
     }
     range.state = "available";
     this.#version++;
   }
 
-  #backOff(range: Range, run: AcknowledgementRun, now: Now): void {
+  #exhaust(range: Range, reason: string): void {
+    this.#count("exhausted", sizeOf(range));
+    this.#giveUp(range, range.isKafkaClient ? KAFKA_EXHAUSTED : reason);
+  }
+
+  #backOff(range: Range, run: Pick<AcknowledgementRun, "delayMs" | "isUnsettled">, now: Now): void {
     const { maxRetryBackoffMs, retryBackoffMs } = this.settings;
     const limits = { firstMs: retryBackoffMs, maxMs: Math.max(retryBackoffMs, maxRetryBackoffMs) };
     const backoffMs = exponentialBackoffMs(limits, range.deliveryCount - 1);

@@ -1,4 +1,4 @@
-/** Defaults in which Ottla differs from Kafka 4.4, each with its reason. Topic and group keys inherit them. */
+/** Defaults in which Ottla differs from Kafka 4.4, each with its reason. Topic and group keys inherit those of their broker keys. */
 export const DEFAULT_DIFFERENCES: Readonly<
   Record<string, { readonly value: string | null; readonly reason: string }>
 > = {
@@ -36,6 +36,18 @@ export const DEFAULT_DIFFERENCES: Readonly<
   "group.share.min.heartbeat.interval.ms": {
     value: "500",
     reason: "a short interval gives members new partitions sooner.",
+  },
+  "group.share.delivery.count.limit": {
+    value: "20",
+    reason: "with the default backoff, a job's retries then outlast an outage of about an hour.",
+  },
+  "share.auto.offset.reset": {
+    value: "earliest",
+    reason: "a new queue must run the jobs that were added before its first worker started.",
+  },
+  "share.isolation.level": {
+    value: "read_committed",
+    reason: "a job of an aborted transaction must not run.",
   },
   "socket.listen.backlog.size": {
     value: "1024",

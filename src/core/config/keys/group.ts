@@ -13,7 +13,7 @@ errors.deadletterqueue.topic.name | string | ~ | * |  | yes | Topic for records 
 share.assignment.interval.ms | int | 1000 | 0.. | group.share.assignment.interval.ms | no | Minimum interval between assignments of the share group.
 share.assignor.offload.enable | boolean | true | * | group.share.assignor.offload.enable | no | Whether a background thread computes the assignments of a share group.
 share.auto.offset.reset | string | latest | * |  | yes | Where the share group starts in a partition that is new to it: earliest, latest, or by_duration: and an ISO 8601 duration such as PT1H.
-share.delivery.count.limit | int | 5 | 1.. | group.share.delivery.count.limit | yes | Delivery attempts for a record before it is abandoned.
+share.delivery.count.limit | int | 5 | 1.. | group.share.delivery.count.limit | yes | Delivery attempts for a record before it becomes a dead letter.
 share.heartbeat.interval.ms | int | 5000 | 1.. | group.share.heartbeat.interval.ms | yes | Interval between a member's heartbeats.
 share.isolation.level | string | read_uncommitted | read_committed,read_uncommitted |  | yes | With read_committed, records of open and aborted transactions are not delivered.
 share.partition.max.record.locks | int | 2000 | 100.. | group.share.partition.max.record.locks | yes | Records of one partition that may be in flight at a time.
@@ -21,8 +21,8 @@ share.paused | boolean | false | * |  | yes | Stops deliveries to the share grou
 share.record.lock.duration.ms | int | 30000 | 1000.. | group.share.record.lock.duration.ms | yes | How long a member holds the lock on an acquired record.
 share.renew.acknowledge.enable | boolean | true | * |  | yes | Whether members may renew their locks.
 share.retention.hold.ms | int | ~ | 0.. |  | yes | How much longer than retention.ms unfinished records are kept, and how long compaction spares them. Unset, it is 7 days with a dead-letter topic and otherwise 0.
-share.retry.backoff.max.ms | int | 60000 | 0.. |  | yes | The longest delay to which share.retry.backoff.ms doubles.
-share.retry.backoff.ms | int | 0 | 0.. |  | yes | How long a record is withheld after a release that names no delay. It doubles with each delivery.
+share.retry.backoff.max.ms | int | 300000 | 0.. |  | yes | The longest delay to which share.retry.backoff.ms doubles.
+share.retry.backoff.ms | int | 1000 | 0.. |  | yes | How long a record is withheld after a release that names no delay. It doubles with each delivery. With 0, it returns at once, as in Kafka.
 share.session.timeout.ms | int | 45000 | 1.. | group.share.session.timeout.ms | yes | A member is removed after this long without a heartbeat.
 streams.acceptable.recovery.lag | long | 10000 | 0.. | group.streams.acceptable.recovery.lag | no | Lag up to which a member of a streams group may take over a task.
 streams.assignment.interval.ms | int | 1000 | 0.. | group.streams.assignment.interval.ms | no | Minimum interval between assignments of the streams group.

@@ -32,7 +32,7 @@ group.min.session.timeout.ms | int | 6000 | * => 0.. | read-only | yes | A class
 group.share.assignment.interval.ms | int | 1000 | 0.. | cluster-wide | no | Minimum interval between assignments of a share group.
 group.share.assignor.offload.enable | boolean | true | * | cluster-wide | no | Whether a background thread computes the assignments of a share group.
 group.share.assignors | list | simple | * | read-only | no | Server-side assignors for share groups.
-group.share.delivery.count.limit | int | 5 | 1..50 | read-only | yes | Delivery attempts for a record in a share group before it is abandoned.
+group.share.delivery.count.limit | int | 5 | 1..50 | read-only | yes | Delivery attempts for a record in a share group before it becomes a dead letter.
 group.share.dlq.manager.class.name | string | org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager | * | read-only | no | Class that writes the dead letters of share groups.
 group.share.heartbeat.interval.ms | int | 5000 | 1.. | read-only | yes | Heartbeat interval given to members of share groups.
 group.share.initialize.retry.interval.ms | int | 30000 | 1.. | read-only | no | Wait before the state of a share partition is initialized again.

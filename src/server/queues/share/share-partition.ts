@@ -19,7 +19,11 @@ import { Offers } from "../../../core/share-partition/offers.ts";
 import { Receipts, receiptOf } from "../../../core/share-partition/receipts.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
 import { HOLDING } from "../../../core/share-partition/suspects.ts";
-import { ShareWindow, type WindowEvent } from "../../../core/share-partition/window.ts";
+import {
+  type LockEnd,
+  ShareWindow,
+  type WindowEvent,
+} from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { OncePerTurn } from "../../concurrency/once-per-turn.ts";
 import type { LeaderListener, ReadableReplica } from "../../replication/readable-replica.ts";
@@ -280,9 +284,7 @@ export class SharePartition implements LeaderListener {
     }
     const nowMs = this.#context.nowMs();
     const before = window.version;
-    const { image, ports } = this.#context;
-    const wallMs = storesDueTimes(image()) ? ports.clock.wallMs() : undefined;
-    const offset = window.acknowledge(owner, batches, nowMs, wallMs);
+    const offset = window.acknowledge(owner, batches, nowMs, this.#delayClockMs());
     if (offset !== undefined) return Promise.resolve(notHeld(offset));
     if (window.version === before) {
       this.changed();
@@ -299,14 +301,14 @@ export class SharePartition implements LeaderListener {
   }
 
   /** Settles when the release is committed, or has failed. */
-  async releaseAll(owner: string): Promise<void> {
+  async releaseAll(owner: string, end: LockEnd): Promise<void> {
     if (this.#window === undefined && this.#deferred.size < DEFERRED_RELEASES) {
       this.#deferred.add(() => this.#window?.releaseAll(owner));
     }
     const window = this.#current();
     if (window === undefined) return;
     const before = window.version;
-    window.releaseAll(owner, this.#context.nowMs());
+    window.releaseAll(owner, this.#context.nowMs(), end, this.#delayClockMs());
     if (window.version !== before) await this.#commit(window);
   }
 
@@ -314,7 +316,7 @@ export class SharePartition implements LeaderListener {
     const window = this.#window;
     if (window === undefined || this.#ended !== undefined) return;
     if (window.nextDeadlineMs <= nowMs) {
-      this.#current()?.expire(nowMs);
+      this.#current()?.expire(nowMs, this.#delayClockMs());
       this.#wake.schedule();
     }
     if (stallMs > 0) window.shortenDelays(stallMs);
@@ -426,6 +428,12 @@ export class SharePartition implements LeaderListener {
       givenUp,
       ...window.stored(true),
     };
+  }
+
+  /** Undefined if delays cannot be stored. */
+  #delayClockMs(): number | undefined {
+    const { image, ports } = this.#context;
+    return storesDueTimes(image()) ? ports.clock.wallMs() : undefined;
   }
 
   #isReadOnly(): boolean {

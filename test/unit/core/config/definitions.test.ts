@@ -28,7 +28,7 @@ describe("the tables", () => {
   it("name only broker keys as synonyms and as differences", () => {
     const named = [
       ...[...TOPIC_CONFIG_KEYS.values()].flatMap(({ synonyms }) => synonyms.map(({ key }) => key)),
-      ...Object.keys(DEFAULT_DIFFERENCES),
+      ...Object.keys(DEFAULT_DIFFERENCES).filter((key) => !key.startsWith("share.")),
     ];
     expect(named.filter((key) => !BROKER_CONFIG_KEYS.has(key))).toEqual([]);
   });

@@ -53,7 +53,7 @@ test("an override beats the broker's value, for its group only", () => {
   });
   expect(configs.of(image, "h").share).toMatchObject({
     lockDurationMs: 40_000,
-    autoOffsetReset: "latest",
+    autoOffsetReset: "earliest",
   });
   expect(configs.of(IMAGE, "g").share.lockDurationMs).toBe(40_000);
 });

@@ -31,14 +31,11 @@ const without =
   (value: unknown, options: Options): boolean =>
     options[name] === undefined && isUnsafe(value);
 
-/** A method's options inherit the constructor's `autoOffsetReset`, whose default skips records. */
-const withoutReset =
-  (isUnsafe: (value: unknown) => boolean) =>
-  (value: unknown, options: Options): boolean => {
-    const { autoOffsetReset } = options;
-    const isDefault = autoOffsetReset === "latest" && !Object.hasOwn(options, "autoOffsetReset");
-    return (autoOffsetReset === undefined || isDefault) && isUnsafe(value);
-  };
+/** Unsafe if the value asks for another start than the consumer's. A method's options inherit that. */
+const startsElsewhere =
+  (starts: Readonly<Record<string, string>>) =>
+  (value: unknown, { autoOffsetReset = "earliest" }: Options): boolean =>
+    Object.hasOwn(starts, String(value)) && starts[String(value)] !== autoOffsetReset;
 
 const FOREIGN_TLS: ForeignOption = {
   names: ["ssl", "tls", "socketFactory"],
@@ -210,23 +207,23 @@ const FOREIGN: readonly ForeignOption[] = [
     isUnsafe: isOff,
   },
   {
-    names: ["fromBeginning"],
+    names: ["fromBeginning", "mode", "auto.offset.reset", "fallbackMode"],
     scope: "consumer",
-    advice: 'set autoOffsetReset: "earliest" in new Consumer()',
-    isUnsafe: (value, { autoOffsetReset }) => isOn(value) && autoOffsetReset !== "earliest",
-  },
-  {
-    names: ["mode"],
-    scope: "consumer",
-    advice: "set autoOffsetReset in new Consumer()",
-    // Applications also use this name for settings of their own.
-    isUnsafe: withoutReset((value) => value === "earliest" || value === "manual"),
-  },
-  {
-    names: ["auto.offset.reset", "fallbackMode"],
-    scope: "consumer",
-    advice: "set autoOffsetReset in new Consumer()",
-    isUnsafe: withoutReset((value) => value !== "latest" && value !== "committed"),
+    advice: 'set autoOffsetReset in new Consumer(): "earliest" (the default), "latest" or "none"',
+    isUnsafe: startsElsewhere({
+      true: "earliest",
+      earliest: "earliest",
+      smallest: "earliest",
+      beginning: "earliest",
+      false: "latest",
+      latest: "latest",
+      largest: "latest",
+      end: "latest",
+      none: "none",
+      error: "none",
+      fail: "none",
+      manual: "none",
+    }),
   },
   {
     names: ["group.id", "group"],

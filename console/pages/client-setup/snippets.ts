@@ -34,7 +34,7 @@ const producer = new Producer({ bootstrapServers });
 await producer.send({ topic: ${text(topic)}, key: "alice", value: "hello" });
 await producer.close();
 
-const consumer = new Consumer({ bootstrapServers, groupId: "demo", autoOffsetReset: "earliest" });
+const consumer = new Consumer({ bootstrapServers, groupId: "demo" });
 await consumer.subscribe({ topics: [${text(topic)}] });
 for await (const { partition, offset, value } of consumer) {
   console.log(partition, offset, value && Buffer.from(value).toString());

@@ -135,7 +135,7 @@ export class Prober {
   async #read(): Promise<void> {
     if (this.#topic === undefined) return;
     const { client, topic } = this.#options;
-    const consumer = new Consumer({ ...client, autoOffsetReset: "earliest" });
+    const consumer = new Consumer(client);
     this.#consumer = consumer;
     try {
       // Not awaited, because a partition without a leader must not delay the others.

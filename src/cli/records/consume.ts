@@ -85,10 +85,10 @@ export function registerConsume(program: Command): void {
         .addOption(
           new Option(
             "--from <position>",
-            "where to start: beginning (earliest), end (latest), an offset, -N for the last N of each partition, a relative time such as -1h, @milliseconds since 1970, or an ISO-8601 time (UTC by default); with --group, applies only to partitions without a committed offset",
+            "where to start: beginning (earliest), end (latest), an offset, -N for the last N of each partition, a relative time such as -1h, @milliseconds since 1970, or an ISO-8601 time (UTC by default); with --group or --queue, applies only to a new group",
           )
             .argParser((text) => fromPosition(text, Date.now()))
-            .default({ type: "end" }, "end"),
+            .default({ type: "end" }, "end, or beginning for a new group"),
         )
         .addOption(new Option("--from-beginning", "the same as --from beginning").conflicts("from"))
         .option(
@@ -153,8 +153,8 @@ Examples:
   $ ottla consume orders --partition 0,2 --from -1h --until -30m
   $ ottla consume orders --from 2026-01-31T12:00:00Z --output json
   $ ottla consume orders --from beginning --decode
-  $ ottla consume orders returns --group billing --from beginning
-  $ ottla consume emails --queue mail --from beginning`,
+  $ ottla consume orders returns --group billing
+  $ ottla consume emails --queue mail`,
         ),
     ),
   ).action(
@@ -162,12 +162,16 @@ Examples:
       topics: readonly string[],
       options: Options & { readonly fromBeginning?: boolean },
       command: Command,
-    ) =>
-      consume(
+    ) => {
+      const isGroupDefault =
+        options.group !== undefined && command.getOptionValueSource("from") === "default";
+      const fromBeginning = options.fromBeginning === true || isGroupDefault;
+      return consume(
         topics,
-        options.fromBeginning === true ? { ...options, from: { type: "beginning" } } : options,
+        fromBeginning ? { ...options, from: { type: "beginning" } } : options,
         command,
-      ),
+      );
+    },
   );
 }
 
@@ -279,7 +283,7 @@ function resetOf(
   if (from.type === "beginning") return "earliest";
   if (from.type === "end") return "latest";
   throw new UsageError(
-    "--from with --group must be beginning or end, and applies only to partitions without a committed offset; use `ottla group reset-offsets` for other positions",
+    "--from with --group must be beginning or end, and applies only to a new group; use `ottla group reset-offsets` for other positions",
   );
 }
 

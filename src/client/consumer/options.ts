@@ -48,8 +48,8 @@ interface ConsumerSettings<Key, Value> extends ClientOptions, GroupOptions {
    */
   readonly maxPartitionFetchBytes?: number | undefined;
   /**
-   * Where to start if the offset is missing or out of range. "none" reports an error instead.
-   * Default "latest".
+   * Where a new group starts. "latest" skips the records that exist when the group begins. "none"
+   * reports an error instead, and also if the position is outside the log. Default "earliest".
    */
   readonly autoOffsetReset?: "earliest" | "latest" | "none" | undefined;
   /**
@@ -154,7 +154,7 @@ export function consumerOptions<Key, Value>(
         max: 0x7fff_ffff,
       }),
       maxPartitionFetchBytes: perPartition,
-      autoOffsetReset: choiceOption("autoOffsetReset", options.autoOffsetReset, "latest", [
+      autoOffsetReset: choiceOption("autoOffsetReset", options.autoOffsetReset, "earliest", [
         "earliest",
         "latest",
         "none",

@@ -43,8 +43,8 @@ describe("an option that is unsafe to ignore", () => {
   });
 
   it.each([
-    { autoOffsetReset: "earliest" },
-    { "auto.offset.reset": "earliest" },
+    { autoOffsetReset: "latest" },
+    { "auto.offset.reset": "error" },
     { enableAutoCommit: false },
   ])("%j is refused by a method if the constructor lacks it", async (options) => {
     await using consumer = new Consumer({ groupId: "g", ...base });
@@ -133,7 +133,7 @@ describe("any other unknown option", () => {
     const seen = warnings();
     await new Consumer({ ...base, mode: "production" } as never).close();
     expect(seen()).toEqual([expect.stringMatching(/^mode /)]);
-    for (const mode of ["earliest", "manual"]) {
+    for (const mode of ["latest", "manual"]) {
       expect(() => new Consumer({ ...base, mode } as never)).toThrow("set autoOffsetReset");
     }
   });

@@ -89,8 +89,11 @@ it("refuses options of kafkajs that it cannot ignore safely, and names its own",
     expect(() => new Consumer({ ...options, ...foreign })).toThrow(/is not an option/);
   }
   await using consumer = new Consumer(options);
-  const subscription = { topics: ["t"], fromBeginning: true };
-  await expect(consumer.subscribe(subscription)).rejects.toThrow(/autoOffsetReset: "earliest"/);
+  const subscription = { topics: ["t"], fromBeginning: false };
+  await expect(consumer.subscribe(subscription)).rejects.toThrow(/set autoOffsetReset/);
+  await using live = new Consumer({ ...options, autoOffsetReset: "latest" });
+  const whole = { ...subscription, fromBeginning: true };
+  await expect(live.subscribe(whole)).rejects.toThrow(/set autoOffsetReset/);
   const run = { ...handlers, autoCommit: false };
   await expect(consumer.run(run)).rejects.toThrow(/enableAutoCommit/);
 });

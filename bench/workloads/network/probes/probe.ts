@@ -19,7 +19,7 @@ type Send = () => Promise<unknown>;
 
 async function startSdk(groupId: string, onRead: () => void): Promise<Send> {
   const producer = new Producer({ bootstrapServers: servers });
-  const consumer = new Consumer({ bootstrapServers: servers, groupId });
+  const consumer = new Consumer({ bootstrapServers: servers, groupId, autoOffsetReset: "latest" });
   await consumer.subscribe({ topics: [topic] });
   void consumer.run({ eachBatch: onRead, onError: console.error });
   return () => producer.send({ topic, value: "probe" });

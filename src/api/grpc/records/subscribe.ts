@@ -75,11 +75,15 @@ function settingsOf(start: In.SubscribeStart) {
     const message = `start.topics has ${topics.length} names; expected 1 to ${topicsCount}`;
     throw new OttlaError("INVALID_REQUEST", message, { field: "start.topics" });
   }
+  if (start.fromBeginning && start.fromEnd) {
+    const message = "start has from_beginning and from_end; expected at most one of them";
+    throw new OttlaError("INVALID_REQUEST", message, { field: "start.from_end" });
+  }
   const most = start.maxUnacknowledged ?? DEFAULT_UNACKNOWLEDGED_COUNT;
   return {
     groupId: start.groupId,
     topics,
-    autoOffsetReset: start.fromBeginning ? "earliest" : "latest",
+    autoOffsetReset: start.fromEnd ? "latest" : "earliest",
     isolation: start.readUncommitted ? "read_uncommitted" : "read_committed",
     sessionTimeoutMs: start.sessionTimeoutMs ?? DEFAULT_SESSION_TIMEOUT_MS,
     autoAcknowledge: start.autoAcknowledge,

@@ -62,7 +62,6 @@ export class Tour {
       bootstrapServers: this.#cluster.bootstrapServers,
       groupId: GROUP,
       clientId: `consumer-${this.#consumers.length + 1}`,
-      autoOffsetReset: "earliest",
       heartbeatIntervalMs: INTERVAL_MS,
       autoCommitIntervalMs: INTERVAL_MS,
     });

@@ -31,7 +31,6 @@ export class BatchSource {
     this.consumer = gateway.newConsumer(options, {
       ...FETCH_SIZES,
       isolationLevel: isolation,
-      autoOffsetReset: "earliest",
     });
     signal.addEventListener("abort", this.#stop, { once: true });
     share.signal.addEventListener("abort", this.#stop, { once: true });

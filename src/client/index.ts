@@ -218,7 +218,6 @@ export type {
   DeadLettersOptions,
   QueueDeadLetter,
   QueueDescription,
-  QueueGivenUpRange,
   QueuePartitionDescription,
   RedriveOptions,
   RedriveResult,

@@ -15,7 +15,6 @@ export function stateOf({ problems, workers }: Health): readonly [string, Tone] 
   if (has("paused")) return ["Paused", "warn"];
   if (problems.some(({ stuck }) => stuck)) return ["Stuck", "bad"];
   if (has("jobs-lost")) return ["Lost jobs", "bad"];
-  if (has("jobs-given-up")) return ["Gave up jobs", "bad"];
   if (problems.length > 0) return ["Warning", "warn"];
   return workers === 0 ? ["No workers", "neutral"] : ["Running", "good"];
 }

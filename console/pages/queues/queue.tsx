@@ -16,7 +16,6 @@ import { Needs } from "../../ui/needs.tsx";
 import { Empty, Loaded, NotFound } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { DeadLetters } from "./dead-letters.tsx";
-import { GivenUp } from "./given-up.tsx";
 import { Problems, QueueState } from "./problems.tsx";
 
 type Partition = Queue["partitions"][number];
@@ -37,12 +36,6 @@ const JOB_STATES: readonly {
 const LOST = {
   label: "Lost",
   hint: "Unfinished jobs that retention, compaction or a deletion has removed",
-  tone: "bad",
-} as const;
-
-const GIVEN_UP = {
-  label: "Given up",
-  hint: "Jobs that were rejected or ran out of attempts, and have no dead letter",
   tone: "bad",
 } as const;
 
@@ -135,10 +128,8 @@ function DescribedQueue({ id }: { id: string }): VNode {
                   tone: value.dead > 0 ? "bad" : undefined,
                 },
                 ...(value.lost ? [{ ...LOST, value: number(value.lost) }] : []),
-                ...(value.givenUp ? [{ ...GIVEN_UP, value: number(value.givenUp) }] : []),
               ]}
             />
-            <GivenUp queue={value} />
             <DeadLetters queue={value} />
             <Partitions queue={value} />
             <Command line={ottla("queue describe", [id])} />

@@ -116,15 +116,15 @@ export const CONSUMERS_DASHBOARD: Dashboard = {
       { width: 12 },
     ),
     lines(
-      "Lost and given-up jobs",
+      "Lost jobs and dead letters",
       [
         {
           expr: `max by (group) (ottla_share_queue_lost_records{${C}}) or vector(0)`,
           legend: "{{group}} lost",
         },
         {
-          expr: `max by (group) (ottla_share_queue_given_up_records{${C}}) or vector(0)`,
-          legend: "{{group}} given up",
+          expr: `max by (group) (ottla_share_queue_dead_letters{${C}}) or vector(0)`,
+          legend: "{{group}} dead letters",
         },
       ],
       { width: 12 },

@@ -431,15 +431,15 @@ groups:
           summary: "Queue {{ $labels.group }} has lost unfinished jobs"
           description: Retention, compaction or DeleteRecords removed them within the last hour.
           runbook: docs/runbook.md#ottlaqueuelostjobs
-      - alert: OttlaQueueGaveUpJobs
-        expr: max by (cluster, group, reason) (ottla_share_queue_problem{reason="jobs-given-up"}) > 0
+      - alert: OttlaQueueHasDeadLetters
+        expr: max by (cluster, group) (ottla_share_queue_dead_letters) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Queue {{ $labels.group }} has given up jobs without a dead letter"
-          description: They were rejected or ran out of attempts within the last hour.
-          runbook: docs/runbook.md#ottlaqueuegaveupjobs
+          summary: "Queue {{ $labels.group }} has dead letters"
+          description: Their jobs were rejected or ran out of attempts, and wait for a redrive or a discard.
+          runbook: docs/runbook.md#ottlaqueuehasdeadletters
       - alert: OttlaSchedulesStopped
         expr: sum by (cluster, topic, reason) (ottla_scheduled_stopped_records) > 0
         for: 5m

@@ -1014,27 +1014,26 @@ tests:
               summary: "Queue mail has lost unfinished jobs"
               description: "Retention, compaction or DeleteRecords removed them within the last hour."
               runbook: "docs/runbook.md#ottlaqueuelostjobs"
-  - name: "a queue with the problem jobs-given-up"
+  - name: "a queue with dead letters"
     interval: 15s
     input_series:
-      - series: 'ottla_share_queue_problem{group="mail",stuck="false",reason="jobs-given-up",instance="ottla",job="ottla",cluster="ottla"}'
+      - series: 'ottla_share_queue_dead_letters{group="mail",instance="ottla",job="ottla",cluster="ottla"}'
         values: '1x160'
     alert_rule_test:
       - eval_time: 30s
-        alertname: OttlaQueueGaveUpJobs
+        alertname: OttlaQueueHasDeadLetters
         exp_alerts: []
       - eval_time: 3m
-        alertname: OttlaQueueGaveUpJobs
+        alertname: OttlaQueueHasDeadLetters
         exp_alerts:
           - exp_labels:
               severity: warning
               group: mail
-              reason: jobs-given-up
               cluster: ottla
             exp_annotations:
-              summary: "Queue mail has given up jobs without a dead letter"
-              description: "They were rejected or ran out of attempts within the last hour."
-              runbook: "docs/runbook.md#ottlaqueuegaveupjobs"
+              summary: "Queue mail has dead letters"
+              description: "Their jobs were rejected or ran out of attempts, and wait for a redrive or a discard."
+              runbook: "docs/runbook.md#ottlaqueuehasdeadletters"
   - name: "a schedule with the problem unauthorized"
     interval: 15s
     input_series:

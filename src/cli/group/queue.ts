@@ -9,7 +9,6 @@ import type {
   QueueAdmin,
   QueueDescription,
 } from "../../client/index.ts";
-import { count } from "../../core/base/text.ts";
 import {
   type ClusterOptions,
   type OutputOptions,
@@ -19,7 +18,7 @@ import {
 } from "../common.ts";
 import { formatTable, note, printable, UsageError, writeJson, writeLine } from "../output.ts";
 import { withRegistry } from "../schema/connection.ts";
-import { adaptAdvice, adaptExamples } from "../suggestions.ts";
+import { adaptAdvice } from "../suggestions.ts";
 import { decodedLetters, printLetters, readableLetters } from "./dead-letters.ts";
 
 type Options = ClusterOptions & OutputOptions;
@@ -151,7 +150,6 @@ async function printQueue(queue: QueueDescription): Promise<void> {
     DEAD: dead,
     "DEAD-LETTER-TOPIC": deadLetterTopic ?? "-",
     LOST: queue.lost ?? "-",
-    "GIVEN-UP": queue.givenUp ?? "-",
   };
   await writeLine(formatTable(Object.keys(summary), [Object.values(summary)]));
   for (const { message, reason, remedy, stuck } of queue.problems) {
@@ -167,7 +165,6 @@ async function printQueue(queue: QueueDescription): Promise<void> {
     each.delayed,
   ]);
   await writeLine(`\n${formatTable(["TOPIC", "PARTITION", "WAITING", "ACTIVE", "DELAYED"], jobs)}`);
-  await printGivenUp(queue.givenUpRanges);
   if (lastErrors.length === 0) return;
   const errors = lastErrors.map((each) => [
     `${each.partition}:${each.offset}`,
@@ -176,31 +173,4 @@ async function printQueue(queue: QueueDescription): Promise<void> {
     printable(each.reason),
   ]);
   await writeLine(`\n${formatTable(["LETTER", "TOPIC", "DELIVERIES", "ERROR"], errors)}`);
-}
-
-async function printGivenUp(ranges: QueueDescription["givenUpRanges"]): Promise<void> {
-  const example = ranges.at(-1);
-  if (example === undefined) return;
-  const rows = ranges.map((each) => [
-    each.topic,
-    each.partition,
-    each.firstOffset,
-    each.lastOffset + 1,
-    each.count,
-  ]);
-  const { firstOffset, lastOffset, partition, topic } = example;
-  const read = `ottla consume ${topic} --partition ${partition} --from ${firstOffset} --until ${lastOffset + 1} --output json`;
-  await writeLine(`\n${formatTable(["TOPIC", "PARTITION", "FROM", "UNTIL", "GIVEN-UP"], rows)}`);
-  await writeLine(
-    "\nTo run the jobs of a row again, write them to their topic again. Every group of the topic gets the copies.",
-  );
-  await writeLine(adaptExamples(`  $ ${read} | ottla produce ${topic} --input json`));
-  const finished = ranges.reduce(
-    (sum, each) => sum + each.lastOffset + 1 - each.firstOffset - each.count,
-    0,
-  );
-  if (finished === 0) return;
-  await writeLine(
-    `Warning: the rows also hold ${count(finished, "offset")} of jobs that may have finished. Those would run a second time.`,
-  );
 }

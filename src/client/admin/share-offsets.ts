@@ -2,7 +2,6 @@
 
 import type { LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import type { QueueProblem } from "../../core/model/queue-problems.ts";
-import type { GivenUpRange } from "../../core/model/share-state.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import type { ShareOffsetMessage } from "../cluster/messages.ts";
 import type { CallOptions } from "../cluster/transport.ts";
@@ -24,14 +23,8 @@ export interface ShareGroupOffset extends TopicPartition {
 }
 
 export interface ShareGroupDiagnosis {
-  /**
-   * `lostCount` counts the unfinished records that have left the log. `givenUp` has the failed ones
-   * without a dead letter, and is left out if there are none.
-   */
-  readonly partitions: readonly (ShareGroupOffset & {
-    readonly lostCount: number;
-    readonly givenUp?: readonly GivenUpRange[];
-  })[];
+  /** `lostCount` counts the unfinished records that have left the log. */
+  readonly partitions: readonly (ShareGroupOffset & { readonly lostCount: number })[];
   /** Null below `metadata.version` 11, where brokers report neither problems nor losses. */
   readonly problems: readonly QueueProblem[] | null;
   /** The members that still send heartbeats. Null below `metadata.version` 11. */
@@ -74,15 +67,10 @@ export async function diagnoseShareGroup(
     partitions: answer.partitions.map((one) => ({
       lostCount: one.lostCount,
       ...offsetOf(one),
-      ...(one.givenUp.length > 0 && { givenUp: one.givenUp.map(rangeOf) }),
     })),
     problems: answer.diagnosed ? problems : null,
     workers: answer.diagnosed ? answer.workers : null,
   };
-}
-
-function rangeOf({ count, firstOffset, lastOffset }: GivenUpRange): GivenUpRange {
-  return { firstOffset, lastOffset, count };
 }
 
 function offsetOf(one: ShareOffsetMessage): ShareGroupOffset {

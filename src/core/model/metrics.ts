@@ -678,8 +678,8 @@ export const GAUGES = {
     help: "Unfinished records of a share group that retention, compaction or DeleteRecords has removed, since its offsets were last reset.",
     labels: ["group"],
   },
-  ottla_share_queue_given_up_records: {
-    help: "Records that a share group has rejected or run out of deliveries for, without a dead letter, since its offsets were last reset.",
+  ottla_share_queue_dead_letters: {
+    help: "Dead letters of a share group that were neither sent back nor discarded.",
     labels: ["group"],
   },
   ottla_share_pending_dead_letters: {

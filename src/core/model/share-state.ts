@@ -63,24 +63,6 @@ export interface JobLosses {
   readonly compactedBelow: Offset;
 }
 
-/** `count` of these offsets were rejected or ran out of deliveries, and have no dead letter. */
-export interface GivenUpRange {
-  readonly firstOffset: Offset;
-  /** Inclusive. */
-  readonly lastOffset: Offset;
-  readonly count: number;
-}
-
-export function givenUpCount(ranges: readonly GivenUpRange[]): number {
-  return ranges.reduce((sum, { count }) => sum + count, 0);
-}
-
-export interface GivenUpJobs {
-  /** Sorted and disjoint. */
-  readonly ranges: readonly GivenUpRange[];
-  readonly lastAtMs: number;
-}
-
 export interface SharePartitionState {
   /** Every record below it is finished. -1 until a leader has applied `share.auto.offset.reset`. */
   readonly startOffset: Offset;
@@ -95,8 +77,6 @@ export interface SharePartitionState {
   readonly receipts?: readonly number[] | undefined;
   /** From `metadata.version` 11. */
   readonly losses?: JobLosses | undefined;
-  /** Releases before 0.6.0 ignore it. */
-  readonly givenUp?: GivenUpJobs | undefined;
 }
 
 /** The coordinator refuses a request whose (leaderEpoch, sequence) is below the stored pair. */

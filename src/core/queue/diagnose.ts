@@ -1,6 +1,5 @@
 /** Decides whether a queue is stuck or losing jobs, and words the reasons. */
 
-import { groupBy } from "../base/group-by.ts";
 import { count } from "../base/text.ts";
 import type { ShareGroupConfig } from "../config/group-config.ts";
 import type { TopicConfig } from "../config/topic-config.ts";
@@ -10,7 +9,7 @@ import {
   type QueueReason,
   queueProblem,
 } from "../model/queue-problems.ts";
-import { type GivenUpJobs, givenUpCount, type JobLosses } from "../model/share-state.ts";
+import type { JobLosses } from "../model/share-state.ts";
 import type { JobsReport, PartitionReport } from "./messages.ts";
 
 export interface QueueFacts {
@@ -42,7 +41,6 @@ export interface PartitionFacts {
   /** Null if the leader did not answer. Undefined if the group has not read the partition. */
   readonly report: PartitionReport | null | undefined;
   readonly losses: JobLosses | undefined;
-  readonly givenUp?: GivenUpJobs | undefined;
 }
 
 /** A wait below this is part of normal work, or of a failover. */
@@ -70,7 +68,7 @@ export function diagnose(facts: QueueFacts): QueueProblem[] {
   const readOnly = facts.partitions.filter(({ isReadOnly }) => isReadOnly);
   // A standby's queue is meant to wait, even if its settings say that it is paused.
   const isStandby = readOnly.length > 0 && readOnly.length === facts.partitions.length;
-  const problems = [...ofQueue(facts), ...ofLosses(facts), ...ofGivenUp(facts)].filter(
+  const problems = [...ofQueue(facts), ...ofLosses(facts)].filter(
     ({ stuck }) => !(isStandby && stuck),
   );
   for (const topic of new Set(readOnly.map(({ topic }) => topic))) {
@@ -132,16 +130,6 @@ function* ofLosses({ partitions, wallMs }: QueueFacts): Iterable<QueueProblem> {
     const jobs = `${sum.isUpperBound ? "up to " : ""}${count(sum.count, "unfinished job")}`;
     const message = `Topic ${topic} has lost ${jobs}, most recently to ${causeOf(sum)}.`;
     yield queueProblem("jobs-lost", message, topic);
-  }
-}
-
-function* ofGivenUp({ partitions, wallMs }: QueueFacts): Iterable<QueueProblem> {
-  for (const [topic, own] of groupBy(partitions, (each) => each.topic)) {
-    const all = own.flatMap(({ givenUp }) => givenUp ?? []);
-    if (!all.some(({ lastAtMs }) => wallMs - lastAtMs <= RECENT_LOSS_MS)) continue;
-    const jobs = count(givenUpCount(all.flatMap(({ ranges }) => ranges)), "job");
-    const message = `The queue has given up ${jobs} of topic ${topic} without a dead letter, after a reject or the last attempt.`;
-    yield queueProblem("jobs-given-up", message, topic);
   }
 }
 

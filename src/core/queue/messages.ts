@@ -1,6 +1,6 @@
 /** The messages of the `queues` channel. They travel as JSON, from `metadata.version` 11. */
 import type { Offset, PartitionIndex, TopicId } from "../model/ids.ts";
-import type { GivenUpJobs, JobLosses, SharePartitionId } from "../model/share-state.ts";
+import type { JobLosses, SharePartitionId } from "../model/share-state.ts";
 
 export interface InspectedPartition extends SharePartitionId {
   /** Of the stored state. -1 for an added partition, which has none yet. */
@@ -45,7 +45,6 @@ export interface JobsReport {
   readonly backlogMs: number;
   readonly backlogBytes: number;
   readonly losses: JobLosses;
-  readonly givenUp?: GivenUpJobs | undefined;
 }
 
 /** A group's start offsets in one topic. It may need all of a partition that is not listed. */

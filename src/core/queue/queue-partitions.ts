@@ -14,7 +14,7 @@ import { NONE } from "../model/ids.ts";
 import type { PartitionFacts } from "./diagnose.ts";
 import type { InspectedPartition, TopicStarts } from "./messages.ts";
 
-export interface QueuePartition extends Omit<PartitionFacts, "report" | "losses" | "givenUp"> {
+export interface QueuePartition extends Omit<PartitionFacts, "report" | "losses"> {
   readonly id: InspectedPartition;
   readonly stored: ShareStateValue | undefined;
   /** Only a worker's fetch may apply `share.auto.offset.reset`, so other partitions are not inspected. */
@@ -89,10 +89,10 @@ export function describedOffsets(
 ): DescribedShareOffset[] {
   return partitions.map((one) => {
     const stored = describeState(one, one.id.topicId, one.stored, wallMs);
-    const gone = { lostCount: one.losses?.count ?? 0, givenUp: one.givenUp?.ranges ?? [] };
-    if (one.report?.jobs === undefined) return { ...stored, ...gone };
+    const lostCount = one.losses?.count ?? 0;
+    if (one.report?.jobs === undefined) return { ...stored, lostCount };
     const { delayedCount, lag, lockedCount, startOffset } = one.report.jobs;
-    return { ...stored, startOffset, lag, delayedCount, lockedCount, ...gone };
+    return { ...stored, startOffset, lag, delayedCount, lockedCount, lostCount };
   });
 }
 

@@ -97,8 +97,6 @@ export class ShareWindow {
   settings: WindowSettings;
   /** Called for unfinished offsets that `batch` does not hold or, without it, that have left the log. */
   onSkipped: (span: Span, batch: LogBatch | undefined, wasDelivered: boolean) => void = () => {};
-  /** Called for records that are given up without a dead letter. */
-  onDiscarded: (span: Span) => void = () => {};
   readonly #ranges: Ranges;
   readonly #count: (event: WindowEvent, recordsCount: number) => void;
   #version = 0;
@@ -603,7 +601,6 @@ export class ShareWindow {
     range.state = this.settings.deadLetterTopic === "" ? "archived" : "archiving";
     range.reason = shortened(reason);
     range.sinceVersion = ++this.#version;
-    if (range.state === "archived") this.onDiscarded(range);
   }
 
   #tidy(): void {

@@ -75,16 +75,6 @@ export const Queue = z.object({
   dead: count.describe("Dead letters that were not sent back"),
   lastErrors: z.array(z.object(failure)),
   lost,
-  givenUp: count.nullable().describe("Failed jobs without a dead letter; null if unknown"),
-  givenUpRanges: z.array(
-    z.object({
-      topic: z.string(),
-      partition: count,
-      firstOffset: count,
-      lastOffset: count.describe("Inclusive"),
-      count: count.describe("How many of these offsets were given up"),
-    }),
-  ),
   problems: z.array(QueueProblem).describe("What stops the queue, followed by warnings"),
 });
 export type Queue = z.infer<typeof Queue>;

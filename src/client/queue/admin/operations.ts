@@ -1,17 +1,15 @@
 /** Describes and pauses a queue, for the SDK and the HTTP API alike. */
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { type QueueProblem, queueProblem } from "../../../core/model/queue-problems.ts";
-import { givenUpCount } from "../../../core/model/share-state.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { CallOptions } from "../../admin/types.ts";
 import { DEAD_LETTER_KEY } from "../options.ts";
 import { type LetterPage, letterPage, type PageRequest } from "./letter-pages.ts";
 import { type Backlog, backlogsOf, letterOf, type QueueClients } from "./letters.ts";
-import type { QueueDeadLetter, QueueDescription, QueueGivenUpRange } from "./types.ts";
+import type { QueueDeadLetter, QueueDescription } from "./types.ts";
 
-type Jobs = Pick<QueueDescription, "workers" | "partitions" | "problems" | keyof typeof UNCOUNTED>;
+type Jobs = Pick<QueueDescription, "workers" | "partitions" | "problems" | "lost">;
 
-const UNCOUNTED = { lost: null, givenUp: null, givenUpRanges: [] } as const;
 const PAUSED_KEY = "share.paused";
 const LAST_ERRORS = 10;
 /** Longer than a failover. Operators describe a queue during an outage, and should not wait for long. */
@@ -35,29 +33,6 @@ export async function describeQueue(
   ]);
   const problems = [...jobs.problems, ...letters.problems];
   return { groupId, paused, ...jobs, deadLetterTopic, ...letters, problems };
-}
-
-/** Cuts off what retention has removed, so that each range can be read. */
-async function withinLogs(
-  admin: Admin,
-  ranges: readonly QueueGivenUpRange[],
-): Promise<readonly QueueGivenUpRange[]> {
-  if (ranges.length === 0) return [];
-  const queries = new Map(
-    ranges.map(({ partition, topic }) => [
-      `${topic} ${partition}`,
-      { topic, partition, offset: "beginning" } as const,
-    ]),
-  );
-  // A partition without a leader is among the queue's problems, and its ranges stay whole.
-  const starts = await admin.listOffsets([...queries.values()], PATIENT).catch(() => []);
-  return ranges.flatMap((range) => {
-    const { count, lastOffset, partition, topic } = range;
-    const start = starts.find((each) => each.topic === topic && each.partition === partition);
-    const firstOffset = Math.max(range.firstOffset, start?.offset ?? 0);
-    const length = lastOffset + 1 - firstOffset;
-    return length > 0 ? [{ ...range, firstOffset, count: Math.min(count, length) }] : [];
-  });
 }
 
 async function lettersOf(
@@ -120,11 +95,7 @@ async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise
       });
     if (problems !== null) {
       const lost = offsets.reduce((sum, { lostCount }) => sum + lostCount, 0);
-      const ranges = offsets.flatMap(({ givenUp = [], partition, topic }) =>
-        givenUp.map((range) => ({ topic, partition, ...range })),
-      );
-      const givenUpRanges = await withinLogs(admin, ranges);
-      return { workers, partitions, lost, givenUp: givenUpCount(ranges), givenUpRanges, problems };
+      return { workers, partitions, lost, problems };
     }
     // Older brokers report no problems, but these two are plain to see.
     const plain: QueueProblem[] = [];
@@ -132,11 +103,11 @@ async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise
     else if (workers === 0 && partitions.some(({ waiting }) => waiting)) {
       plain.push(queueProblem("no-workers", "Jobs are waiting, and the queue has no worker."));
     }
-    return { workers, partitions, ...UNCOUNTED, problems: plain };
+    return { workers, partitions, lost: null, problems: plain };
   } catch (thrown) {
     const message = `The group's coordinator is unavailable, so workers and jobs cannot be counted: ${outageOf(thrown)}.`;
     const problems = [queueProblem("coordinator-unavailable", message)];
-    return { workers: 0, partitions: [], ...UNCOUNTED, problems };
+    return { workers: 0, partitions: [], lost: null, problems };
   }
 }
 

@@ -48,16 +48,6 @@ export interface QueuePartitionDescription {
   readonly delayed: number;
 }
 
-/** Offsets of a partition, of which `count` are jobs that the queue gave up without a dead letter. */
-export interface QueueGivenUpRange {
-  readonly topic: string;
-  readonly partition: number;
-  readonly firstOffset: number;
-  /** Inclusive. */
-  readonly lastOffset: number;
-  readonly count: number;
-}
-
 export interface QueueDescription {
   readonly groupId: string;
   readonly paused: boolean;
@@ -71,10 +61,6 @@ export interface QueueDescription {
   readonly lastErrors: readonly QueueDeadLetter[];
   /** Unfinished jobs that retention, compaction or DeleteRecords has removed. Null if unknown. */
   readonly lost: number | null;
-  /** Jobs that were rejected or ran out of attempts, and have no dead letter. Null if unknown. */
-  readonly givenUp: number | null;
-  /** Where those that the topics still have are, in at most ten ranges for each partition. */
-  readonly givenUpRanges: readonly QueueGivenUpRange[];
   /** What stops the queue, followed by warnings. */
   readonly problems: readonly QueueProblem[];
 }

@@ -8,7 +8,6 @@ import {
   type TopicId,
 } from "../../model/ids.ts";
 import type { QueueProblem } from "../../model/queue-problems.ts";
-import type { GivenUpRange } from "../../model/share-state.ts";
 import type { GroupError } from "../calls.ts";
 import type { NamedTopicPartitions } from "../consumer/calls.ts";
 
@@ -72,7 +71,7 @@ export interface DescribeShareGroupOffsets {
   readonly groupId: string;
   /** Null asks for every partition that the group has state for. */
   readonly partitions: readonly NamedPartition[] | null;
-  /** With all partitions: also asks for `problems`, `lostCount` and `givenUp`. */
+  /** With all partitions: also asks for `problems` and `lostCount`. */
   readonly diagnose?: boolean;
   /** With all partitions: asks for `ranges` instead of the lag. */
   readonly includeRanges?: boolean;
@@ -96,7 +95,6 @@ export interface DescribedShareOffset extends SharePartitionResult {
   /** The part of the lag that members hold. Left out if there is none. */
   readonly lockedCount?: number;
   readonly lostCount?: number;
-  readonly givenUp?: readonly GivenUpRange[];
   /** The jobs above the start offset, for a mirror. See `encodeRanges`. */
   readonly ranges?: Uint8Array;
 }

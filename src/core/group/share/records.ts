@@ -1,6 +1,7 @@
 /**
  * The records of share groups in `__consumer_offsets`. The key versions are Ottla's own, and Kafka's
- * readers skip them. Each value starts with its version and ends with tagged fields.
+ * readers skip them. Each value starts with its version and ends with tagged fields. Release
+ * 0.6.0 used tag 0 of a state, so that tag is reserved.
  *
  *   10001 (group)                       the group epoch
  *   10002 (group, member)               a member, with the epoch and assignment that it was last sent
@@ -15,7 +16,6 @@ import { OttlaError } from "../../model/errors.ts";
 import { type LeaderEpoch, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type {
-  GivenUpJobs,
   JobLosses,
   SharePartitionId,
   SharePartitionState,
@@ -77,8 +77,6 @@ const STATES: readonly StoredDeliveryState[] = [
   "archiving",
   "archived",
 ];
-/** The tagged field of a state that has given-up jobs. */
-const GIVEN_UP_TAG = 0;
 /** Stored instead of the index of `available`. The range then ends with its delay. */
 const DELAYED = 4;
 
@@ -105,7 +103,7 @@ export function stateRecord(id: SharePartitionId, value: ShareStateValue | null)
   writer.int32(id.partition);
   let version = value !== null && needsLocksVersion(value) ? LOCKS_VERSION : VALUE_VERSION;
   if (value?.copiedAtMs !== undefined) version = COPIED_VERSION;
-  return { key: writer.toBytes(), value: encodeValue(value, writeState, version, writeStateTags) };
+  return { key: writer.toBytes(), value: encodeValue(value, writeState, version) };
 }
 
 export function stateEpochRecord(stateEpoch: number): ProposedRecord {
@@ -138,7 +136,7 @@ export function decodeShareRecord(
       return { type: "member", groupId, memberId, value: decodeValue(value, readMember) };
     }
     const id = { groupId, topicId: reader.string(), partition: reader.int32() };
-    const state = decodeValue(value, readState, COPIED_VERSION, readStateTags);
+    const state = decodeValue(value, readState, COPIED_VERSION);
     return { type: "state", ...id, value: state };
   } catch (thrown) {
     if (!(thrown instanceof MalformedFrame)) throw thrown;
@@ -283,36 +281,6 @@ function readState(reader: WireReader, version: number): ShareStateValue {
   const lengthMs = reader.uvarint();
   if (lengthMs === 0) return { ...value, state };
   return { ...value, state, longestDelay: { lengthMs, lastOffset: reader.int64() } };
-}
-
-function writeStateTags(writer: WireWriter, { state: { givenUp } }: ShareStateValue): void {
-  writer.uvarint(givenUp === undefined ? 0 : 1);
-  if (givenUp === undefined) return;
-  const from = writer.beginTag(GIVEN_UP_TAG);
-  writer.int64(givenUp.lastAtMs);
-  writer.compactCount(givenUp.ranges.length);
-  for (const { count, firstOffset, lastOffset } of givenUp.ranges)
-    for (const number of [firstOffset, lastOffset, count]) writer.int64(number);
-  writer.endTag(from);
-}
-
-function readStateTags(reader: WireReader, value: ShareStateValue): ShareStateValue {
-  let givenUp: GivenUpJobs | undefined;
-  for (let left = reader.uvarint(); left > 0; left--) {
-    const tag = reader.uvarint();
-    const end = reader.tagEnd();
-    if (tag === GIVEN_UP_TAG) {
-      const lastAtMs = reader.int64();
-      const ranges = readList(reader, () => ({
-        firstOffset: reader.int64(),
-        lastOffset: reader.int64(),
-        count: reader.int64(),
-      }));
-      givenUp = { ranges, lastAtMs };
-    }
-    reader.skipTo(end);
-  }
-  return givenUp === undefined ? value : { ...value, state: { ...value.state, givenUp } };
 }
 
 function writeLosses(writer: WireWriter, losses: JobLosses | undefined): void {

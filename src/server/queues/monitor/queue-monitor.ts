@@ -11,7 +11,6 @@ import { isReadOnly } from "../../../core/metadata/mirrors.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueProblem } from "../../../core/model/queue-problems.ts";
-import { givenUpCount } from "../../../core/model/share-state.ts";
 import { diagnose } from "../../../core/queue/diagnose.ts";
 import { liveWorkersCount } from "../../../core/queue/live-workers.ts";
 import type { TopicStarts } from "../../../core/queue/messages.ts";
@@ -40,7 +39,6 @@ export interface QueueMonitorOptions {
 interface Health {
   readonly problems: readonly QueueProblem[];
   readonly lostCount: number;
-  readonly givenUpCount: number;
 }
 
 const INSPECT_MS = 5_000;
@@ -124,8 +122,8 @@ export class QueueMonitor {
     );
     const partitions = known.map((one) => {
       const report = reports.get(one.id);
-      const { givenUp, losses } = report?.jobs ?? one.stored?.state ?? {};
-      return { ...one, report, losses, givenUp };
+      const { losses } = report?.jobs ?? one.stored?.state ?? {};
+      return { ...one, report, losses };
     });
     const isCompacted =
       image.topicIds.has(dead) && configOf(dead).cleanupPolicy.includes("compact");
@@ -146,8 +144,7 @@ export class QueueMonitor {
       deadLetterTopic: isMissing ? "missing" : isCompacted ? "compacted" : "usable",
     });
     const lostCount = partitions.reduce((sum, { losses }) => sum + (losses?.count ?? 0), 0);
-    const givenUp = givenUpCount(partitions.flatMap((one) => one.givenUp?.ranges ?? []));
-    this.#note(group, { problems, lostCount, givenUpCount: givenUp });
+    this.#note(group, { problems, lostCount });
     const workersCount = liveWorkersCount(
       group.members.values(),
       settings,
@@ -187,7 +184,6 @@ export class QueueMonitor {
       if (health === undefined) continue;
       const group = one.id;
       set("ottla_share_queue_lost_records", { group }, health.lostCount);
-      set("ottla_share_queue_given_up_records", { group }, health.givenUpCount);
       const reasons = new Map(health.problems.map(({ reason, stuck }) => [reason, `${stuck}`]));
       if (!reasons.has("jobs-lost")) {
         set("ottla_share_queue_problem", { group, reason: "jobs-lost", stuck: "false" }, 0);

@@ -1,15 +1,10 @@
-/** Watches one share partition on its leader: its progress, its lasting errors, and its lost and given-up jobs. */
+/** Watches one share partition on its leader: its progress, its lasting errors, and its lost jobs. */
 
 import { timestampWithin } from "../../../core/group/offsets/lag.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset } from "../../../core/model/ids.ts";
-import type {
-  GivenUpJobs,
-  JobLosses,
-  SharePartitionState,
-} from "../../../core/model/share-state.ts";
+import type { JobLosses, SharePartitionState } from "../../../core/model/share-state.ts";
 import { causeOf, STALL_MS } from "../../../core/queue/diagnose.ts";
-import { withGivenUp } from "../../../core/queue/given-up.ts";
 import { LockAges } from "../../../core/queue/lock-ages.ts";
 import { LossLedger, noLosses, type SurveyedBatch } from "../../../core/queue/loss-ledger.ts";
 import type { JobsReport, PartitionReport } from "../../../core/queue/messages.ts";
@@ -30,8 +25,6 @@ const LASTING_MS = 2_000;
 const PATIENCE_MS = 500;
 
 export class PartitionWatch {
-  /** Stored with the window, as `losses` is. */
-  givenUp: GivenUpJobs | undefined;
   readonly #ports: Ports;
   readonly #groupId: string;
   readonly #leader: ReadableReplica;
@@ -69,10 +62,8 @@ export class PartitionWatch {
     return this.#ledger.losses;
   }
 
-  loaded(window: ShareWindow, { givenUp, losses }: SharePartitionState): void {
+  loaded(window: ShareWindow, { losses }: SharePartitionState): void {
     this.#window = window;
-    this.givenUp = givenUp;
-    window.onDiscarded = (span) => this.discarded(span);
     if (losses !== undefined) this.#ledger.losses = losses;
     this.#loggedCount = this.losses.count;
     window.onSkipped = (span, batch, wasDelivered) =>
@@ -93,12 +84,6 @@ export class PartitionWatch {
       const sinceMs = this.#failures.get(work)?.sinceMs ?? this.#ports.clock.monotonicMs();
       this.#failures.set(work, { sinceMs, message });
     }
-  }
-
-  /** The jobs were given up, and get no dead letter. */
-  discarded(span: Span): void {
-    const ranges = withGivenUp(this.givenUp?.ranges ?? [], span);
-    this.givenUp = { ranges, lastAtMs: Math.floor(this.#ports.clock.wallMs()) };
   }
 
   /** The job left the log before its dead letter could copy it. */
@@ -188,7 +173,6 @@ export class PartitionWatch {
       backlogMs: timestamp === NONE ? 0 : clock.wallMs() - timestamp,
       backlogBytes: bytesFrom(this.#leader, startOffset),
       losses: ledger.losses,
-      givenUp: this.givenUp,
       ...this.#locks.sample(all, nowMs),
     };
   }

@@ -419,13 +419,12 @@ export class SharePartition implements LeaderListener {
     this.#locksDueMs = Infinity;
     this.#watch.log();
     if (!storesLocks(this.#context.image())) return window.stored();
-    const { givenUp, losses } = this.#watch;
+    const { losses } = this.#watch;
     const receipts = this.#receipts.stored(this.#commits.length);
     return {
       lockingBrokerEpoch: this.#lockingBrokerEpoch,
       receipts,
       losses,
-      givenUp,
       ...window.stored(true),
     };
   }
@@ -629,7 +628,6 @@ export class SharePartition implements LeaderListener {
         // Writes after the end share one sequence number, so they must all have the same state.
         if (this.#ended !== undefined) break;
         window.archive(spans);
-        if (!isWanted) for (const span of spans) this.#watch.discarded(span);
         this.#watch.attempted("letters", undefined);
         failures = 0;
         this.changed();

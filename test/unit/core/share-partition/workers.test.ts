@@ -156,13 +156,12 @@ test("a release of a later delivery counts as that one, at a leader that knows o
   expect(take(next, 1)).toMatchObject([{ firstOffset: 0, deliveryCount: 3 }]);
 });
 
-test("given-up jobs are stored with the state", () => {
-  const givenUp = {
-    lastAtMs: 7,
-    ranges: [{ firstOffset: 2 ** 40, lastOffset: 2 ** 41, count: 3 }],
-  };
-  const state = { startOffset: 0, ranges: [], givenUp };
+test("a state with the tagged field of release 0.6.0 opens", () => {
+  const state = { startOffset: 0, ranges: [] };
   const value = { stateEpoch: 1, leaderEpoch: 2, sequence: 3, state };
   const record = stateRecord({ groupId: "g", topicId: "t", partition: 0 }, value);
-  expect(decodeShareRecord(record.key, record.value).value).toEqual(value);
+  // One tag, number 0, with a time and a list of one range.
+  const tags = [1, 0, 33, ...new Uint8Array(8), 2, ...new Uint8Array(24).fill(1)];
+  const tagged = Uint8Array.from([...record.value.subarray(0, -1), ...tags]);
+  expect(decodeShareRecord(record.key, tagged).value).toEqual(value);
 });

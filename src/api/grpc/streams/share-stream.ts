@@ -152,6 +152,7 @@ class ShareStream {
           correlationId,
           servesWorkers: true,
           renewsWhileReceiving: true,
+          backsOff: true,
           partitions: partitions.flatMap((each) => this.#partitionMessage(each)),
           ...rest,
         };

@@ -1,7 +1,9 @@
 /** Converts application values to bytes and back. */
 import { utf8 } from "../core/base/bytes.ts";
+import { writeJson } from "../core/base/exact-json.ts";
 import { OttlaError } from "../core/model/errors.ts";
 import { invalidArgument, isPromiseLike } from "./arguments.ts";
+import { parseExactly, refuserOf } from "./json.ts";
 
 /**
  * A key or value that needs no serializer. Strings are sent as UTF-8. Null means no key, or a
@@ -70,22 +72,26 @@ const SHOWN_ISSUES = 5;
  */
 const stringDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const jsonDecoder = new TextDecoder("utf-8", { fatal: true });
+const refuseJson = refuserOf("the input of serializers.json");
 
 export const serializers = {
   /** Encodes strings as UTF-8. Null stays null. */
   string: (value: string | null): Bytes => value,
-  /** Encodes a value as JSON. Undefined and null become null. */
+  /**
+   * Encodes a value as JSON, and a bigint as its digits. Undefined and null become null. It refuses
+   * what JSON would lose, such as a Set, a Map, NaN or Infinity.
+   */
   json: (value: unknown): Bytes =>
-    value === undefined || value === null ? null : utf8(JSON.stringify(value)),
+    value === undefined || value === null ? null : utf8(writeJson(value, refuseJson)),
 } as const;
 
 export const deserializers = {
   /** Decodes UTF-8, and throws if the bytes are malformed. */
   string: (bytes: Uint8Array | null): string | null =>
     bytes === null ? null : stringDecoder.decode(bytes),
-  /** Parses JSON. Null stays null. */
+  /** Parses JSON. An integer is a number if it is safe, and otherwise a bigint. Null stays null. */
   json: (bytes: Uint8Array | null): unknown =>
-    bytes === null ? null : (JSON.parse(jsonDecoder.decode(bytes)) as unknown),
+    bytes === null ? null : parseExactly(jsonDecoder.decode(bytes)),
   /**
    * Makes a JSON deserializer from a Standard Schema, such as zod's. Tombstones need a nullable
    * schema. A mismatch throws INVALID_RECORD, whose `cause` is the list of issues.

@@ -3,12 +3,15 @@
  * which every array is `[type, content]`. No JSON starts with that character.
  */
 import { isDeepStrictEqual } from "node:util";
+import { parseExactly, refuserOf } from "../client/json.ts";
+import { pathTo, typeOf, writeJson } from "../core/base/exact-json.ts";
 import { OttlaError } from "../core/model/errors.ts";
 
 export const TAG = "~";
 const MAX_DEPTH = 1_000;
 /** They are stored as their bytes, which are little-endian on every supported platform. */
 const TYPED_ARRAY = /^(?:Big)?(?:Int|Uint|Float)\d+(?:Clamped)?Array$/;
+const refuse = refuserOf("the input of codecs.json");
 
 type Fields = Record<PropertyKey, unknown>;
 
@@ -65,10 +68,6 @@ function isList(array: readonly unknown[]): boolean {
   );
 }
 
-function typeOf(value: unknown): string {
-  return Object.prototype.toString.call(value).slice(8, -1);
-}
-
 /** Whether JSON gives the value back. An undefined field reads the same when it is absent. */
 export function isJson(value: unknown, onMethods?: OnMethods, depth = 0): boolean {
   if (typeof value === "number") return Number.isFinite(value);
@@ -88,29 +87,11 @@ export function isJson(value: unknown, onMethods?: OnMethods, depth = 0): boolea
   return true;
 }
 
-/** Standard JSON, for other programs. It honours `toJSON`, and throws where content would be lost. */
+/** Standard JSON, for other programs. It is that of `serializers.json`, but is never `null`. */
 export function standardJson(value: unknown): string {
-  if (value !== null && isJson(value)) return JSON.stringify(value);
-  const expected = "a value that JSON can represent";
-  const json: string | undefined = JSON.stringify(
-    value,
-    function (this: Fields, key, part: unknown) {
-      const given = this[key];
-      if (isLost(part) || (part === null && typeOf(given) === "Date"))
-        throw refusal(key, given, expected);
-      return part;
-    },
-  );
-  if (json === undefined || json === "null") throw refusal("", value, expected);
+  const json = writeJson(value, refuse);
+  if (json === "null") throw refusal("", value, "a value that is not null in JSON");
   return json;
-}
-
-const OPAQUE =
-  /^(?:(?:Weak)?(?:Map|Set)|RegExp|Error|Promise|DataView|\w*ArrayBuffer|.*(?:Iterator|Generator))$/;
-
-function isLost(value: unknown): boolean {
-  if (typeof value === "number") return !Number.isFinite(value);
-  return typeof value === "bigint" || (typeof value === "object" && OPAQUE.test(typeOf(value)));
 }
 
 /** Whether `read` equals `value` wherever JSON alone would have changed it. */
@@ -154,24 +135,31 @@ export function taggedJson(value: unknown, onMethods?: OnMethods): string {
   return TAG + JSON.stringify(tagged(value, "", 0, onMethods));
 }
 
-/** Reads both forms. */
+/** Reads both forms. Only the tagged form holds bigints, so a number of any size stays a number. */
 export function parseJson(text: string): unknown {
   return text[0] === TAG ? untagged(JSON.parse(text.slice(1))) : JSON.parse(text);
 }
 
-function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethods): unknown {
+/** Reads a row of a topic's table, which holds the record's own bytes, as the topic is read. */
+export function parseTableJson(text: string): unknown {
+  // The store may have been an aggregate before, with tagged rows.
+  return text[0] === TAG ? parseJson(text) : parseExactly(text);
+}
+
+function tagged(value: unknown, path: string, depth: number, onMethods?: OnMethods): unknown {
   if (value === undefined) return ["undefined"];
   if (typeof value === "bigint") return ["BigInt", String(value)];
   if (Object.is(value, -0)) return ["Number", "-0"];
   if (typeof value === "number") return Number.isFinite(value) ? value : ["Number", String(value)];
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
-  if (depth > MAX_DEPTH) throw refusal(key, value, `no cycle, and at most ${MAX_DEPTH} levels`);
-  const inner = (part: unknown, name = key): unknown => tagged(part, name, depth + 1, onMethods);
+  if (depth > MAX_DEPTH) throw refusal(path, value, `no cycle, and at most ${MAX_DEPTH} levels`);
+  const inner = (part: unknown, step?: string | number): unknown =>
+    tagged(part, step === undefined ? path : pathTo(path, step), depth + 1, onMethods);
   if (typeof value === "object") {
     const [symbol] = symbolKeys(value);
-    if (symbol !== undefined) throw refusal(key, value, `string keys, not ${String(symbol)}`);
+    if (symbol !== undefined) throw refusal(path, value, `string keys, not ${String(symbol)}`);
     if (Array.isArray(value)) {
-      if (!Array.isArray(Object.getPrototypeOf(value))) throw refusal(key, value, "a plain array");
+      if (!Array.isArray(Object.getPrototypeOf(value))) throw refusal(path, value, "a plain array");
       // Items that are stored as named fields keep the holes between them.
       if (value.filter(() => true).length < value.length)
         return [
@@ -179,7 +167,7 @@ function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethod
           [],
           { ...mapFields(Object.fromEntries(Object.entries(value)), inner), length: value.length },
         ];
-      const form = ["Array", Array.from(value, (item) => inner(item))];
+      const form = ["Array", Array.from(value, inner)];
       const named = isList(value) ? [] : Object.entries(value).slice(value.length);
       return named.length === 0 ? form : [...form, mapFields(Object.fromEntries(named), inner)];
     }
@@ -188,7 +176,7 @@ function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethod
       return ["Dictionary", mapFields(value as Fields, inner)];
     const type = Buffer.isBuffer(value) ? "Buffer" : typeOf(value);
     if (["Date", "Set", "Map"].includes(type) && Object.keys(value).length > 0)
-      throw refusal(key, value, `a ${type} without named fields`);
+      throw refusal(path, value, `a ${type} without named fields`);
     // Fake timers replace Date with a subclass. Any other subclass would lose its own members.
     if (type === "Date") return [type, String((value as Date).getTime())];
     if (value.constructor.name === type) {
@@ -207,7 +195,7 @@ function tagged(value: unknown, key: string, depth: number, onMethods?: OnMethod
     }
   }
   throw refusal(
-    key,
+    path,
     value,
     "plain data, a Date, Set, Map, BigInt or bytes, or a codec or schema that rebuilds the value",
   );
@@ -249,14 +237,11 @@ function mapFields(fields: Fields, map: (value: unknown, key: string) => unknown
   return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, map(value, key)]));
 }
 
-function refusal(key: string, value: unknown, expected: string): OttlaError {
-  const field = "the input of codecs.json";
+function refusal(path: string, value: unknown, expected: string): Error {
   const isShown =
     typeof value === "number" || value === null || value === undefined || typeOf(value) === "Date";
   const found = isShown
     ? String(value)
     : `an instance of ${(value as object).constructor?.name ?? "Object"}`;
-  const problem =
-    key === "" ? `is ${found}` : `has ${found} in ${JSON.stringify(key.slice(0, 100))}`;
-  return new OttlaError("INVALID_ARGUMENT", `${field} ${problem}; expected ${expected}`, { field });
+  return refuse({ path, found, expected });
 }

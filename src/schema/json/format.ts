@@ -1,7 +1,7 @@
-import { isInteger, parse } from "lossless-json";
-import { SchemaError } from "../../core/model/schema-types.ts";
+import { type Refuse, readJson, writeJson } from "../../core/base/exact-json.ts";
+import { errorAt, SchemaError } from "../../core/model/schema-types.ts";
 import { type Format, keyOf } from "../format.ts";
-import { canonicalJson, isJsonObject, numberIfSafe, parseJson, printJson } from "../json-text.ts";
+import { canonicalJson, isJsonObject, parseJson, printJson } from "../json-text.ts";
 import { compareJsonSchema } from "./compare.ts";
 import type { JsonSchema } from "./model.ts";
 import { parseJsonSchema } from "./parse.ts";
@@ -9,6 +9,9 @@ import { patternOf } from "./patterns.ts";
 import { checkAgainstDraft, validatorOf } from "./validator.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
+
+const refuse: Refuse = ({ expected, found, path }) =>
+  errorAt("INVALID_VALUE", path, `expected ${expected}, but got ${found}`);
 
 export const JSON_SCHEMA: Format<JsonSchema> = {
   parse: parseJsonSchema,
@@ -40,28 +43,20 @@ export const JSON_SCHEMA: Format<JsonSchema> = {
   codec({ root }) {
     // Decoding does not validate, so a consumer never loads ajv.
     let validate: ReturnType<typeof validatorOf> | undefined;
-    const encode = (value: unknown): Uint8Array => {
-      const text = printJson(value);
+    const encode = (text: string): Uint8Array => {
       validate ??= validatorOf(root);
       const error = validate(JSON.parse(text));
       if (error !== undefined) throw error;
       return Buffer.from(text);
     };
     return {
-      encode,
-      encodeJson: (text) => encode(parseJson(text, "value")),
-      decode: (payload) => read(payload, parseWithBigInts),
+      encode: (value) => encode(writeJson(value, refuse)),
+      encodeJson: (text) => encode(printJson(parseJson(text, "value"))),
+      decode: (payload) => read(payload, (text) => readJson(text, refuse)),
       decodeJson: (payload) => read(payload, (text) => printJson(parseJson(text, "value"))),
     };
   },
 };
-
-function parseWithBigInts(text: string): unknown {
-  if (!/\d{16}/.test(text)) return JSON.parse(text);
-  return parse(text, null, (number) =>
-    isInteger(number) ? numberIfSafe(BigInt(number)) : Number(number),
-  );
-}
 
 function read<Value>(payload: Uint8Array, parseText: (text: string) => Value): Value {
   try {

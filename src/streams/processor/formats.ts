@@ -2,11 +2,12 @@
 
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { invalidArgument, isPromiseLike } from "../../client/arguments.ts";
+import { parseExactly } from "../../client/json.ts";
 import { type DeserializerContext, deserializers } from "../../client/serializers.ts";
 import type { Codec } from "../codecs.ts";
 import type { Format } from "../core/operator.ts";
 import type { Binary } from "../core/rows.ts";
-import { parseJson } from "../json-values.ts";
+import { parseJson, parseTableJson } from "../json-values.ts";
 import { INTERNAL_CODECS } from "./internal-codec.ts";
 
 const NOT_ASCII = /[\u0080-\uffff]/;
@@ -14,8 +15,9 @@ const NOT_ASCII = /[\u0080-\uffff]/;
 /** ASCII is its own UTF-8, so these deserializers can skip the conversion to bytes. */
 const ASCII_PARSERS = new Map<unknown, (text: string) => unknown>([
   [deserializers.string, (text) => text],
-  [deserializers.json, JSON.parse],
+  [deserializers.json, parseExactly],
   [INTERNAL_CODECS.json.deserializer, parseJson],
+  [INTERNAL_CODECS.tableJson.deserializer, parseTableJson],
 ]);
 
 /** A string counts as its UTF-8. */

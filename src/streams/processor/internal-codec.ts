@@ -9,16 +9,13 @@ import {
   isJson,
   isRevived,
   parseJson,
+  parseTableJson,
   standardJson,
-  TAG,
   taggedJson,
 } from "../json-values.ts";
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
-
-function parse(bytes: Buffer): unknown {
-  return bytes[0] === TAG.charCodeAt(0) ? parseJson(bytes.toString()) : deserializers.json(bytes);
-}
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
 const warnedClasses = new Set<string>();
 
@@ -32,16 +29,19 @@ function warnOfMethods({ constructor: { name } }: object): void {
   );
 }
 
-/** Each reads whatever it writes. */
-export const INTERNAL_CODECS: Readonly<Record<"json" | "string" | "bytes", Codec<unknown>>> = {
-  json: {
-    serializer: (value) => {
-      if (Number.isFinite(value)) return String(value);
-      return isJson(value, warnOfMethods)
-        ? JSON.stringify(value)
-        : taggedJson(value, warnOfMethods);
-    },
-    deserializer: parse,
+function storedJson(value: unknown): string {
+  if (Number.isFinite(value)) return String(value);
+  return isJson(value, warnOfMethods) ? JSON.stringify(value) : taggedJson(value, warnOfMethods);
+}
+
+type CodecName = "json" | "tableJson" | "string" | "bytes";
+
+/** Each reads whatever it writes, except that `tableJson` reads an unsafe integer as a bigint. */
+export const INTERNAL_CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
+  json: { serializer: storedJson, deserializer: (bytes) => parseJson(UTF8.decode(bytes)) },
+  tableJson: {
+    serializer: storedJson,
+    deserializer: (bytes) => parseTableJson(UTF8.decode(bytes)),
   },
   string: {
     serializer: (value) => {
@@ -64,21 +64,25 @@ export const INTERNAL_CODECS: Readonly<Record<"json" | "string" | "bytes", Codec
   },
 };
 
-/** The application's own codecs stay as they are. */
-export function internalCodec(codec: Codec<unknown>): Codec<unknown> {
+/** The application's own codecs stay as they are. A topic's table stores what other programs wrote. */
+export function internalCodec(
+  codec: Codec<unknown>,
+  { isTopicTable = false } = {},
+): Codec<unknown> {
   const { deserializer, serializer } = codec;
   for (const name of ["string", "bytes"] as const) {
     if (serializer === codecs[name].serializer && deserializer === codecs[name].deserializer)
       return INTERNAL_CODECS[name];
   }
   if (serializer !== standardJson && serializer !== serializers.json) return codec;
-  if (deserializer === deserializers.json) return INTERNAL_CODECS.json;
+  const json = isTopicTable ? INTERNAL_CODECS.tableJson : INTERNAL_CODECS.json;
+  if (deserializer === deserializers.json) return json;
   const schema = JSON_SCHEMAS.get(deserializer);
   if (schema === undefined) return { serializer: standardJson, deserializer };
   const validate = (value: unknown): unknown => validated(schema, value);
   return {
     serializer: (value) => (isJson(value) ? JSON.stringify(value) : chooseForm(value, validate)),
-    deserializer: (bytes) => validate(parse(bytes)),
+    deserializer: (bytes, context) => validate(json.deserializer(bytes, context)),
   };
 }
 
@@ -86,7 +90,9 @@ export function internalCodec(codec: Codec<unknown>): Codec<unknown> {
 async function chooseForm(value: unknown, validate: (value: unknown) => unknown): Promise<string> {
   let accepted: string | undefined;
   try {
-    const json = standardJson(value);
+    standardJson(value);
+    // This throws for a bigint, which only the tagged form gives back.
+    const json = JSON.stringify(value);
     if (isRevived(value, await validate(JSON.parse(json)))) return json;
     accepted = json;
   } catch {

@@ -33,7 +33,7 @@ export class Naming {
   storeFormats(step: StatefulStep): Formats {
     const { store } = step;
     const value = new TopicFormat(
-      internalCodec(store.value),
+      internalCodec(store.value, { isTopicTable: step.label === "table" }),
       store.valueTopic ?? this.changelog(store),
     );
     return { key: this.topicFormats(step.keyTopic).key, value };

@@ -65,6 +65,18 @@ describe("JSON Schema", () => {
     expect(schema.decode(payload)).toEqual([2n ** 63n - 1n, 0.1]);
   });
 
+  it("reads and writes JSON as the SDK's own serializers do", () => {
+    const schema = json({});
+    const value = { id: -(2n ** 60n) - 1n, at: 1767000000000, card: "12345678901234567890" };
+    expect(schema.decode(schema.encode(value))).toEqual(value);
+    expect(schema.decode(Buffer.from('{"a":1,"a":9007199254740993}'))).toEqual({
+      a: 2n ** 53n + 1n,
+    });
+    expect(() => schema.decode(Buffer.from("[1e400]"))).toThrow("[0]: expected at most");
+    for (const b of [new Set([1]), new Map(), NaN, Infinity])
+      expect(() => schema.encode({ a: [{ b }] })).toThrow("a[0].b: expected a value that JSON can");
+  });
+
   it("runs no code from names", () => {
     for (const quote of ['"', "'", "`", "*/", "\u2028", "\\"]) {
       const name = `${quote}];globalThis.injected=1;//`;

@@ -64,6 +64,9 @@ describe("state", () => {
 
   it.each([
     [Infinity],
+    [2 ** 60],
+    [{ sum: 1e18, é: -(2 ** 53) }],
+    [{ small: 5n, large: 2n ** 60n + 1n, sum: 1e18 }],
     [{ low: -Infinity, mean: NaN }],
     [at],
     [new Set(["é", at])],
@@ -115,6 +118,10 @@ describe("state", () => {
     [new DataView(new ArrayBuffer(1))],
   ])("refuses %o", async (part) => {
     await expect(stored({ part })).rejects.toThrow(/has an instance of \w+ in "part"/);
+  });
+
+  it("names the path of what it refuses", async () => {
+    await expect(stored({ a: [1, { b: /c/ }] })).rejects.toThrow('RegExp in "a[1].b"');
   });
 
   it("refuses a cycle, half a character, and a string as bytes", async () => {
@@ -170,6 +177,62 @@ describe("state", () => {
   });
 });
 
+describe("an integer beyond 2^53", () => {
+  const ID = 1234567890123456789n;
+  const TEXT = { key: codecs.string, value: codecs.string };
+
+  it("stays a number in the state that has it as one", async () => {
+    for (const codec of [codecs.json(), codecs.json(z.object({ sum: z.number() }))]) {
+      const { deserializer, serializer } = internalCodec(codec);
+      const text = '{"sum":1000000000000000000}';
+      expect(await deserializer(Buffer.from(text), CONTEXT)).toEqual({ sum: 1e18 });
+      expect(await serializer({ sum: 1e18 }, CONTEXT)).toBe(text);
+    }
+  });
+
+  it("is not rounded to fit a store's schema", async () => {
+    const codec = (id: z.ZodType) => codecs.json<unknown>(z.object({ id }));
+    expect(await stored({ id: ID }, codec(z.coerce.bigint()))).toEqual({ id: ID });
+    await expect(stored({ id: ID }, codec(z.number()))).rejects.toThrow("schema");
+  });
+
+  it.each([
+    ["a", codecs.json()],
+    ["é", codecs.json()],
+    ["a", codecs.json(z.object({ id: z.bigint(), name: z.string() }))],
+  ])("keeps its digits in keys, tables, joins and outputs (%s)", async (name, value) => {
+    const formats = { key: codecs.json(), value: value as Codec<unknown> };
+    const topology = new Topology();
+    const table = topology.table(topic("rows", formats));
+    topology
+      .stream(topic("events", formats))
+      .keyBy("moved", (event) => (event as { id: unknown }).id, formats)
+      .join(table, (event, row) => [event, row])
+      .join(topology.globalTable(topic("all", formats)), (both, row) => [...both, row])
+      .to(topic("out", { key: codecs.json(), value: codecs.json() }));
+    const driver = new TestDriver(topology);
+    const text = `{"id":${ID},"name":"${name}"}`;
+    for (const each of ["all", "rows", "events"])
+      await driver.send(topic(each, TEXT), { key: `${ID}`, value: text });
+    expect(await driver.query(table).get(ID)).toEqual({ id: ID, name });
+    expect(await driver.read(topic("out", TEXT))).toMatchObject([
+      { key: `${ID}`, value: `[${text},${text},${text}]` },
+    ]);
+  });
+
+  it("leaves the bytes of a key as they are, whether it is a number or a bigint", async () => {
+    const { deserializer, serializer } = codecs.json();
+    const text = JSON.stringify({ id: 2 ** 60 });
+    expect(serializer({ id: 2 ** 60 }, CONTEXT)).toBe(text);
+    expect(serializer(await deserializer(Buffer.from(text), CONTEXT), CONTEXT)).toBe(text);
+  });
+
+  it("leaves a topic's table able to read the rows of an aggregate", () => {
+    const { deserializer } = internalCodec(codecs.json(), { isTopicTable: true });
+    expect(deserializer(Buffer.from(taggedJson({ at })), CONTEXT)).toEqual({ at });
+  });
+});
+
 describe("an output", () => {
   const write = (value: unknown) => codecs.json().serializer(value, CONTEXT);
 
@@ -178,15 +241,12 @@ describe("an output", () => {
     expect(write(new Money())).toBe('{"cents":5}');
   });
 
-  it.each([
-    [NaN],
-    [Infinity],
-    [1n],
-    [new Set()],
-    [new Map()],
-    [new Date(NaN)],
-    [Promise.resolve()],
-  ])("refuses %o", (part) => {
-    expect(() => write([{ part }])).toThrow('in "part"; expected a value that JSON can represent');
-  });
+  it.each([[NaN], [Infinity], [new Set()], [new Map()], [new Date(NaN)], [Promise.resolve()]])(
+    "refuses %o",
+    (part) => {
+      expect(() => write([{ part }])).toThrow(
+        'in "[0].part"; expected a value that JSON can represent',
+      );
+    },
+  );
 });

@@ -739,6 +739,10 @@ export const GAUGES = {
     help: "Age of a share group's oldest unfinished record, divided by its topic's retention.ms plus the queue's retention hold.",
     labels: ["consumergroup", "topic"],
   },
+  ottla_consumergroup_expiring_lag: {
+    help: "Unread records of an abandoned group whose offsets will soon expire. A short-lived group ran for less than a day.",
+    labels: ["consumergroup", "short_lived"],
+  },
   ottla_consumergroup_series_dropped: {
     help: "Group series omitted because of the series limit.",
     labels: [],

@@ -1,6 +1,4 @@
 /** Long, hung and blocking handlers of a queue consumer, and what it reports, on virtual time. */
-import { Readable } from "node:stream";
-import { queryObjects } from "node:v8";
 import { expect, test } from "vitest";
 import {
   Admin,
@@ -291,23 +289,6 @@ test("a worker names a block that cost its locks, and keeps its concurrency", as
   });
 });
 
-test("a close that handlers await ends when the other jobs have finished", async () => {
-  await simulate(small, async (sim) => {
-    const { queue } = await workerOf(sim, 3);
-    let hasEnded = false;
-    const eachMessage = async ({ offset }: { offset: number }) => {
-      await sim.runFor(offset === 0 ? 40_000 : 1_000);
-      if (offset > 0) await queue.close();
-    };
-    void queue.run({ concurrency: 3, eachMessage }).then(() => {
-      hasEnded = true;
-    });
-    await sim.runFor(50_000);
-    const { partitions } = await new QueueAdmin(sim.clientOptions).describe(topic);
-    expect([hasEnded, partitions]).toMatchObject([true, [{ waiting: 2, active: 0 }]]);
-  });
-});
-
 test.each([
   ["handler", 30 * MINUTE_MS],
   ["loop", 30_000],
@@ -325,18 +306,6 @@ test.each([
 async function* relayed<Item>(source: AsyncIterable<Item>): AsyncGenerator<Item> {
   for await (const item of source) yield item;
 }
-
-test("close gives up a job that awaits it in a loop over generators", async () => {
-  await simulate(small, async (sim) => {
-    const { queue } = await workerOf(sim, 2);
-    const loop = async () => {
-      for await (const { ack, offset } of relayed(relayed(queue)))
-        await (offset === 0 ? ack() : queue.close());
-      return true;
-    };
-    expect(await Promise.race([loop(), sim.runFor(45_000)])).toBe(true);
-  });
-});
 
 test.each([
   ["the consumer", (queue: QueueConsumer) => queue],
@@ -362,9 +331,9 @@ test.each([
 });
 
 test.each([
-  [undefined, [2, 2]],
+  [undefined, [1, 1]],
   [MINUTE_MS, []],
-  [1_000, [2, 2]],
+  [1_000, [1, 1]],
 ])(
   "close with timeout %s repeats %j of the jobs beside an ended loop",
   async (timeoutMs, repeats) => {
@@ -375,7 +344,7 @@ test.each([
       })();
       await sim.until(() => queue.status().runningJobs === 2);
       await queue.close({ timeoutMs });
-      expect(/timeoutMs.* jobs beside a loop/.test(stalls.join())).toBe(timeoutMs !== 1_000);
+      expect(/timeoutMs.* sets the wait/.test(stalls.join())).toBe(timeoutMs !== 1_000);
       expect(await repeatsOfTwo(sim)).toEqual(repeats);
     });
   },
@@ -425,11 +394,6 @@ const pools = {
     };
     await expect(Promise.all([loop(), loop(), loop()])).rejects.toThrow();
   },
-  "drops its iterator": async (queue, job) => {
-    const iterator = queue[Symbol.asyncIterator]();
-    void job((await iterator.next()).value);
-    void job((await iterator.next()).value);
-  },
   "returns its iterator": async (queue, job) => {
     const iterator = queue[Symbol.asyncIterator]();
     void job((await iterator.next()).value);
@@ -460,15 +424,6 @@ const pools = {
       break;
     }
   },
-  "awaits close in its body": async (queue, job) => {
-    for await (const message of queue) {
-      if (message.offset === 0) void job(message);
-      else {
-        void queue.close(PATIENT);
-        await queue.close();
-      }
-    }
-  },
   "starts a job and awaits close": async (queue, job) => {
     for await (const message of queue) {
       void job(message);
@@ -484,15 +439,12 @@ test.each([
   ["calls next concurrently", [40_000, 35_000], []],
   ["shares an iterator", [40_000, 35_000], []],
   ["shares an iterator that a signal ends", [40_000, 35_000], []],
-  ["drops its iterator", [5_000, 70_000], [2]],
-  ["drops its iterator", [70_000, 70_000], [1, 1]],
   ["returns its iterator", [5_000, 8_000], []],
-  ["calls next by hand", [5_000, 40_000], [2]],
-  ["is ended by its signal", [5_000, 40_000], [2]],
+  ["calls next by hand", [5_000, 40_000], [1]],
+  ["is ended by its signal", [5_000, 40_000], [1]],
   ["breaks during close", [35_000, 40_000], []],
-  ["awaits close in its body", [40_000], [1]],
   ["starts a job and awaits close", [45_000, 35_000], []],
-  ["was left before close", [], [2, 2]],
+  ["was left before close", [], [1, 1]],
 ] as const)(
   "close of a pool that %s, with jobs of %j ms, repeats %j",
   async (name, jobsMs, repeats) => {
@@ -507,305 +459,6 @@ test.each([
     });
   },
 );
-
-test.each([
-  ["ends", [2, 2]],
-  ["breaks", [2, 2]],
-  ["breaks at its first message", [2, 1]],
-  ["awaits close", [1, 1]],
-])(
-  "an unsettled batch whose loop %s holds close for 30 s, and repeats %j",
-  async (how, repeats) => {
-    await simulate(small, async (sim) => {
-      const { queue } = await workerOf(sim, 2);
-      let isFull = false;
-      void (async () => {
-        for await (const { offset } of queue) {
-          isFull = offset === 1 || how.includes("first");
-          if (!isFull) continue;
-          await (how === "awaits close" ? queue.close() : sim.runFor(2_000));
-          if (how !== "ends") break;
-        }
-      })();
-      await sim.until(() => isFull);
-      expect(await Promise.race([queue.close().then(() => true), sim.runFor(32_000)])).toBe(true);
-      expect(await repeatsOfTwo(sim)).toEqual(repeats);
-    });
-  },
-);
-
-test.each([
-  ["alone", 1, [1, 2, 3, 4, 5]],
-  ["after it calls close", 1, [1, 2, 3, 4, 5]],
-])("a message whose loop throws %s reaches its limit", async (how, size, expected) => {
-  await simulate(small, async (sim) => {
-    const counts: number[] = [];
-    const work = async () => {
-      await using queue = (await workerOf(sim, size)).queue;
-      const batch: QueueMessage[] = [];
-      for await (const message of queue)
-        if (batch.push(message) === size) {
-          const poison = batch.find(({ offset }) => offset === 0);
-          if (poison === undefined) return;
-          counts.push(poison.deliveryCount);
-          if (how.includes("close")) void queue.close({ timeoutMs: 1_000 });
-          throw new Error("poison");
-        }
-    };
-    for (const _ of expected) await expect(work()).rejects.toThrow("poison");
-    await work();
-    expect(counts).toEqual(expected);
-  });
-});
-
-/** Sets the group's limit of attempts, which a loop cannot do. */
-async function limitAttempts(sim: Simulation, attempts: number): Promise<void> {
-  const { queue } = await workerOf(sim, 0);
-  void queue.run({ retry: { attempts }, eachMessage: () => undefined });
-  await sim.runFor(3_000);
-  await queue.close();
-}
-
-test("a break does not give up a message that has only one attempt", async () => {
-  await simulate(small, async (sim) => {
-    await limitAttempts(sim, 1);
-    const { queue } = await workerOf(sim, 2);
-    for await (const _message of queue) break;
-    await queue.close();
-    expect(await repeatsOfTwo(sim)).toEqual([1, 1]);
-  });
-});
-
-test.each([undefined, 5_000])(
-  "a job that throws in a stream is given up, with timeout %s",
-  async (timeoutMs) => {
-    await simulate(small, async (sim) => {
-      await limitAttempts(sim, 1);
-      await workerOf(sim, 2);
-      const offsets: number[] = [];
-      const job = async ({ ack, offset }: QueueMessage) => {
-        offsets.push(offset);
-        await sim.runFor(1_000 * (offset + 1));
-        if (offset === 0) throw new Error("poison");
-        void ack();
-      };
-      for (let boot = 0; boot < 2; boot++) {
-        const { queue } = await workerOf(sim, 0);
-        await expect(Readable.from(queue).forEach(job, { concurrency: 4 })).rejects.toThrow(
-          "poison",
-        );
-        await queue.close({ timeoutMs });
-      }
-      expect([offsets, await repeatsOfTwo(sim)]).toEqual([[0, 1, 0], []]);
-    });
-  },
-);
-
-/** It does not call the iterator's `return` after an error. */
-async function* batchesOf(queue: QueueConsumer) {
-  const iterator = queue[Symbol.asyncIterator]();
-  const batch: QueueMessage[] = [];
-  for (let next = await iterator.next(); !next.done; next = await iterator.next())
-    if (batch.push(next.value) === 3) yield batch.splice(0);
-  yield batch;
-}
-
-test.each([
-  ["throws", 1, [0]],
-  ["throws", 5, [0]],
-  ["throws", 5, [1, 3, 5, 8]],
-  ["drops its iterator", 5, [1, 4]],
-  ["dies", 5, [1]],
-])("a batch that %s, with %i attempts, gives up only %j", async (how, attempts, bad) => {
-  await simulate({ ...small, maxVirtualMs: 60 * MINUTE_MS }, async (sim) => {
-    await limitAttempts(sim, attempts);
-    await workerOf(sim, 12);
-    const saved = new Set<number>();
-    const save = (batch: QueueMessage[]) => {
-      if (batch.some(({ offset }) => bad.includes(offset))) throw new Error("poison");
-      for (const { ack, offset } of batch) if (saved.add(offset)) void ack().catch(String);
-    };
-    const work = async (queue: QueueConsumer) => {
-      const batch: QueueMessage[] = [];
-      if (how.includes("drops")) for await (const each of batchesOf(queue)) save(each);
-      else for await (const message of queue) if (batch.push(message) === 3) save(batch.splice(0));
-    };
-    const worker = sim.process("worker", async ({ clientOptions }) => {
-      for (;;) {
-        const queue = new QueueConsumer({ ...clientOptions, groupId: topic, topics: [topic] });
-        await work(queue).catch(String);
-        if (how === "dies") return worker.crash({ downMs: 100 });
-        await queue.close({ timeoutMs: 100 });
-      }
-    });
-    const admin = new Admin(sim.clientOptions);
-    const producer = new Producer(sim.clientOptions);
-    const startOffset = async () => (await admin.listShareGroupOffsets(topic))[0]?.startOffset ?? 0;
-    while ((await startOffset()) < 12) {
-      await producer.sendBatch(topic, [{ value: "" }, { value: "" }]);
-      await sim.runFor(5_000);
-    }
-    const finished = Array.from({ length: await startOffset() }, (_, offset) => offset);
-    expect(finished.filter((offset) => !saved.has(offset))).toEqual(bad);
-  });
-});
-
-test("the slow jobs of a full pool outlast more deploys than they have attempts", async () => {
-  await simulate(small, async (sim) => {
-    await limitAttempts(sim, 1);
-    await workerOf(sim, 2);
-    for (let deploy = 0; deploy < 3; deploy++) {
-      const { queue } = await workerOf(sim, 0);
-      await pools["drops its iterator"](queue, async () => undefined);
-      await queue.close({ timeoutMs: 100 });
-    }
-    const { queue } = await workerOf(sim, 0);
-    const counts: number[] = [];
-    void queue.run({ eachMessage: ({ deliveryCount }) => counts.push(deliveryCount) });
-    await sim.until(() => counts.length === 2);
-    expect(counts).toEqual([1, 1]);
-  });
-});
-
-/** Two loops feed one batch, which ends after `waitMs`. Returns the offsets that it had. */
-async function leaveUnsettled(sim: Simulation, waitMs: number): Promise<number[]> {
-  const { queue } = await workerOf(sim, 0);
-  const offsets: number[] = [];
-  const ended = sim.runFor(waitMs);
-  const loop = async () => {
-    for await (const { offset } of queue) {
-      offsets.push(offset);
-      return await ended;
-    }
-  };
-  void Promise.all([loop(), loop()]);
-  await ended;
-  await queue.close({ timeoutMs: 100 });
-  return offsets.sort((left, right) => left - right);
-}
-
-test("loops that feed one batch keep its messages apart, across leader changes and restarts", async () => {
-  await simulate({ ...small, brokers: 3 }, async (sim) => {
-    await workerOf(sim, 2);
-    const admin = new QueueAdmin(sim.clientOptions);
-    const isReady = () =>
-      admin.describe(topic).then(
-        ({ partitions }) => partitions[0]?.waiting === 2,
-        () => false,
-      );
-    for (let round = 0; round < 3; round++) {
-      expect(await leaveUnsettled(sim, 3_000)).toEqual([0, 1]);
-      const ids = round === 1 ? [1, 2, 3] : [sim.leaderOf(topic)];
-      for (const id of ids) await sim.killBroker(id);
-      if (ids.length === 1) await sim.until(isReady);
-      await Promise.all(ids.map((id) => sim.startBroker(id)));
-      await sim.until(isReady);
-    }
-    expect(await leaveUnsettled(sim, 3_000)).toHaveLength(1);
-  });
-});
-
-test("a batch that cannot fill is explained, and keeps no memory for the messages that stay out", async () => {
-  await simulate({ ...small, checkDeterminism: false }, async (sim) => {
-    const length = 50;
-    await workerOf(sim, length);
-    const fill = async (): Promise<void> => {
-      const { queue } = await workerOf(sim, 0);
-      const batch: QueueMessage[] = [];
-      for await (const message of queue) if (batch.push(message) === length) break;
-      await queue.close();
-    };
-    for (let round = 0; round < 5; round++) await fill();
-    void fill();
-    await sim.runFor(10_000);
-    const promisesCount = queryObjects(Promise, { format: "count" });
-    await sim.runFor(2 * MINUTE_MS);
-    expect(queryObjects(Promise, { format: "count" }) - promisesCount).toBeLessThan(2 * length);
-    const { problems } = await new QueueAdmin(sim.clientOptions).describe(topic);
-    expect(problems).toMatchObject([
-      {
-        reason: "job-held-long",
-        message: expect.stringContaining("left 50 jobs unsettled"),
-        remedy: expect.stringContaining("save partial batches"),
-      },
-    ]);
-  });
-});
-
-test("a hung job lets failed ones run on a quiet queue, and takes no blame for them", async () => {
-  await simulate(small, async (sim) => {
-    await workerOf(sim, 1);
-    const take = async (count: number): Promise<number[]> => {
-      const { queue } = await workerOf(sim, 0);
-      const iterator = queue.messages();
-      const offsets: number[] = [];
-      while (offsets.length < count) offsets.push((await iterator.next()).value.offset);
-      await queue.close({ timeoutMs: 100 });
-      return offsets;
-    };
-    for (let round = 0; round < 7; round++) await take(1);
-    const admin = new QueueAdmin(sim.clientOptions);
-    await workerOf(sim, 1);
-    for (let round = 0; round < 4; round++) {
-      // Once neither job is delayed, the hung one comes first.
-      await sim.until(async () => (await admin.describe(topic)).partitions[0]?.waiting === 2);
-      expect(await take(2)).toEqual([0, 1]);
-    }
-  });
-});
-
-test("a postponement resets the count of unsettled deliveries", async () => {
-  await simulate(small, async (sim) => {
-    const { queue } = await workerOf(sim, 2);
-    for (let round = 0; round < 3; round++) await leaveUnsettled(sim, 1_000);
-    let count = 0;
-    for await (const { postpone } of queue) {
-      await postpone({ delayMs: 1_000 });
-      if (++count === 2) break;
-    }
-    expect(await leaveUnsettled(sim, 3_000)).toEqual([0, 1]);
-  });
-});
-
-test("a pool fills again after deploys, and spends no attempt while it is kept from that", async () => {
-  await simulate(small, async (sim) => {
-    await limitAttempts(sim, 1);
-    await workerOf(sim, 4);
-    const deploy = async (finishes: boolean): Promise<number[]> => {
-      const { queue, stalls } = await workerOf(sim, 0);
-      const iterator = queue[Symbol.asyncIterator]();
-      const held: QueueMessage[] = [];
-      for (let slot = 0; slot < 4; slot++)
-        void iterator.next().then(({ done, value }) => done || held.push(value));
-      const sizes: number[] = [];
-      for (let round = 0; round < (finishes ? 3 : 1); round++) {
-        await sim.until(() => held.length > 0);
-        await sim.runFor(7_000);
-        sizes.push(held.length);
-        if (finishes) for (const { ack } of held.splice(0)) void ack();
-      }
-      if (finishes) expect(stalls).toContainEqual(expect.stringMatching(/kept apart/));
-      await queue.close({ timeoutMs: 100 });
-      return sizes;
-    };
-    for (const size of [4, 4, 4, 4, 4, 1]) expect(await deploy(false)).toEqual([size]);
-    expect(await deploy(true)).toEqual([1, 2, 1]);
-  });
-});
-
-test("a batch that a signal ends spends an attempt if it is not settled", async () => {
-  await simulate(small, async (sim) => {
-    const { queue } = await workerOf(sim, 2);
-    const window = new AbortController();
-    const collect = async () => {
-      for await (const { offset } of queue.messages({ signal: window.signal }))
-        if (offset === 1) window.abort();
-    };
-    await expect(collect()).rejects.toThrow();
-    await queue.close();
-    expect(await repeatsOfTwo(sim)).toEqual([2, 2]);
-  });
-});
 
 test("a loop can save its partial batch after a body that outlasts 30 s of close", async () => {
   await simulate(small, async (sim) => {
@@ -848,43 +501,6 @@ test("a handler that gives up awaiting close aborts no other job", async () => {
     };
     await queue.run({ concurrency: 2, eachMessage });
     expect(await repeatsOfTwo(sim)).toEqual([]);
-  });
-});
-
-/** Three handlers await one call of `shutdown`. */
-function runSharing(queue: QueueConsumer, sim: Simulation, shutdown: () => Promise<void>) {
-  let closing: Promise<void> | undefined;
-  const eachMessage = async ({ offset }: { offset: number }) => {
-    await sim.until(() =>
-      offset === 0 ? queue.status().runningJobs === 3 : closing !== undefined,
-    );
-    closing ??= shutdown();
-    await closing;
-  };
-  return queue.run({ concurrency: 3, eachMessage });
-}
-
-test.each(
-  Object.entries({
-    "a loop awaits it": async (queue: QueueConsumer) => {
-      for await (const _ of queue) await queue.close();
-    },
-    "a loop has left its message behind": async (queue: QueueConsumer) => {
-      for await (const _ of queue) {
-        void queue.close();
-        break;
-      }
-      await queue.close().finally(() => undefined);
-    },
-    "handlers share its promise": (queue: QueueConsumer, sim: Simulation) =>
-      runSharing(queue, sim, () => queue.close()),
-    "handlers share a promise around it": (queue: QueueConsumer, sim: Simulation) =>
-      runSharing(queue, sim, async () => void (await queue.close())),
-  }),
-)("close ends after 30 s if %s", async (_, work) => {
-  await simulate(small, async (sim) => {
-    const { queue } = await workerOf(sim, 3);
-    expect(await Promise.race([work(queue, sim).then(() => true), sim.runFor(40_000)])).toBe(true);
   });
 });
 
@@ -996,7 +612,7 @@ test("jobs that ran beside a crashing one keep their other attempts", async () =
       const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
       return new QueueConsumer({ ...clientOptions, ...group }).run({
         concurrency: 4,
-        retry: { backoffMs: 10 },
+        retry: { attempts: 5, backoffMs: 10 },
         eachMessage: async ({ offset }) => {
           await new Promise((resolve) => setTimeout(resolve, offset === 0 ? 200 : 400));
           if (offset === 0) {
@@ -1014,53 +630,15 @@ test("jobs that ran beside a crashing one keep their other attempts", async () =
   });
 });
 
-test("a job that only starts a shutdown gets twice the time after each cut, and an error", async () => {
+test("close does not wait past maxProcessingMs for a handler that hangs after its ack", async () => {
   await simulate(small, async (sim) => {
-    const outcomes: string[] = [];
-    const errors: string[] = [];
-    for (const jobsCount of [1, 0]) {
-      const { queue } = await workerOf(sim, jobsCount);
-      queue.on("error", ({ error }) => errors.push(error.message));
-      const shutdown = async () => await queue.close();
-      await queue.run({
-        eachMessage: async ({ signal }) => {
-          void shutdown();
-          await new Promise((resolve) => setTimeout(resolve, 45_000));
-          outcomes.push(signal.aborted ? "cut" : "done");
-        },
-      });
-    }
-    expect(outcomes).toEqual(["cut", "done"]);
-    expect(errors.filter((text) => text.includes("has cut a running job"))).toHaveLength(1);
+    const { queue } = await workerOf(sim, 1, { maxProcessingMs: 10_000 });
+    await new Promise((begun) => {
+      void queue.run({ eachMessage: ({ ack }) => ack().then(() => new Promise(begun)) });
+    });
+    expect(await Promise.race([queue.close().then(() => true), sim.runFor(40_000)])).toBe(true);
   });
 });
-
-test.each(["awaits a stored close()", "hangs after its ack"])(
-  "close does not wait until its usual deadline for a handler that %s",
-  async (what) => {
-    await simulate(small, async (sim) => {
-      const hangs = what === "hangs after its ack";
-      const { queue } = await workerOf(sim, 1, hangs ? { maxProcessingMs: 10_000 } : {});
-      let closing: Promise<void> | undefined;
-      let hasStarted = false;
-      let isClosed = false;
-      void queue.run({
-        eachMessage: async ({ ack }) => {
-          hasStarted = true;
-          if (hangs) await ack().then(() => new Promise(() => undefined));
-          await new Promise((resolve) => setTimeout(resolve, 1_000));
-          await closing;
-        },
-      });
-      await sim.until(() => hasStarted);
-      closing = queue.close();
-      expect(closing).toBeInstanceOf(Promise);
-      void closing.then(() => (isClosed = true));
-      await sim.runFor(40_000);
-      expect(isClosed).toBe(true);
-    });
-  },
-);
 
 test("a worker that crashes eight times for no job's fault gives up only one job", async () => {
   await simulate(small, async (sim) => {
@@ -1072,6 +650,7 @@ test("a worker that crashes eight times for no job's fault gives up only one job
       if (crashesCount++ < 8) setTimeout(() => worker.crash({ downMs: 100 }), 3_000);
       return new QueueConsumer({ ...clientOptions, ...group }).run({
         concurrency: 8,
+        retry: { attempts: 5 },
         eachMessage: async ({ offset }) => {
           await new Promise((resolve) => setTimeout(resolve, 5_000));
           done.add(offset);

@@ -45,38 +45,16 @@ test.each(["classic", "consumer"] as const)(
   },
 );
 
-async function workerOf(sim: Simulation, options: object) {
-  const queue = new QueueConsumer({
-    ...sim.clientOptions,
-    groupId: "q",
-    topics: [topic],
-    ...options,
-  });
-  const values: string[] = [];
-  const ended = queue
-    .run({ eachMessage: ({ value }) => void values.push(String(value)) })
-    .then(() => "closed", String);
-  await sim.runFor(3_000);
-  await send(sim, "old");
-  await sim.until(() => values.length === 1);
-  return { queue, values, ended };
-}
-
-test("a worker with autoOffsetReset earliest joins a new group, with its settings", async () => {
+test("a worker joins a new group, and runs the jobs that were sent meanwhile", async () => {
   await simulate(cluster, async (sim) => {
-    const { queue, values } = await workerOf(sim, { autoOffsetReset: "earliest" });
+    const queue = new QueueConsumer({ ...sim.clientOptions, groupId: "q", topics: [topic] });
+    const values: string[] = [];
+    void queue.run({ eachMessage: ({ value }) => void values.push(String(value)) });
+    await send(sim, "old");
+    await sim.until(() => values.length === 1);
     await wipe(sim);
     await sim.until(() => values.length === 2);
     expect(values).toEqual(["old", "new"]);
-    await queue.close();
-  });
-});
-
-test("any other worker stops, and says why", async () => {
-  await simulate(cluster, async (sim) => {
-    const { ended, queue } = await workerOf(sim, {});
-    await wipe(sim);
-    expect(await ended).toMatch(/cluster was wiped, and a new group would skip .* "earliest"/);
     await queue.close();
   });
 });

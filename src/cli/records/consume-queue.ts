@@ -37,10 +37,7 @@ export async function consumeQueue(reading: QueueReading, options: ClusterOption
     if (operation !== "acknowledge") return;
     note(`a printed record may be delivered again: ${toOttlaError(error).message}`);
   });
-  if (process.stderr.isTTY) {
-    const hint = "; a new group starts at the end unless --from beginning is given";
-    note(`Taking records from share group ${groupId}${autoOffsetReset === undefined ? hint : ""}.`);
-  }
+  if (process.stderr.isTTY) note(`Taking records from share group ${groupId}.`);
   let left = reading.maxMessages ?? Number.POSITIVE_INFINITY;
   const printAll = async (): Promise<void> => {
     for await (const message of queue) {

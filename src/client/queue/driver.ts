@@ -9,22 +9,22 @@ import type { ClientStream } from "../cluster/transport.ts";
 import type { Deserializers } from "../consumer/decoding.ts";
 import { closedError, errorFrom } from "../errors.ts";
 import { WakeTimer } from "../wake-timer.ts";
+import { Alerts } from "./alerts.ts";
 import {
   type HeldRecord,
-  isSkipped,
+  isFinalFailure,
   type Outcome,
   type QueuePartition,
+  recordName,
 } from "./core/held-record.ts";
 import { QueueCore } from "./core/queue-core.ts";
 import { Inbox, type Outage, type Taken } from "./inbox.ts";
-import { Legacy } from "./legacy.ts";
 import { Membership } from "./membership.ts";
-import { type Delivery, doubledDelayMs } from "./message.ts";
+import { type Delivery, defaultDelayMs, reasonOf } from "./message.ts";
 import type { ResolvedQueueOptions } from "./options.ts";
 
 /** A leader that is cut off from its cluster keeps answering, so metadata is also checked on a timer. */
 const METADATA_MS = 5_000;
-const RETRY_DELAY_MS = 1_000;
 const REFRESH_PAUSE_MS = 50;
 /** A step that is this late shows that the event loop was blocked. */
 const BLOCKED_MS = 250;
@@ -34,7 +34,7 @@ const LATER_REQUEST = { groupId: "", memberId: "", worker: false, receiving: fal
 export class QueueDriver<Key, Value> {
   readonly core: QueueCore;
   readonly membership: Membership;
-  readonly legacy: Legacy;
+  readonly alerts: Alerts;
   /** Notified after each step. */
   readonly stepped = new ChangeSignal();
   assignment: readonly QueuePartition[] = [];
@@ -45,9 +45,7 @@ export class QueueDriver<Key, Value> {
   readersCount = 0;
   /** Releases a record that could not be decoded. A run replaces it, to apply its own backoff. */
   retryUndecoded = (record: HeldRecord, error: OttlaError): void =>
-    this.releaseAfter(record, error.message, doubledDelayMs(record, RETRY_DELAY_MS));
-  /** Called for a job that this worker has given up, and that gets no dead letter. */
-  onGivenUp: (record: HeldRecord) => void = () => undefined;
+    this.releaseAfter(record, error.message, defaultDelayMs(record));
   readonly #cluster: ClusterClient;
   readonly #options: ResolvedQueueOptions;
   readonly #inbox: Inbox<Key, Value>;
@@ -94,7 +92,7 @@ export class QueueDriver<Key, Value> {
         onEnded: (record) => this.#onEnded(record),
       },
     );
-    this.legacy = new Legacy(this, () => cluster.nowMs());
+    this.alerts = new Alerts(cluster, options.groupId);
     this.#inbox = new Inbox({
       cluster,
       locks: this.core.locks,
@@ -132,7 +130,6 @@ export class QueueDriver<Key, Value> {
   /** Begins a run or a loop, and joins the group at the first one. Returns a function that ends it. */
   addReader(): () => void {
     this.readersCount++;
-    this.legacy.start();
     if (this.#metadataTimer === undefined && !this.#stopping.signal.aborted) {
       const { timers } = this.#cluster.environment;
       this.#metadataTimer = timers.every(METADATA_MS, () => this.#refresh());
@@ -166,8 +163,12 @@ export class QueueDriver<Key, Value> {
     this.touch();
   };
 
-  readonly releaseAfter = (record: HeldRecord, reason: string, delayMs: number): void => {
-    this.core.locks.releaseAfter(record, reason, delayMs, this.#cluster.nowMs());
+  readonly releaseAfter = (
+    record: HeldRecord,
+    reason: string,
+    delayMs: number | undefined,
+  ): void => {
+    this.core.locks.releaseAfter(record, reason, delayMs);
     this.touch();
   };
 
@@ -180,6 +181,16 @@ export class QueueDriver<Key, Value> {
     const { partition, topic } = record.place;
     const { offset } = record;
     this.#cluster.observer.emit("error", { operation, error, topic, partition, offset });
+    this.alerts.raiseIfUnheard(operation, () =>
+      operation === "process"
+        ? `attempt ${record.deliveryCount} of ${recordName(record)} failed: ${reasonOf(error)}`
+        : `a job may run again: ${reasonOf(error)}`,
+    );
+  }
+
+  reportBatch(error: unknown): void {
+    this.#cluster.observer.emit("error", { operation: "process", error });
+    this.alerts.raiseIfUnheard("process", () => `a batch failed: ${reasonOf(error)}`);
   }
 
   /** Stops fetching. Messages that have begun can still be settled. */
@@ -191,11 +202,17 @@ export class QueueDriver<Key, Value> {
     this.touch();
   }
 
-  /** Releases the messages that the application has not settled. They spend no attempt. */
-  releaseAll(): void {
+  /** Releases the records that have no outcome. `running` has those whose handlers have not returned. */
+  releaseAll(running: ReadonlySet<HeldRecord>): void {
     const { locks } = this.core;
-    const error = closedError("queue consumer");
-    for (const record of locks.open()) locks.handBack(record, error);
+    for (const record of locks.open()) {
+      if (record.loop === undefined && !running.has(record)) {
+        locks.handBack(record, closedError("queue consumer"));
+        continue;
+      }
+      const message = `${recordName(record)} had no outcome when the queue consumer closed`;
+      locks.abandon(record, new OttlaError("CLOSED", message));
+    }
     this.touch();
   }
 
@@ -227,13 +244,10 @@ export class QueueDriver<Key, Value> {
   #step(): void {
     if (this.#closed.signal.aborted) return;
     const { locks } = this.core;
-    const isStopped = this.#stopping.signal.aborted;
-    const isRead = this.readersCount > 0 && !isStopped;
+    const isRead = this.readersCount > 0 && !this.#stopping.signal.aborted;
     if (!isRead) {
       for (const record of locks.open()) {
-        if (record.state === "waiting" || (isStopped && record.state === "delayed")) {
-          locks.handBack(record, closedError("queue consumer"));
-        }
+        if (record.state === "waiting") locks.handBack(record, closedError("queue consumer"));
       }
     }
     const nowMs = this.#cluster.nowMs();
@@ -320,7 +334,8 @@ export class QueueDriver<Key, Value> {
     delivery?.onEnded();
     if (error !== undefined && this.core.longBlock) this.core.longBlock.hasLostLocks = true;
     if (outcome === undefined) return;
-    if (error === undefined && isSkipped(record)) this.onGivenUp(record);
+    if (error === undefined && isFinalFailure(record))
+      this.alerts.raise("dead-letter", () => finalFailureText(record, this.#options.groupId));
     if (error === undefined) this.#cluster.observer.metrics?.onAcknowledged(place.topic, outcome);
     else if (delivery?.isLost === false) this.report("acknowledge", record, error);
   }
@@ -399,9 +414,18 @@ export class QueueDriver<Key, Value> {
       const message = `topic ${topic} does not exist; the queue consumer waits for it`;
       const error = new OttlaError("UNKNOWN_TOPIC_OR_PARTITION", message);
       observer.emit("error", { operation: "fetch", error, topic });
+      this.alerts.raiseIfUnheard("fetch", () => message);
     }
     this.missingTopics = missing;
   }
+}
+
+function finalFailureText(record: HeldRecord, groupId: string): string {
+  const what = record.outcome === "reject" ? "was rejected" : "has failed its last attempt";
+  const fate = record.terms.skipsFailed
+    ? "It stays in the queue and will run again, because the group has no dead-letter topic; upgrade the cluster, or set deadLetterTopic"
+    : `It becomes a dead letter; see \`ottla queue describe ${groupId}\``;
+  return `${recordName(record)} ${what}. ${fate}. The reason: ${record.reason}`;
 }
 
 function without(

@@ -42,7 +42,7 @@ export async function storeGroupSettings(
     throwIf(resources[0]?.error ?? null, `the settings of group ${groupId}: `);
   }
 
-  // A leader that has not learned the settings would fix the group's start at the end of the log.
+  // A leader that has not learned the settings would fix the group's start by the old ones.
   const untilMs = cluster.nowMs() + SPREAD_MS;
   const isSeenBy = async (brokerId: number): Promise<boolean> => {
     const timeoutMs = Math.max(1, untilMs - cluster.nowMs());

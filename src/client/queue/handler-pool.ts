@@ -7,10 +7,10 @@ import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { backoffMsOf } from "../consumer/backoff.ts";
 import type { Thrown } from "../consumer/group/driver.ts";
 import { collectBatches } from "./batch-collector.ts";
-import type { HeldRecord } from "./core/held-record.ts";
+import { type HeldRecord, SPARED_DELAY_MS } from "./core/held-record.ts";
 import type { QueueDriver } from "./driver.ts";
 import type { Taken } from "./inbox.ts";
-import { doubledDelayMs, reasonOf } from "./message.ts";
+import { defaultDelayMs, doubledDelayMs, reasonOf } from "./message.ts";
 import type { BatchLimits, ResolvedQueueRun } from "./options.ts";
 import { RateLimiter } from "./rate-limiter.ts";
 
@@ -79,8 +79,7 @@ export class HandlerPool<Key, Value> {
       const { record } = taken.delivery;
       limiter?.use();
       if (record.state !== "begun") next();
-      // An older broker would count the delivery of a job that goes back.
-      else if ((this.#stopping.aborted || waitedMs > BEHIND_MS) && record.terms.keepsDelays) {
+      else if (this.#stopping.aborted || waitedMs > BEHIND_MS) {
         driver.postpone(record, 0);
         next();
       } else this.#handle([taken], next);
@@ -178,7 +177,7 @@ export class HandlerPool<Key, Value> {
 
   /** A throw leaves a batch of several messages unsettled, because any of them may be the cause. */
   #callAndSettle(batch: Batch<Key, Value>, onDone: OnDone): Promise<void> {
-    const { cluster, driver, running } = this.#options;
+    const { driver, running } = this.#options;
     const records = batch.map(({ delivery }) => delivery.record);
     const end = (thrown?: Thrown): void => {
       for (const record of records) running.delete(record);
@@ -194,13 +193,12 @@ export class HandlerPool<Key, Value> {
     };
     const onThrow = (error: unknown): void => {
       if (records.length === 1) this.#fail(records[0] as HeldRecord, error);
-      else cluster.observer.emit("error", { operation: "process", error });
+      else driver.reportBatch(error);
       end({ error });
     };
     for (const record of records) running.add(record);
     try {
-      const result = driver.legacy.runHandler(records, () => this.#call(batch));
-      return Promise.resolve(result).then(onReturn, onThrow);
+      return Promise.resolve(this.#call(batch)).then(onReturn, onThrow);
     } catch (thrown) {
       return Promise.reject(thrown).catch(onThrow);
     }
@@ -242,7 +240,7 @@ export class HandlerPool<Key, Value> {
 
   /** The broker remembers that a record went back unsettled, so its next worker runs it alone. */
   #timeOut(record: HeldRecord, error: OttlaError, wasAlone: boolean): void {
-    record.unsettled = !wasAlone && record.terms.servesWorkers;
+    record.unsettled = !wasAlone;
     if (record.unsettled) this.#options.driver.postpone(record, 0, error.message);
     else this.#retry(record, error, true);
   }
@@ -253,21 +251,25 @@ export class HandlerPool<Key, Value> {
   }
 
   #retry(record: HeldRecord, error: unknown, skipsRetryIf: boolean): void {
-    const { cluster, driver, retry, retryDelayMs } = this.#options;
+    const { cluster, driver, backoff, retryDelayMs, retryIf } = this.#options;
     if (record.state !== "begun") return;
     const reason = reasonOf(error);
-    let delayMs = doubledDelayMs(record, retryDelayMs);
+    let delayMs =
+      retryDelayMs === undefined ? defaultDelayMs(record) : doubledDelayMs(record, retryDelayMs);
     try {
-      if (retry !== undefined && !skipsRetryIf && !retry.retryIf(error)) {
+      if (retryIf !== undefined && !skipsRetryIf && !retryIf(error)) {
         driver.settle(record, "reject", reason);
         return;
       }
       const failure = { attempts: record.deliveryCount, error };
-      if (retry !== undefined) delayMs = backoffMsOf(retry, failure, cluster.environment.random);
+      if (backoff !== undefined)
+        delayMs = backoffMsOf(backoff, failure, cluster.environment.random);
     } catch (thrown) {
       // A faulty `retryIf` or `backoff` must cost no job, so the default delay applies.
       driver.report("process", record, thrown);
     }
+    // The group's backoff does not apply to a delivery that does not count.
+    if (record.uncounted) delayMs ??= SPARED_DELAY_MS;
     driver.releaseAfter(record, reason, delayMs);
   }
 }

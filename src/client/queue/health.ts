@@ -1,6 +1,5 @@
 /** Finds what stops a queue consumer or its queue, for `status()`, and reports each finding once. */
 import { OttlaError } from "../../core/model/errors.ts";
-import { QUEUE_REASONS } from "../../core/model/queue-problems.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { type ClusterClient, unhealthyAfterMs } from "../cluster/cluster-client.ts";
 import type { TopicPartition } from "../consumer/types.ts";
@@ -18,8 +17,6 @@ export interface QueueStatus extends ClientStatus {
   readonly runningJobs: number;
   /** How long the oldest of them has run, in ms; 0 if there is none. */
   readonly oldestRunningMs: number;
-  /** Jobs that this worker has rejected or failed on their last attempt, and that got no dead letter. */
-  readonly givenUpJobs: number;
   /** Whether an operator has paused the queue. */
   readonly paused: boolean;
   /** What delays jobs and may be intended, such as a slow job or a pause. It leaves `healthy` true. */
@@ -36,16 +33,18 @@ interface Finding {
 
 type Driver = Pick<
   QueueDriver<unknown, unknown>,
+  | "alerts"
   | "assignment"
   | "core"
   | "decodingOutage"
   | "failure"
-  | "legacy"
   | "membership"
   | "missingTopics"
-  | "onGivenUp"
   | "stopping"
 >;
+
+export const CLOSE_ADVICE =
+  "a job must call void close() instead of awaiting it, a loop must settle every message, and close({ timeoutMs }) sets the wait";
 
 const CHECK_MS = 1_000;
 /** How long a blocked event loop stays among the warnings. */
@@ -70,20 +69,11 @@ export class QueueHealth {
   /** In how many checks in a row each finding was made. */
   #seen = new Map<string, number>();
   #timer: Timer | undefined;
-  #givenUpCount = 0;
-  #hasAlerted = false;
 
   constructor(cluster: ClusterClient, driver: Driver, options: ResolvedQueueOptions) {
     this.#cluster = cluster;
     this.#driver = driver;
     this.#options = options;
-    driver.onGivenUp = (record) => {
-      this.#givenUpCount++;
-      const why = record.outcome === "reject" ? "it was rejected" : "its last attempt failed";
-      this.#alert(
-        `The job in ${recordName(record)} was given up, because ${why}: ${record.reason}.`,
-      );
-    };
   }
 
   start(): void {
@@ -117,21 +107,18 @@ export class QueueHealth {
       oldestRunningMs: Math.round(
         jobs.reduce((most, { sinceMs }) => Math.max(most, nowMs - sinceMs), 0),
       ),
-      givenUpJobs: this.#givenUpCount,
       paused: core.isPaused,
       warnings: texts(false),
     };
   }
 
   #jobs(): HeldRecord[] {
-    const open = this.#driver.core.locks
-      .open()
-      .filter(({ isAhead, state }) => !isAhead && state !== "delayed");
+    const open = this.#driver.core.locks.open().filter(({ isAhead }) => !isAhead);
     return [...new Set([...this.running, ...open])];
   }
 
   #findings(jobs: readonly HeldRecord[], options?: StatusOptions): Finding[] {
-    const { core, decodingOutage, legacy, membership, stopping } = this.#driver;
+    const { core, decodingOutage, membership, stopping } = this.#driver;
     const { groupId, maxProcessingMs, slowProcessingMs } = this.#options;
     const nowMs = this.#cluster.nowMs();
     const sinceMs = nowMs - unhealthyAfterMs(options);
@@ -157,19 +144,10 @@ export class QueueHealth {
       const text = "the worker fetches nothing while it runs an isolated job";
       findings.push({ text, isProblem: false });
     }
-    if (legacy.separation.isWithholding(nowMs)) {
-      const text =
-        "messages that loops left unsettled several times are kept apart, so a batch or pool may not fill; use run() with eachBatch, or save partial batches after a timeout and release the message that fails";
-      findings.push({ text, isProblem: false });
-    }
-    if (core.lacksPriorities) {
-      const text = "byPriority needs brokers of release 0.6.0 or later, so the topics take turns";
-      findings.push({ text, isProblem: false });
-    }
     if (core.isPaused) findings.push({ text: `queue ${groupId} is paused`, isProblem: false });
     if (stopping.aborted && jobs.length > 0) {
       findings.push({
-        text: "the queue consumer is stopping, and waits for its running jobs; pass close({ timeoutMs }) to limit the wait, or to give jobs beside a loop more than 30 s; a loop must settle every message that it took, and a job must not await close()",
+        text: `the queue consumer is stopping, and waits for its running jobs; ${CLOSE_ADVICE}`,
         isProblem: false,
       });
     }
@@ -186,24 +164,10 @@ export class QueueHealth {
     return findings;
   }
 
-  #alert(what: string): void {
-    if (this.#hasAlerted) return;
-    this.#hasAlerted = true;
-    const { remedy } = QUEUE_REASONS["jobs-given-up"];
-    this.#cluster.observer.alert(
-      `Queue ${this.#options.groupId} skips failed jobs. ${what} ${remedy}`,
-    );
-  }
-
   /** Reports a finding at its second check, because one check may fall into an ordinary election. */
   #report(): void {
-    // Only the broker knows of a job that was given up for killing its workers.
-    const givenUp = this.#driver.membership.problems.find(
-      ({ reason }) => reason === "jobs-given-up",
-    );
-    if (givenUp !== undefined) this.#alert(givenUp.message);
     const seen = new Map<string, number>();
-    for (const { record, text, key = text } of this.#findings(this.#jobs())) {
+    for (const { isProblem, record, text, key = text } of this.#findings(this.#jobs())) {
       const count = (this.#seen.get(key) ?? 0) + 1;
       seen.set(key, count);
       if (count !== 2) continue;
@@ -214,6 +178,7 @@ export class QueueHealth {
       };
       const error = new OttlaError(record ? "SLOW_HANDLER" : "QUEUE_STALLED", text);
       this.#cluster.observer.emit("error", { operation: "stall", error, ...where });
+      if (isProblem || record) this.#driver.alerts.raiseIfUnheard("stall", () => text);
     }
     this.#seen = seen;
   }

@@ -211,11 +211,10 @@ export class Inbox<Key, Value> {
     if (record.state !== "begun" && !locks.begin(record, cluster.nowMs())) return;
     onUndecodable(record, error);
     const { cause } = error;
-    const { keepsDelays, servesWorkers } = record.terms;
     const isOutage = isRegistryFault(cause);
     if (isOutage) this.outage = { error: cause, untilMs: cluster.nowMs() + OUTAGE_MS };
     if (outcome === "reject") settle(record, outcome, error.message);
-    else if (isOutage && keepsDelays && servesWorkers) postpone(record, OUTAGE_DELAY_MS);
+    else if (isOutage) postpone(record, OUTAGE_DELAY_MS);
     else retry(record, error);
   }
 
@@ -234,7 +233,7 @@ export class Inbox<Key, Value> {
       const { record } = next;
       const nowMs = cluster.nowMs();
       const isQuiet = this.#recordsPerSecond < BUSY_RECORDS_PER_SECOND;
-      const waits = record.isSuspect || (isQuiet && record.terms.servesWorkers);
+      const waits = record.isSuspect || isQuiet;
       if (waits && (this.#isStartPending(nowMs) || locks.mustWait(record, nowMs))) return;
       this.#ready.shift();
       if (!locks.begin(record, nowMs)) continue;

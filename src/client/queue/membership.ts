@@ -1,5 +1,5 @@
 /** Keeps a member in its share group, and reports its assignment. */
-import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { type OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { uuidFrom } from "../../core/model/ids.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { CoordinatorLink } from "../cluster/coordinator-link.ts";
@@ -80,7 +80,7 @@ export class Membership {
         if (error.code === "UNKNOWN_MEMBER_ID" || error.code === "FENCED_MEMBER_EPOCH") {
           this.#epoch = JOIN_EPOCH;
         } else if (error.code === "GROUP_ID_NOT_FOUND" && this.#epoch !== JOIN_EPOCH) {
-          this.#checkNewGroup();
+          // The group was deleted or the cluster was wiped. A new group starts at the first job.
           this.#epoch = JOIN_EPOCH;
           hasSettings = false;
         } else if (!this.#isTransient(error)) throw error;
@@ -119,14 +119,6 @@ export class Membership {
       },
       options,
     );
-  }
-
-  /** The group is gone. Throws unless a new one would get the jobs that were sent meanwhile. */
-  #checkNewGroup(): void {
-    const { groupConfigs, groupId } = this.#options;
-    if (groupConfigs.get("share.auto.offset.reset") === "earliest") return;
-    const message = `the group ${groupId} was deleted or the cluster was wiped, and a new group would skip the jobs that were sent since; start the worker with autoOffsetReset: "earliest"`;
-    throw new OttlaError("GROUP_ID_NOT_FOUND", message);
   }
 
   /** Returns when the failures began. */

@@ -7,6 +7,9 @@ import type { Message, MessageHeader } from "../consumer/core/messages.ts";
 import { handled } from "../handled.ts";
 import { type HeldRecord, type Outcome, recordName } from "./core/held-record.ts";
 
+/** The first delay of a retry on a broker of 0.6.0, whose groups have no backoff by default. */
+const FALLBACK_DELAY_MS = 1_000;
+
 /**
  * `ack`, `release`, `postpone` and `reject` resolve when the outcome is durable. They reject with
  * INVALID_RECORD_STATE if the lock was lost, and with the connection's or the leader's error if the
@@ -23,11 +26,11 @@ export interface QueueMessage<Key = Buffer | null, Value = Buffer | null>
   readonly signal: AbortSignal;
   /** Accepts the record. The group never gets it again. */
   ack(): Promise<void>;
-  /** Returns the record to the queue for another delivery. This one counts. */
+  /** Returns the record to the queue for another delivery, after a backoff. This one counts. */
   release(reason?: string | Error | ReleaseOptions): Promise<void>;
   /**
    * Returns the record to the queue without spending a delivery, even on the last one. It throws
-   * INVALID_ARGUMENT and UNSUPPORTED_VERSION at once, so that a handler cannot return past them.
+   * INVALID_ARGUMENT at once, so that a handler cannot return past it.
    */
   postpone(options: PostponeOptions): Promise<void>;
   /** Gives the record up. It goes to the dead-letter topic with the reason. */
@@ -47,7 +50,7 @@ export interface TracedMessage<Key, Value>
 }
 
 export interface ReleaseOptions {
-  /** How long no worker gets the record, in ms. Default: the group's `share.retry.backoff.ms`. */
+  /** How long no worker gets the record, in ms. Default: the group's backoff. */
   readonly delayMs?: number | undefined;
   /** It reaches the dead letter if this is the last delivery. */
   readonly reason?: string | Error | undefined;
@@ -61,7 +64,7 @@ export interface PostponeOptions {
 export interface Settler {
   readonly postpone: (record: HeldRecord, delayMs: number, reason?: string) => void;
   readonly settle: (record: HeldRecord, outcome: Outcome, reason: string) => void;
-  readonly releaseAfter: (record: HeldRecord, reason: string, delayMs: number) => void;
+  readonly releaseAfter: (record: HeldRecord, reason: string, delayMs: number | undefined) => void;
 }
 
 /** The driver's side of a message. Signals and promises are made only when they are asked for. */
@@ -97,10 +100,10 @@ export class Delivery {
   }
 
   /** A repeated call with the same outcome gets the first call's result. */
-  settle(outcome: Outcome, reason: unknown, delayMs = 0): Promise<void> {
+  settle(outcome: Outcome, reason: unknown, delayMs?: number): Promise<void> {
     const { record } = this;
     if (this.#lost !== undefined) return handled(Promise.reject(this.#lost));
-    const earlier = record.state === "delayed" ? "release" : record.outcome;
+    const earlier = record.outcome;
     if (earlier !== undefined && earlier !== outcome) {
       const message = `cannot ${outcome} ${recordName(record)}, because its outcome is already ${earlier}`;
       return Promise.reject(new OttlaError("INVALID_RECORD_STATE", message));
@@ -109,18 +112,12 @@ export class Delivery {
       this.#finish = (error) => (error === undefined ? resolve() : reject(error));
     });
     if (record.state === "ended") this.onEnded();
-    else if (delayMs > 0) this.#settler.releaseAfter(record, reasonOf(reason), delayMs);
+    else if (delayMs !== undefined) this.#settler.releaseAfter(record, reasonOf(reason), delayMs);
     else this.#settler.settle(record, outcome, reasonOf(reason));
     return this.#settled;
   }
 
   postpone(delayMs: number): Promise<void> {
-    const { keepsDelays, servesWorkers } = this.record.terms;
-    if (!keepsDelays || !servesWorkers) {
-      const message =
-        "postpone() needs brokers newer than 0.3.0, and metadata.version 10 or higher; release({ delayMs }) works, and spends a delivery";
-      throw new OttlaError("UNSUPPORTED_VERSION", message);
-    }
     this.#settler.postpone(this.record, delayMs, "");
     return this.settle("release", undefined);
   }
@@ -203,6 +200,11 @@ export function reasonOf(given: unknown): string {
   return typeof reason === "string" ? reason : describeValue(reason);
 }
 
+/** The delay of a retry for which the worker has no option. Undefined leaves it to the group. */
+export function defaultDelayMs(record: HeldRecord): number | undefined {
+  return record.terms.backsOff ? undefined : doubledDelayMs(record, FALLBACK_DELAY_MS);
+}
+
 /** The delay doubles with each delivery, up to 32 times the first one. */
 export function doubledDelayMs({ deliveryCount }: HeldRecord, firstDelayMs: number): number {
   const maxMs = Math.min(32 * firstDelayMs, LONGEST_DELAY_MS);
@@ -210,7 +212,7 @@ export function doubledDelayMs({ deliveryCount }: HeldRecord, firstDelayMs: numb
 }
 
 /** Any object that is not an error and has no key about a delay is a reason. Throws INVALID_ARGUMENT. */
-function releaseOf(given: unknown): { readonly reason: unknown; readonly delayMs: number } {
+function releaseOf(given: unknown): { readonly reason: unknown; readonly delayMs?: number } {
   const isObject = typeof given === "object" && given !== null && !(given instanceof Error);
   const keys = isObject ? Object.keys(given) : [];
   const foreign = keys.find((key) => key !== "delayMs" && /delay|backoff|deliverAt/i.test(key));
@@ -219,7 +221,9 @@ function releaseOf(given: unknown): { readonly reason: unknown; readonly delayMs
     throw new OttlaError("INVALID_ARGUMENT", message, { field: foreign });
   }
   const isOptions = keys.includes("delayMs") || (isObject && keys.every((key) => key === "reason"));
-  if (!isOptions) return { reason: given, delayMs: 0 };
-  const { delayMs = 0, reason } = given as ReleaseOptions;
-  return { reason, delayMs: checkedDelayMs("delayMs", delayMs) };
+  if (!isOptions) return { reason: given };
+  const { delayMs, reason } = given as ReleaseOptions;
+  return delayMs === undefined
+    ? { reason }
+    : { reason, delayMs: checkedDelayMs("delayMs", delayMs) };
 }

@@ -4,8 +4,8 @@ import { LIMITS } from "../../core/model/limits.ts";
 import { WORKER_SETTINGS } from "../../core/model/worker-settings.ts";
 import { checkObject, checkOptional, checkSignal, invalidArgument } from "../arguments.ts";
 import { checkOptions, type KnownKeys, warnOnce } from "../check-options.ts";
-import { LONGEST_DELAY_MS } from "../consumer/backoff.ts";
-import { type ResolvedRetry, retryOptions } from "../consumer/run-options.ts";
+import { type Backoff, LONGEST_DELAY_MS } from "../consumer/backoff.ts";
+import { retryOptions } from "../consumer/run-options.ts";
 import type { RetryOptions } from "../consumer/types.ts";
 import {
   CLIENT_OPTION_KEYS,
@@ -35,20 +35,20 @@ export type QueueConsumerOptions<Key = Buffer | null, Value = Buffer | null> = Q
  */
 export interface QueueGroupOptions {
   /**
-   * Where the group starts in a partition that it has never read. With "latest", the brokers'
-   * default, earlier records are never delivered.
+   * Where the group starts in a partition that it has never read. The brokers' default is
+   * "earliest". With "latest", earlier records are never delivered.
    */
   readonly autoOffsetReset?: "earliest" | "latest" | undefined;
   /**
    * Receives the records that are rejected or reach `deliveryCountLimit`. It is auto-created.
-   * Without one, such records are dropped.
+   * Default: a topic that the brokers create for the group.
    */
   readonly deadLetterTopic?: string | undefined;
-  /** How often a record is delivered at most. The brokers' default is 5. */
+  /** How often a record is delivered at most. The brokers' default is 20. */
   readonly deliveryCountLimit?: number | undefined;
   /** How long a frozen worker keeps its records, in ms. The brokers' default is 30,000. */
   readonly lockDurationMs?: number | undefined;
-  /** The brokers' default is "read_uncommitted", which delivers records of aborted transactions. */
+  /** The brokers' default is "read_committed". "read_uncommitted" also delivers aborted records. */
   readonly isolationLevel?: "read_committed" | "read_uncommitted" | undefined;
 }
 
@@ -85,13 +85,14 @@ export interface QueueRunOptions<Key = Buffer | null, Value = Buffer | null> {
   /** How many handlers run at a time, whatever the number of partitions. Default 1. */
   readonly concurrency?: number | undefined;
   /**
-   * Delay after a handler threw, in ms. It doubles with each delivery, up to 32-fold. Default
-   * 1,000.
+   * Delay after a handler threw, in ms. It doubles with each delivery, up to 32-fold. Default:
+   * the group's backoff, which doubles from 1 s to 5 minutes.
    */
   readonly retryDelayMs?: number | undefined;
   /**
    * As in `Consumer.run`, but the broker keeps the waits, and an error that `retryIf` refuses rejects
    * the message. `attempts` is the group's `deliveryCountLimit`, and keeps its value if left out.
+   * Without `backoffMs`, `maxBackoffMs` and `backoff`, the group's backoff applies.
    */
   readonly retry?: RetryOptions | undefined;
   /** The same as `deadLetterTopic`. */
@@ -142,14 +143,17 @@ export interface ResolvedQueueOptions {
 export interface ResolvedQueueRun<Key, Value> {
   readonly handler: QueueHandler<Key, Value>;
   readonly concurrency: number;
-  readonly retryDelayMs: number;
-  readonly retry: ResolvedRetry | undefined;
+  readonly retryDelayMs: number | undefined;
+  readonly retryIf: ((error: unknown) => boolean) | undefined;
+  /** Undefined if `retry` says nothing about delays. */
+  readonly backoff: Backoff | undefined;
   readonly rateLimit: RateLimit | undefined;
   readonly groupConfigs: ReadonlyMap<string, string>;
 }
 
 export const DEAD_LETTER_KEY = WORKER_SETTINGS.deadLetterTopic;
 const RECORDS_COUNT = 10_000;
+const BACKOFF_KEYS = ["backoff", "backoffMs", "maxBackoffMs"] as const;
 
 const KNOWN: KnownKeys<QueueSettings<unknown, unknown>> = {
   ...CLIENT_OPTION_KEYS,
@@ -238,25 +242,12 @@ function groupConfigsOf(
   return configs.set(DEAD_LETTER_KEY, deadLetterTopic);
 }
 
-/** Checks a method's options. A foreign one is safe to ignore if `settings` already says the same. */
-export function checkQueueCall<Options>(
-  call: string,
-  options: unknown,
-  known: KnownKeys<Options>,
-  settings: Pick<QueueGroupOptions, "autoOffsetReset">,
-): void {
-  checkObject("options", options, `an object for ${call}`);
-  const given: unknown = Object.assign(Object.create(settings), options);
-  checkOptions<Options>(given, { call, scope: "queue", known });
-}
-
 /** Throws INVALID_ARGUMENT. */
 export function queueRunOptions<Key, Value>(
   options: QueueRunOptions<Key, Value> | QueueBatchRunOptions<Key, Value>,
-  settings: Pick<QueueGroupOptions, "autoOffsetReset">,
   topics: readonly string[],
 ): ResolvedQueueRun<Key, Value> {
-  checkQueueCall("QueueConsumer.run()", options, RUN_KEYS, settings);
+  checkOptions(options, { call: "QueueConsumer.run()", scope: "queue", known: RUN_KEYS });
   const { concurrency, deadLetter, rateLimit, retry, retryDelayMs, signal } = options;
   const handler = handlerOf(options);
   checkSignal(signal);
@@ -268,14 +259,19 @@ export function queueRunOptions<Key, Value>(
     );
   }
   const resolvedRetry = retry === undefined ? undefined : retryOptions(retry);
+  const hasBackoff = BACKOFF_KEYS.some((key) => (retry?.[key] ?? undefined) !== undefined);
   const deadLetterTopic = deadLetter === undefined ? undefined : deadLetterTopicOf(deadLetter);
   return {
     handler,
-    retry: resolvedRetry,
+    retryIf: resolvedRetry?.retryIf,
+    backoff: hasBackoff ? resolvedRetry : undefined,
     rateLimit: rateLimit === undefined ? undefined : rateLimitOf(rateLimit),
     groupConfigs: groupConfigsOf({ deadLetterTopic, deliveryCountLimit: retry?.attempts }, topics),
     concurrency: integerOption("concurrency", concurrency, 1, { min: 1, max: RECORDS_COUNT }),
-    retryDelayMs: integerOption("retryDelayMs", retryDelayMs, 1_000, { min: 0 }),
+    retryDelayMs:
+      retryDelayMs === undefined
+        ? undefined
+        : integerOption("retryDelayMs", retryDelayMs, 0, { min: 0 }),
   };
 }
 

@@ -3,6 +3,7 @@
 import { onAbort } from "../../adapters/system/on-abort.ts";
 import { abortable } from "../abort.ts";
 import { checkSignal } from "../arguments.ts";
+import { checkOptions } from "../check-options.ts";
 import { closeTimeoutMs, waitAtMost } from "../close-options.ts";
 import { ClusterClient } from "../cluster/cluster-client.ts";
 import type { IterationOptions } from "../consumer/types.ts";
@@ -10,19 +11,17 @@ import { abortedError, closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceMessage } from "../observability/instrument.ts";
 import type { StatusOptions } from "../observability/status.ts";
-import type { HeldRecord } from "./core/held-record.ts";
+import { type Loop, recordName } from "./core/held-record.ts";
 import { QueueDriver } from "./driver.ts";
 import { HandlerPool } from "./handler-pool.ts";
-import { QueueHealth, type QueueStatus } from "./health.ts";
+import { CLOSE_ADVICE, QueueHealth, type QueueStatus } from "./health.ts";
 import type { Taken } from "./inbox.ts";
-import type { LegacyClose, Loop } from "./legacy.ts";
+import { isInBody, isLeftBehind, Loops } from "./loops.ts";
 import type { QueueMessage, TracedMessage } from "./message.ts";
 import {
   addGroupConfigs,
-  checkQueueCall,
   type QueueBatchRunOptions,
   type QueueConsumerOptions,
-  type QueueGroupOptions,
   type QueueRunOptions,
   queueOptions,
   queueRunOptions,
@@ -42,6 +41,10 @@ export interface QueueCloseOptions {
 
 /** How long `close` waits by default, because a job may hang. */
 const CLOSE_MS = { usual: 30 * 60_000, least: 30_000 } as const;
+/** How long `close` waits by default for messages that no handler or loop's body is working on. */
+const UNSETTLED_MS = 30_000;
+/** A job that awaits `close` looks like a long one, so a wait of this length is reported. */
+const LONG_CLOSE_MS = 10_000;
 const JOBS_CHECK_MS = 1_000;
 /** How long `close` waits past its timeout for brokers to confirm the last outcomes. */
 const CONFIRM_MS = 5_000;
@@ -50,25 +53,19 @@ const CONFIRM_MS = 5_000;
  * A member of a share group (KIP-932). Each record goes to one member at a time, however few
  * partitions there are. It is delivered at least once, in no particular order.
  *
- *     await using queue = new QueueConsumer({
- *       bootstrapServers,
- *       groupId: "mail",
- *       topics: ["emails"],
- *       autoOffsetReset: "earliest",
- *       deadLetterTopic: "emails.dead",
- *     });
+ *     await using queue = new QueueConsumer({ bootstrapServers, groupId: "mail", topics: ["emails"] });
  *     await queue.run({ concurrency: 32, eachMessage: (message) => send(message.value) });
  *
  * The consumer joins its group at the first `run` or loop. These end at `close`. They throw only
  * errors that retrying cannot cure, such as NO_BROKER_REACHABLE (no broker was ever reached),
- * GROUP_ID_NOT_FOUND (the group is of another type, or gone), INVALID_CONFIG or a denied request.
+ * GROUP_ID_NOT_FOUND (the group is of another type), INVALID_CONFIG or a denied request.
  */
 export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   implements AsyncDisposable, AsyncIterable<QueueMessage<Key, Value>>
 {
   readonly #cluster: ClusterClient;
   readonly #driver: QueueDriver<Key, Value>;
-  readonly #settings: Pick<QueueGroupOptions, "autoOffsetReset">;
+  readonly #loops: Loops;
   readonly #options: ResolvedQueueOptions;
   readonly #health: QueueHealth;
   readonly #runs = new Set<Promise<unknown>>();
@@ -80,12 +77,12 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   constructor(options: QueueConsumerOptions<Key, Value>) {
     const resolved = queueOptions(options);
     this.#options = resolved;
-    this.#settings = { autoOffsetReset: options.autoOffsetReset };
     this.#cluster = new ClusterClient(options);
     this.#driver = new QueueDriver(this.#cluster, resolved, {
       key: options.keyDeserializer ?? undefined,
       value: options.valueDeserializer ?? undefined,
     });
+    this.#loops = new Loops(this.#driver);
     this.#health = new QueueHealth(this.#cluster, this.#driver, resolved);
     this.#cluster.observer.start("consumer", () => this.status());
   }
@@ -94,7 +91,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   async run(
     options: QueueRunOptions<Key, Value> | QueueBatchRunOptions<Key, Value>,
   ): Promise<void> {
-    const resolved = queueRunOptions(options, this.#settings, this.#options.topics);
+    const resolved = queueRunOptions(options, this.#options.topics);
     const { signal } = options;
     addGroupConfigs(this.#options, resolved.groupConfigs, this.#driver.hasStarted);
     const pool = new HandlerPool({
@@ -119,10 +116,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /**
    * Yields messages until `close`. The application must call `ack`, `release` or `reject` on each,
-   * and may do so after it has asked for the next one.
+   * and may do so after it has asked for the next one. After a `break` or a throw, the messages without
+   * an outcome go back to the queue when another loop starts, or at `close`.
    */
   messages(options: IterationOptions = {}): AsyncIterableIterator<QueueMessage<Key, Value>> {
-    checkQueueCall("messages()", options, { signal: true }, this.#settings);
+    checkOptions(options, { call: "messages()", scope: "queue", known: { signal: true } });
     checkSignal(options.signal);
     return this.#iterate({ isForAwait: false }, options.signal);
   }
@@ -135,7 +133,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     first: Loop,
     signal: AbortSignal | undefined,
   ): AsyncIterableIterator<QueueMessage<Key, Value>> {
-    const { legacy } = this.#driver;
+    const loops = this.#loops;
     const { pace } = this.#cluster;
     const done = { done: true, value: undefined } as const;
     let end: (() => void) | undefined;
@@ -148,7 +146,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       this.#driver.stepped.notify();
       return done;
     };
-    const next = (loop: Loop, records: HeldRecord[]) =>
+    const next = (loop: Loop) =>
       new Promise<IteratorResult<QueueMessage<Key, Value>>>((resolve, reject) => {
         const stop = (): void => {
           const wasDone = isDone;
@@ -157,8 +155,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
           resolve(done);
         };
         const onTaken = (taken: Taken<Key, Value> | undefined): void => {
-          if (taken !== undefined && legacy.admit(loop, taken.delivery.record)) {
-            records.push(taken.delivery.record);
+          if (taken !== undefined && loops.admit(loop, taken.delivery.record)) {
             resolve({ done: false, value: taken.message });
           } else
             Promise.resolve()
@@ -170,7 +167,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
           else if (pace.isSpent()) pace.next().then(take).catch(reject);
           else this.#driver.take(first, onTaken);
         };
-        legacy.moveOn(loop);
+        loops.moveOn(loop);
         if (!isDone) end ??= this.#begin(first, signal);
         take();
       });
@@ -182,11 +179,11 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
         loop.isForAwait = true;
         return this;
       },
-      next: () => legacy.runBody(loop, (records) => next(loop, records)),
+      next: () => next(loop),
       return: async () => {
         // During a shutdown, a pool's loop may break right after it has started a job.
         const isStopping = isDone || this.#closing !== undefined || signal?.aborted === true;
-        loop.isLeft ||= loop.record !== undefined && !isStopping;
+        if (!isStopping) loops.onLeft(loop);
         return finish(loop);
       },
     });
@@ -216,7 +213,8 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
 
   /**
    * Stops fetching, waits for the jobs that have started, confirms their outcomes, and leaves the group.
-   * Inside a job, do not await it. A later call can shorten the timeout.
+   * A job that awaits it waits for itself until the timeout, so write `void queue.close()` there.
+   * A later call can shorten the timeout.
    */
   close(options: QueueCloseOptions = {}): Promise<void> {
     let timeoutMs: number | undefined;
@@ -226,10 +224,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
       return Promise.reject(thrown);
     }
     this.#closing ??= this.#close(timeoutMs);
-    const closing = this.#closing;
-    return timeoutMs === undefined
-      ? this.#driver.legacy.watch(closing)
-      : this.#limitClose(closing, timeoutMs);
+    return timeoutMs === undefined ? this.#closing : this.#limitClose(this.#closing, timeoutMs);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -244,16 +239,32 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     await closing;
   }
 
-  /** Waits for the jobs that have started, until `limitMs` has passed or a call of `close` times out. */
-  async #drain(limitMs: number, legacy: LegacyClose): Promise<void> {
-    const { core, stepped } = this.#driver;
+  /**
+   * Waits for the jobs that have started. With `hasTimeout`, only a call of `close` that times out
+   * ends the wait early.
+   */
+  async #drain(hasTimeout: boolean): Promise<void> {
+    const { alerts, core, stepped } = this.#driver;
     const { signal } = this.#overdue;
-    const deadlineMs = this.#cluster.nowMs() + limitMs;
-    while (!signal.aborted && this.#cluster.nowMs() < deadlineMs) {
+    const { maxProcessingMs } = this.#options;
+    const limitMs = Number.isFinite(maxProcessingMs)
+      ? Math.max(CLOSE_MS.least, maxProcessingMs)
+      : CLOSE_MS.usual;
+    const startMs = this.#cluster.nowMs();
+    let runningMs = startMs;
+    let hasAlerted = false;
+    while (!signal.aborted) {
+      const nowMs = this.#cluster.nowMs();
+      const held = core.locks.begun().filter((record) => !isLeftBehind(record));
       // A run ends without the handlers that hang past `maxProcessingMs`.
-      const isRunning = this.#runs.size > 0;
-      const jobs = [...core.locks.begun(), ...(isRunning ? this.#health.running : [])];
-      if ((!isRunning && jobs.length === 0) || legacy.isStuck(jobs)) return;
+      if (this.#runs.size > 0 || held.some(isInBody)) runningMs = nowMs;
+      else if (held.length === 0) return;
+      if (!hasTimeout && nowMs >= Math.min(startMs + limitMs, runningMs + UNSETTLED_MS)) return;
+      const [job = held[0]] = this.#health.running;
+      if (!hasAlerted && job !== undefined && nowMs >= startMs + LONG_CLOSE_MS) {
+        hasAlerted = true;
+        alerts.raise("close", () => `close() still waits for ${recordName(job)}; ${CLOSE_ADVICE}`);
+      }
       const changed = abortable(stepped.next, signal).catch(() => undefined);
       await waitAtMost(changed, JOBS_CHECK_MS, this.#cluster.environment.timers);
     }
@@ -264,16 +275,10 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
     const { timers } = this.#cluster.environment;
     driver.stop();
     const left = driver.membership.leave();
-    const { maxProcessingMs } = this.#options;
-    const defaultMs = Number.isFinite(maxProcessingMs)
-      ? Math.max(CLOSE_MS.least, maxProcessingMs)
-      : CLOSE_MS.usual;
-    const legacy = driver.legacy.beginClose(timeoutMs !== undefined);
     this.#health.start();
-    await this.#drain(timeoutMs === undefined ? defaultMs : Infinity, legacy);
+    await this.#drain(timeoutMs !== undefined);
     this.#health.stop();
-    legacy.end();
-    driver.releaseAll();
+    driver.releaseAll(this.#health.running);
     const confirmed = async (): Promise<void> => {
       while (driver.core.isBusy()) await driver.stepped.next;
     };
@@ -290,6 +295,7 @@ export class QueueConsumer<Key = Buffer | null, Value = Buffer | null>
   /** Throws CLOSED. Returns a function that ends the run or loop. */
   #begin(owner: object, signal: AbortSignal | undefined): () => void {
     if (this.#closing !== undefined) throw closedError("queue consumer");
+    this.#loops.releaseLeft();
     const remove = this.#driver.addReader();
     this.#health.start();
     const forget = signal && onAbort(signal, () => this.#driver.cancel(owner));

@@ -1,16 +1,17 @@
 /** The queue consumer's credit, locks and acknowledgements, and its option checks. */
 import { describe, expect, it } from "vitest";
 import { QueueConsumer } from "../../../src/client/index.ts";
-import type { HeldRecord } from "../../../src/client/queue/core/held-record.ts";
+import { type HeldRecord, rangesOf } from "../../../src/client/queue/core/held-record.ts";
 import { QueueCore } from "../../../src/client/queue/core/queue-core.ts";
 import { OttlaError } from "../../../src/core/model/errors.ts";
 
 /** A core with one partition at each leader. A partition has the number of its first leader. */
-function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } = {}) {
+function setUp(leaders: readonly number[], { prefetch = 0 } = {}) {
   let sent: string[] = [];
   const ids = new Map<string, number>();
   const outcomeIds: number[] = [];
   const lost: number[] = [];
+  const fatal: string[] = [];
   const core = new QueueCore(
     { firstOutcomeId: 0, prefetch, maxProcessingMs: 60_000, requestTimeoutMs: 30_000 },
     {
@@ -21,7 +22,7 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
             const { maxRecords, maxWaitMs, skipIsolated, watch } = call.fetch;
             const waiting = watch ? "watch" : "wait";
             text = `${broker} ${maxWaitMs > 0 ? waiting : "fetch"} ${maxRecords}`;
-            if (isCurrent && skipIsolated) text += " ordinary";
+            if (skipIsolated) text += " ordinary";
           } else if ("acknowledge" in call) {
             const ranges = call.acknowledge.partitions.flatMap((each) => each.ranges);
             const names = ["", "accept", "release", "reject", "renew", "start"];
@@ -34,7 +35,7 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
       },
       closeStream: () => undefined,
       refreshMetadata: () => undefined,
-      onFatal: () => undefined,
+      onFatal: ({ message }) => fatal.push(message),
       onLost: ({ offset }) => lost.push(offset),
       onTimeout: () => undefined,
       onOverdue: () => undefined,
@@ -90,10 +91,9 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
       correlationId: ids.get(call)!,
       lockDurationMs: 10_000,
       deliveryCountLimit: 5,
-      keepsDelays: isCurrent,
-      keepsLocks: isCurrent,
-      servesWorkers: isCurrent,
-      lockGraceMs: isCurrent ? 3_333 : 0,
+      keepsLocks: true,
+      renewsWhileReceiving: true,
+      lockGraceMs: 3_333,
       forbidsRenewals: false,
       paused: false,
       readyCount: 0,
@@ -104,7 +104,7 @@ function setUp(leaders: readonly number[], { isCurrent = false, prefetch = 0 } =
     if (begins) for (const record of records) core.locks.begin(record, nowMs);
     return records;
   };
-  return { answer, core, lost, moveTo, outcomeIds, step };
+  return { answer, core, fatal, lost, moveTo, outcomeIds, step };
 }
 
 const endOf = ({ error, state }: HeldRecord) => error?.code ?? state;
@@ -127,22 +127,13 @@ it("forgets the partitions of a recreated topic once it holds none of their reco
   expect(knownAfter("third")).toEqual(["third"]);
 });
 
-describe("credit, with brokers of 0.3.0", () => {
+describe("credit", () => {
   it("is shared among leaders with a backlog, which take turns", () => {
     const { answer, step } = setUp([1, 2, 3]);
     expect(step(2)).toEqual(["1 fetch 1", "2 fetch 1"]);
     answer("1 fetch 1", { count: 1 });
-    expect(step(1)).toEqual([]);
+    expect(step(1)).toEqual(["1 start 0-0"]);
     expect(step(2)).toEqual(["3 fetch 1"]);
-  });
-
-  it("is withdrawn from an idle leader when every handler is busy", () => {
-    const { answer, step } = setUp([1, 2]);
-    step(1);
-    answer("1 fetch 1");
-    expect(step(1)).toEqual(["1 wait 1", "2 fetch 1"]);
-    answer("2 fetch 1", { count: 1 });
-    expect(step(0)).toEqual(["1 stop"]);
   });
 
   it("moves on from a leader that does not answer", () => {
@@ -150,17 +141,9 @@ describe("credit, with brokers of 0.3.0", () => {
     expect(step(1)).toEqual(["1 fetch 1"]);
     expect(step(1, 500)).toEqual(["2 fetch 1"]);
   });
-
-  it("is withheld for a second beside a record on its last delivery", () => {
-    const { answer, step } = setUp([1]);
-    step(8);
-    answer("1 fetch 8", { count: 1, deliveryCount: 5 });
-    expect(step(7, 999)).toEqual([]);
-    expect(step(7, 1_000)).toEqual(["1 wait 1"]);
-  });
 });
 
-describe("locks, with brokers of 0.3.0", () => {
+describe("outcomes", () => {
   it("sends outcomes as ranges, and alone after one lost lock failed them all", () => {
     const { answer, core, step } = setUp([1]);
     step(3);
@@ -174,60 +157,48 @@ describe("locks, with brokers of 0.3.0", () => {
     expect(records.map(endOf)).toEqual(["INVALID_RECORD_STATE", "ended", "settling"]);
   });
 
-  it("keeps the lock for a delay that the broker cannot keep, also when the handler returns", () => {
-    const { answer, core, step } = setUp([1]);
-    step(1);
-    const [record] = answer("1 fetch 1", { count: 1 });
-    core.locks.releaseAfter(record!, "later", 2_000, 0);
-    core.locks.settle(record!, "accept", "");
-    expect([step(0, 1_999), step(0, 2_000)]).toEqual([[], ["1 release 0-0"]]);
-  });
-
-  it("renews after a quarter of the lock, and keeps a lock whose renewal was refused until it expires", () => {
-    const { answer, lost, step } = setUp([1]);
-    step(1);
-    answer("1 fetch 1", { count: 1 });
-    expect(step(0, 2_499)).toEqual([]);
-    expect(step(0, 2_500)).toEqual(["1 renew 0-0"]);
-    answer("1 renew 0-0", { nowMs: 5_100 });
-    expect(step(0, 10_000)).toEqual(["1 renew 0-0"]);
-    answer("1 renew 0-0", { code: "INVALID_RECORD_STATE", nowMs: 10_100 });
-    expect([step(0, 12_499), lost]).toEqual([[], []]);
-    expect([step(0, 12_500), lost]).toEqual([[], [0]]);
-  });
-
   it("stops waiting for a silent broker soon after its partitions have moved", () => {
     const { answer, core, moveTo, step } = setUp([1]);
     step(1);
     const [record] = answer("1 fetch 1", { count: 1 });
     core.locks.settle(record!, "accept", "");
     step(0);
-    step(0, 4_000);
-    expect(endOf(record!)).toBe("settling");
+    expect(step(0, 4_000)).not.toContain("1 accept 0-0");
     moveTo(2);
-    step(0, 4_000);
-    expect(endOf(record!)).toBe("REQUEST_TIMED_OUT");
+    expect(step(0, 4_000)).toContain("2 accept 0-0");
   });
 
-  it("loses the records of a stream that ends, and sends no outcome on the next one", () => {
-    const { answer, core, lost, step } = setUp([1]);
-    step(3);
-    const records = answer("1 fetch 3", { count: 3 });
-    core.locks.settle(records[0]!, "accept", "");
-    step(0);
-    core.locks.settle(records[1]!, "accept", "");
-    core.onStreamEnd(1, new OttlaError("NETWORK_EXCEPTION", "reset"), 0);
-    expect(records.map(endOf)).toEqual(Array(3).fill("NETWORK_EXCEPTION"));
-    expect([step(1, 100), lost, core.locks.count]).toEqual([["1 fetch 1"], [2], 0]);
+  it.each([
+    ["reject", 1],
+    ["release", 5],
+  ] as const)(
+    "never sends a %s that a group without dead letters would drop",
+    (outcome, deliveryCount) => {
+      const { answer, core, step } = setUp([1]);
+      step(1);
+      const [record] = answer("1 fetch 1", { count: 1, deliveryCount, skipsFailed: true });
+      core.locks.settle(record!, outcome, "bad");
+      expect(step(0)).toEqual(["1 release 0-0"]);
+      expect(rangesOf([record!], "outcome")).toMatchObject([{ uncounted: true, delayMs: 60_000 }]);
+    },
+  );
+
+  it.each([
+    [{ keepsLocks: false }, /needs metadata.version 11 or higher: run `ottla cluster upgrade`/],
+    [{ renewsWhileReceiving: false }, /needs brokers of release 0.6.0 or later/],
+  ])("hands back the records of a broker with %j, and stops", (terms, message) => {
+    const { answer, fatal, step } = setUp([1]);
+    step(2);
+    expect(answer("1 fetch 2", { count: 2, ...terms })).toEqual([]);
+    expect([step(0), fatal]).toEqual([["1 release 0-1"], [expect.stringMatching(message)]]);
   });
 });
 
-describe("with brokers that serve workers", () => {
-  const isCurrent = true;
+describe("locks", () => {
   const reset = new OttlaError("NETWORK_EXCEPTION", "reset");
   /** One job runs, and its start is confirmed. */
   function running() {
-    const world = setUp([1], { isCurrent });
+    const world = setUp([1]);
     world.step(1);
     const [record] = world.answer("1 fetch 1", { count: 1 });
     expect(world.step(0)).toEqual(["1 start 0-0"]);
@@ -236,7 +207,7 @@ describe("with brokers that serve workers", () => {
   }
 
   it("acquires for one handler from one leader, however many are ready", () => {
-    const { answer, step } = setUp([1, 2], { isCurrent });
+    const { answer, step } = setUp([1, 2]);
     for (const call of step(2)) answer(call);
     const watches = step(1);
     expect(watches).toEqual(["1 watch 1", "2 watch 1"]);
@@ -245,7 +216,7 @@ describe("with brokers that serve workers", () => {
   });
 
   it("holds one isolated record at a time, and fetches again when it is cleared", () => {
-    const { answer, step } = setUp([1, 2, 3], { isCurrent });
+    const { answer, step } = setUp([1, 2, 3]);
     step(3);
     answer("1 fetch 1", { count: 1, deliveryCount: 5 });
     answer("2 fetch 1", { count: 1, isolated: true });
@@ -256,7 +227,7 @@ describe("with brokers that serve workers", () => {
   });
 
   it("limits the suspects of all leaders together, and asks for more when one has ended", () => {
-    const { answer, core, step } = setUp([1, 2], { isCurrent });
+    const { answer, core, step } = setUp([1, 2]);
     step(6);
     const [first] = answer("1 fetch 3", { count: 3, companyLimit: 16 });
     const others = answer("2 fetch 3", { count: 3, companyLimit: 4 });
@@ -267,14 +238,14 @@ describe("with brokers that serve workers", () => {
   });
 
   it("fetches nothing for the whole isolation of a last attempt", () => {
-    const { answer, core, step } = setUp([1], { isCurrent });
+    const { answer, core, step } = setUp([1]);
     step(1);
     answer("1 fetch 1", { count: 1, deliveryCount: 5, isolated: true, isolationMs: 60_000 });
     expect([step(1), core.locks.isolation.aloneUntilMs()]).toEqual([["1 start 0-0"], 60_100]);
   });
 
   it("begins an isolated last attempt after recent jobs, and returns those that have not begun", () => {
-    const { answer, core, step } = setUp([1, 2, 3, 4], { isCurrent });
+    const { answer, core, step } = setUp([1, 2, 3, 4]);
     const one = { count: 1, begins: false };
     step(4);
     const [recent] = answer("1 fetch 1", { count: 1 });
@@ -288,7 +259,7 @@ describe("with brokers that serve workers", () => {
   });
 
   it("returns a record that waits for a handler, and stops prefetching", () => {
-    const { answer, core, step } = setUp([1], { isCurrent, prefetch: 1 });
+    const { answer, core, step } = setUp([1], { prefetch: 1 });
     step(0);
     const [record] = answer("1 fetch 1", { count: 1, begins: false });
     core.locks.keepAhead(record!, 0);
@@ -352,7 +323,6 @@ it.each([
   [{ prefetch: -1 }, /prefetch is -1; expected an integer of 0 to 10000/],
   [{ autoOffsetReset: "none" }, /expected one of "earliest", "latest"/],
   [{ deadLetterTopic: "emails" }, /is also in topics/],
-  [{ fromBeginning: true }, /set autoOffsetReset: "earliest"/],
 ])("refuses the options %j", (given, message) => {
   const options = {
     bootstrapServers: "127.0.0.1:1",
@@ -374,37 +344,34 @@ describe("a slow link", () => {
     return calls;
   }
 
-  it.each([
-    [true, "begun"],
-    [false, "INVALID_RECORD_STATE"],
-  ])("costs a job no lock time if the broker renews meanwhile (%s)", (renews, end) => {
-    const world = setUp([1, 2], { isCurrent: true });
+  it("costs a job no lock time", () => {
+    const world = setUp([1, 2]);
     expect(world.step(1)).toEqual(["1 fetch 1"]);
     // The stream stays open, and the credit does not go to the other leader.
     expect(receive(world, 1)).toEqual([]);
-    const terms = { count: 1, nowMs: 60_000, renewsWhileReceiving: renews };
-    expect(world.answer("1 fetch 1", terms).map(endOf)).toEqual([end]);
+    const terms = { count: 1, nowMs: 60_000 };
+    expect(world.answer("1 fetch 1", terms).map(endOf)).toEqual(["begun"]);
   });
 
   it("does not trust a lock that went without renewal for its whole duration", () => {
-    const { answer, core, step } = setUp([1], { isCurrent: true });
+    const { answer, core, step } = setUp([1]);
     step(1);
     core.onReceiving(1, 20_000);
-    const terms = { count: 1, nowMs: 20_000, renewsWhileReceiving: true };
+    const terms = { count: 1, nowMs: 20_000 };
     expect(answer("1 fetch 1", terms).map(endOf)).toEqual(["INVALID_RECORD_STATE"]);
   });
 
   it("keeps the jobs whose renewals are answered behind other jobs", () => {
-    const world = setUp([1], { isCurrent: true });
+    const world = setUp([1]);
     world.step(2);
-    const held = world.answer("1 fetch 2", { count: 2, begins: false, renewsWhileReceiving: true });
+    const held = world.answer("1 fetch 2", { count: 2, begins: false });
     for (const record of held) world.core.locks.onStartDelayed(record, 10_000);
     expect(receive(world, 3)).toEqual(["1 fetch 1", "1 renew 0-1"]);
     expect(held.map(endOf)).toEqual(["waiting", "waiting"]);
   });
 
   it("fetches the jobs that a replaced watch has found", () => {
-    const { answer, step } = setUp([1], { isCurrent: true });
+    const { answer, step } = setUp([1]);
     step(2);
     answer("1 fetch 2", { count: 1 });
     expect(step(1)).toContain("1 watch 1");
@@ -415,7 +382,7 @@ describe("a slow link", () => {
   });
 
   it("does not take a distant leader for a stalled one", () => {
-    const { answer, step } = setUp([1, 2], { isCurrent: true });
+    const { answer, step } = setUp([1, 2]);
     step(2);
     for (const call of ["1 fetch 1", "2 fetch 1"]) answer(call, { count: 1, nowMs: 600 });
     expect(step(1, 600)).toContain("1 fetch 1");

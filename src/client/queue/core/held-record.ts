@@ -28,6 +28,19 @@ export interface LedPartition extends QueuePartition {
 /** What a broker promises for the locks that it gives. A lock must not keep the batches in memory. */
 export type LockTerms = Omit<ShareResponse, "partitions">;
 
+/** One loop of the application over the consumer's messages. */
+export interface Loop {
+  /** False if the application calls `next` on the result of `messages()` itself. */
+  isForAwait: boolean;
+  /** The latest record, until the loop asks for the next. */
+  record?: HeldRecord | undefined;
+  /** Whether it has ever asked for a record before settling the last, as a batch or a pool does. */
+  holdsSeveral?: boolean;
+  isEnded?: boolean;
+  /** Whether a `break` or a throw ended it before any shutdown. */
+  isLeft?: boolean;
+}
+
 export interface HeldRecord {
   readonly place: LedPartition;
   readonly offset: Offset;
@@ -42,13 +55,8 @@ export interface HeldRecord {
   /** How many deliveries in a row the application has left without an outcome. */
   readonly unsettledCount: number;
   readonly terms: LockTerms;
-  /** The broker that gave the lock. Without `terms.keepsLocks`, only its stream can acknowledge. */
-  readonly brokerId: BrokerId;
-  /**
-   * "waiting" has not reached the application. "delayed" is released at `limitAtMs`. "settling" has
-   * an outcome that the broker has not confirmed.
-   */
-  state: "waiting" | "begun" | "delayed" | "settling" | "ended";
+  /** "waiting" has not reached the application. "settling" has an outcome that is not confirmed. */
+  state: "waiting" | "begun" | "settling" | "ended";
   /** Whether it is decoded, and waits only for a free handler. */
   isAhead: boolean;
   /** Whether a START is due or has no answer yet. */
@@ -57,15 +65,13 @@ export interface HeldRecord {
   sinceMs: number;
   outcome: Outcome | undefined;
   reason: string;
-  /** Of a release: the delay that the broker keeps, and whether the delivery does not count. */
+  /** Of a release: the delay, or 0 for the group's backoff, and whether the delivery does not count. */
   delayMs: number;
   uncounted: boolean;
   /** Of a release: whether the application left the record without an outcome. */
   unsettled: boolean;
-  /** Its loop has got other failed records, so this delivery must not raise its unsettled count. */
-  isPresumedHung: boolean;
   /** The application's loop that took the record, if one did. */
-  loop: object | undefined;
+  loop: Loop | undefined;
   expiresAtMs: number;
   /** Infinity while a renewal is in flight, and after the broker has refused one. */
   renewAtMs: number;
@@ -74,6 +80,11 @@ export interface HeldRecord {
   /** Why the record ended without a confirmed outcome. */
   error: OttlaError | undefined;
 }
+
+/** A record spends its last attempt by having no outcome only if that happens this often in a row. */
+export const UNSETTLED_LIMIT = 10;
+/** How long a record waits after a failure that is not allowed to spend its last attempt. */
+export const SPARED_DELAY_MS = 60_000;
 
 /** The values of `ShareAcknowledgement.Type`. */
 const TYPES = { accept: 1, release: 2, reject: 3, renew: 4, start: 5 } as const;
@@ -85,9 +96,14 @@ type Range = { -readonly [Key in keyof Acknowledgement]: Acknowledgement[Key] };
 export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Range[] {
   const ranges: Range[] = [];
   for (const record of records.sort((left, right) => left.offset - right.offset)) {
-    const { delayMs, offset, uncounted } = record;
-    const unsettled = kind === "start" ? record.isPresumedHung : record.unsettled;
-    const type = TYPES[kind === "outcome" ? (record.outcome ?? "release") : kind];
+    const { offset } = record;
+    // Without a dead-letter topic the broker would drop the record, so it stays in the queue.
+    const isKept = record.terms.skipsFailed && isFinalFailure(record);
+    const outcome = isKept ? "release" : (record.outcome ?? "release");
+    const delayMs = isKept ? Math.max(record.delayMs, SPARED_DELAY_MS) : record.delayMs;
+    const uncounted = isKept || record.uncounted;
+    const type = TYPES[kind === "outcome" ? outcome : kind];
+    const unsettled = kind === "outcome" && record.unsettled;
     const reason = kind === "outcome" ? record.reason : "";
     const hasFailed = type === TYPES.release || type === TYPES.reject;
     const deliveryCount = hasFailed ? record.deliveryCount : 0;
@@ -115,10 +131,9 @@ export function rangesOf(records: HeldRecord[], kind: AcknowledgementKind): Rang
   return ranges;
 }
 
-/** Whether the record's outcome gives it up without a dead letter. */
-export function isSkipped({ isLastDelivery, outcome, terms, uncounted }: HeldRecord): boolean {
-  const isExhausted = outcome === "release" && isLastDelivery && !uncounted;
-  return terms.skipsFailed && (outcome === "reject" || isExhausted);
+/** Whether the record's outcome asks for a dead letter. */
+export function isFinalFailure({ isLastDelivery, outcome, uncounted }: HeldRecord): boolean {
+  return outcome === "reject" || (outcome === "release" && isLastDelivery && !uncounted);
 }
 
 export function recordName({ offset, place }: HeldRecord): string {

@@ -1,8 +1,6 @@
 /** The suspects that a member holds. Only the member can limit them, since they come from many leaders. */
 import type { HeldRecord } from "./held-record.ts";
 
-/** How long a last delivery from a broker that knows no suspects runs alone. */
-const BLIND_ISOLATION_MS = 1_000;
 /** The broker times a suspicion from the arrival of START, so it ends a little later there. */
 const SLACK_MS = 100;
 /** How long a record that must run alone waits for the jobs before it. They may kill more slowly than it died. */
@@ -20,10 +18,9 @@ export class Isolation {
     return this.#hasRefused;
   }
 
-  /** Returns false if the record must go back. An older broker would count that as a delivery. */
+  /** Returns false if the record must go back. */
   admit(record: HeldRecord): boolean {
-    const fits = !this.isFull && this.#records.size < record.suspectLimit;
-    if (!fits && record.terms.servesWorkers) {
+    if (this.isFull || this.#records.size >= record.suspectLimit) {
       this.#hasRefused = true;
       return false;
     }
@@ -55,7 +52,7 @@ export class Isolation {
     let untilMs = 0;
     for (const record of this.#records) {
       if (!isIsolated(record)) continue;
-      if (record.state === "waiting" && record.terms.servesWorkers) return Infinity;
+      if (record.state === "waiting") return Infinity;
       untilMs = Math.max(untilMs, record.sinceMs + aloneMsOf(record));
     }
     return untilMs;
@@ -73,7 +70,5 @@ export function endangers(other: HeldRecord, alone: HeldRecord, nowMs: number): 
 }
 
 function aloneMsOf({ isolationMs, terms }: HeldRecord): number {
-  return terms.servesWorkers
-    ? (isolationMs || terms.lockDurationMs) + SLACK_MS
-    : BLIND_ISOLATION_MS;
+  return (isolationMs || terms.lockDurationMs) + SLACK_MS;
 }

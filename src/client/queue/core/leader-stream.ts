@@ -29,11 +29,8 @@ export interface PartitionState extends QueuePartition {
 }
 
 export interface FetchPlan {
-  /**
-   * "take" acquires what is ready. "watch" waits until records are ready, and acquires none. "wait"
-   * waits and acquires, for a broker that has no watches.
-   */
-  readonly mode: "take" | "watch" | "wait";
+  /** "take" acquires what is ready. "watch" waits until records are ready, and acquires none. */
+  readonly mode: "take" | "watch";
   readonly credit: number;
   readonly partitions: readonly PartitionState[];
   readonly skipIsolated: boolean;
@@ -65,8 +62,8 @@ export class LeaderStream {
   hasBacklog = true;
   /** With priorities and a backlog: the index of its most urgent topic. */
   rank = 0;
-  /** False until the broker has said so on this stream. */
-  servesWorkers = false;
+  /** Whether the broker has answered on this stream. */
+  hasAnswered = false;
   /** Whether the broker stopped answering on an open stream, and has answered on none since. */
   isSilent = false;
   failure: Failure | undefined;
@@ -107,9 +104,7 @@ export class LeaderStream {
     const { longestGapMs, mode, renewedMs, sentMs } = fetch;
     this.fetch = undefined;
     if (mode === "take") this.#roundTripMs = Math.min(this.#roundTripMs ?? WAIT_MS, nowMs - sentMs);
-    if (!terms.servesWorkers) return nowMs;
-    const wereKept = terms.renewsWhileReceiving && longestGapMs < terms.lockDurationMs;
-    return wereKept ? renewedMs : sentMs;
+    return longestGapMs < terms.lockDurationMs ? renewedMs : sentMs;
   }
 
   get #stallMs(): number {

@@ -7,6 +7,7 @@ import {
   type Outcome,
   type QueuePartition,
   recordName,
+  UNSETTLED_LIMIT,
 } from "./held-record.ts";
 import { endangers, Isolation, isIsolated } from "./isolation.ts";
 
@@ -23,6 +24,8 @@ const AHEAD_MS = 250;
 const PREPARING_MS = 60_000;
 /** The broker's grace is longer than the time between renewals, so a block may last a whole lock. */
 const RENEWALS_PER_LOCK = 4;
+/** The broker takes a delay of 0 for none given. */
+const LEAST_DELAY_MS = 1;
 
 export type Acquisition = Pick<
   HeldRecord,
@@ -35,7 +38,6 @@ export type Acquisition = Pick<
   | "isolationMs"
   | "unsettledCount"
   | "terms"
-  | "brokerId"
 >;
 
 export interface LockOptions {
@@ -64,8 +66,6 @@ export class Locks {
   /** No deadline is earlier than this. */
   dueAtMs = NEVER;
   readonly isolation = new Isolation();
-  /** Called when a record gets its outcome, or loses its lock after it has begun. */
-  onFinished: (record: HeldRecord) => void = () => undefined;
   readonly #options: LockOptions;
   readonly #events: LockEvents;
   /** The latest delivery of each record that has not ended. */
@@ -95,7 +95,6 @@ export class Locks {
       isolationMs: acquisition.isolationMs,
       unsettledCount: acquisition.unsettledCount,
       terms,
-      brokerId: acquisition.brokerId,
       state: "waiting",
       isAhead: false,
       isStarting: false,
@@ -105,7 +104,6 @@ export class Locks {
       delayMs: 0,
       uncounted: false,
       unsettled: false,
-      isPresumedHung: false,
       loop: undefined,
       expiresAtMs: NEVER,
       renewAtMs: NEVER,
@@ -124,8 +122,7 @@ export class Locks {
 
   /** Whether the record must run alone, and cannot yet. A death costs it nothing while it waits. */
   mustWait(record: HeldRecord, nowMs: number): boolean {
-    if (!isIsolated(record) || record.state !== "waiting" || !record.terms.servesWorkers)
-      return false;
+    if (!isIsolated(record) || record.state !== "waiting") return false;
     return this.open().some((other) => endangers(other, record, nowMs));
   }
 
@@ -137,8 +134,8 @@ export class Locks {
 
   /** See `ShareRequest.receiving`. The ordinary renewals go on, because only they are confirmed. */
   onReceiving(record: HeldRecord, nowMs: number): void {
-    const { forbidsRenewals, lockDurationMs, lockGraceMs, renewsWhileReceiving } = record.terms;
-    const isRenewed = renewsWhileReceiving && (!forbidsRenewals || record.state === "waiting");
+    const { forbidsRenewals, lockDurationMs, lockGraceMs } = record.terms;
+    const isRenewed = !forbidsRenewals || record.state === "waiting";
     if (!isRenewed || nowMs >= record.expiresAtMs) return;
     record.expiresAtMs = Math.max(record.expiresAtMs, nowMs + lockDurationMs + lockGraceMs);
   }
@@ -151,10 +148,8 @@ export class Locks {
   /** No handler is free for the record. */
   keepAhead(record: HeldRecord, nowMs: number): void {
     if (record.state !== "waiting") return;
-    const { keepsDelays, servesWorkers } = record.terms;
     record.isAhead = true;
-    // An older broker would count the delivery of a record that goes back.
-    record.limitAtMs = keepsDelays || servesWorkers ? nowMs + AHEAD_MS : NEVER;
+    record.limitAtMs = nowMs + AHEAD_MS;
     this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
   }
 
@@ -174,7 +169,7 @@ export class Locks {
     record.sinceMs = nowMs;
     record.limitAtMs = nowMs + Math.max(maxProcessingMs, PREPARING_MS);
     this.dueAtMs = Math.min(this.dueAtMs, record.limitAtMs);
-    this.reportStart(record);
+    this.#reportStart(record);
     return true;
   }
 
@@ -189,51 +184,50 @@ export class Locks {
     if (record.state === "begun") record.limitAtMs = NEVER;
   }
 
-  /** Does nothing if the record has an outcome, waits for its release, or has ended. */
+  /** Does nothing if the record has an outcome, or has ended. */
   settle(record: HeldRecord, outcome: Outcome, reason: string): void {
-    if (!isOpen(record) || (record.state === "delayed" && outcome !== "release")) return;
+    if (!isOpen(record)) return;
     if (record.state === "waiting") this.waitingCount--;
     record.state = "settling";
     record.outcome = outcome;
     record.reason = reason.slice(0, REASON_CHARACTERS).replace(LONE_SURROGATE, "\ufffd");
     this.#outcomes.push(record);
-    this.onFinished(record);
   }
 
-  /** Releases the record for a later delivery. If the broker cannot keep the delay, the lock does. */
-  releaseAfter(record: HeldRecord, reason: string, delayMs: number, nowMs: number): void {
+  /** Releases the record for a later delivery. Without a delay, the group's backoff applies. */
+  releaseAfter(record: HeldRecord, reason: string, delayMs: number | undefined): void {
     if (record.state !== "begun") return;
-    if (record.terms.keepsDelays || record.isLastDelivery || delayMs === 0) {
-      record.delayMs = delayMs;
-      this.settle(record, "release", reason);
-      return;
-    }
-    const atMs = nowMs + delayMs;
-    record.state = "delayed";
-    record.reason = reason;
-    record.limitAtMs = atMs;
-    this.dueAtMs = Math.min(this.dueAtMs, atMs);
+    record.delayMs = delayMs === undefined ? 0 : Math.max(delayMs, LEAST_DELAY_MS);
+    this.settle(record, "release", reason);
   }
 
   /** Releases the record without spending its delivery. With a reason, it keeps its unsettled count. */
   postpone(record: HeldRecord, delayMs: number, reason = "not handled"): void {
-    if (record.state !== "waiting" && record.state !== "begun") return;
+    if (!isOpen(record)) return;
     record.uncounted = true;
     record.delayMs = delayMs;
     this.settle(record, "release", reason);
   }
 
-  /** Releases a record that has no outcome, and tells the application if it has begun it. */
-  giveUp(record: HeldRecord, error: OttlaError): void {
-    const isBegun = record.state === "begun";
-    this.settle(record, "release", record.reason === "" ? error.message : record.reason);
-    if (isBegun) this.#events.onLost(record, error);
+  /** Releases the record without spending its delivery, and tells the application if it has begun it. */
+  handBack(record: HeldRecord, error: OttlaError): void {
+    if (!isOpen(record)) return;
+    record.uncounted = true;
+    this.#takeAway(record, error);
   }
 
-  /** Like `giveUp`, but the delivery does not count, unless its handler has already failed. */
-  handBack(record: HeldRecord, error: OttlaError): void {
-    if (record.state === "waiting" || record.state === "begun") record.uncounted = true;
-    this.giveUp(record, error);
+  /**
+   * Releases a record that the application has left without an outcome. The first time in a row is
+   * free, because a deploy is the likely cause. Each further time is a failed attempt.
+   */
+  abandon(record: HeldRecord, error: OttlaError): void {
+    if (record.state !== "begun") return;
+    const count = record.unsettledCount + 1;
+    record.unsettled = true;
+    record.uncounted = count === 1 || (record.isLastDelivery && count < UNSETTLED_LIMIT);
+    // The broker raises an unsettled record's delay to the group's backoff.
+    record.delayMs = count === 1 ? 0 : LEAST_DELAY_MS;
+    this.#takeAway(record, error);
   }
 
   end(record: HeldRecord, error: OttlaError | undefined): void {
@@ -246,7 +240,6 @@ export class Locks {
     record.state = "ended";
     record.error = error;
     if (record.suspectLimit > 0) this.isolation.remove(record);
-    if (isBegun) this.onFinished(record);
     this.count--;
     if (isBegun && error !== undefined) this.#events.onLost(record, error);
     this.#events.onEnded(record);
@@ -274,7 +267,7 @@ export class Locks {
 
   /** Asks the partition's current leader at once whether the lock still holds. */
   reclaim(record: HeldRecord, nowMs: number): void {
-    if (record.state === "begun") this.reportStart(record);
+    if (record.state === "begun") this.#reportStart(record);
     if (record.renewAtMs !== NEVER) record.renewAtMs = nowMs;
     this.dueAtMs = Math.min(this.dueAtMs, nowMs);
   }
@@ -319,17 +312,21 @@ export class Locks {
     return renewals;
   }
 
-  /** An older broker would count the delivery of a record that goes back. */
+  #takeAway(record: HeldRecord, error: OttlaError): void {
+    const isBegun = record.state === "begun";
+    this.settle(record, "release", error.message);
+    if (isBegun) this.#events.onLost(record, error);
+  }
+
   #returnWaiting(records: readonly HeldRecord[]): void {
     for (const record of records) {
-      if (record.state === "waiting" && record.terms.servesWorkers) this.postpone(record, 0);
+      if (record.state === "waiting") this.postpone(record, 0);
     }
   }
 
   #onLimit(record: HeldRecord): void {
     record.limitAtMs = NEVER;
-    if (record.state === "delayed") this.settle(record, "release", record.reason);
-    else if (record.isAhead) {
+    if (record.isAhead) {
       this.aheadCount = 0;
       this.postpone(record, 0);
     } else {
@@ -338,8 +335,8 @@ export class Locks {
     }
   }
 
-  reportStart(record: HeldRecord): void {
-    if (record.isStarting || !record.terms.servesWorkers) return;
+  #reportStart(record: HeldRecord): void {
+    if (record.isStarting) return;
     record.isStarting = true;
     this.#starts.push(record);
   }
@@ -351,7 +348,7 @@ export function isOpen({ state }: HeldRecord): boolean {
 
 /** Whether only a leader's answer can tell that the lock is lost. */
 function awaitsLeader({ place, state, terms }: HeldRecord): boolean {
-  return state === "begun" && place.isAwaited && terms.keepsLocks && !terms.forbidsRenewals;
+  return state === "begun" && place.isAwaited && !terms.forbidsRenewals;
 }
 
 function lockError(record: HeldRecord, what: string): OttlaError {

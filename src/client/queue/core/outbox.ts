@@ -1,6 +1,6 @@
 /**
- * The starts, renewals and outcomes that have not been sent. Where locks outlive their leader, each is
- * repeated at the partition's current leader until one answers it.
+ * The starts, renewals and outcomes that have not been sent. Each is repeated at the partition's
+ * current leader until one answers it.
  */
 
 import { groupBy } from "../../../core/base/group-by.ts";
@@ -8,7 +8,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type { ShareResponse } from "../../cluster/messages.ts";
 import { isUnreachable } from "../../errors.ts";
-import { type Failure, failureAfter, isLeaderLost } from "./failure.ts";
+import { type Failure, failureAfter } from "./failure.ts";
 import type { AcknowledgementKind, HeldRecord, LedPartition } from "./held-record.ts";
 import { isOpen, type Locks } from "./locks.ts";
 
@@ -18,8 +18,6 @@ export interface Parcel {
   readonly place: LedPartition;
   /** Lets a leader recognize outcomes that it or its predecessor has applied. 0 for other kinds. */
   readonly id: number;
-  /** Whether it follows the partition's leader. */
-  readonly isMovable: boolean;
   giveUpAtMs: number;
   records: HeldRecord[];
   /** Where and when it was last sent. */
@@ -57,7 +55,7 @@ export class Outbox {
     this.dueAtMs = Number.POSITIVE_INFINITY;
     return this.#parcels.splice(0).filter((parcel) => {
       if (!this.#prune(parcel, nowMs)) return false;
-      const brokerId = parcel.isMovable ? parcel.place.leader : parcel.brokerId;
+      const brokerId = parcel.place.leader;
       const retryAtMs = brokerId === parcel.brokerId ? (parcel.failure?.retryAtMs ?? 0) : 0;
       const atMs = Math.max(retryAtMs, readyAtMs(brokerId));
       if (atMs > nowMs) {
@@ -80,7 +78,7 @@ export class Outbox {
   }
 
   onRefused(parcel: Parcel, error: OttlaError, response: ShareResponse, nowMs: number): void {
-    const { isMovable, kind, records } = parcel;
+    const { kind, records } = parcel;
     const isNotHeld = error.code === "INVALID_RECORD_STATE";
     if (kind === "renew" && isNotHeld && response.forbidsRenewals) return;
     if (isNotHeld && records.length > 1) {
@@ -88,14 +86,12 @@ export class Outbox {
       for (const record of records) this.#add(kind, [record], nowMs);
       return;
     }
-    // An older broker also refuses a renewal if the group forbids it. The lock then lasts until it expires.
-    const mayHold = isNotHeld ? !response.servesWorkers : !isMovable && !isLeaderLost(error);
-    if (kind !== "renew" || !mayHold) this.onFailed(parcel, error, nowMs);
+    this.onFailed(parcel, error, nowMs);
   }
 
   /** The broker may have applied the parcel all the same. */
   onFailed(parcel: Parcel, error: OttlaError, nowMs: number): void {
-    if (parcel.isMovable && (error.retriable || isUnreachable(error))) {
+    if (error.retriable || isUnreachable(error)) {
       parcel.failure = failureAfter(parcel.failure, error, nowMs);
       this.#parcels.push(parcel);
       return;
@@ -105,44 +101,38 @@ export class Outbox {
     }
   }
 
-  /** Ends the matching records that are not part of a request in flight. */
-  lose(matches: (record: HeldRecord) => boolean, error: OttlaError, nowMs: number): void {
+  /** Ends the records that are not part of a request in flight. */
+  loseAll(error: OttlaError, nowMs: number): void {
     this.#add("outcome", this.#locks.takeOutcomes(), nowMs);
     const unsent = this.#parcels.flatMap(({ kind, records }) =>
       kind === "outcome" ? records : [],
     );
-    for (const record of [...this.#locks.open(), ...unsent]) {
-      if (matches(record)) this.#locks.end(record, error);
-    }
+    for (const record of [...this.#locks.open(), ...unsent]) this.#locks.end(record, error);
   }
 
   #add(kind: AcknowledgementKind, all: readonly HeldRecord[], nowMs: number): void {
     if (all.length === 0) return;
     const isOutcome = kind === "outcome";
-    const byBroker = groupBy(all, ({ brokerId, terms }) => (terms.keepsLocks ? NONE : brokerId));
-    for (const [brokerId, own] of byBroker) {
-      for (const [place, records] of groupBy(own, (record) => record.place)) {
-        const { lockDurationMs } = (records[0] as HeldRecord).terms;
-        const limitMs = Math.max(lockDurationMs, this.#options.requestTimeoutMs);
-        this.#parcels.push({
-          kind,
-          place,
-          id: isOutcome ? ++this.#lastId : 0,
-          isMovable: brokerId === NONE,
-          // Starts and renewals end with their records' locks.
-          giveUpAtMs: isOutcome ? nowMs + limitMs : Number.POSITIVE_INFINITY,
-          records,
-          brokerId,
-          sentMs: nowMs,
-          failure: undefined,
-        });
-      }
+    for (const [place, records] of groupBy(all, (record) => record.place)) {
+      const { lockDurationMs } = (records[0] as HeldRecord).terms;
+      const limitMs = Math.max(lockDurationMs, this.#options.requestTimeoutMs);
+      this.#parcels.push({
+        kind,
+        place,
+        id: isOutcome ? ++this.#lastId : 0,
+        // Starts and renewals end with their records' locks.
+        giveUpAtMs: isOutcome ? nowMs + limitMs : Number.POSITIVE_INFINITY,
+        records,
+        brokerId: NONE,
+        sentMs: nowMs,
+        failure: undefined,
+      });
     }
   }
 
   /** Removes the records that the parcel is too late for. Returns whether any is left. */
   #prune(parcel: Parcel, nowMs: number): boolean {
-    if (parcel.isMovable && parcel.place.isAwaited) {
+    if (parcel.place.isAwaited) {
       parcel.giveUpAtMs = Math.max(parcel.giveUpAtMs, nowMs + this.#options.requestTimeoutMs);
     }
     const { failure, giveUpAtMs, kind, place, records } = parcel;

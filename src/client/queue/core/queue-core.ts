@@ -10,6 +10,7 @@
 import { groupBy } from "../../../core/base/group-by.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
+import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type {
   ShareCallMessage,
   SharePartitionResultMessage,
@@ -62,8 +63,6 @@ export class QueueCore {
     | undefined;
   /** Whether an operator has paused the group. */
   isPaused = false;
-  /** Whether the last leader that gave records was too old to know priorities. */
-  lacksPriorities = false;
   readonly #options: QueueCoreOptions;
   readonly #effects: QueueEffects;
   readonly #outbox: Outbox;
@@ -127,7 +126,7 @@ export class QueueCore {
     this.#byLeader = groupBy(this.#assigned, ({ leader }) => leader);
     if (moved.size === 0) return;
     for (const record of this.locks.open()) {
-      if (!record.terms.keepsLocks || !moved.has(record.place)) continue;
+      if (!moved.has(record.place)) continue;
       record.expiresAtMs = Math.max(record.expiresAtMs, nowMs + RECOVERY_MS);
       this.locks.reclaim(record, nowMs);
     }
@@ -175,7 +174,7 @@ export class QueueCore {
     if (leader === undefined) return [];
     leader.failure = undefined;
     leader.isSilent = false;
-    leader.servesWorkers = response.servesWorkers;
+    leader.hasAnswered = true;
     const parcels = leader.acknowledges.get(response.correlationId);
     if (parcels !== undefined) {
       leader.acknowledges.delete(response.correlationId);
@@ -207,19 +206,21 @@ export class QueueCore {
       leader.hasBacklog = rank < fetch.topicOrder.length;
       leader.rank = rank;
     }
-    if (count > 0) {
-      this.#lockDurationMs = terms.lockDurationMs;
-      this.lacksPriorities = fetch.topicOrder.length > 1 && rank === undefined;
-    }
+    if (count > 0) this.#lockDurationMs = terms.lockDurationMs;
     this.isPaused = response.paused;
-    return acquired.filter(({ records }) => records.length > 0);
+    const refusal = count > 0 ? unsupportedError(brokerId, terms) : undefined;
+    if (refusal === undefined) return acquired.filter(({ records }) => records.length > 0);
+    for (const { records } of acquired)
+      for (const record of records) this.locks.handBack(record, refusal);
+    this.#effects.onFatal(refusal);
+    return [];
   }
 
   /** A response is still arriving, and the driver has told the broker, which then renews all locks. */
   onReceiving(brokerId: BrokerId, nowMs: number): void {
     this.#leaders.get(brokerId)?.onReceiving(nowMs);
     for (const record of this.locks.open()) {
-      if (brokerId === holderOf(record)) this.locks.onReceiving(record, nowMs);
+      if (brokerId === record.place.leader) this.locks.onReceiving(record, nowMs);
     }
   }
 
@@ -228,7 +229,7 @@ export class QueueCore {
     const leader = this.#leaders.get(brokerId);
     if (leader === undefined) return;
     this.#reset(leader, error, nowMs);
-    this.#doubtLocks(brokerId, undefined, error, nowMs);
+    this.#doubtLocks(brokerId, undefined, nowMs);
     if (isDenied(error) || FATAL.has(error.code)) this.#effects.onFatal(error);
     else this.#effects.refreshMetadata();
   }
@@ -248,7 +249,7 @@ export class QueueCore {
   close(error: OttlaError, nowMs: number): void {
     this.assign([], () => NONE, nowMs);
     for (const leader of this.#leaders.values()) this.#reset(leader, error, nowMs);
-    this.#outbox.lose(() => true, error, nowMs);
+    this.#outbox.loseAll(error, nowMs);
   }
 
   /** Whether an outcome, or a fetch that may acquire records, has no response yet. */
@@ -256,7 +257,7 @@ export class QueueCore {
     return (
       this.locks.count > 0 ||
       [...this.#leaders.values()].some(
-        ({ fetch }) => fetch?.isStalled === false && fetch.mode !== "watch",
+        ({ fetch }) => fetch?.isStalled === false && fetch.mode === "take",
       )
     );
   }
@@ -294,15 +295,9 @@ export class QueueCore {
   }
 
   /** The broker has let go of the member's locks, in one partition or in all. */
-  #doubtLocks(
-    brokerId: BrokerId,
-    only: QueuePartition | undefined,
-    error: OttlaError,
-    nowMs: number,
-  ): void {
+  #doubtLocks(brokerId: BrokerId, only: QueuePartition | undefined, nowMs: number): void {
     const isMeant = (record: HeldRecord): boolean =>
-      (only ?? record.place) === record.place && brokerId === holderOf(record);
-    this.#outbox.lose((record) => isMeant(record) && !record.terms.keepsLocks, error, nowMs);
+      (only ?? record.place) === record.place && brokerId === record.place.leader;
     for (const record of this.locks.open().filter(isMeant)) {
       // If its lock is gone, another worker may already run a record that has not begun here.
       if (record.state === "waiting") this.locks.postpone(record, 0);
@@ -330,7 +325,7 @@ export class QueueCore {
       fetch.isStalled = true;
       const heardMs = Math.max(fetch.sentMs, leader.receivingMs);
       const silentAtMs = Math.max(heardMs + RECOVERY_MS, this.#recoveredAtMs);
-      leader.isSilent ||= leader.servesWorkers && nowMs >= silentAtMs;
+      leader.isSilent ||= leader.hasAnswered && nowMs >= silentAtMs;
       fetch.stallAtMs = nowMs + STALL_MS;
       this.#isBefore(fetch.stallAtMs, nowMs);
       this.#effects.refreshMetadata();
@@ -362,19 +357,15 @@ export class QueueCore {
     if (result.error !== null) {
       const error = errorFrom(result.error, `${place.topic}-${place.partition}: `);
       if (place.leader === brokerId) place.failure = failureAfter(place.failure, error, nowMs);
-      if (isLeaderLost(error)) this.#doubtLocks(brokerId, place, error, nowMs);
+      if (isLeaderLost(error)) this.#doubtLocks(brokerId, place, nowMs);
       if (isDenied(error)) this.#effects.onFatal(error);
       else this.#effects.refreshMetadata();
     }
-    const { deliveryCountLimit, servesWorkers } = terms;
+    const { deliveryCountLimit } = terms;
     const records: HeldRecord[] = [];
     for (const range of result.acquired) {
       const { deliveryCount, firstOffset, isolationMs, lastOffset, suspect } = range;
       const isLastDelivery = deliveryCountLimit > 0 && deliveryCount >= deliveryCountLimit;
-      // An older broker does not know why the earlier deliveries failed.
-      const suspectLimit = servesWorkers
-        ? range.companyLimit
-        : Number(isLastDelivery && deliveryCount > 1);
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         const acquisition = {
           place,
@@ -382,11 +373,10 @@ export class QueueCore {
           deliveryCount,
           isLastDelivery,
           isSuspect: suspect,
-          suspectLimit,
+          suspectLimit: range.companyLimit,
           isolationMs,
           unsettledCount: range.unsettledCount,
           terms,
-          brokerId,
         };
         records.push(this.locks.acquire(acquisition, lockedMs, nowMs));
       }
@@ -411,9 +401,7 @@ export class QueueCore {
         ({ failure }) => !this.#isBefore(failure?.retryAtMs, nowMs),
       );
       if (partitions.length === 0) leader.stopFetch();
-      else if (fetch?.mode === "wait") {
-        if (missing === 0 || !leader.fetches(partitions)) leader.stopFetch();
-      } else if (this.#isAvailable(leader, nowMs)) {
+      else if (this.#isAvailable(leader, nowMs)) {
         const { hasBacklog, rank } = leader;
         if (hasBacklog && missing > 0 && rank <= bestRank) backlogs.push([leader, partitions]);
         else {
@@ -456,10 +444,6 @@ export class QueueCore {
   #watch(leader: LeaderStream, plan: FetchPlan, nowMs: number): void {
     const { fetch } = leader;
     const isFull = plan.credit === 0;
-    if (!leader.servesWorkers) {
-      if (!isFull) leader.startFetch({ ...plan, mode: "wait", credit: 1 }, nowMs);
-      return;
-    }
     const isCurrent =
       fetch === undefined
         ? isFull && this.locks.count === 0
@@ -473,7 +457,13 @@ export class QueueCore {
   }
 }
 
-/** The broker that keeps the record's lock. */
-function holderOf({ brokerId, place, terms }: HeldRecord): BrokerId {
-  return terms.keepsLocks ? place.leader : brokerId;
+/** Only a broker that has given out records surely knows its cluster's level. */
+function unsupportedError(brokerId: BrokerId, terms: LockTerms): OttlaError | undefined {
+  if (!terms.renewsWhileReceiving) {
+    const message = `a queue consumer needs brokers of release 0.6.0 or later: upgrade broker ${brokerId}`;
+    return new OttlaError("UNSUPPORTED_VERSION", message);
+  }
+  if (terms.keepsLocks) return undefined;
+  const message = `a queue consumer needs metadata.version ${JOBS_METADATA_VERSION} or higher: run \`ottla cluster upgrade\``;
+  return new OttlaError("UNSUPPORTED_VERSION", message, { field: "metadata.version" });
 }

@@ -8,9 +8,18 @@ interface SeenLock {
   readonly sinceMs: number;
 }
 
+interface FinishedJob {
+  readonly heldMs: number;
+  readonly untilMs: number;
+}
+
+/** A job counts as the longest for this multiple of its length, so that one outlier hides no later hang. */
+const REMEMBERED_FACTOR = 100;
+
 export class LockAges {
   #locks = new Map<Offset, SeenLock>();
-  #longestJobMs = 0;
+  /** Each is shorter and counts for longer than the one before it. */
+  #finished: FinishedJob[] = [];
   #sampledMs = 0;
 
   sample(ranges: readonly Range[], nowMs: number): Pick<JobsReport, "oldestLock" | "longestJobMs"> {
@@ -30,10 +39,13 @@ export class LockAges {
         if (heldMs > (oldestLock?.heldMs ?? 0)) oldestLock = { offset, heldMs };
       }
     }
-    for (const { sinceMs } of before.values()) {
-      this.#longestJobMs = Math.max(this.#longestJobMs, this.#sampledMs - sinceMs);
-    }
+    let heldMs = 0;
+    for (const { sinceMs } of before.values()) heldMs = Math.max(heldMs, this.#sampledMs - sinceMs);
+    const untilMs = nowMs + REMEMBERED_FACTOR * heldMs;
+    this.#finished = this.#finished.filter((job) => job.untilMs > nowMs && job.heldMs > heldMs);
+    if (untilMs > (this.#finished.at(-1)?.untilMs ?? nowMs))
+      this.#finished.push({ heldMs, untilMs });
     this.#sampledMs = nowMs;
-    return { oldestLock, longestJobMs: this.#longestJobMs };
+    return { oldestLock, longestJobMs: this.#finished[0]?.heldMs ?? 0 };
   }
 }

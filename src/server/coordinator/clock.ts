@@ -28,7 +28,11 @@ export class CoordinatorClock {
 
   now(): Now {
     const { clock } = this.#ports;
-    return { monotonicMs: clock.monotonicMs() - this.#stalledMs, wallMs: clock.wallMs() };
+    const nowMs = clock.monotonicMs();
+    // After a stall, other work may run before the overdue timer, and must not see the stall either.
+    const lateMs = nowMs - (this.#timer?.atMs ?? nowMs);
+    const stalledMs = this.#stalledMs + (lateMs > STALL_MS ? lateMs : 0);
+    return { monotonicMs: nowMs - stalledMs, wallMs: clock.wallMs() };
   }
 
   /** Schedules a tick at about `atMs` or earlier. Infinity schedules none. */

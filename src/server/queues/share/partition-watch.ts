@@ -26,6 +26,7 @@ const PATIENCE_MS = 500;
 
 export class PartitionWatch {
   readonly #ports: Ports;
+  readonly #nowMs: () => number;
   readonly #groupId: string;
   readonly #leader: ReadableReplica;
   readonly #ledger: LossLedger;
@@ -43,11 +44,13 @@ export class PartitionWatch {
   #readySinceMs: number | undefined;
   #isClosed = false;
 
-  constructor(ports: Ports, groupId: string, leader: ReadableReplica) {
+  /** `nowMs` is the clock of the locks, so that a stall of this process makes no job look slow. */
+  constructor(ports: Ports, nowMs: () => number, groupId: string, leader: ReadableReplica) {
+    this.#nowMs = nowMs;
     this.#ports = ports;
     this.#groupId = groupId;
     this.#leader = leader;
-    this.#progressMs = ports.clock.monotonicMs();
+    this.#progressMs = nowMs();
     this.#ledger = new LossLedger(noLosses(leader.log.compaction.cleanedOffset), {
       wallMs: () => ports.clock.wallMs(),
       hasTransactions: () => leader.log.producers.hasTransactions,
@@ -74,14 +77,14 @@ export class PartitionWatch {
 
   /** A job was delivered or settled. */
   progressed(): void {
-    this.#progressMs = this.#ports.clock.monotonicMs();
+    this.#progressMs = this.#nowMs();
   }
 
   /** Notes the outcome of an attempt: an error's message, or undefined for a success. */
   attempted(work: Work, message: string | undefined): void {
     if (message === undefined) this.#failures.delete(work);
     else {
-      const sinceMs = this.#failures.get(work)?.sinceMs ?? this.#ports.clock.monotonicMs();
+      const sinceMs = this.#failures.get(work)?.sinceMs ?? this.#nowMs();
       this.#failures.set(work, { sinceMs, message });
     }
   }
@@ -99,7 +102,7 @@ export class PartitionWatch {
 
   /** It may change the window, which the caller must then store. */
   async report(isolationLevel: IsolationLevel, isFetched: boolean): Promise<PartitionReport> {
-    const { clock, timers } = this.#ports;
+    const { timers } = this.#ports;
     if (this.#window === undefined && this.#busy !== undefined) {
       await inTime(timers, PATIENCE_MS, this.#busy);
     }
@@ -115,7 +118,7 @@ export class PartitionWatch {
     }
     this.log();
     const lasting = [...this.#failures]
-      .filter(([, { sinceMs }]) => clock.monotonicMs() - sinceMs >= LASTING_MS)
+      .filter(([, { sinceMs }]) => this.#nowMs() - sinceMs >= LASTING_MS)
       .map(([work, { message }]) => [work, message]);
     return { jobs, failures: Object.fromEntries(lasting) };
   }
@@ -124,7 +127,7 @@ export class PartitionWatch {
   log(): void {
     const { losses } = this;
     if (losses.count <= this.#loggedCount) return;
-    const nowMs = this.#ports.clock.monotonicMs();
+    const nowMs = this.#nowMs();
     if (nowMs < this.#loggedMs + 1_000 && !this.#isClosed) return;
     this.#loggedMs = nowMs;
     const { partition, topic } = this.#leader.name;
@@ -145,7 +148,7 @@ export class PartitionWatch {
     const { highWatermark, log } = this.#leader;
     const { clock } = this.#ports;
     const ledger = this.#ledger;
-    const nowMs = clock.monotonicMs();
+    const nowMs = this.#nowMs();
     const stableEnd =
       isolationLevel === "read_committed" ? log.lastStableOffset(highWatermark) : highWatermark;
     const unread = { first: window.endOffset, last: Math.max(window.endOffset, stableEnd) - 1 };
@@ -178,7 +181,7 @@ export class PartitionWatch {
   }
 
   #stalledMs(): number {
-    const nowMs = this.#ports.clock.monotonicMs();
+    const nowMs = this.#nowMs();
     return nowMs - Math.max(this.#progressMs, this.#readySinceMs ?? nowMs);
   }
 

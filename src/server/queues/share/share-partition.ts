@@ -130,7 +130,7 @@ export class SharePartition implements LeaderListener {
     this.#groupId = groupId;
     this.leader = leader;
     this.pages = new LogPages(ports, leader);
-    this.#watch = new PartitionWatch(ports, groupId, leader);
+    this.#watch = new PartitionWatch(ports, () => context.nowMs(), groupId, leader);
     const onLost = (offset: Offset): void => this.#watch.lostBeforeLetter(offset);
     this.#deadLetters = new DeadLetters(ports, { groupId, replica: leader, image, store, onLost });
     this.#wake = new OncePerTurn(ports, () => {

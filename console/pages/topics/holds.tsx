@@ -18,7 +18,11 @@ const COLUMNS: readonly Column<RetentionHold>[] = [
     wrap: true,
     cell: ({ groupId }) => (groupId === null ? "Coordinator unavailable" : shownId(groupId)),
   },
-  { title: "Hold", number: true, cell: ({ holdMs }) => duration(holdMs) },
+  {
+    title: "Hold",
+    number: true,
+    cell: ({ holdMs, isUnlimited }) => (isUnlimited ? "Until finished" : duration(holdMs)),
+  },
   { title: "Records", number: true, wideOnly: true, cell: ({ records }) => number(records) },
 ];
 

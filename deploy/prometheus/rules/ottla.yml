@@ -395,6 +395,24 @@ groups:
           summary: "Retention will delete unprocessed jobs of queue {{ $labels.consumergroup }} in {{ $labels.topic }}"
           description: The oldest unfinished job has used three quarters of retention.ms and the queue's hold.
           runbook: docs/runbook.md#ottlaqueuenearretention
+      - alert: OttlaQueueKeepsTopicGrowing
+        expr: max by (cluster, group) (ottla_share_queue_problem{reason="topic-growing"} or (ottla_share_queue_held_bytes unless on (cluster, topic) ottla_mirror_lag))
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.group }} keeps a topic growing"
+          description: Its unfinished jobs or dead letters outlast the default retention, and so do all later records.
+          runbook: docs/runbook.md#ottlaqueuekeepstopicgrowing
+      - alert: OttlaHeldTopicRefusesWrites
+        expr: sum by (cluster, group, topic) (ottla_share_queue_held_bytes{refused="true"})
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Topic {{ $labels.topic }} takes no writes because of queue {{ $labels.group }}"
+          description: The queue keeps the topic's expired records, and a disk is nearly full.
+          runbook: docs/runbook.md#ottlaheldtopicrefuseswrites
       - alert: OttlaQueueStuck
         expr: max by (cluster, group, reason) (ottla_share_queue_problem{stuck="true",reason!~"paused|handlers-busy|throttled"})
         for: 5m

@@ -993,6 +993,48 @@ tests:
               summary: "Queue mail may lose jobs: near-retention"
               description: "Its backlog nears a retention limit, or its dead-letter topic is missing or compacted."
               runbook: "docs/runbook.md#ottlaqueuejobsatrisk"
+  - name: "queues that keep their topics growing"
+    interval: 15s
+    input_series:
+      - series: 'ottla_share_queue_problem{group="mail",stuck="false",reason="topic-growing",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '1x160'
+      - series: 'ottla_share_queue_held_bytes{group="resize",topic="uploads",partition="0",refused="true",instance="ottla",job="ottla",cluster="ottla"}'
+        values: '9000x160'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: OttlaQueueKeepsTopicGrowing
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: OttlaQueueKeepsTopicGrowing
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              group: mail
+              cluster: ottla
+            exp_annotations:
+              summary: "Queue mail keeps a topic growing"
+              description: "Its unfinished jobs or dead letters outlast the default retention, and so do all later records."
+              runbook: "docs/runbook.md#ottlaqueuekeepstopicgrowing"
+          - exp_labels:
+              severity: warning
+              group: resize
+              cluster: ottla
+            exp_annotations:
+              summary: "Queue resize keeps a topic growing"
+              description: "Its unfinished jobs or dead letters outlast the default retention, and so do all later records."
+              runbook: "docs/runbook.md#ottlaqueuekeepstopicgrowing"
+      - eval_time: 1m
+        alertname: OttlaHeldTopicRefusesWrites
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              group: resize
+              topic: uploads
+              cluster: ottla
+            exp_annotations:
+              summary: "Topic uploads takes no writes because of queue resize"
+              description: "The queue keeps the topic's expired records, and a disk is nearly full."
+              runbook: "docs/runbook.md#ottlaheldtopicrefuseswrites"
   - name: "a queue with the problem jobs-lost"
     interval: 15s
     input_series:

@@ -23,9 +23,9 @@ export async function fetchHolds(
 }
 
 export function formatHolds(topic: string, holds: readonly HoldUsage[]): string {
-  const rows = holds.map(({ groupId, holdMs, records }) => [
+  const rows = holds.map(({ groupId, holdMs, isUnlimited, records }) => [
     groupId ?? "(coordinator unavailable)",
-    span(holdMs),
+    isUnlimited ? "until finished" : span(holdMs),
     records ?? "-",
   ]);
   return [

@@ -8,10 +8,11 @@ import type { ConfigAlteration } from "./types.ts";
 export function describedHolds({
   holds,
 }: UnaryCalls["DescribeRetentionHolds"]["response"]): RetentionHold[] {
-  return holds.map(({ groupId, holdMs, startOffsets, topic }) => ({
+  return holds.map(({ groupId, holdMs, isUnlimited, startOffsets, topic }) => ({
     topic,
     groupId: groupId || null,
     holdMs,
+    isUnlimited,
     startOffsets: [...startOffsets],
   }));
 }

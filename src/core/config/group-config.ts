@@ -42,6 +42,8 @@ export interface ShareGroupConfig extends MembershipConfig {
   readonly copiesDeadRecords: boolean;
   readonly retentionHoldMs: number;
   readonly maxRetentionHoldMs: number;
+  /** See `isHoldUnlimited`. */
+  readonly isHoldUnlimited: boolean;
 }
 
 /** Each part applies while the group is of that type. */
@@ -78,6 +80,7 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
       isolationLevel: text("share.isolation.level") as ShareGroupConfig["isolationLevel"],
       maxRetentionHoldMs: boundOf("max", RETENTION_HOLD, sources),
       retentionHoldMs: retentionHoldOf(sources),
+      isHoldUnlimited: isHoldUnlimited(sources),
       deadLetterTopic: text(DEAD_LETTER_TOPIC),
       createsDeadLetterTopic:
         configBoolean("broker", "errors.deadletterqueue.auto.create.topics.enable", sources) &&
@@ -91,11 +94,16 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
   };
 }
 
-/** A dead-letter topic says that the group must lose no record. Other groups get Kafka's retention. */
+/** How long compaction, and a retention that was set, wait for a queue's unfinished jobs. */
 export function retentionHoldOf(sources: ConfigSources): number {
   if (sources.group?.has(RETENTION_HOLD)) return bounded(RETENTION_HOLD, sources);
-  if (!sources.group?.get(DEAD_LETTER_TOPIC)?.trim()) return 0;
   return Math.min(DEFAULT_HOLD_MS, boundOf("max", RETENTION_HOLD, sources));
+}
+
+/** Unless somebody has limited the hold, the default retention removes none of the queue's jobs. */
+export function isHoldUnlimited(sources: ConfigSources): boolean {
+  const { source } = resolveConfig("broker", boundKey("max", RETENTION_HOLD), sources);
+  return source === "DEFAULT_CONFIG" && sources.group?.has(RETENTION_HOLD) !== true;
 }
 
 function membershipOf(type: "consumer" | "share", sources: ConfigSources): MembershipConfig {

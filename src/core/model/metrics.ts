@@ -682,6 +682,10 @@ export const GAUGES = {
     help: "Dead letters of a share group that were neither sent back nor discarded.",
     labels: ["group"],
   },
+  ottla_share_queue_held_bytes: {
+    help: "Expired segments that stay for a queue's unfinished jobs or dead letters, under a retention that nobody set. group is empty if the queue is unknown. refused is true while the partition takes no writes, because a disk is nearly full.",
+    labels: ["group", "topic", "partition", "refused"],
+  },
   ottla_share_pending_dead_letters: {
     help: "Records that wait for their dead letter to be written.",
     labels: [],
@@ -736,7 +740,7 @@ export const GAUGES = {
     labels: ["consumergroup"],
   },
   ottla_consumergroup_retention_used_ratio: {
-    help: "Age of a share group's oldest unfinished record, divided by its topic's retention.ms plus the queue's retention hold.",
+    help: "Age of a share group's oldest unfinished record, divided by its topic's retention.ms plus the queue's retention hold. Absent if the hold is unlimited.",
     labels: ["consumergroup", "topic"],
   },
   ottla_consumergroup_expiring_lag: {

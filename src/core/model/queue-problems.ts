@@ -51,6 +51,9 @@ export const QUEUE_REASONS = {
   "dead-letter-topic-compacted": warns("Set its cleanup.policy to delete."),
   "dead-letters-unreadable": warns(START_BROKERS),
   "near-retention": warns("Add workers, or raise the topic's retention."),
+  "topic-growing": warns(
+    "Let workers finish the jobs, or delete the queue if it is no longer needed. The topic's owner can give them up with ottla topic end-hold.",
+  ),
   "jobs-lost": warns(
     "Send the jobs again from their source. Raise the topic's retention or share.retention.hold.ms.",
   ),

@@ -3,10 +3,12 @@ import type { Offset } from "./ids.ts";
 /** A queue for which brokers keep a topic's unfinished records beyond its retention. */
 export interface RetentionHold {
   readonly topic: string;
-  /** Null for queues whose coordinator does not answer. They hold every topic for a few minutes. */
+  /** Null for queues whose coordinator does not answer. They may need any topic. */
   readonly groupId: string | null;
-  /** How much longer than `retention.ms` the records stay. */
+  /** How much longer than `retention.ms` the records stay, unless the hold is unlimited. */
   readonly holdMs: number;
+  /** Nobody has set a retention, so the records stay until the queue has finished them. */
+  readonly isUnlimited: boolean;
   /** By partition, the offset from which records are held. */
   readonly startOffsets: readonly Offset[];
 }

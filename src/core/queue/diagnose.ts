@@ -16,7 +16,12 @@ export interface QueueFacts {
   readonly wallMs: number;
   readonly settings: Pick<
     ShareGroupConfig,
-    "isPaused" | "deadLetterTopic" | "lockDurationMs" | "maxRecordLocks" | "retentionHoldMs"
+    | "isPaused"
+    | "deadLetterTopic"
+    | "lockDurationMs"
+    | "maxRecordLocks"
+    | "retentionHoldMs"
+    | "isHoldUnlimited"
   >;
   /** Why the coordinator takes no writes. */
   readonly writeRefusal: string | undefined;
@@ -31,7 +36,9 @@ export interface QueueFacts {
 export interface PartitionFacts {
   readonly topic: string;
   readonly partition: number;
-  readonly config: Pick<TopicConfig, "cleanupPolicy" | "retentionMs" | "retentionBytes">;
+  readonly config: Pick<TopicConfig, "cleanupPolicy" | "retentionMs" | "retentionBytes"> & {
+    readonly hasDefaultRetention: boolean;
+  };
   readonly hasWorkers: boolean;
   /** The topic is a mirror, or is demoted. */
   readonly isReadOnly?: boolean;
@@ -188,7 +195,7 @@ function* ofPartition(one: PartitionFacts, facts: QueueFacts, pace: Pace): Itera
     const why = `Workers have repeatedly left ${count(pace.separatedCount, "job")} unsettled. Loops keep such jobs apart, so a batch may not fill.`;
     yield ["job-held-long", pace.separatedCount > 0 ? `${held} ${why}` : held];
   }
-  yield* ofRetention(one, jobs, one.isExcluded ? 0 : facts.settings.retentionHoldMs);
+  yield* ofRetention(one, jobs, facts.settings);
   if (jobs.readyCount === 0 || facts.settings.isPaused) return;
   if (!one.hasWorkers) {
     yield ["no-workers", `No worker reads ${name}, which has ${ready(jobs)}.`];
@@ -234,13 +241,22 @@ function ofStall(
   return ["not-fetching", `${has}, and no worker has taken one for ${stalled}.`];
 }
 
-function* ofRetention(one: PartitionFacts, jobs: JobsReport, holdMs: number): Iterable<Finding> {
-  const { cleanupPolicy, retentionBytes, retentionMs } = one.config;
+function* ofRetention(
+  one: PartitionFacts,
+  jobs: JobsReport,
+  { isHoldUnlimited, retentionHoldMs }: QueueFacts["settings"],
+): Iterable<Finding> {
+  const { cleanupPolicy, hasDefaultRetention, retentionBytes, retentionMs } = one.config;
+  const holdMs = one.isExcluded ? 0 : retentionHoldMs;
   if (!cleanupPolicy.includes("delete") || jobs.lag === 0) return;
   const oldest = `oldest unfinished job of ${nameOf(one)}`;
   if (retentionBytes >= 0 && jobs.backlogBytes > NEAR_RETENTION * retentionBytes) {
     const message = `About ${jobs.backlogBytes} bytes follow the ${oldest}, and retention.bytes is ${retentionBytes}.`;
     yield ["near-retention", message];
+  } else if (hasDefaultRetention && isHoldUnlimited && !one.isExcluded) {
+    if (jobs.backlogMs <= NEAR_RETENTION * retentionMs) return;
+    const message = `The ${oldest} is ${span(jobs.backlogMs)} old. It and the ${jobs.backlogBytes} bytes after it outlast the retention of ${span(retentionMs)}, so the topic keeps growing.`;
+    yield ["topic-growing", message];
   } else if (retentionMs >= 0 && jobs.backlogMs > NEAR_RETENTION * (retentionMs + holdMs)) {
     const message = `The ${oldest} is ${span(jobs.backlogMs)} old, and is kept for ${span(retentionMs + holdMs)}.`;
     yield ["near-retention", message];

@@ -1,17 +1,27 @@
-/** Decides how much longer than usual a log keeps records, because a queue has not finished them. */
+/**
+ * Decides how much longer than usual a log keeps records, because a queue has not finished them.
+ *
+ * A queue holds its unfinished jobs, and its dead letters until they are sent back. Under a retention
+ * that nobody set, the hold has no end. Otherwise jobs get a bounded extra time, and letters none.
+ */
 import { compareText } from "../base/text.ts";
 import type { TopicImage } from "../metadata/image.ts";
 import type { MirrorMark } from "../metadata/mirrors.ts";
-import type { Offset, TopicId, TopicPartition } from "../model/ids.ts";
+import type { Offset, PartitionIndex, TopicId } from "../model/ids.ts";
 import type { RetentionHold } from "../model/retention-hold.ts";
 import type { TopicStarts } from "./messages.ts";
 
-/** The extra time for a part of a log that ends before `endOffset`. */
-export type JobHold = (endOffset: Offset) => number;
+/** The extra time for a part of a log that ends before `endOffset`: against retention, or else compaction. */
+export type JobHold = (endOffset: Offset, against?: "compaction") => number;
+
+export interface HoldMoment {
+  readonly against: "compaction" | undefined;
+  readonly isDiskFull: boolean;
+}
 
 export const NO_HOLD: JobHold = () => 0;
 
-/** Until its coordinator has answered, a group may need any topic. That must not stop retention for good. */
+/** Until its coordinator has answered, a queue may need any topic. A retention that was set waits this long. */
 export const UNANSWERED_MS = 600_000;
 
 /** A copier brings the queues' positions and settings at most this long after it begins a topic. */
@@ -23,83 +33,116 @@ export function awaitsQueues(mark: MirrorMark | undefined): boolean {
   return mark.caughtUpMs === null || mark.caughtUpMs - mark.sinceMs < QUEUES_COPIED_MS;
 }
 
-interface HoldingGroup {
+export interface HoldLimit {
+  /** The extra time against compaction, and against a retention that was set. */
   readonly holdMs: number;
-  readonly sinceMs: number;
-  /** Start offsets rise, so an old answer only keeps too much. */
-  starts: ReadonlyMap<TopicId, TopicStarts["offsets"]> | undefined;
-  /** What delayed jobs add. Unknown until the first answer. */
-  extraMs?: number;
+  /** Whether the default retention never removes the records. */
+  readonly isUnlimited: boolean;
 }
 
-interface Holding {
+/** What one queue needs of one topic. */
+export interface Hold extends HoldLimit {
+  /** "" stands for queues that are not known by name. */
   readonly groupId: string;
-  readonly group: HoldingGroup;
+  /** Undefined until the coordinator has answered. */
   readonly offsets: TopicStarts["offsets"] | undefined;
 }
 
-/** False for a group that the topic excludes. */
-type MayHold = (groupId: string) => boolean;
+export interface LetterHold {
+  readonly groupId: string;
+  readonly topicId: TopicId;
+  /** The letters below these offsets were sent back or discarded. */
+  readonly offsets: TopicStarts["offsets"];
+}
+
+interface HoldingQueue extends HoldLimit {
+  readonly sinceMs: number;
+  /** Start offsets rise, so an old answer only keeps too much. */
+  starts: readonly TopicStarts[] | undefined;
+}
+
+interface Index {
+  readonly byTopic: ReadonlyMap<TopicId, readonly Hold[]>;
+  readonly unanswered: readonly (readonly [string, HoldingQueue])[];
+}
 
 export class JobHolds {
-  #groups = new Map<string, HoldingGroup>();
+  #queues = new Map<string, HoldingQueue>();
+  #letters: readonly LetterHold[] = [];
+  #index: Index | undefined;
 
-  get groupIds(): string[] {
-    return [...this.#groups.keys()];
+  get unansweredIds(): string[] {
+    return this.#indexed().unanswered.map(([groupId]) => groupId);
   }
 
-  /** Takes the `share.retention.hold.ms` of each group that has one. */
-  configure(holds: readonly (readonly [string, number])[], nowMs: number): void {
+  /** Takes every queue that has a hold. A queue keeps its last answer. */
+  configure(queues: readonly (readonly [string, HoldLimit])[], nowMs: number): void {
     const added = { sinceMs: nowMs, starts: undefined };
-    this.#groups = new Map(
-      holds.map(([id, holdMs]) => [id, { ...(this.#groups.get(id) ?? added), holdMs }]),
+    this.#queues = new Map(
+      queues.map(([id, limit]) => [id, { ...(this.#queues.get(id) ?? added), ...limit }]),
     );
+    this.#index = undefined;
   }
 
   answered(groupId: string, starts: readonly TopicStarts[]): void {
-    const group = this.#groups.get(groupId);
-    if (group === undefined) return;
-    group.extraMs = starts[0]?.extraMs ?? 0;
-    group.starts = new Map(starts.map(({ offsets, topicId }) => [topicId, offsets]));
+    const queue = this.#queues.get(groupId);
+    if (queue !== undefined) queue.starts = starts;
+    this.#index = undefined;
   }
 
-  get unansweredIds(): string[] {
-    return this.groupIds.filter((id) => this.#groups.get(id)?.starts === undefined);
+  holdLetters(letters: readonly LetterHold[]): void {
+    this.#letters = letters;
+    this.#index = undefined;
   }
 
-  holdMs(
-    { partition, topicId }: TopicPartition,
-    endOffset: Offset,
-    nowMs: number,
-    mayHold: MayHold = () => true,
-  ): number {
-    let longestMs = 0;
-    for (const { group, offsets } of this.#holding(topicId, nowMs, mayHold)) {
-      if (offsets === undefined || (offsets[partition] ?? 0) < endOffset)
-        longestMs = Math.max(longestMs, group.holdMs + (group.extraMs ?? Infinity));
+  on(topicId: TopicId, nowMs: number): readonly Hold[] {
+    const { byTopic, unanswered } = this.#indexed();
+    const unknown = unanswered.map(([groupId, { isUnlimited, sinceMs }]): Hold => {
+      const holdMs = nowMs - sinceMs < UNANSWERED_MS ? Infinity : 0;
+      return { groupId, holdMs, isUnlimited, offsets: undefined };
+    });
+    return [...(byTopic.get(topicId) ?? []), ...unknown];
+  }
+
+  #indexed(): Index {
+    if (this.#index !== undefined) return this.#index;
+    const byTopic = new Map<TopicId, Hold[]>();
+    const add = (topicId: TopicId, hold: Hold): void => {
+      if (byTopic.get(topicId)?.push(hold) === undefined) byTopic.set(topicId, [hold]);
+    };
+    for (const [groupId, { holdMs, isUnlimited, starts = [] }] of this.#queues) {
+      for (const { extraMs = 0, offsets, topicId } of starts)
+        add(topicId, { groupId, offsets, holdMs: holdMs + extraMs, isUnlimited });
     }
-    return longestMs;
+    for (const { groupId, offsets, topicId } of this.#letters)
+      add(topicId, { groupId, offsets, holdMs: 0, isUnlimited: true });
+    const unanswered = [...this.#queues].filter(([, { starts }]) => starts === undefined);
+    this.#index = { byTopic, unanswered };
+    return this.#index;
   }
+}
 
-  /** Unanswered groups may have nothing to do with the topic, so they share one entry without a name. */
-  describe({ id, name, partitions }: TopicImage, nowMs: number, mayHold: MayHold): RetentionHold[] {
-    const holds = new Map<string | null, RetentionHold>();
-    for (const { group, groupId: own, offsets } of this.#holding(id, nowMs, mayHold)) {
-      const groupId = offsets === undefined ? null : own;
-      const holdMs = Math.max(group.holdMs + (group.extraMs ?? 0), holds.get(groupId)?.holdMs ?? 0);
-      const startOffsets = partitions.map((_, at) => Math.max(0, offsets?.[at] ?? 0));
-      holds.set(groupId, { topic: name, groupId, holdMs, startOffsets });
-    }
-    return [...holds.values()].sort((a, b) => compareText(a.groupId ?? "", b.groupId ?? ""));
-  }
+/** Whether the queue may need a record of the partition below `endOffset`. */
+export function needs({ offsets }: Hold, partition: PartitionIndex, endOffset: Offset): boolean {
+  return (offsets?.[partition] ?? 0) < endOffset;
+}
 
-  /** `offsets` is undefined until the group's coordinator has answered. */
-  *#holding(topicId: TopicId, nowMs: number, mayHold: MayHold): Iterable<Holding> {
-    for (const [groupId, group] of this.#groups) {
-      const { sinceMs, starts } = group;
-      const offsets = starts?.get(topicId);
-      const reads = starts === undefined ? nowMs - sinceMs < UNANSWERED_MS : offsets !== undefined;
-      if (reads && mayHold(groupId)) yield { groupId, group, offsets };
-    }
+/** Queues without an answer may have nothing to do with the topic, so they share one entry without a name. */
+export function describeHolds(
+  { name, partitions }: TopicImage,
+  holds: readonly Hold[],
+): RetentionHold[] {
+  const described = new Map<string | null, RetentionHold>();
+  for (const { groupId: own, holdMs, isUnlimited, offsets } of holds) {
+    if (holdMs === 0 && !isUnlimited) continue;
+    const groupId = offsets === undefined || own === "" ? null : own;
+    described.set(groupId, {
+      topic: name,
+      groupId,
+      holdMs: holdMs === Infinity ? UNANSWERED_MS : holdMs,
+      isUnlimited: isUnlimited || described.get(groupId)?.isUnlimited === true,
+      startOffsets: partitions.map((_, at) => Math.max(0, offsets?.[at] ?? 0)),
+    });
   }
+  return [...described.values()].sort((a, b) => compareText(a.groupId ?? "", b.groupId ?? ""));
 }

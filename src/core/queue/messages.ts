@@ -1,5 +1,5 @@
 /** The messages of the `queues` channel. They travel as JSON, from `metadata.version` 11. */
-import type { Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { BrokerId, Offset, PartitionIndex, TopicId, TopicPartition } from "../model/ids.ts";
 import type { JobLosses, SharePartitionId } from "../model/share-state.ts";
 
 export interface InspectedPartition extends SharePartitionId {
@@ -37,7 +37,7 @@ export interface JobsReport {
   /** The time since a job was last delivered or settled. */
   readonly quietMs: number;
   readonly oldestLock?: { readonly offset: Offset; readonly heldMs: number } | undefined;
-  /** The longest that a job was held which has since been finished. */
+  /** The longest that a job was held which was recently finished. */
   readonly longestJobMs: number;
   /** The age of the open transaction that hides later jobs, or 0. */
   readonly transactionMs: number;
@@ -61,6 +61,15 @@ export interface QueueCalls {
   readonly inspect: { readonly item: InspectedPartition; readonly answer: PartitionReport };
   /** From any broker to the coordinator of these groups. */
   readonly starts: { readonly item: string; readonly answer: readonly TopicStarts[] };
+  /** From any broker to the coordinator of these queues' redrives: how far the letters were sent back. */
+  readonly marks: { readonly item: string; readonly answer: readonly TopicStarts[] };
+  /** From any broker to the leader of these partitions of `__consumer_offsets`: the ids of their queues. */
+  readonly queues: { readonly item: PartitionIndex; readonly answer: readonly string[] };
+  /** From a leader to the brokers of its replicas: whether the replica's disk is nearly full. */
+  readonly nearlyFull: {
+    readonly item: TopicPartition & { readonly brokerId: BrokerId };
+    readonly answer: boolean;
+  };
 }
 
 export interface QueuesUp {

@@ -28,7 +28,7 @@ export function subscriptionOf({ members }: ShareGroup): Set<string> {
 export function partitionsOf(
   group: ShareGroup,
   image: MetadataImage,
-  configOf: (topic: string) => TopicConfig,
+  configOf: (topic: string) => TopicConfig & PartitionFacts["config"],
 ): QueuePartition[] {
   const subscription = subscriptionOf(group);
   return topicsOf(group, image).flatMap(({ id: topicId, name: topic, partitions }) => {

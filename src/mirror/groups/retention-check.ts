@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../core/base/group-by.ts";
 import { EXCLUDED_GROUPS, isExcluded } from "../../core/config/hold-exclusions.ts";
+import { isInheritedDefault } from "../../core/metadata/default-retention.ts";
 import { type DescribedMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
@@ -40,6 +41,8 @@ export interface ReadingGroup {
   readonly groupId?: string;
   /** A queue's `share.retention.hold.ms`. */
   readonly holdMs: number;
+  /** Whether a retention that nobody set removes none of the queue's jobs. */
+  readonly isHoldUnlimited?: boolean;
 }
 
 interface Log extends RetainedLog, SourcePartition {
@@ -63,6 +66,7 @@ export async function checkRetention(
   const warnings: string[] = [];
   const partitions: Pick<Log, "topic" | "partition" | "retention">[] = [];
   const exclusions = new Map<string, string | undefined>();
+  const unset = new Set<string>();
   for (const mirror of mirrors) {
     const { name: topic, partitionsCount } = mirror;
     if (!topics.has(topic) || SHARED_TOPICS.has(topic)) continue;
@@ -71,6 +75,8 @@ export async function checkRetention(
       return {} as Readonly<Record<string, string>>;
     });
     exclusions.set(topic, settings[EXCLUDED_GROUPS]);
+    if (mirror.inherited?.includes("retention.ms") && isInheritedDefault(settings["retention.ms"]))
+      unset.add(topic);
     const retention = retentionOf(settings) ?? UNLIMITED;
     for (let partition = 0; partition < partitionsCount; partition++)
       partitions.push({ topic, partition, retention });
@@ -85,7 +91,8 @@ export async function checkRetention(
     const own = groups.filter(({ positions }) => positions.some((one) => one.topic === topic));
     if (own.length === 0 && logs.some(isOverLimit)) unread.push(topic);
     for (const group of own) {
-      const holdMs = isExcluded(exclusions.get(topic), group.groupId ?? "") ? 0 : group.holdMs;
+      const ownMs = group.isHoldUnlimited && unset.has(topic) ? Infinity : group.holdMs;
+      const holdMs = isExcluded(exclusions.get(topic), group.groupId ?? "") ? 0 : ownMs;
       warnings.push(...(await lossesOf(target, logs, { ...group, holdMs }, nowMs)));
     }
   }

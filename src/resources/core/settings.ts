@@ -10,7 +10,6 @@ import { EXCLUDED_GROUPS } from "../../core/config/hold-exclusions.ts";
 import { WORKER_SETTINGS } from "../../core/model/worker-settings.ts";
 import { changesOf, formatChanges } from "./changes.ts";
 import type { Configured, CurrentSettings, Policy, Scope, Settings, Step } from "./model.ts";
-import { withUnit } from "./quantities.ts";
 
 /** Set for the length of a reassignment or an incident. They are neither removed nor exported. */
 export const TEMPORARY_KEYS: ReadonlySet<string> = new Set([
@@ -91,22 +90,18 @@ export function settingsSteps(
     Object.keys(changes).some((key) =>
       LOSSES[key]?.(own[key] ?? defaults[key], after[key] ?? defaults[key]),
     );
-  const hold =
-    holdsLess && !(RETENTION_HOLD in changes)
-      ? `, which ends its retention hold of ${withUnit(RETENTION_HOLD, holdMsOf(own))}`
-      : "";
   return [
     {
       action: `configure-${scope}`,
       entry,
       item: { name: entry.name, changes },
-      text: `change ${entry.id}: ${formatChanges(changes, own, defaults)}${hold}${workers}`,
+      text: `change ${entry.id}: ${formatChanges(changes, own, defaults)}${workers}`,
       needs: shortens ? "shorten" : undefined,
     },
   ];
 }
 
-/** How long a queue keeps unfinished records. A dead-letter topic implies a hold. */
+/** How long a queue keeps unfinished records. */
 function holdMsOf(settings: Settings): number {
   const sources = { group: new Map(Object.entries(settings)), properties: new Map() };
   return Number(settings[RETENTION_HOLD] ?? retentionHoldOf(sources));

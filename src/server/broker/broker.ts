@@ -194,6 +194,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     });
     const { links, permissions, permits } = this.#partitionTransactions;
     this.#produceService = new ProduceService(ports, {
+      holdRefusal: (partition) => this.#queues.holds.held.writeRefusal(partition),
       nextProducerId: () => image().nextProducerId,
       permits,
       clockJumpMs: () => ports.clock.unconfirmedJumpMs,

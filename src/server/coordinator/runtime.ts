@@ -68,6 +68,14 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard<StateMachine>> {
     return [...this.#shards.values()];
   }
 
+  shardAt(partition: PartitionIndex): Shard | undefined {
+    return this.#shards.get(partition);
+  }
+
+  now(): Now {
+    return this.#clock.now();
+  }
+
   /** Returns the key's shard, or the reason why this broker has none. */
   shardFor(key: string): Shard | CoordinatorError {
     const { image, keyName, partitionOf, self } = this.#options;

@@ -206,6 +206,8 @@ export interface PartitionLog {
   readonly isDiskFull: boolean;
   /** Delays `retention.ms` and compaction for the records that queues have not finished. */
   readonly jobHold: JobHold;
+  /** The oldest segments that `retention.ms` would drop without a hold. */
+  expiredSegments(nowMs: number): readonly SegmentExtent[];
   /** First record with a timestamp >= `timestamp`, below `upTo`; undefined if there is none. */
   offsetForTimestamp(timestamp: number, upTo: Offset): Promise<TimestampedOffset | undefined>;
   /** The record with the largest timestamp below `upTo`. */

@@ -23,7 +23,10 @@ import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
 import { OUTAGE_MUTANTS } from "./outage-mutants.ts";
 import { OVERLOAD_MUTANTS } from "./overload-mutants.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
-import { QUEUE_OPERATION_MUTANTS } from "./queue-operation-mutants.ts";
+import {
+  QUEUE_OPERATION_MUTANTS,
+  QUEUE_OPERATION_TEST_MUTANTS,
+} from "./queue-operation-mutants.ts";
 import { QUEUE_WORKER_MUTANTS } from "./queue-worker-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { REAL_STORE_MUTANTS } from "./real-store-mutants.ts";
@@ -42,7 +45,10 @@ import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
 import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
 import { VOTER_MUTANTS } from "./voter-mutants.ts";
 
-export const TEST_MUTANTS: readonly TestMutant[] = LOGIN_MUTANTS;
+export const TEST_MUTANTS: readonly TestMutant[] = [
+  ...LOGIN_MUTANTS,
+  ...QUEUE_OPERATION_TEST_MUTANTS,
+];
 
 export const MUTANTS: readonly Mutant[] = [
   ...RAFT_MUTANTS,

@@ -1,5 +1,5 @@
 /** Mutants of retention holds, the count of lost jobs, and the reports of stuck queues. */
-import type { Mutant } from "./mutant.ts";
+import type { Mutant, TestMutant } from "./mutant.ts";
 
 export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   {
@@ -24,6 +24,30 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
     find: "nowMs - sinceMs < UNANSWERED_MS",
     replace: "false",
     scenario: "queue-keeps-unfinished-jobs",
+    seeds: "cluster",
+  },
+  {
+    name: "full-disk-ends-an-unlimited-hold",
+    file: "src/server/queues/monitor/retention-holds.ts",
+    find: 'hold.isUnlimited && against !== "compaction"',
+    replace: 'hold.isUnlimited && against !== "compaction" && !isDiskFull',
+    scenario: "queue-stops-its-topic-before-a-full-disk",
+    seeds: "cluster",
+  },
+  {
+    name: "held-topic-fills-a-followers-disk",
+    file: "src/server/queues/monitor/held-topics.ts",
+    find: "({ brokerId }) => brokerId",
+    replace: "() => this.#lifecycle.config.nodeId",
+    scenario: "queue-stops-its-topic-before-a-full-disk",
+    seeds: "cluster",
+  },
+  {
+    name: "finished-queue-still-stops-its-topic",
+    file: "src/server/queues/monitor/held-topics.ts",
+    find: "    this.#refusals = new Map();\n",
+    replace: "",
+    scenario: "queue-stops-its-topic-before-a-full-disk",
     seeds: "cluster",
   },
   {
@@ -97,5 +121,43 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
     replace: "",
     scenario: "queue-keeps-tiered-jobs",
     seeds: "cluster",
+  },
+];
+
+export const QUEUE_OPERATION_TEST_MUTANTS: readonly TestMutant[] = [
+  {
+    name: "default-retention-deletes-jobs",
+    file: "src/server/queues/monitor/retention-holds.ts",
+    find: "if (hasDefaultRetention(image, topic, config)) return holds;",
+    replace: "",
+    test: "test/simulation/queue-retention.test.ts",
+  },
+  {
+    name: "unlisted-queues-hold-nothing",
+    file: "src/server/queues/monitor/retention-holds.ts",
+    find: "isListed ? [] : [UNLISTED]",
+    replace: "[]",
+    test: "test/simulation/queue-retention.test.ts",
+  },
+  {
+    name: "default-retention-deletes-dead-letters",
+    file: "src/server/queues/monitor/retention-holds.ts",
+    find: "this.#holds.holdLetters(letters);",
+    replace: "",
+    test: "test/simulation/queue-retention.test.ts",
+  },
+  {
+    name: "workers-are-counted-on-the-raw-clock",
+    file: "src/server/queues/monitor/queue-monitor.ts",
+    find: "this.#options.groups.now().monotonicMs",
+    replace: "this.#ports.clock.monotonicMs()",
+    test: "test/simulation/queue-stalls.test.ts",
+  },
+  {
+    name: "stall-makes-a-job-look-long",
+    file: "src/server/queues/share/share-partition.ts",
+    find: "new PartitionWatch(ports, () => context.nowMs()",
+    replace: "new PartitionWatch(ports, () => ports.clock.monotonicMs()",
+    test: "test/simulation/queue-stalls.test.ts",
   },
 ];

@@ -256,6 +256,7 @@ export const MirrorPage = z.object({ mirrors: z.array(Mirror), ...page });
 export const RetentionHold = z.object({
   groupId: z.string().nullable().describe("Null for queues whose coordinator does not answer"),
   holdMs: int.describe("How much longer than retention.ms unfinished records stay"),
+  isUnlimited: z.boolean().describe("Nobody has set a retention, so they stay until finished"),
   records: int
     .nullable()
     .describe("From the oldest unfinished job on; null if a leader did not answer"),

@@ -97,18 +97,18 @@ export function totalUsage({ name, partitions }: TopicDescription, usageOf: Usag
   return { recordsCount: sum("recordsCount"), sizeBytes: sum("sizeBytes") };
 }
 
-export interface HoldUsage extends Pick<RetentionHold, "groupId" | "holdMs"> {
+export interface HoldUsage extends Pick<RetentionHold, "groupId" | "holdMs" | "isUnlimited"> {
   /** The offsets from the oldest unfinished job on. Null if a leader did not answer. */
   readonly records: number | null;
 }
 
 export function holdUsage(hold: RetentionHold, usageOf: UsageOf): HoldUsage {
-  const { groupId, holdMs, startOffsets, topic } = hold;
+  const { groupId, holdMs, isUnlimited, startOffsets, topic } = hold;
   let records = 0;
   for (const [partition, offset] of startOffsets.entries()) {
     const { highWatermark, logStartOffset } = usageOf(topic, partition);
-    if (highWatermark === null) return { groupId, holdMs, records: null };
+    if (highWatermark === null) return { groupId, holdMs, isUnlimited, records: null };
     records += Math.max(0, highWatermark - Math.max(offset, logStartOffset ?? 0));
   }
-  return { groupId, holdMs, records };
+  return { groupId, holdMs, isUnlimited, records };
 }

@@ -1,6 +1,7 @@
 /** A broker's group coordinator: validates each request and passes it to the group's shard. */
 
 import type { GroupsConfig } from "../../../core/config/groups-config.ts";
+import type { Now } from "../../../core/coordinator/state-machine.ts";
 import {
   type CommitOffset,
   type DeleteOffsets,
@@ -144,6 +145,17 @@ export class GroupCoordinator implements GroupApi {
   /** The state of each loaded partition. */
   *shards(): IterableIterator<GroupShard> {
     for (const shard of this.#runtime.shards()) if (shard.active) yield shard.machine;
+  }
+
+  /** The state of one partition, if it is loaded here. */
+  shardAt(partition: number): GroupShard | undefined {
+    const shard = this.#runtime.shardAt(partition);
+    return shard?.active ? shard.machine : undefined;
+  }
+
+  /** The time that sessions run on. */
+  now(): Now {
+    return this.#runtime.now();
   }
 
   /** Waiting calls get NOT_COORDINATOR. */

@@ -4,12 +4,13 @@
  * scrape. The work yields to the event loop regularly.
  */
 
-import { retentionHoldOf } from "../../../core/config/group-config.ts";
+import { isHoldUnlimited, retentionHoldOf } from "../../../core/config/group-config.ts";
 import { effectiveTopicConfig } from "../../../core/config/values.ts";
 import type { AnyGroupState } from "../../../core/group/calls.ts";
 import type { MeasuredOffset } from "../../../core/group/classic/describe.ts";
 import { lagRecords, lagSeconds } from "../../../core/group/offsets/lag.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
+import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
 import { groupSources } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { mayHold, topicSources } from "../../../core/metadata/image-configs.ts";
@@ -196,9 +197,10 @@ export class GroupMetrics {
     if (retentionMs <= 0 || !cleanupPolicy.includes("delete")) return;
     const holds =
       image().metadataVersion >= JOBS_METADATA_VERSION && mayHold(image(), topic, consumergroup);
-    const holdMs = holds
-      ? retentionHoldOf(groupSources(image(), consumergroup, { properties }))
-      : 0;
+    const sources = groupSources(image(), consumergroup, { properties });
+    if (holds && isHoldUnlimited(sources) && hasDefaultRetention(image(), topic, { properties }))
+      return;
+    const holdMs = holds ? retentionHoldOf(sources) : 0;
     const ratio = (ageSeconds * 1000) / (retentionMs + holdMs);
     set("ottla_consumergroup_retention_used_ratio", { consumergroup, topic }, ratio);
   }

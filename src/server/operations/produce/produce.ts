@@ -4,7 +4,7 @@ import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { isDistantProducerId } from "../../../core/metadata/decide/producer-ids.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { NONE, type Offset, type TopicPartition } from "../../../core/model/ids.ts";
 import { internalTopic } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import {
@@ -42,6 +42,8 @@ export interface ProduceServiceOptions {
   readonly clockJumpMs?: () => number;
   /** From the metadata. */
   readonly nextProducerId?: () => number;
+  /** Why a partition that a queue keeps growing takes no more batches. */
+  readonly holdRefusal?: (partition: TopicPartition) => OttlaError | undefined;
   readonly traffic: Traffic;
   /** Without it, transactional batches are refused. */
   readonly permits?: AppendPermits;
@@ -60,6 +62,7 @@ export class ProduceService {
   readonly #traffic: Traffic;
   readonly #clockJumpMs: (() => number) | undefined;
   readonly #nextProducerId: (() => number) | undefined;
+  readonly #holdRefusal: ProduceServiceOptions["holdRefusal"];
   readonly #permits: AppendPermits | undefined;
   readonly #validator: BatchValidator;
   readonly #gate: CommitGate;
@@ -82,6 +85,7 @@ export class ProduceService {
     this.#traffic = options.traffic;
     this.#clockJumpMs = options.clockJumpMs;
     this.#nextProducerId = options.nextProducerId;
+    this.#holdRefusal = options.holdRefusal;
     this.#permits = options.permits;
     this.#validator = new BatchValidator(ports);
     this.#gate = new CommitGate(ports);
@@ -163,11 +167,11 @@ export class ProduceService {
     if (header !== undefined) leader.log.producers.onReceived(header);
     const rules = this.#rulesFor(leader, one);
     const batch = validateBatchHeader(one.batch, rules);
-    const readOnly = this.#partitions.writeRefusal(leader);
-    if (readOnly !== undefined) {
-      // A batch that was written before a demotion must not be reported as failed.
+    const refusal = this.#partitions.writeRefusal(leader) ?? this.#holdRefusal?.(leader.name);
+    if (refusal !== undefined) {
+      // A batch that was written before the refusals began must not be reported as failed.
       const written = leader.log.producers.findDuplicate(batch.header);
-      if (written === undefined) throw readOnly;
+      if (written === undefined) throw refusal;
       this.#repeated(pending, batch, written);
     } else if (!this.#inFlight.fits(one)) {
       // Checked before validation starts, so that a refused batch leaves no work behind.

@@ -1,5 +1,6 @@
 /** The `queues` channel: sends each item of a call to its broker, and serves other brokers' calls. */
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
+import { QUEUE_LISTS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueCalls, QueuesDown, QueuesUp } from "../../../core/queue/messages.ts";
 import type { PeerStream } from "../../../ports/peer-network.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -16,6 +17,11 @@ export interface QueueLinksOptions extends Peers {
 
 const ANSWER_MS = 3_000;
 const ITEMS_COUNT = 200;
+const SINCE: Partial<Record<Name, number>> = {
+  marks: QUEUE_LISTS_METADATA_VERSION,
+  queues: QUEUE_LISTS_METADATA_VERSION,
+  nearlyFull: QUEUE_LISTS_METADATA_VERSION,
+};
 
 export class QueueLinks {
   readonly #ports: Ports;
@@ -81,7 +87,10 @@ export class QueueLinks {
   }
 
   async #call(brokerId: BrokerId, name: Name, items: readonly unknown[]) {
-    return brokerId === NONE ? [] : await this.#channel.call(brokerId, { name, items });
+    // A broker closes the stream at a call that it does not know.
+    const [, level = 0] = this.#options.image().brokers.get(brokerId)?.features ?? [];
+    if (level < (SINCE[name] ?? 0) || brokerId === NONE) return [];
+    return await this.#channel.call(brokerId, { name, items });
   }
 
   async #serve(name: Name, items: readonly unknown[]): Promise<readonly unknown[]> {

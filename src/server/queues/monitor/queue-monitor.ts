@@ -6,9 +6,10 @@
 import type { DescribedShareOffsets } from "../../../core/group/share/calls.ts";
 import type { ShareGroup } from "../../../core/group/share/group.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
+import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { isReadOnly } from "../../../core/metadata/mirrors.ts";
-import { NONE } from "../../../core/model/ids.ts";
+import { NONE, type PartitionIndex } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueProblem } from "../../../core/model/queue-problems.ts";
 import { diagnose } from "../../../core/queue/diagnose.ts";
@@ -21,6 +22,7 @@ import {
   startsOf,
   subscriptionOf,
 } from "../../../core/queue/queue-partitions.ts";
+import { marksIn, redriveGroupOf } from "../../../core/queue/redrive-offsets.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -31,7 +33,7 @@ import type { QueueLinks } from "./queue-links.ts";
 
 export interface QueueMonitorOptions {
   readonly lifecycle: Pick<Lifecycle, "config" | "configs" | "loader">;
-  readonly groups: Pick<GroupCoordinator, "shards" | "shardFor">;
+  readonly groups: Pick<GroupCoordinator, "shards" | "shardFor" | "shardAt" | "now">;
   readonly links: QueueLinks;
   readonly deadLetterTopics: DeadLetterTopics;
 }
@@ -76,7 +78,7 @@ export class QueueMonitor {
 
   noteRateLimit(groupId: string, forMs: number): void {
     const group = this.#find(groupId)?.group;
-    if (group) this.#rateLimitedUntilMs.set(group, this.#ports.clock.monotonicMs() + forMs);
+    if (group) this.#rateLimitedUntilMs.set(group, this.#nowMs() + forMs);
   }
 
   /** As of the last inspection, which may have come before the first worker joined, or before a promotion. */
@@ -99,6 +101,21 @@ export class QueueMonitor {
     return found.group ? startsOf(found.group, image, this.#settings.of(image, groupId).share) : [];
   }
 
+  /** The offsets of the queue's redrives. Null unless this broker coordinates their group. */
+  marksOf(queueId: string): readonly TopicStarts[] | null {
+    const groupId = redriveGroupOf(queueId);
+    const shard = this.#options.groups.shardFor(groupId);
+    if ("code" in shard || shard.refusal !== undefined) return null;
+    const offsets = shard.machine.measure(groupId)?.offsets() ?? [];
+    return marksIn(offsets, this.#options.lifecycle.loader.image);
+  }
+
+  /** Null unless this broker has loaded that partition of `__consumer_offsets`. */
+  queuesOf(partition: PartitionIndex): readonly string[] | null {
+    const shard = this.#options.groups.shardAt(partition);
+    return shard === undefined ? null : [...shard.kind(ShareGroups).ids()];
+  }
+
   /** Undefined unless this broker coordinates such a queue, and all brokers can be asked about it. */
   async inspect(groupId: string): Promise<DescribedShareOffsets | undefined> {
     const { deadLetterTopics, lifecycle, links } = this.#options;
@@ -114,7 +131,10 @@ export class QueueMonitor {
       return undefined;
     }
     const configOf = (topic: string) => lifecycle.configs.topic(image, topic);
-    const known = partitionsOf(group, image, configOf);
+    const known = partitionsOf(group, image, (topic) => ({
+      hasDefaultRetention: hasDefaultRetention(image, topic, lifecycle.config),
+      ...configOf(topic),
+    }));
     const reports = await links.ask(
       "inspect",
       known.filter((one) => one.isStarted && !one.isReadOnly).map(({ id }) => id),
@@ -138,18 +158,14 @@ export class QueueMonitor {
         retentionHoldMs: settings.retentionHoldMs + extraHoldMs(group, settings),
       },
       partitions,
-      isRateLimited: this.#ports.clock.monotonicMs() < (this.#rateLimitedUntilMs.get(group) ?? 0),
+      isRateLimited: this.#nowMs() < (this.#rateLimitedUntilMs.get(group) ?? 0),
       writeRefusal: writeRefusal?.message,
       missingTopics: [...subscriptionOf(group)].filter((topic) => !image.topicIds.has(topic)),
       deadLetterTopic: isMissing ? "missing" : isCompacted ? "compacted" : "usable",
     });
     const lostCount = partitions.reduce((sum, { losses }) => sum + (losses?.count ?? 0), 0);
     this.#note(group, { problems, lostCount });
-    const workersCount = liveWorkersCount(
-      group.members.values(),
-      settings,
-      this.#ports.clock.monotonicMs(),
-    );
+    const workersCount = liveWorkersCount(group.members.values(), settings, this.#nowMs());
     return {
       error: undefined,
       partitions: describedOffsets(partitions, wallMs),
@@ -192,6 +208,11 @@ export class QueueMonitor {
         set("ottla_share_queue_problem", { group, reason, stuck }, 1);
       }
     }
+  }
+
+  /** Sessions run on the coordinator's clock, which leaves out stalls of this process. */
+  #nowMs(): number {
+    return this.#options.groups.now().monotonicMs;
   }
 
   #groups(): ShareGroup[] {

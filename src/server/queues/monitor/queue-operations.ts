@@ -35,7 +35,13 @@ export class QueueOperations {
       self: config.nodeId,
       image: () => loader.image,
       interBrokerListenerName: config.interBrokerListenerName,
-      serve: { inspect, starts: async (groupId) => this.monitor.startsOf(groupId) },
+      serve: {
+        inspect,
+        starts: async (groupId) => this.monitor.startsOf(groupId),
+        marks: async (groupId) => this.monitor.marksOf(groupId),
+        queues: async (partition) => this.monitor.queuesOf(partition),
+        nearlyFull: async (replica) => this.holds.held.isNearlyFull(replica),
+      },
     });
     const deadLetterTopics = new DeadLetterTopics(ports, topics);
     const holds = new RetentionHolds(ports, lifecycle, links);
@@ -43,7 +49,7 @@ export class QueueOperations {
     this.#links = links;
     this.holds = holds;
     lifecycle.onQueuesStream = (stream) => links.accept(stream);
-    logs.jobHoldMs = (replica, endOffset) => holds.holdMs(replica, endOffset);
+    logs.jobHoldMs = (replica, endOffset, moment) => holds.holdMs(replica, endOffset, moment);
     holds.onMetadata();
     loader.subscribe((delta, image) => {
       links.onMetadata();

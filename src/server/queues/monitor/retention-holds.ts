@@ -1,41 +1,55 @@
 /**
  * Tells this broker's logs which records queues still need. Followers delete and compact on their own,
- * so every broker asks the coordinators. A cluster without such queues sends nothing.
+ * so every broker asks the coordinators.
  */
 
 import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of.ts";
+import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
 import { configuredGroups, GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts";
 import { mayHold } from "../../../core/metadata/image-configs.ts";
 import { mirrorOf } from "../../../core/metadata/mirrors.ts";
-import { NONE, type Offset } from "../../../core/model/ids.ts";
+import { type BrokerId, NONE, type Offset, type PartitionIndex } from "../../../core/model/ids.ts";
 import { internalTopic, OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { RetentionHold } from "../../../core/model/retention-hold.ts";
-import { awaitsQueues, JobHolds } from "../../../core/queue/holds.ts";
+import {
+  awaitsQueues,
+  describeHolds,
+  type Hold,
+  type HoldMoment,
+  JobHolds,
+  needs,
+} from "../../../core/queue/holds.ts";
+import { letterTopicsOf } from "../../../core/queue/letter-topics.ts";
+import type { TopicStarts } from "../../../core/queue/messages.ts";
+import { redriveGroupOf } from "../../../core/queue/redrive-offsets.ts";
 import type { Timer } from "../../../ports/clock.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
-import { lacksInodes } from "../../storage/directory/inode-limit.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
+import { HeldTopics } from "./held-topics.ts";
 import type { QueueLinks } from "./queue-links.ts";
 
 const SHORTEST_POLL_MS = 200;
 const LONGEST_POLL_MS = 5_000;
-/** Holds end before a disk is full: below this share of free space, or these bytes if that is less. */
-const LOW_SHARE = 0.05;
-const LOW_BYTES = 10 * 1024 ** 3;
-/** They also end below this multiple of the free inodes that appends need. */
-const LOW_INODES_FACTOR = 2;
+/** Stands for the queues of the coordinators that have not listed theirs. */
+const UNLISTED = "";
 
 export class RetentionHolds {
+  readonly held: HeldTopics;
   readonly #ports: Ports;
   readonly #lifecycle: Lifecycle;
   readonly #links: QueueLinks;
   readonly #settings: GroupConfigs;
   readonly #holds = new JobHolds();
-  #configs: MetadataImage["configs"] | undefined;
-  #lowDirectories: ReadonlySet<string | undefined> = new Set();
+  /** By partition of `__consumer_offsets`, the queues that its coordinator last listed. */
+  readonly #listed = new Map<PartitionIndex, readonly string[]>();
+  /** By queue, the last known offsets of its redrives. */
+  #marks = new Map<string, readonly TopicStarts[]>();
+  #queueIds: readonly string[] = [];
+  #letterQueueIds: readonly string[] = [];
+  #image: MetadataImage | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -44,41 +58,45 @@ export class RetentionHolds {
     this.#lifecycle = lifecycle;
     this.#links = links;
     this.#settings = new GroupConfigs(lifecycle.config);
+    this.held = new HeldTopics(ports, lifecycle, links, (replica) =>
+      this.#holdsOn(replica).filter(({ isUnlimited }) => isUnlimited),
+    );
   }
 
-  holdMs(replica: ReplicaName, endOffset: Offset): number {
-    const { loader, logs } = this.#lifecycle;
-    if (internalTopic(replica.topic, loader.image.metadataVersion) !== undefined) return 0;
-    const { clock } = this.#ports;
-    const holdMs = awaitsQueues(mirrorOf(loader.image, replica.topicId))
-      ? Infinity
-      : this.#holds.holdMs(replica, endOffset, clock.monotonicMs(), (groupId) =>
-          mayHold(loader.image, replica.topic, groupId),
-        );
-    return holdMs > 0 && this.#lowDirectories.has(logs.pathOf(replica)) ? 0 : holdMs;
+  /** A bounded hold ends when the disk runs low. An unlimited one does not: see `HeldTopics`. */
+  holdMs(replica: ReplicaName, endOffset: Offset, { against, isDiskFull }: HoldMoment): number {
+    const { image } = this.#lifecycle.loader;
+    if (internalTopic(replica.topic, image.metadataVersion) !== undefined) return 0;
+    let longestMs = awaitsQueues(mirrorOf(image, replica.topicId)) ? Infinity : 0;
+    for (const hold of this.#holdsOn(replica)) {
+      if (!needs(hold, replica.partition, endOffset)) continue;
+      if (hold.isUnlimited && against !== "compaction") return Infinity;
+      longestMs = Math.max(longestMs, hold.holdMs);
+    }
+    return longestMs > 0 && (isDiskFull || this.held.isLow(replica)) ? 0 : longestMs;
   }
 
   /** The holds as this broker applies them. Unknown and internal topics have none. */
   async describe(names: readonly string[]): Promise<readonly RetentionHold[]> {
-    await this.#askCoordinators(this.#holds.unansweredIds);
+    await this.#askForQueues();
+    await this.#askForStarts(this.#holds.unansweredIds);
     const { image } = this.#lifecycle.loader;
-    const nowMs = this.#ports.clock.monotonicMs();
     return [...new Set(names)].flatMap((name) => {
       const topic = topicByName(image, name);
-      if (topic === undefined || internalTopic(name, image.metadataVersion)) return [];
-      return this.#holds.describe(topic, nowMs, (groupId) => mayHold(image, name, groupId));
+      if (topic === undefined) return [];
+      return describeHolds(topic, this.#holdsOn({ topic: name, topicId: topic.id }));
     });
   }
 
+  /** Only new settings and topics change which queues and dead-letter topics the metadata names. */
   onMetadata(): void {
     const { image } = this.#lifecycle.loader;
-    if (image.configs === this.#configs || image.metadataVersion < JOBS_METADATA_VERSION) return;
-    this.#configs = image.configs;
-    const holds = configuredGroups(image)
-      .map((id) => [id, this.#settings.of(image, id).share.retentionHoldMs] as const)
-      .filter(([, holdMs]) => holdMs > 0);
-    this.#holds.configure(holds, this.#ports.clock.monotonicMs());
-    if (this.#timer === undefined) this.#schedule();
+    const before = this.#image;
+    if (image.metadataVersion < JOBS_METADATA_VERSION) return;
+    if (image.configs === before?.configs && image.topicIds === before.topicIds) return;
+    this.#image = image;
+    this.#configure();
+    if (before === undefined) this.#schedule();
   }
 
   close(): void {
@@ -86,44 +104,91 @@ export class RetentionHolds {
     this.#timer?.cancel();
   }
 
+  /** A hold is unlimited only if the topic has the default retention. */
+  #holdsOn({ topic, topicId }: Omit<ReplicaName, "partition">): readonly Hold[] {
+    const { config, loader } = this.#lifecycle;
+    const { image } = loader;
+    const holds = this.#holds
+      .on(topicId, this.#ports.clock.monotonicMs())
+      .filter(({ groupId }) => mayHold(image, topic, groupId));
+    if (holds.length === 0 || internalTopic(topic, image.metadataVersion)) return [];
+    if (hasDefaultRetention(image, topic, config)) return holds;
+    return holds.map((hold) => ({ ...hold, isUnlimited: false }));
+  }
+
+  #configure(): void {
+    const { image } = this.#lifecycle.loader;
+    // The coordinators of the previous release list no queues, but those with a hold have settings.
+    const ids = new Set([...configuredGroups(image), ...[...this.#listed.values()].flat()]);
+    const isListed = this.#coordinators().every((_, partition) => this.#listed.has(partition));
+    const limits = [...ids, ...(isListed ? [] : [UNLISTED])].flatMap((id) => {
+      const { isHoldUnlimited, retentionHoldMs } = this.#settings.of(image, id).share;
+      const limit = { holdMs: retentionHoldMs, isUnlimited: isHoldUnlimited };
+      return retentionHoldMs > 0 ? [[id, limit] as const] : [];
+    });
+    this.#queueIds = limits.map(([id]) => id).filter((id) => id !== UNLISTED);
+    this.#holds.configure(limits, this.#ports.clock.monotonicMs());
+    const letters = letterTopicsOf(image, ids).map(({ groupId, topicId }) => {
+      const marks = this.#marks.get(groupId)?.find((one) => one.topicId === topicId);
+      return { groupId, topicId, offsets: marks?.offsets ?? {} };
+    });
+    this.#letterQueueIds = [...new Set(letters.map(({ groupId }) => groupId))];
+    this.#holds.holdLetters(letters);
+  }
+
   #schedule(): void {
-    this.#timer = undefined;
-    if (this.#isClosed || this.#holds.groupIds.length === 0) return;
+    if (this.#isClosed) return;
     const { config, configs } = this.#lifecycle;
     const { backoffMs } = configs.logCleaner();
     const pollMs = Math.min(LONGEST_POLL_MS, config.retentionCheckIntervalMs, backoffMs);
     this.#timer = this.#ports.timers.after(Math.max(SHORTEST_POLL_MS, pollMs), () => {
-      Promise.all([this.#askCoordinators(this.#holds.groupIds), this.#measureDisks()]).then(
+      this.#poll().then(
         () => this.#schedule(),
         (error: unknown) => this.#ports.fatal("the queues' retention holds failed", error),
       );
     });
   }
 
-  async #askCoordinators(groupIds: readonly string[]): Promise<void> {
-    const partitions = topicByName(this.#lifecycle.loader.image, OFFSETS_TOPIC)?.partitions;
-    const answers = await this.#links.ask(
-      "starts",
-      groupIds,
-      (id) => partitions?.[partitionOfGroup(id, partitions.length)]?.leader ?? NONE,
-    );
+  async #poll(): Promise<void> {
+    await Promise.all([this.#askForMarks(), this.#askForQueues()]);
+    await this.#askForStarts(this.#queueIds);
+    if (!this.#isClosed) await this.held.check();
+  }
+
+  async #askForQueues(): Promise<void> {
+    if (this.#image === undefined) return;
+    const leaders = this.#coordinators();
+    const answers = await this.#links.ask("queues", [...leaders.keys()], (at) => leaders[at]!);
+    for (const [partition, ids] of answers) if (ids !== null) this.#listed.set(partition, ids);
+    this.#configure();
+  }
+
+  async #askForStarts(groupIds: readonly string[]): Promise<void> {
+    const leaders = this.#coordinators();
+    const named = groupIds.filter((id) => id !== UNLISTED);
+    const answers = await this.#links.ask("starts", named, (id) => leaderOf(id, leaders));
     for (const [groupId, starts] of answers) {
-      if (starts !== null || partitions === undefined) this.#holds.answered(groupId, starts ?? []);
+      if (starts !== null || leaders.length === 0) this.#holds.answered(groupId, starts ?? []);
     }
   }
 
-  async #measureDisks(): Promise<void> {
-    const low = new Set<string>();
-    // A directory that cannot be measured goes offline by itself.
-    const spaces = await this.#lifecycle.logs.spaces().catch(() => []);
-    for (const { directory, freeBytes, inodes, totalBytes } of spaces) {
-      const lacksBytes = freeBytes < Math.min(LOW_BYTES, LOW_SHARE * totalBytes);
-      if (!lacksBytes && !lacksInodes(inodes, LOW_INODES_FACTOR)) continue;
-      low.add(directory);
-      if (this.#lowDirectories.has(directory)) continue;
-      const message = "disk space is low, so retention no longer waits for unfinished jobs";
-      this.#ports.logger.warn(message, { directory, freeBytes, freeInodes: inodes?.freeCount });
-    }
-    this.#lowDirectories = low;
+  async #askForMarks(): Promise<void> {
+    const leaders = this.#coordinators();
+    const answers = await this.#links.ask("marks", this.#letterQueueIds, (id) =>
+      leaderOf(redriveGroupOf(id), leaders),
+    );
+    this.#marks = new Map(
+      [...answers].map(([id, marks]) => [id, marks ?? this.#marks.get(id) ?? []]),
+    );
   }
+
+  /** The leader of each partition of `__consumer_offsets`. */
+  #coordinators(): readonly BrokerId[] {
+    const topic = topicByName(this.#lifecycle.loader.image, OFFSETS_TOPIC);
+    return topic?.partitions.map(({ leader }) => leader) ?? [];
+  }
+}
+
+function leaderOf(groupId: string, leaders: readonly BrokerId[]): BrokerId {
+  return leaders[partitionOfGroup(groupId, leaders.length)] ?? NONE;
 }

@@ -84,7 +84,7 @@ export function isOvergrown(view: CleanableView, cleanable: Cleanable, nowMs: nu
 /** `max.compaction.lag.ms` is a deadline for erasing old values, so it ends a queue's hold. */
 function isHeld(segment: Segment, { config, hold }: CleanableView, nowMs: number): boolean {
   const { createdMs, endOffset, maxTimestamp } = segment;
-  const holdMs = hold?.(endOffset) ?? 0;
+  const holdMs = hold?.(endOffset, "compaction") ?? 0;
   if (holdMs === 0 || nowMs - createdMs >= config.maxCompactionLagMs) return false;
   return nowMs - Math.max(createdMs, maxTimestamp) < holdMs;
 }

@@ -25,6 +25,7 @@ import { LogState } from "./log-state.ts";
 import { LogTruncation } from "./log-truncation.ts";
 import { StoredReads } from "./read/stored-reads.ts";
 import { TimeLookup } from "./read/time-lookup.ts";
+import { expiredCount } from "./retention-policy.ts";
 import { diskFullError } from "./write/append-queue.ts";
 import { isStrict } from "./write/flush-policy.ts";
 import { LogWriter } from "./write/log-writer.ts";
@@ -247,6 +248,11 @@ export class LevelPartitionLog implements PartitionLog {
 
   get isDiskFull(): boolean {
     return this.#context.directory.full;
+  }
+
+  expiredSegments(nowMs: number): readonly Segment[] {
+    const { config, layout } = this.#state;
+    return layout.segments.slice(0, expiredCount(layout.segments, config, { nowMs, logBytes: 0 }));
   }
 
   get jobHold(): JobHold {

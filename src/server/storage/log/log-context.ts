@@ -1,6 +1,7 @@
 /** The dependencies of one replica's log. */
 
 import type { ProducerId } from "../../../core/model/ids.ts";
+import type { HoldMoment } from "../../../core/queue/holds.ts";
 import type { ProducerBudget } from "../../../core/replica/producer-budget.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Semaphore } from "../../concurrency/semaphore.ts";
@@ -81,5 +82,5 @@ export interface SharedResources {
   readonly onCompacted: () => void;
   /** Called with the size of each batch that is appended. */
   readonly onAppended: (bytes: number, isCompacted: boolean) => void;
-  readonly jobHoldMs: (replica: ReplicaName, endOffset: number) => number;
+  readonly jobHoldMs: (replica: ReplicaName, endOffset: number, moment: HoldMoment) => number;
 }

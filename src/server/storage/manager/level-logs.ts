@@ -132,7 +132,7 @@ export class LevelLogs implements Logs {
       readAhead: new ReadAhead(undefined, new ReadPace(ports), new BufferPool(ports.poison)),
       indexes: new SegmentIndexes(),
       checked: new CheckedBatches(),
-      jobHoldMs: (replica, endOffset) => this.jobHoldMs(replica, endOffset),
+      jobHoldMs: (replica, endOffset, moment) => this.jobHoldMs(replica, endOffset, moment),
       onCompacted: () => this.#cleaner.begin(),
       onAppended: (bytes, isCompacted) => {
         this.appendedCount++;

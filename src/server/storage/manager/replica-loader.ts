@@ -128,7 +128,8 @@ export class ReplicaLoader {
     this.#noteLost(slot, result.lost);
     const log = new LevelPartitionLog(this.#context(slot), result.log, config, this.#shared);
     // The cleaner may pick the log before its caller has it.
-    log.jobHold = (end) => (log.isDiskFull ? 0 : this.#shared.jobHoldMs(slot.name, end));
+    log.jobHold = (end, against) =>
+      this.#shared.jobHoldMs(slot.name, end, { against, isDiskFull: log.isDiskFull });
     slot.log = log;
     if (log.isCompacted) this.#cleaner.begin();
     return log;

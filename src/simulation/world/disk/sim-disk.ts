@@ -160,10 +160,10 @@ export class SimDisk {
     return how;
   }
 
-  /** Another program takes all free space. The returned function gives it back. */
-  fill(): () => void {
+  /** Another program takes the free space, except `leftBytes`. The returned function gives it back. */
+  fill(leftBytes = 0): () => void {
     // The last write may have exceeded the free space, which a real disk would not allow.
-    const bytes = this.#capacityBytes - this.#usedBytes;
+    const bytes = this.#capacityBytes - this.#usedBytes - leftBytes;
     this.#foreignBytes += bytes;
     return () => {
       this.#foreignBytes -= bytes;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { retentionHoldOf } from "../../../../src/core/config/group-config.ts";
+import { isHoldUnlimited, retentionHoldOf } from "../../../../src/core/config/group-config.ts";
 import {
   checkExcludable,
   EXCLUDED_GROUPS,
@@ -7,39 +7,84 @@ import {
 } from "../../../../src/core/config/hold-exclusions.ts";
 import { levelOfKey } from "../../../../src/core/config/keys/levels.ts";
 import { longestDelayOf } from "../../../../src/core/group/share/longest-delay.ts";
+import { hasDefaultRetention } from "../../../../src/core/metadata/default-retention.ts";
 import { EMPTY_IMAGE, type TopicImage } from "../../../../src/core/metadata/image.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
-import { JobHolds, UNANSWERED_MS } from "../../../../src/core/queue/holds.ts";
+import { isLow, isNearlyFull } from "../../../../src/core/queue/disk-space.ts";
+import { describeHolds, JobHolds, needs, UNANSWERED_MS } from "../../../../src/core/queue/holds.ts";
+import { LockAges } from "../../../../src/core/queue/lock-ages.ts";
 import { LossLedger, noLosses } from "../../../../src/core/queue/loss-ledger.ts";
 import { holdsRedriveMarks } from "../../../../src/core/queue/redrive-marks.ts";
 
-test("a group holds every topic for a while, until its coordinator names its own", () => {
+const WEEK = "604800000";
+const LIMIT = { holdMs: 9, isUnlimited: true };
+
+test("a queue may need every topic until its coordinator names its own", () => {
   const holds = new JobHolds();
-  const id = { topicId: "t", partition: 0 };
-  holds.configure([["g", 9]], 0);
-  expect([0, UNANSWERED_MS].map((nowMs) => holds.holdMs(id, 1, nowMs))).toEqual([Infinity, 0]);
+  holds.configure([["g", LIMIT]], 0);
+  expect([0, UNANSWERED_MS].flatMap((nowMs) => holds.on("t", nowMs))).toMatchObject([
+    { holdMs: Infinity, isUnlimited: true },
+    { holdMs: 0, isUnlimited: true },
+  ]);
   holds.answered("g", [{ topicId: "t", offsets: { 0: 5 } }]);
-  expect([5, 6].map((end) => holds.holdMs(id, end, 0))).toEqual([0, 9]);
-  expect(holds.holdMs({ ...id, partition: 1 }, 1, 0)).toBe(9);
-  expect(holds.holdMs({ ...id, topicId: "other" }, 6, 0)).toBe(0);
+  holds.configure([["g", LIMIT]], 1);
+  const [hold] = holds.on("t", 1);
+  expect(hold).toMatchObject(LIMIT);
+  expect([needs(hold, 0, 5), needs(hold, 0, 6), needs(hold, 1, 1)]).toEqual([false, true, true]);
+  expect(holds.on("other", 1)).toEqual([]);
 });
 
-test("a topic lists the groups that hold it, without naming an unanswered one", () => {
+test("a topic lists the queues that hold it, without naming an unanswered one", () => {
   const holds = new JobHolds();
   const topic = { id: "t", name: "orders", partitions: [{}, {}] } as unknown as TopicImage;
+  const limit = { holdMs: 9, isUnlimited: false };
   holds.configure(
-    ["g", "other", "silent"].map((id) => [id, 9]),
+    ["g", "other", "silent"].map((id) => [id, limit]),
     0,
   );
   holds.answered("g", [{ topicId: "t", offsets: { 0: 5 }, extraMs: 1 }]);
   holds.answered("other", [{ topicId: "u", offsets: {} }]);
-  expect(holds.describe(topic, 0, () => true)).toEqual([
-    { topic: "orders", groupId: null, holdMs: 9, startOffsets: [0, 0] },
-    { topic: "orders", groupId: "g", holdMs: 10, startOffsets: [5, 0] },
+  holds.holdLetters([{ groupId: "letters", topicId: "t", offsets: { 1: 2 } }]);
+  const common = { topic: "orders", isUnlimited: false };
+  expect(describeHolds(topic, holds.on("t", 0))).toEqual([
+    { ...common, groupId: null, holdMs: UNANSWERED_MS, startOffsets: [0, 0] },
+    { ...common, groupId: "g", holdMs: 10, startOffsets: [5, 0] },
+    { ...common, groupId: "letters", holdMs: 0, isUnlimited: true, startOffsets: [0, 2] },
   ]);
-  expect(holds.describe(topic, UNANSWERED_MS, () => true)).toHaveLength(1);
-  expect(holds.describe(topic, 0, () => false)).toEqual([]);
-  expect(holds.holdMs({ topicId: "t", partition: 0 }, 6, 0, (id) => id !== "silent")).toBe(10);
+  expect(describeHolds(topic, holds.on("t", UNANSWERED_MS))).toHaveLength(2);
+});
+
+test.each([
+  ["nobody", {}, true],
+  ["the topic", { "topic:t": { "retention.ms": WEEK } }, false],
+  ["all brokers", { "broker:": { "log.retention.ms": WEEK } }, false],
+  ["this broker", { "broker:1": { "log.retention.ms": WEEK } }, false],
+  ["a properties file", { properties: { "log.retention.hours": "168" } }, false],
+  ["nobody on a mirror's source", { inherited: WEEK }, true],
+  ["the brokers of a mirror's source", { inherited: "5" }, false],
+])("a retention that is set by %s", (_, { properties = {}, inherited, ...set }, isDefault) => {
+  const copied = inherited ? { "retention.ms": inherited } : {};
+  const configs = Object.entries({ "topic:t": copied, ...set });
+  const image = {
+    configs: new Map(configs.map(([id, own]) => [id, new Map(Object.entries(own))])),
+    topicIds: new Map([["t", "id"]]),
+    topics: new Map([["id", { name: "t", settingOrigins: { inherited: copied, local: {} } }]]),
+  };
+  const broker = { nodeId: 1, properties: new Map(Object.entries(properties)) };
+  expect(hasDefaultRetention(image, "t", broker)).toBe(isDefault);
+});
+
+test.each([
+  [1_000, 11, false, false],
+  [1_000, 9, true, false],
+  [1_000, 4, true, true],
+  [100, 3, true, false],
+  [100, 2, true, true],
+  [2, 0.6, false, false],
+  [2, 0.4, false, true],
+])("a disk of %d GiB with %d GiB free: low is %s, nearly full is %s", (total, free, low, full) => {
+  const space = { totalBytes: total * 2 ** 30, freeBytes: free * 2 ** 30 };
+  expect([isLow(space), isNearlyFull(space)]).toEqual([low, full]);
 });
 
 test("a topic excludes groups by id or prefix, and an id cannot stand for others", () => {
@@ -50,17 +95,31 @@ test("a topic excludes groups by id or prefix, and an id cannot stand for others
   expect(levelOfKey(EXCLUDED_GROUPS)).toBe(13);
 });
 
-test("only a group that asks for it holds records, within the broker's maximum", () => {
-  const of = (group: object, properties = {}): number =>
-    retentionHoldOf({
+test("every queue has a hold, which is unlimited unless somebody has limited it", () => {
+  const of = (group: object, properties = {}) => {
+    const sources = {
       group: new Map(Object.entries(group)),
       properties: new Map(Object.entries(properties)),
-    });
-  const dead = { "errors.deadletterqueue.topic.name": "dead" };
-  expect(of({})).toBe(0);
-  expect(of(dead)).toBe(7 * 86_400_000);
-  expect(of({ ...dead, "share.retention.hold.ms": "0" })).toBe(0);
-  expect(of(dead, { "group.share.max.retention.hold.ms": "5" })).toBe(5);
+    };
+    return [retentionHoldOf(sources), isHoldUnlimited(sources)];
+  };
+  expect(of({})).toEqual([7 * 86_400_000, true]);
+  expect(of({ "share.retention.hold.ms": "0" })).toEqual([0, false]);
+  expect(of({}, { "group.share.max.retention.hold.ms": "5" })).toEqual([5, false]);
+});
+
+test("a long job counts for a hundred times its length, and a shorter one then takes its place", () => {
+  const ages = new LockAges();
+  const run = (offset: number, fromMs: number, toMs: number): void => {
+    const held = [{ first: offset, last: offset, state: "acquired", deliveryCount: 1 }];
+    ages.sample(held, fromMs);
+    ages.sample(held, toMs);
+    ages.sample([], toMs);
+  };
+  run(0, 0, 30);
+  run(1, 2_000, 2_020);
+  const longest = [3_000, 3_100, 4_100].map((nowMs) => ages.sample([], nowMs).longestJobMs);
+  expect(longest).toEqual([30, 20, 0]);
 });
 
 test.each([false, true])(

@@ -47,6 +47,7 @@ export class MemoryLog implements PartitionLog {
     stop: (): Promise<void> => Promise.resolve(),
   };
   readonly jobHold = (): number => 0;
+  readonly expiredSegments = () => [];
   readonly keepFrom = (): void => undefined;
   readonly keptStartOffset = 0;
   readonly segments = [];

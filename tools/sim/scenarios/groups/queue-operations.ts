@@ -118,6 +118,42 @@ const keptAfterDelay = scenario(
   },
 );
 
+const heldOnFullDisk = scenario(
+  "queue-stops-its-topic-before-a-full-disk",
+  "the default retention removes no job, even on a full disk; the topic takes no writes while a follower's disk is nearly full",
+  shape({}),
+  async (script) => {
+    const queue = await ScriptedQueue.start(script);
+    await queue.member().expectFetch("the queue is empty", []);
+    await addJobs(queue, "ab");
+    const write = async (): Promise<string> => {
+      await script.wait(1_000);
+      return await script.answer(script.send("c"));
+    };
+    const free = script.broker(B).node.disk.fill(400 * 1024 ** 2);
+    script.expectEqual(
+      "a hold that keeps nothing expired refuses nothing",
+      await write(),
+      "acknowledged",
+    );
+    script.setClocks(30 * 86_400_000);
+    await script.until("writes stop", () => script.said(/takes no writes/).length > 0);
+    script.expectEqual("the leader refuses the batch", await write(), "DISK_FULL");
+    await untilReasons(script, "no-workers topic-growing");
+    const freeRest = script.broker(B).node.disk.fill(100 * 1024 ** 2);
+    await script.wait(12_000);
+    for (const id of [A, B, C]) script.expect("a replica has the jobs", !!script.log(id)?.at(0));
+    freeRest();
+    await script.untilIsr(A, B, C);
+    const member = queue.member();
+    await member.expectFetch("the jobs are delivered", [0, 1, 2]);
+    await member.acknowledge("accept", 0, 1, 2);
+    script.expectEqual("writes resume once they are finished", await write(), "acknowledged");
+    await script.until("the finished jobs expire", () => script.log(B)?.at(0) === undefined);
+    free();
+  },
+);
+
 const keptInTier = scenario(
   "queue-keeps-tiered-jobs",
   "unfinished jobs stay in the object store past retention.ms, and leave it when they are finished",
@@ -279,6 +315,7 @@ const stuck = scenario(
 export const QUEUE_OPERATION_SCENARIOS = [
   kept,
   keptAfterDelay,
+  heldOnFullDisk,
   keptInTier,
   deleted,
   compacted,

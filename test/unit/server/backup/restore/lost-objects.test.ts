@@ -3,6 +3,7 @@ import { crc32c } from "../../../../../src/adapters/codecs/codec-packages.ts";
 import { text, utf8 } from "../../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../../src/core/base/prng.ts";
 import { stateRecord } from "../../../../../src/core/group/share/records.ts";
+import { EMPTY_IMAGE } from "../../../../../src/core/metadata/image.ts";
 import {
   type Batch,
   isControl,
@@ -386,6 +387,7 @@ test.each([
   ["jobs beyond the hold", { holdMs: 10 }, [7]],
   ["jobs beyond the target's longest hold", { longestMs: 10 }, [7]],
   ["jobs beyond retention.bytes", { bytes: 0 }, [7]],
+  ["no unfinished job under a retention that nobody set", { holdMs: -1, nowMs: 1e12 }, [2]],
   ["jobs in a target without holds", { level: 10 }, [7]],
 ])("the plan lists as expiring %s", async (_, given: Record<string, number>, lastOffsets) => {
   const { bytes = -1, holdMs = 9_000, level = 11, longestMs = 9_000, startOffset = 3 } = given;
@@ -401,12 +403,11 @@ test.each([
     backups: [backup],
   };
   const topics = [jobs, { ...jobs, name: "__consumer_offsets", sourceId: "offsets" }];
-  const ports = { clock: { wallMs: () => 5_000 } };
+  const ports = { clock: { wallMs: () => given.nowMs ?? 5_000 } };
   const context = { ports, bucket, target: { metadataVersion: async () => level } } as never;
-  const configs = new Map([["group:g", new Map([["share.retention.hold.ms", `${holdMs}`]])]]);
-  const brokers = [
-    { properties: new Map([["group.share.max.retention.hold.ms", `${longestMs}`]]) },
-  ];
+  const setting = (key: string, value: number) => new Map(holdMs < 0 ? [] : [[key, `${value}`]]);
+  const configs = new Map([["group:g", setting("share.retention.hold.ms", holdMs)]]);
+  const brokers = [{ properties: setting("group.share.max.retention.hold.ms", longestMs) }];
   const effective = new Map([
     ["jobs", configIn([], { "retention.ms": "100", "retention.bytes": `${bytes}` })],
   ]);
@@ -414,7 +415,7 @@ test.each([
     context,
     { effective, topics: [jobs] } as never,
     new Map(),
-    () => queueHolds(context, { configs } as never, { brokers, topics } as never),
+    () => queueHolds(context, { ...EMPTY_IMAGE, configs }, { brokers, topics } as never),
   );
   expect(expiring.map((finding) => finding.lastOffset)).toEqual(lastOffsets);
 });

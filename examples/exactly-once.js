@@ -25,7 +25,6 @@ async function pipeline(hangAfter) {
     bootstrapServers,
     groupId: `${run}.bookkeeping`,
     groupInstanceId: "bookkeeper-1",
-    autoOffsetReset: "earliest",
   });
   process.once("disconnect", () => void consumer.close());
 

@@ -22,7 +22,6 @@ async function startMember(groupProtocol) {
     bootstrapServers,
     groupId: name,
     groupProtocol,
-    autoOffsetReset: "earliest",
   });
   await consumer.subscribe({ topics: [name] });
   const running = consumer.run({

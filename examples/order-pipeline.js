@@ -29,7 +29,6 @@ const producer = new Producer({ bootstrapServers });
 const consumer = new Consumer({
   bootstrapServers,
   groupId: "invoicing",
-  autoOffsetReset: "earliest",
   valueDeserializer: totalCents,
 });
 

@@ -9,7 +9,6 @@ const queue = new QueueConsumer({
   groupId: "reports",
   topics: JOB_TOPICS,
   byPriority: true,
-  autoOffsetReset: "earliest",
   deadLetterTopic: "reports.dead",
   keyDeserializer: String,
   valueDeserializer: (bytes) => JSON.parse(String(bytes)),
@@ -32,7 +31,6 @@ async function render(id, pages, signal) {
 
 await queue.run({
   concurrency: 2,
-  retry: { attempts: 15, backoffMs: 1_000, maxBackoffMs: 900_000 },
   eachMessage: async ({ isLastDelivery, key: id, signal, value: { pages } }) => {
     // A job arrives again if its worker died just after finishing it.
     if ((await jobs.status(id))?.state === "done") return;

@@ -1,5 +1,5 @@
 // Sends the mails in "emails". Start as many workers as you like: each mail goes to one of them.
-// A mail is tried for over an hour. One that is refused for good, or fails each time, goes to "emails.dead".
+// A mail is tried for about an hour. One that is refused for good, or fails each time, goes to "emails.dead".
 // SIGINT or SIGTERM starts a graceful shutdown.
 import { QueueConsumer } from "ottla";
 import { sendMail } from "./fake-sender.js";
@@ -8,8 +8,6 @@ const queue = new QueueConsumer({
   bootstrapServers: process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192",
   groupId: "mail",
   topics: ["emails"],
-  // Without this, a new group skips the mails that were queued before its first worker started.
-  autoOffsetReset: "earliest",
   deadLetterTopic: "emails.dead",
   // A record that is not JSON is rejected before it reaches the handler.
   valueDeserializer: (bytes) => JSON.parse(String(bytes)),
@@ -22,9 +20,6 @@ try {
   await queue.run({
     concurrency: 2,
     retry: {
-      attempts: 15,
-      backoffMs: 1_000,
-      maxBackoffMs: 900_000,
       // Mail servers mark a lasting failure with a code from 500 on.
       retryIf: (error) => !/^5\d\d /.test(/** @type {Error} */ (error).message),
     },

@@ -17,7 +17,6 @@ const registry = new SchemaRegistry({
 const consumer = new Consumer({
   bootstrapServers: process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192",
   groupId: "accounting",
-  autoOffsetReset: "earliest",
   valueDeserializer: avroDeserializer<Payment>(registry, { readerSchema }),
 });
 process.once("SIGINT", () => void consumer.close());

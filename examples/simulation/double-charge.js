@@ -21,11 +21,7 @@ export async function test(sim, fixed) {
   sim.process(
     "billing",
     async ({ clientOptions }) => {
-      const consumer = new Consumer({
-        ...clientOptions,
-        groupId: "billing",
-        autoOffsetReset: "earliest",
-      });
+      const consumer = new Consumer({ ...clientOptions, groupId: "billing" });
       await consumer.subscribe({ topics: ["orders"] });
       await consumer.run({
         eachMessage: ({ key }) => {

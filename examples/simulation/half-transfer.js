@@ -22,12 +22,7 @@ export async function test(sim, fixed) {
         ...clientOptions,
         transactionalId: fixed ? name : undefined,
       });
-      const consumer = new Consumer({
-        ...clientOptions,
-        groupId: "books",
-        groupInstanceId: name,
-        autoOffsetReset: "earliest",
-      });
+      const consumer = new Consumer({ ...clientOptions, groupId: "books", groupInstanceId: name });
       await consumer.subscribe({ topics: ["orders"] });
       if (fixed) await consumer.transform({ producer, eachMessage: book });
       else for await (const order of consumer) await book(order, producer);

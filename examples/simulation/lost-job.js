@@ -20,7 +20,6 @@ export async function test(sim, fixed) {
         ...clientOptions,
         groupId: "receipts",
         topics: ["orders"],
-        autoOffsetReset: "earliest",
       });
       await queue.run({
         eachMessage: async ({ key }) => {

@@ -27,7 +27,6 @@ export async function test(sim, fixed) {
       ...context.clientOptions,
       groupId: "cashiers",
       groupInstanceId: context.name,
-      autoOffsetReset: "earliest",
     });
     await consumer.subscribe({ topics: ["orders"] });
     for await (const { key } of consumer) {

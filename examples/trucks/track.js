@@ -8,7 +8,6 @@ import { Consumer, deserializers } from "ottla";
 const consumer = new Consumer({
   bootstrapServers: process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192",
   groupId: "tracking",
-  autoOffsetReset: "earliest",
   keyDeserializer: deserializers.string,
   valueDeserializer: (bytes) => /** @type {Position} */ (deserializers.json(bytes)),
 });

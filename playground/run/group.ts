@@ -8,7 +8,6 @@ import type { ClientContext } from "./client-context.ts";
 const MEMBERS_MAX = 4;
 const SETTINGS = {
   groupId: "billing",
-  autoOffsetReset: "earliest",
   // The default of 45 s is too long to watch.
   sessionTimeoutMs: 6_000,
 } as const;

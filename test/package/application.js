@@ -17,7 +17,7 @@ async function streams() {
   const topology = new Topology();
   topology.stream(topic(words, types)).count("seen").toStream().to(topic(counts, types));
   const app = new Streams(topology, { bootstrapServers, applicationId: id, stateDir: id });
-  const consumer = new Consumer({ bootstrapServers, groupId: counts, autoOffsetReset: "earliest" });
+  const consumer = new Consumer({ bootstrapServers, groupId: counts });
   await consumer.subscribe({ topics: [counts] });
   const first = async () => {
     for await (const { key, value } of consumer) return `${key}=${value}`;

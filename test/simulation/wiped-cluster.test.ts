@@ -27,7 +27,12 @@ test.each(["classic", "consumer"] as const)(
   async (groupProtocol) => {
     await simulate(cluster, async (sim) => {
       await send(sim, "skipped");
-      const consumer = new Consumer({ ...sim.clientOptions, groupId: "g", groupProtocol });
+      const consumer = new Consumer({
+        ...sim.clientOptions,
+        groupId: "g",
+        groupProtocol,
+        autoOffsetReset: "latest",
+      });
       const values: string[] = [];
       await consumer.subscribe({ topics: [topic] });
       void consumer.run({
@@ -138,7 +143,12 @@ test("a spare member reads a topic from its beginning that it never saw before t
 test("a later subscription in the new cluster starts at the end again", async () => {
   await simulate(cluster, async (sim) => {
     const values: string[] = [];
-    const consumer = await memberOf(sim, {}, { topics: [topic] }, values);
+    const consumer = await memberOf(
+      sim,
+      { autoOffsetReset: "latest" },
+      { topics: [topic] },
+      values,
+    );
     await wipe(sim);
     await sim.until(() => values.length === 1);
     await using admin = new Admin(sim.clientOptions);

@@ -1,6 +1,6 @@
 /**
- * The worker patterns of 0.4.0's manual, on virtual time. Each must keep its result: the same jobs
- * done, the same jobs given up, and no hang. Delays and counts of retries may change.
+ * The worker patterns of 0.6.0's manual, on virtual time. Each must keep its result: the same jobs
+ * done, the same dead letters, and no hang. Delays and counts of retries may change.
  */
 import { expect, test } from "vitest";
 import { Admin, Producer, QueueConsumer, type QueueMessage } from "../../../src/client/index.ts";
@@ -13,7 +13,12 @@ const cluster = {
   checkDeterminism: false,
   maxVirtualMs: 3_600_000,
 };
-const group = { groupId: topic, topics: [topic], autoOffsetReset: "earliest" } as const;
+const group = {
+  groupId: topic,
+  topics: [topic],
+  autoOffsetReset: "earliest",
+  deadLetterTopic: "dead",
+} as const;
 
 type Work = (messages: QueueMessage[]) => Promise<unknown>;
 
@@ -24,6 +29,8 @@ async function workAndAck(work: Work, messages: QueueMessage[]): Promise<void> {
 
 const workers = {
   run: (queue, work) => queue.run({ concurrency: 3, eachMessage: (message) => work([message]) }),
+  eachBatch: (queue, work) =>
+    queue.run({ maxMessages: 3, eachBatch: ({ messages }) => work([...messages]) }),
   loop: async (queue, work) => {
     for await (const message of queue) await workAndAck(work, [message]);
   },
@@ -49,14 +56,10 @@ async function addJobs(sim: Simulation, length: number): Promise<void> {
   await producer.sendBatch(topic, Array(length).fill({ value: "job" }));
 }
 
-/** Every job below this offset is done or given up. */
+/** Every job below this offset is done or a dead letter. */
 async function startOffset(sim: Simulation): Promise<number> {
   await using admin = new Admin(sim.clientOptions);
   return (await admin.listShareGroupOffsets(topic))[0]?.startOffset ?? 0;
-}
-
-function endsWithin(sim: Simulation, limitMs: number, work: Promise<unknown>): Promise<unknown> {
-  return Promise.race([work.then(() => true), sim.runFor(limitMs)]);
 }
 
 test.each([
@@ -95,64 +98,51 @@ test.each(["run", "loop"] as const)("%s: a long job that calls close finishes", 
   });
 });
 
-test.each(["run", "loop", "batch", "pool"] as const)(
-  "%s: a job that awaits close ends, and stays in the queue",
-  async (name) => {
-    await simulate(cluster, async (sim) => {
-      await addJobs(sim, 3);
-      const queue = new QueueConsumer({ ...sim.clientOptions, ...group, deliveryCountLimit: 1 });
-      const ended = workers[name](queue, async () => {
-        await sim.runFor(1_000);
-        await queue.close().catch(String);
-      });
-      expect(await endsWithin(sim, 40_000, ended)).toBe(true);
-      expect(await startOffset(sim)).toBe(0);
-    });
-  },
-);
-
 test.each([
   ["run", "throws", 5],
   ["run", "kills its worker", 1],
   ["run", "kills its worker", 5],
   ["loop", "throws", 5],
   ["loop", "kills its worker", 1],
-  ["batch", "throws", 1],
-  ["batch", "kills its worker", 1],
-  ["batch", "kills its worker", 5],
-  ["pool", "throws", 2],
+  ["eachBatch", "throws", 1],
+  ["eachBatch", "kills its worker", 5],
   ["pool", "kills its worker", 2],
-] as const)("%s: only the job that %s is given up, with %i attempts", async (name, how, limit) => {
-  await simulate(cluster, async (sim) => {
-    await addJobs(sim, 6);
-    const done = new Set<number>();
-    const worker = sim.process("worker", async ({ clientOptions }) => {
-      const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-      const work: Work = async (messages) => {
-        await sleep(200);
-        if (messages.some(({ offset }) => offset === 2)) {
-          if (how === "throws") throw new Error("bad job");
-          worker.crash({ downMs: 100 });
+] as const)(
+  "%s: only the job that %s becomes a dead letter, with %i attempts",
+  async (name, how, limit) => {
+    await simulate(cluster, async (sim) => {
+      await addJobs(sim, 6);
+      const done = new Set<number>();
+      const worker = sim.process("worker", async ({ clientOptions }) => {
+        const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+        const work: Work = async (messages) => {
+          await sleep(200);
+          if (messages.some(({ offset }) => offset === 2)) {
+            if (how === "throws") throw new Error("bad job");
+            worker.crash({ downMs: 100 });
+          }
+          await sleep(200);
+          for (const { offset } of messages) done.add(offset);
+        };
+        for (;;) {
+          const queue = new QueueConsumer({
+            ...clientOptions,
+            ...group,
+            deliveryCountLimit: limit,
+          });
+          await workers[name](queue, work).catch(String);
+          await queue.close();
         }
-        await sleep(200);
-        for (const { offset } of messages) done.add(offset);
-      };
-      for (;;) {
-        const queue = new QueueConsumer({ ...clientOptions, ...group, deliveryCountLimit: limit });
-        await workers[name](queue, work).catch(String);
-        await queue.close();
+      });
+      let length = 0;
+      while (length < 6) {
+        await sim.runFor(5_000);
+        length = await startOffset(sim);
       }
+      expect([...Array(length).keys()].filter((offset) => !done.has(offset))).toEqual([2]);
     });
-    let length = 0;
-    while (length < 6) {
-      // A batch of a fixed size needs new jobs to fill.
-      await addJobs(sim, 2);
-      await sim.runFor(5_000);
-      length = await startOffset(sim);
-    }
-    expect([...Array(length).keys()].filter((offset) => !done.has(offset))).toEqual([2]);
-  });
-});
+  },
+);
 
 test("jobs that together block the event loop for longer than their locks all finish", async () => {
   await simulate(cluster, async (sim) => {

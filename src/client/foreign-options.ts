@@ -207,9 +207,16 @@ const FOREIGN: readonly ForeignOption[] = [
     isUnsafe: isOff,
   },
   {
-    names: ["fromBeginning", "mode", "auto.offset.reset", "fallbackMode"],
+    names: [
+      "fromBeginning",
+      "mode",
+      "auto.offset.reset",
+      "share.auto.offset.reset",
+      "fallbackMode",
+    ],
     scope: "consumer",
-    advice: 'set autoOffsetReset in new Consumer(): "earliest" (the default), "latest" or "none"',
+    advice:
+      'set autoOffsetReset in the constructor: "earliest" (the default), "latest" or a Consumer\'s "none"',
     isUnsafe: startsElsewhere({
       true: "earliest",
       earliest: "earliest",
@@ -245,7 +252,7 @@ const FOREIGN: readonly ForeignOption[] = [
       isOn(value) && [deadLetter, deadLetterTopic].every((set) => !set || set === value),
   },
   {
-    // A queue drops a job after its last attempt.
+    // Ignoring these would run a job more or less often than asked.
     names: [
       "attempts",
       "maxAttempts",
@@ -266,20 +273,6 @@ const FOREIGN: readonly ForeignOption[] = [
     scope: "queue",
     advice: "set retry: { attempts, backoffMs } in QueueConsumer.run()",
     isUnsafe: (_, { groupId }) => groupId === undefined,
-  },
-  {
-    names: [
-      "fromBeginning",
-      "auto.offset.reset",
-      "share.auto.offset.reset",
-      "mode",
-      "fallbackMode",
-    ],
-    scope: "queue",
-    advice: 'set autoOffsetReset: "earliest" in new QueueConsumer()',
-    isUnsafe: (value, { autoOffsetReset }) =>
-      autoOffsetReset !== "earliest" &&
-      /^(?:true|earliest|beginning|smallest|by_duration:.*)$/.test(String(value)),
   },
   {
     names: ["autoAck", "autoCommit", "enable.auto.commit", "share.acknowledgement.mode"],

@@ -21,8 +21,8 @@ describe("an option that is unsafe to ignore", () => {
     { deadLetterTopic: "dead" },
     { attempts: 50 },
     { deliveryCountLimit: 10 },
-    { fromBeginning: true },
-    { autoOffsetReset: "earliest" },
+    { fromBeginning: false },
+    { autoOffsetReset: "latest" },
     { autoAck: false },
     { backoffMs: 3_600_000, retry: { attempts: 3 } },
   ])("%j would cost a queue its jobs", async (options) => {

@@ -35,6 +35,7 @@ export interface WantedPartition {
 }
 
 interface KnownPartition {
+  readonly logStartOffset?: Offset | undefined;
   readonly highWatermark: Offset;
   readonly lockedCount?: number | undefined;
   /** By committed offset. */
@@ -68,6 +69,11 @@ export class LogEnds {
   /** High watermark; undefined until the leader has answered once. */
   highWatermark(topicId: TopicId, partition: PartitionIndex): Offset | undefined {
     return this.#known.get(partitionKey(topicId, partition))?.highWatermark;
+  }
+
+  /** 0 until the leader has answered once. */
+  logStartOffset(topicId: TopicId, partition: PartitionIndex): Offset {
+    return this.#known.get(partitionKey(topicId, partition))?.logStartOffset ?? 0;
   }
 
   /** The records that the share group's members held at the last refresh. */
@@ -105,7 +111,11 @@ export class LogEnds {
         if (!record?.isFinal) unknown.push(offset);
       }
       if (known !== undefined) {
-        this.#known.set(key, { highWatermark: known.highWatermark, waiting });
+        this.#known.set(key, {
+          logStartOffset: known.logStartOffset,
+          highWatermark: known.highWatermark,
+          waiting,
+        });
       }
       const leader = topics.get(topicId)?.partitions[partition]?.leader ?? NONE;
       if (leader === NONE) continue;
@@ -168,7 +178,12 @@ export class LogEnds {
         const isFinal = timestamp !== NONE && offset + skippedCount < stableOffset;
         waiting.set(offset, { timestamp, skippedCount, isFinal });
       });
-      this.#known.set(key, { highWatermark, waiting, lockedCount: given.lockedCount });
+      this.#known.set(key, {
+        logStartOffset: given.logStartOffset,
+        highWatermark,
+        waiting,
+        lockedCount: given.lockedCount,
+      });
     }
   }
 }

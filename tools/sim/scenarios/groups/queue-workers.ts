@@ -95,4 +95,32 @@ const restarts = scenario(
   },
 );
 
-export const QUEUE_WORKER_SCENARIOS = [noneIdle, attempts, restarts];
+const deploys = scenario(
+  "workers-interrupt-a-job",
+  "a job that close interrupts goes back free once, and then spends attempts with a backoff, but not its last",
+  WORKERS_SHAPE,
+  async (script) => {
+    const workers = await ScriptedWorkers.start(script);
+    const options = { attempts: 2, closeMs: 0 };
+    let worker = await workers.worker(options);
+    await workers.add({ partition: 0, durationMs: 20_000 });
+    const runs = workers.runs[0] ?? [];
+    let endedMs = 0;
+    for (const count of [1, 2, 3]) {
+      await script.until("the job runs", () => runs.length === count);
+      const next = await workers.worker(options);
+      endedMs = script.world.nowMs;
+      worker.end();
+      worker = next;
+    }
+    await script.until("the job runs once more", () => runs.length === 4);
+    script.expect("the job waits for the backoff", runs[3]!.startMs - endedMs >= 1_000);
+    script.expectEqual(
+      "the deliveries",
+      runs.map(({ deliveryCount }) => deliveryCount),
+      [1, 1, 2, 2],
+    );
+  },
+);
+
+export const QUEUE_WORKER_SCENARIOS = [noneIdle, attempts, restarts, deploys];

@@ -36,6 +36,14 @@ export interface Run {
   outcome: string | undefined;
 }
 
+interface WorkerOptions {
+  readonly attempts?: number;
+  /** The timeout of `close`. */
+  readonly closeMs?: number;
+  readonly concurrency?: number;
+  readonly prefetch?: number;
+}
+
 export class ScriptedWorkers {
   /** The runs of each job, in the order in which the jobs were added. */
   readonly runs: Run[][] = [];
@@ -61,22 +69,27 @@ export class ScriptedWorkers {
     return this.runs.flat().filter(({ outcome }) => outcome === undefined).length;
   }
 
-  /** Waits until it has joined. `end` on its machine closes it with default options. */
-  async worker({ concurrency = 1, prefetch = 0 } = {}): Promise<ClientMachine> {
+  /** Waits until it has joined. `end` on its machine closes it. */
+  async worker({
+    attempts,
+    closeMs,
+    concurrency = 1,
+    prefetch = 0,
+  }: WorkerOptions = {}): Promise<ClientMachine> {
     let queue: QueueConsumer | undefined;
     const machine = this.#machine(async (instance) => {
       queue = new QueueConsumer({
         ...this.#connection(instance),
         groupId: NAME,
         topics: [NAME],
-        autoOffsetReset: "earliest",
+        deliveryCountLimit: attempts,
         lockDurationMs: LOCK_MS,
         requestTimeoutMs: LOCK_MS / 2,
         prefetch,
       });
       const run = queue.run({ concurrency, eachMessage: (each) => this.#handle(instance, each) });
       while (!instance.ending) await instance.sleep(100);
-      await Promise.all([queue.close(), run]);
+      await Promise.all([queue.close({ timeoutMs: closeMs }), run]);
     });
     let hasJoined = false;
     queue?.on("rebalance", () => {

@@ -1,9 +1,11 @@
 /** Writes what a cluster has as a resource file. Applying that file changes nothing. */
+
 import { Document, visit } from "yaml";
 import { inContextOf } from "../client/schema/contexts.ts";
 import { unlessMissing } from "../client/schema/errors.ts";
 import type { SchemaVersion } from "../client/schema/types.ts";
 import { compareText } from "../core/base/text.ts";
+import { isDefaultLetterTopic } from "../core/model/dead-letters.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { isInternalTopic, MONITOR_TOPIC } from "../core/model/internal-topics.ts";
 import { aclKey, type MarkedAcl, WILDCARD } from "../core/security/acl/binding.ts";
@@ -67,7 +69,10 @@ const EXPORTS: Readonly<Record<List, (context: Context) => Promise<object[]>>> =
   async topics(context) {
     const all = await context.target.topics();
     const isOwn = (name: string): boolean =>
-      isInternalTopic(name, Infinity) || name === "_schemas" || name === MONITOR_TOPIC;
+      isInternalTopic(name, Infinity) ||
+      isDefaultLetterTopic(name) ||
+      name === "_schemas" ||
+      name === MONITOR_TOPIC;
     const names = [...all.keys()].filter((name) => context.matches(name) && !isOwn(name));
     return (await settingsOf(context, "topic", names)).flatMap(([name, { isDormant, own }]) => {
       const topic = all.get(name)!;

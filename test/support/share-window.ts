@@ -15,7 +15,6 @@ export const WINDOW_SETTINGS: WindowSettings = {
   maxRecordLocks: 100,
   retryBackoffMs: 0,
   maxRetryBackoffMs: 60_000,
-  deadLetterTopic: "dead",
 };
 
 export function denseLog(batchesCount: number, size: number): LogBatch[] {

@@ -70,6 +70,7 @@ function callOf(call: In.ShareCall): ShareCall {
       partition,
       batch,
       ...(call.isLetters ? { isLetters: true } : {}),
+      ...(call.source ? { source: call.source } : {}),
       ...(topicId ? { topicId } : {}),
     };
   }

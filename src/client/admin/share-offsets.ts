@@ -29,6 +29,8 @@ export interface ShareGroupDiagnosis {
   readonly problems: readonly QueueProblem[] | null;
   /** The members that still send heartbeats. Null below `metadata.version` 11. */
   readonly workers: number | null;
+  /** Null if the broker does not say, or the caller may not describe the topic. */
+  readonly deadLetterTopic: string | null;
 }
 
 export interface ShareGroupOffsetChange extends TopicPartition {
@@ -70,6 +72,7 @@ export async function diagnoseShareGroup(
     })),
     problems: answer.diagnosed ? problems : null,
     workers: answer.diagnosed ? answer.workers : null,
+    deadLetterTopic: answer.deadLetterTopic || null,
   };
 }
 

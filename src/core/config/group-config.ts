@@ -1,4 +1,5 @@
 /** A group's effective configuration: its override, else the broker's value, else the default. */
+import { defaultLetterTopic } from "../model/dead-letters.ts";
 import { OttlaError } from "../model/errors.ts";
 import { BROKER_CONFIG_KEYS, knownConfig, splitList } from "./definitions.ts";
 import { quoteValue } from "./secrets.ts";
@@ -7,7 +8,7 @@ import { type ConfigSources, configBoolean, configNumber, resolveConfig } from "
 export const DEAD_LETTER_TOPIC = "errors.deadletterqueue.topic.name";
 export const RETENTION_HOLD = "share.retention.hold.ms";
 const DEFAULT_HOLD_MS = 7 * 86_400_000;
-const AUTO_OFFSET_RESET = "share.auto.offset.reset";
+export const AUTO_OFFSET_RESET = "share.auto.offset.reset";
 
 export interface MembershipConfig {
   readonly sessionTimeoutMs: number;
@@ -35,7 +36,7 @@ export interface ShareGroupConfig extends MembershipConfig {
   /** A number is the duration of `by_duration` in ms. */
   readonly autoOffsetReset: "earliest" | "latest" | number;
   readonly isolationLevel: "read_uncommitted" | "read_committed";
-  /** "" for none. */
+  /** The topic that the group names, or else its default topic. */
   readonly deadLetterTopic: string;
   /** Whether the broker creates the dead-letter topic if it is missing. */
   readonly createsDeadLetterTopic: boolean;
@@ -52,6 +53,7 @@ export interface GroupConfig {
   readonly share: ShareGroupConfig;
 }
 
+/** `deadLetterTopic` is empty if the group names none. `withLetterTopic` fills it in. */
 export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
   const text = (key: string): string => resolveConfig("group", key, sources).value?.trim() ?? "";
   const brokerText = (key: string): string =>
@@ -104,6 +106,11 @@ export function retentionHoldOf(sources: ConfigSources): number {
 export function isHoldUnlimited(sources: ConfigSources): boolean {
   const { source } = resolveConfig("broker", boundKey("max", RETENTION_HOLD), sources);
   return source === "DEFAULT_CONFIG" && sources.group?.has(RETENTION_HOLD) !== true;
+}
+
+export function withLetterTopic(config: GroupConfig, groupId: string): GroupConfig {
+  if (config.share.deadLetterTopic !== "") return config;
+  return { ...config, share: { ...config.share, deadLetterTopic: defaultLetterTopic(groupId) } };
 }
 
 function membershipOf(type: "consumer" | "share", sources: ConfigSources): MembershipConfig {

@@ -3,6 +3,7 @@
  * value, cluster-wide dynamic value, broker properties, default. A topic key falls back to its broker
  * synonyms, finest unit first, and so does a group key.
  */
+
 import { assert } from "../base/assert.ts";
 import {
   actingValue,
@@ -14,6 +15,7 @@ import {
   splitList,
 } from "./definitions.ts";
 import { consequenceOf } from "./keys/consequences.ts";
+import { isLetterKey } from "./letter-keys.ts";
 import type { TopicConfig } from "./topic-config.ts";
 
 /** Marks a topic whose `remote.storage.enable=true` was stored while it had no effect. */
@@ -223,7 +225,9 @@ export function describeConfigs(
   sources: ConfigSources,
 ): readonly DescribedConfig[] {
   // A tool that reconciles a topic's settings would remove a key that it did not set.
-  const shown = [...configKeys(scope).values()].filter(({ name }) => name !== DORMANT_TIERING);
+  const shown = [...configKeys(scope).values()].filter(
+    ({ name }) => name !== DORMANT_TIERING && (!isLetterKey(name) || sources.topic?.has(name)),
+  );
   return shown.map((definition) => {
     const found = configuredValue(scope, definition.name, sources);
     const fallbacks = definition.type === "password" ? [] : fallbacksOf(scope, definition, sources);

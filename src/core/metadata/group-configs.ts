@@ -1,5 +1,5 @@
 /** Resolves the effective configuration of groups from a metadata image. */
-import { effectiveGroupConfig, type GroupConfig } from "../config/group-config.ts";
+import { effectiveGroupConfig, type GroupConfig, withLetterTopic } from "../config/group-config.ts";
 import type { ConfigSources } from "../config/values.ts";
 import type { BrokerId } from "../model/ids.ts";
 import type { MetadataImage } from "./image.ts";
@@ -32,17 +32,20 @@ export function configuredGroups({ configs }: MetadataImage): string[] {
     .map((id) => id.slice(prefix.length));
 }
 
+interface Cached {
+  /** All groups without overrides share one entry. */
+  readonly byOverrides: Map<ConfigSources["group"], GroupConfig>;
+  readonly byGroup: Map<string, GroupConfig>;
+}
+
+/** Clients choose the ids, so beyond this many groups the cache starts again. */
+const CACHED_GROUPS = 10_000;
+
 /** A cache that is cheap enough to ask on every request. */
 export class GroupConfigs {
   readonly #broker: ConfiguredBroker;
-  /**
-   * Weak, so that a cache that is rarely asked keeps no old image's settings alive. The inner key is a
-   * group's overrides, so that all groups without any share one entry.
-   */
-  readonly #effective = new WeakMap<
-    MetadataImage["configs"],
-    Map<ConfigSources["group"], GroupConfig>
-  >();
+  /** Weak, so that a cache that is rarely asked keeps no old image's settings alive. */
+  readonly #effective = new WeakMap<MetadataImage["configs"], Cached>();
 
   constructor(broker: ConfiguredBroker) {
     this.#broker = broker;
@@ -50,17 +53,20 @@ export class GroupConfigs {
 
   /** Returns the same object until a configuration changes. */
   of(image: MetadataImage, groupId: string): GroupConfig {
-    let effective = this.#effective.get(image.configs);
-    if (effective === undefined) {
-      effective = new Map();
-      this.#effective.set(image.configs, effective);
+    let cached = this.#effective.get(image.configs);
+    if (cached === undefined) {
+      cached = { byOverrides: new Map(), byGroup: new Map() };
+      this.#effective.set(image.configs, cached);
     }
-    const overrides = image.configs.get(configResource("group", groupId));
-    let config = effective.get(overrides);
-    if (config === undefined) {
-      config = effectiveGroupConfig(groupSources(image, groupId, this.#broker));
-      effective.set(overrides, config);
-    }
+    const { byGroup, byOverrides } = cached;
+    const known = byGroup.get(groupId);
+    if (known !== undefined) return known;
+    const sources = groupSources(image, groupId, this.#broker);
+    const shared = byOverrides.get(sources.group) ?? effectiveGroupConfig(sources);
+    byOverrides.set(sources.group, shared);
+    const config = withLetterTopic(shared, groupId);
+    if (byGroup.size >= CACHED_GROUPS) byGroup.clear();
+    byGroup.set(groupId, config);
     return config;
   }
 }

@@ -1,6 +1,8 @@
 /** Which limits cover a topic, and how the topics of an image compare with them. */
+
 import { compareText } from "../base/text.ts";
 import { configNumber, resolveConfig } from "../config/values.ts";
+import { isDefaultLetterTopic } from "../model/dead-letters.ts";
 import { isInternalTopic } from "../model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../model/schemas-topic.ts";
 import {
@@ -20,7 +22,9 @@ const LISTED_VIOLATIONS_COUNT = 2_000;
 
 /** The brokers need these topics, so no limit or quota may keep them from being created. */
 export function isBrokersTopic({ metadataVersion }: MetadataImage, name: string): boolean {
-  return name === SCHEMAS_TOPIC || isInternalTopic(name, metadataVersion);
+  return (
+    name === SCHEMAS_TOPIC || isDefaultLetterTopic(name) || isInternalTopic(name, metadataVersion)
+  );
 }
 
 export function limitsOf(image: MetadataImage, name: string): TopicLimit[] {

@@ -84,8 +84,8 @@ import {
   decideDescribeTopicLimits,
 } from "./decide/security/topic-limits.ts";
 import { CREATE_PARTITIONS, decideCreatePartitions } from "./decide/topics/create-partitions.ts";
-import { CREATE_TOPICS, decideCreateTopics } from "./decide/topics/create-topics.ts";
 import { DELETE_TOPICS, decideDeleteTopics } from "./decide/topics/delete-topics.ts";
+import { decideTopicsRequest, TOPICS_REQUEST } from "./decide/topics/letter-topics.ts";
 import { decideUpgradeCluster, UPGRADE_CLUSTER } from "./decide/upgrade-cluster.ts";
 import { CHANGE_VOTERS, decideChangeVoters } from "./decide/voters/change-voters.ts";
 import { decideCheckStop } from "./decide/voters/check-stop.ts";
@@ -153,7 +153,7 @@ export const REQUESTS = {
   },
   "finish-backup": { from: "broker", shape: FINISH_BACKUP, decide: decideFinishBackup },
 
-  "create-topics": { from: "client", shape: CREATE_TOPICS, decide: decideCreateTopics },
+  "create-topics": { from: "client", shape: TOPICS_REQUEST, decide: decideTopicsRequest },
   "delete-topics": { from: "client", shape: DELETE_TOPICS, decide: decideDeleteTopics },
   "create-partitions": { from: "client", shape: CREATE_PARTITIONS, decide: decideCreatePartitions },
   "alter-configs": { from: "client", shape: ALTER_CONFIGS, decide: decideOperatorConfigs },

@@ -49,6 +49,9 @@ export const QUEUE_REASONS = {
   "jobs-isolated": warns("Find out why the workers died. More workers finish these jobs sooner."),
   "dead-letter-topic-missing": warns("Create the topic, or name another."),
   "dead-letter-topic-compacted": warns("Set its cleanup.policy to delete."),
+  "dead-letter-topic-awaits-upgrade": warns(
+    "Run ottla cluster upgrade, or name a dead-letter topic. The failed jobs wait until then.",
+  ),
   "dead-letters-unreadable": warns(START_BROKERS),
   "near-retention": warns("Add workers, or raise the topic's retention."),
   "topic-growing": warns(
@@ -56,9 +59,6 @@ export const QUEUE_REASONS = {
   ),
   "jobs-lost": warns(
     "Send the jobs again from their source. Raise the topic's retention or share.retention.hold.ms.",
-  ),
-  "jobs-given-up": warns(
-    "While the topic has them, ottla queue describe shows how to run them again. To keep such jobs, set the workers' deadLetterTopic.",
   ),
 } as const;
 

@@ -30,6 +30,8 @@ export interface QueueFacts {
   /** Topics that workers subscribe to. */
   readonly missingTopics: readonly string[];
   readonly deadLetterTopic: "usable" | "missing" | "compacted";
+  /** The letters need the default topic, which the cluster's level does not allow. */
+  readonly lettersAwaitUpgrade?: boolean;
   readonly partitions: readonly PartitionFacts[];
 }
 
@@ -116,7 +118,7 @@ function* ofQueue(facts: QueueFacts): Iterable<QueueProblem> {
     const message = `The dead-letter topic ${dead} does not exist.`;
     yield queueProblem("dead-letter-topic-missing", message, dead);
   } else if (facts.deadLetterTopic === "compacted") {
-    const message = `The dead-letter topic ${dead} is compacted: it refuses jobs without a key, and keeps one letter for each key.`;
+    const message = `The dead-letter topic ${dead} is compacted and would lose letters, so they go to the default topic.`;
     yield queueProblem("dead-letter-topic-compacted", message, dead);
   }
 }
@@ -183,7 +185,9 @@ function* ofPartition(one: PartitionFacts, facts: QueueFacts, pace: Pace): Itera
   if (jobs === undefined) return;
   if (failures.letters !== undefined) {
     const letters = count(jobs.archivingCount, "dead letter");
-    yield ["dead-letters-refused", `${letters} of ${name} cannot be written: ${failures.letters}.`];
+    const isRunning = facts.lettersAwaitUpgrade === true && !jobs.isFull;
+    const reason = isRunning ? "dead-letter-topic-awaits-upgrade" : "dead-letters-refused";
+    yield [reason, `${letters} of ${name} cannot be written: ${failures.letters}.`];
   }
   if (jobs.transactionMs >= STALL_MS) {
     const message = `A transaction has been open in ${name} for ${span(jobs.transactionMs)}, and read_committed hides the jobs after its start.`;

@@ -15,6 +15,8 @@ export interface BrokerBatch {
   readonly batch: Uint8Array;
   /** See `ProduceOne.isLetters`. */
   readonly isLetters?: boolean;
+  /** The topic of the letters' jobs. */
+  readonly source?: string;
 }
 
 export type ShareCall = ShareStateRequest | ShareStateWrite | BrokerBatch;

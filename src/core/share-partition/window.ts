@@ -36,7 +36,6 @@ export type WindowSettings = Pick<
   | "isRenewalEnabled"
   | "deliveryCountLimit"
   | "maxRecordLocks"
-  | "deadLetterTopic"
   | "retryBackoffMs"
   | "maxRetryBackoffMs"
 >;
@@ -598,7 +597,7 @@ export class ShareWindow {
 
   #giveUp(range: Range, reason: string): void {
     assert(range.state === "acquired", "only a delivered record is given up");
-    range.state = this.settings.deadLetterTopic === "" ? "archived" : "archiving";
+    range.state = "archiving";
     range.reason = shortened(reason);
     range.sinceVersion = ++this.#version;
   }

@@ -1,11 +1,7 @@
 /** Compares the settings of a topic or a group, and finds the changes that can lose records. */
 import { compareText } from "../../core/base/text.ts";
 import { configKeys, splitList } from "../../core/config/definitions.ts";
-import {
-  DEAD_LETTER_TOPIC,
-  RETENTION_HOLD,
-  retentionHoldOf,
-} from "../../core/config/group-config.ts";
+import { RETENTION_HOLD, retentionHoldOf } from "../../core/config/group-config.ts";
 import { EXCLUDED_GROUPS } from "../../core/config/hold-exclusions.ts";
 import { WORKER_SETTINGS } from "../../core/model/worker-settings.ts";
 import { changesOf, formatChanges } from "./changes.ts";
@@ -57,7 +53,6 @@ export const LOSSES: Readonly<Record<string, Loses>> = {
     splitList(after).some((entry) => !splitList(before).includes(entry)),
   "remote.storage.enable": isTurnedOff,
   "backup.enable": isTurnedOff,
-  [DEAD_LETTER_TOPIC]: (before, after) => Boolean(before) && !after,
   "errors.deadletterqueue.copy.record.enable": isTurnedOff,
 };
 

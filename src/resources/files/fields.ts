@@ -2,6 +2,7 @@
  * The kinds of field in a resource file. Every scalar arrives as the text that was written, so quotes
  * make no difference, and `meta` tells editors the types that YAML would give it.
  */
+
 import { z } from "zod";
 import {
   type ConfigDefinition,
@@ -9,6 +10,7 @@ import {
   nearestOf,
   validateConfigValue,
 } from "../../core/config/definitions.ts";
+import { isLetterKey } from "../../core/config/letter-keys.ts";
 import { DORMANT_TIERING } from "../../core/config/values.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { SHOWN_COUNT } from "../core/mistakes.ts";
@@ -146,7 +148,9 @@ export function fields<Shape extends z.ZodRawShape>(
 }
 
 export function settings(scope: Scope): z.ZodType<Settings> {
-  const known = [...configKeys(scope).values()].filter(({ name }) => name !== DORMANT_TIERING);
+  const known = [...configKeys(scope).values()].filter(
+    ({ name }) => name !== DORMANT_TIERING && !isLetterKey(name),
+  );
   const shape = Object.fromEntries(known.map((one) => [one.name, setting(scope, one).optional()]));
   return orEmpty(
     {},

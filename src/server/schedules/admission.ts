@@ -9,6 +9,7 @@ import type { TopicConfig } from "../../core/config/topic-config.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../core/metadata/image.ts";
 import { readOnlyError } from "../../core/metadata/mirrors.ts";
+import { isDefaultLetterTopic } from "../../core/model/dead-letters.ts";
 import { partitionOfDeduplication } from "../../core/model/deduplication.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { isInternalTopic, SCHEDULED_TOPIC } from "../../core/model/internal-topics.ts";
@@ -160,7 +161,11 @@ export class Admission {
     }
     const denied = this.#options.writeRefusal?.(topic);
     if (denied !== undefined) throw new OttlaError(denied.code, denied.message);
-    if (topic === SCHEMAS_TOPIC || isInternalTopic(topic, this.#options.image().metadataVersion)) {
+    if (
+      topic === SCHEMAS_TOPIC ||
+      isDefaultLetterTopic(topic) ||
+      isInternalTopic(topic, this.#options.image().metadataVersion)
+    ) {
       throw refusal(`topic ${topic} is internal, and cannot be the target of a scheduled record`);
     }
   }

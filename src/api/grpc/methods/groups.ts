@@ -164,6 +164,7 @@ async function describeShareOffsets(
   return {
     problems: result.problems,
     workers: result.workersCount,
+    deadLetterTopic: result.deadLetterTopic,
     diagnosed: result.problems !== undefined,
     partitions: result.partitions.map((one) => ({ ...one, error: errorMessage(one.error) })),
   };

@@ -1,6 +1,7 @@
 /** The stateless part of Confluent's REST Proxy v2, at the root of the listener. */
 
 import type { TopicImage } from "../../../core/metadata/image.ts";
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { isInternalTopic } from "../../../core/model/internal-topics.ts";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import { noSuchPartition } from "../../services/gateway/no-such-partition.ts";
@@ -30,7 +31,7 @@ export const ROUTES: Readonly<Record<string, (call: Call) => unknown>> = {
     const { metadataVersion, topics } = exchange.broker.image();
     return [...topics.values()]
       .map(({ name }) => name)
-      .filter((name) => !isInternalTopic(name, metadataVersion))
+      .filter((name) => !isInternalTopic(name, metadataVersion) && !isDefaultLetterTopic(name))
       .sort((left, right) => (left < right ? -1 : 1));
   },
   "GET /topics/{topic}": async (call) => {

@@ -9,7 +9,7 @@ consumer.assignor.offload.enable | boolean | true | * | group.consumer.assignor.
 consumer.heartbeat.interval.ms | int | 5000 | 1.. | group.consumer.heartbeat.interval.ms | yes | Interval between a member's heartbeats.
 consumer.session.timeout.ms | int | 45000 | 1.. | group.consumer.session.timeout.ms | yes | A member is removed after this long without a heartbeat.
 errors.deadletterqueue.copy.record.enable | boolean | true | * |  | yes | Whether a dead letter holds the record's key, value and headers, besides its origin. Kafka's default is false.
-errors.deadletterqueue.topic.name | string | ~ | * |  | yes | Topic for records that are rejected or reach the delivery limit. Without one they are skipped.
+errors.deadletterqueue.topic.name | string | ~ | * |  | yes | Topic for records that are rejected or reach the delivery limit. By default it is __dead-letters.GROUP, which the broker creates. Kafka skips such records.
 share.assignment.interval.ms | int | 1000 | 0.. | group.share.assignment.interval.ms | no | Minimum interval between assignments of the share group.
 share.assignor.offload.enable | boolean | true | * | group.share.assignor.offload.enable | no | Whether a background thread computes the assignments of a share group.
 share.auto.offset.reset | string | latest | * |  | yes | Where the share group starts in a partition that is new to it: earliest, latest, or by_duration: and an ISO 8601 duration such as PT1H.

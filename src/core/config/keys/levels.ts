@@ -2,7 +2,9 @@
  * The `metadata.version` from which a key or a value may be stored. An older broker would not apply it,
  * and would refuse it when it restores or recreates the topic.
  */
+
 import {
+  DEAD_LETTERS_METADATA_VERSION,
   HOLD_EXCLUSIONS_METADATA_VERSION,
   KAFKA_4_4_METADATA_VERSION,
   PLACEMENT_METADATA_VERSION,
@@ -11,6 +13,7 @@ import {
 } from "../../model/metadata-version.ts";
 import { actingValue, type ConfigScope } from "../definitions.ts";
 import { EXCLUDED_GROUPS } from "../hold-exclusions.ts";
+import { isLetterKey } from "../letter-keys.ts";
 
 const KAFKA_4_4_KEYS: ReadonlySet<string> = new Set([
   "consumer.assignor.offload.enable",
@@ -51,5 +54,6 @@ export function requireStorable(
 export function levelOfKey(key: string): number {
   if (key.startsWith("auto.repair.")) return PLACEMENT_METADATA_VERSION;
   if (key === EXCLUDED_GROUPS) return HOLD_EXCLUSIONS_METADATA_VERSION;
+  if (isLetterKey(key)) return DEAD_LETTERS_METADATA_VERSION;
   return KAFKA_4_4_KEYS.has(key) ? KAFKA_4_4_METADATA_VERSION : 0;
 }

@@ -4,8 +4,10 @@
  * group may change between two steps. The result is then the target of an earlier group epoch, and
  * another run follows.
  */
+
 import { compareText } from "../../base/text.ts";
 import { PROPOSAL_MAX_BYTES, recordBytes } from "../../coordinator/proposal-queue.ts";
+import { isDefaultLetterTopic } from "../../model/dead-letters.ts";
 import type { TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { Now } from "../calls.ts";
@@ -110,7 +112,7 @@ function* matchPatterns(
     for (const topic of [...environment.topics.names()]) {
       // One name can take milliseconds with the largest pattern.
       yield;
-      if (!matches(topic) || !mayDescribe(topic)) continue;
+      if (isDefaultLetterTopic(topic) || !matches(topic) || !mayDescribe(topic)) continue;
       bytes += topic.length;
       if (bytes <= LIMITS.groupSubscriptionBytes) topics.push(topic);
     }

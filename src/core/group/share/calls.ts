@@ -107,6 +107,8 @@ export interface DescribedShareOffsets {
   readonly problems?: readonly QueueProblem[];
   /** With `problems`: the members that still send heartbeats. */
   readonly workersCount?: number;
+  /** With `problems`. */
+  readonly deadLetterTopic?: string | undefined;
 }
 
 export interface AlterShareGroupOffsets {

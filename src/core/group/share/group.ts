@@ -46,6 +46,11 @@ export class ShareGroup implements Timed {
   epoch = 1;
   /** Whether the log has, or will have, the group's own record. */
   isRecorded = false;
+  /**
+   * A release whose default start was `latest` wrote the group's record, and the group may not have
+   * that value as its own setting yet. Until then it begins no partition.
+   */
+  hasOldStart = false;
   /** The members' targets must be computed again. */
   isStale = true;
   /** The last proposal about the members. Heartbeats do not wait for writes of share state. */
@@ -82,7 +87,7 @@ export class ShareGroup implements Timed {
   raiseEpoch(): ProposedRecord {
     this.epoch++;
     this.isRecorded = true;
-    return groupRecord(this.id, this.epoch);
+    return groupRecord(this.id, this.epoch, this.hasOldStart);
   }
 
   stateOf({ topicId, partition }: TopicPartition): ShareStateValue | undefined {

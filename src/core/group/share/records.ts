@@ -51,7 +51,13 @@ export interface ShareStateValue {
 
 /** A null value is a tombstone. */
 export type ShareRecord =
-  | { readonly type: "group"; readonly groupId: string; readonly value: number | null }
+  | {
+      readonly type: "group";
+      readonly groupId: string;
+      readonly value: number | null;
+      /** See `ShareGroup.hasOldStart`. */
+      readonly hasOldStart: boolean;
+    }
   | {
       readonly type: "member";
       readonly groupId: string;
@@ -77,14 +83,25 @@ const STATES: readonly StoredDeliveryState[] = [
   "archiving",
   "archived",
 ];
+/** The empty tagged field of a group without `hasOldStart`. Release 0.6.0 skips it. */
+const NEW_START_TAG = 0;
 /** Stored instead of the index of `available`. The range then ends with its delay. */
 const DELAYED = 4;
 
 const scratch = new WireWriter();
 
-export function groupRecord(groupId: string, epoch: number | null): ProposedRecord {
+export function groupRecord(
+  groupId: string,
+  epoch: number | null,
+  hasOldStart = false,
+): ProposedRecord {
   const key = beginKey(GROUP_KEY, groupId).toBytes();
-  return { key, value: encodeValue(epoch, (writer, value) => writer.int32(value)) };
+  const writeTags = (writer: WireWriter): void => {
+    writer.uvarint(hasOldStart ? 0 : 1);
+    if (!hasOldStart) writer.endTag(writer.beginTag(NEW_START_TAG));
+  };
+  const write = (writer: WireWriter, value: number): void => writer.int32(value);
+  return { key, value: encodeValue(epoch, write, VALUE_VERSION, writeTags) };
 }
 
 export function memberRecord(
@@ -129,7 +146,9 @@ export function decodeShareRecord(
     }
     const groupId = reader.string();
     if (version === GROUP_KEY) {
-      return { type: "group", groupId, value: decodeValue(value, (from) => from.int32()) };
+      const read = (from: WireReader) => ({ value: from.int32(), hasOldStart: true });
+      const group = decodeValue(value, read, VALUE_VERSION, readGroupTags);
+      return { type: "group", groupId, ...(group ?? { value: null, hasOldStart: false }) };
     }
     if (version === MEMBER_KEY) {
       const memberId = reader.string();
@@ -206,6 +225,17 @@ function decodeValue<Value>(
   if (readTags !== undefined) return readTags(reader, value);
   reader.skipTags();
   return value;
+}
+
+function readGroupTags<Group extends { hasOldStart: boolean }>(
+  reader: WireReader,
+  group: Group,
+): Group {
+  for (let left = reader.uvarint(); left > 0; left--) {
+    if (reader.uvarint() === NEW_START_TAG) group.hasOldStart = false;
+    reader.skipTo(reader.tagEnd());
+  }
+  return group;
 }
 
 function writeMember(writer: WireWriter, member: ShareMemberValue): void {

@@ -23,7 +23,7 @@ import {
 } from "./calls.ts";
 import { ShareGroup, ShareMember } from "./group.ts";
 import { ShareMembership } from "./membership.ts";
-import { decodeShareRecord, encodeRanges, type ShareRecord } from "./records.ts";
+import { decodeShareRecord, encodeRanges, groupRecord, type ShareRecord } from "./records.ts";
 import type { ShareGroupSettings } from "./settings.ts";
 import { refusedState, ShareStates, type StoredShareOffset } from "./states.ts";
 
@@ -48,6 +48,7 @@ export class ShareGroups implements GroupKind {
   readonly #groups = new Map<string, ShareGroup>();
   /** The groups that the replay has found so far. */
   readonly #replayed = new Map<string, ShareGroup>();
+  readonly #oldStartIds = new Set<string>();
   readonly #deadlines = new DeadlineQueue<ShareMember | ShareGroup>();
 
   constructor(context: KindContext, options: ShareGroupsOptions) {
@@ -76,6 +77,21 @@ export class ShareGroups implements GroupKind {
 
   ids(): Iterable<string> {
     return this.#groups.keys();
+  }
+
+  /** See `ShareGroup.hasOldStart`. */
+  get oldStartIds(): ReadonlySet<string> {
+    return this.#oldStartIds;
+  }
+
+  /** Called once the group has a start setting of its own. */
+  markStartKept(token: Token, groupId: string, now: Now): void {
+    const group = this.#groups.get(groupId);
+    if (group !== undefined && this.#oldStartIds.delete(groupId)) {
+      group.hasOldStart = false;
+      this.#propose([groupRecord(groupId, group.epoch)], now);
+    }
+    this.#answer<unknown>(token, null, (error) => error);
   }
 
   summary(groupId: string): GroupSummary {
@@ -260,6 +276,7 @@ export class ShareGroups implements GroupKind {
         if (isTaken) continue;
       }
       this.#groups.set(group.id, group);
+      if (group.hasOldStart) this.#oldStartIds.add(group.id);
       for (const member of group.members.values()) this.#membership.renew(member, now);
       this.#retain(group, now);
     }
@@ -271,6 +288,7 @@ export class ShareGroups implements GroupKind {
     if (record.type === "group") {
       group.epoch = record.value ?? 0;
       group.isRecorded = true;
+      group.hasOldStart = record.hasOldStart;
     } else if (record.type === "state") {
       group.setState(record, record.value);
       this.#sawStateEpoch(record.value?.stateEpoch ?? 0);
@@ -313,6 +331,7 @@ export class ShareGroups implements GroupKind {
   #forget(group: ShareGroup): readonly ProposedRecord[] {
     this.#deadlines.set(group, Number.POSITIVE_INFINITY);
     this.#groups.delete(group.id);
+    this.#oldStartIds.delete(group.id);
     return group.dropAll();
   }
 

@@ -71,6 +71,10 @@ export class ShareStates {
       const state = { lockingBrokerEpoch: stored.state.lockingBrokerEpoch, ...NO_SHARE_STATE };
       return { error: undefined, stateEpoch: NONE, state };
     }
+    if (group.hasOldStart && isUnstarted && !isWrite) {
+      const message = `share group ${group.id} is waiting for the controller to store its share.auto.offset.reset`;
+      return refusedState({ code: "COORDINATOR_LOAD_IN_PROGRESS", message });
+    }
     const stateEpoch = stored?.stateEpoch ?? this.#nextStateEpoch(now, records);
     const unread = group.states.has(topicId) ? ADDED_PARTITION : NO_SHARE_STATE;
     const state = isWrite ? request.state : (stored?.state ?? unread);

@@ -4,6 +4,7 @@
  *   is cleared *before* the key changes.
  * - When `unclean.leader.election.enable` is turned on, leaderless partitions get a leader.
  */
+
 import { findConfig, isOpenKey, splitList, validateConfigValue } from "../../config/definitions.ts";
 import { requireStorable } from "../../config/keys/levels.ts";
 import { refuseDynamicSecurity } from "../../config/security/check-security.ts";
@@ -32,12 +33,16 @@ import { withoutSecrets } from "../secret-configs.ts";
 import * as is from "../shapes.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
 import { checkGroupChanges, checkGroupResource } from "./group-settings.ts";
+import { isFixedSetting } from "./topics/letter-topics.ts";
 import { LimitCheck } from "./topics/limit-check.ts";
 import { checkTiering } from "./topics/tiering-checks.ts";
 
 type Resource = AlterConfigs["resources"][number];
 type ChangedKey = Pick<ConfigRecord, "key" | "name" | "resource">;
-type Context = Pick<DecideContext, "limit" | "properties">;
+interface Context extends Pick<DecideContext, "limit" | "properties"> {
+  /** A mirror takes its source's settings, including those that no operator may change. */
+  readonly isCopy?: boolean;
+}
 
 const OPERATION: is.Shape<ConfigOperation> = is.object({
   key: is.name,
@@ -151,6 +156,12 @@ function changesOf(
     if (value !== null) requireStorable(image.metadataVersion, resource, key, value);
     if (value !== null && resource === "broker") refuseDynamicSecurity(key, value);
     if (value === (present ?? null)) continue;
+    if (resource === "topic" && context.isCopy !== true && isFixedSetting(name, key)) {
+      // A tool that replaces all settings has not asked to remove this one.
+      if (!named.some((one) => one.key === key)) continue;
+      const message = `${key} of topic ${name} cannot be changed, because it protects dead letters`;
+      throw new OttlaError("INVALID_CONFIG", message, { field: key });
+    }
     changes.push({ type: "config", resource, name, key, value });
   }
   if (resource === "group") checkGroupChanges(image, name, changes, context.properties);

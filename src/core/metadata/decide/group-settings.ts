@@ -1,5 +1,7 @@
 /** The checks of a change to a group's settings. Settings may precede their group and outlive it. */
+
 import { checkGroupConfig, DEAD_LETTER_TOPIC, RETENTION_HOLD } from "../../config/group-config.ts";
+import { defaultLetterTopic } from "../../model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../model/errors.ts";
 import { LIMITS } from "../../model/limits.ts";
 import {
@@ -39,7 +41,7 @@ export function checkGroupChanges(
   for (const { key, value } of changes) {
     if (value === null) group.delete(key);
     else group.set(key, value);
-    if (key === DEAD_LETTER_TOPIC) checkDeadLetterTopic(value?.trim() ?? "");
+    if (key === DEAD_LETTER_TOPIC) checkDeadLetterTopic(value?.trim() ?? "", groupId);
   }
   checkGroupConfig(
     changes.map(({ key }) => key),
@@ -60,8 +62,8 @@ function isIgnoredByOlderBrokers(key: string, value: string): boolean {
   return key === "share.paused" || key.startsWith("share.retry.");
 }
 
-function checkDeadLetterTopic(topic: string): void {
-  if (topic === "") return;
+function checkDeadLetterTopic(topic: string, groupId: string): void {
+  if (topic === "" || topic === defaultLetterTopic(groupId)) return;
   const invalid = (why: string): OttlaError =>
     new OttlaError("INVALID_CONFIG", `${DEAD_LETTER_TOPIC}: ${why}`, { field: DEAD_LETTER_TOPIC });
   try {

@@ -63,7 +63,11 @@ export function copySettings(
       return { key, operation: value === null ? "delete" : "set", value };
     });
   const resources = [{ resource: "topic" as const, name, operations }];
-  const { records, reply } = decideAlterConfigs(image, { resources, validateOnly: false }, context);
+  const { records, reply } = decideAlterConfigs(
+    image,
+    { resources, validateOnly: false },
+    { ...context, isCopy: true },
+  );
   const error = reply.resources[0]?.error ?? null;
   const origins = error === null ? followedOrigins(image, topicId, wanted, local) : [];
   return { records: [...records, ...origins], reply: error };

@@ -1,5 +1,10 @@
-/** A broker's authorizer. It keeps decisions and views until the ACLs change, and announces changes. */
+/**
+ * A broker's authorizer. It keeps decisions and views until the ACLs or the sources of
+ * dead letters change, and announces changes.
+ */
+
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { type LetterOrigins, letterOriginsOf } from "../../../core/metadata/letter-origins.ts";
 import { type Acls, WILDCARD } from "../../../core/security/acl/binding.ts";
 import type { AclPolicy, AclRequester } from "../../../core/security/acl/decide.ts";
 import { coversHost } from "../../../core/security/acl/host.ts";
@@ -20,6 +25,12 @@ export interface MetadataSource {
   isCurrent(): boolean;
 }
 
+/** What decisions depend on. */
+interface Basis {
+  readonly acls: Acls;
+  readonly letters: LetterOrigins;
+}
+
 /** Beyond this many cached decisions, requesters and their groups, the cache starts again. */
 export const CACHED_COUNT = 500_000;
 
@@ -31,8 +42,10 @@ export class Authorizer {
   readonly #decisions = new Map<string, Map<string, Decisions>>();
   #views = new WeakMap<Decisions, MetadataImage>();
   #viewed: MetadataImage | undefined;
-  #acls: Acls | undefined;
-  #announced: Acls | undefined;
+  #basis: Basis | undefined;
+  #announced: Basis | undefined;
+  /** The image that `#basis` was last compared with. */
+  #compared: MetadataImage | undefined;
   #namedHosts: readonly string[] = [];
   /** The key in `#decisions` of each client address. */
   readonly #hostKeys = new Map<string, string>();
@@ -46,8 +59,8 @@ export class Authorizer {
   decisionsOf(requester: AclRequester): Decisions {
     const { groups, host: address, principal } = requester;
     const identity = identityKey(requester);
-    const { acls } = this.metadata.image();
-    if (acls !== this.#acls || this.#cachedCount > CACHED_COUNT) this.#reset(acls);
+    const { acls, letters } = this.#currentBasis();
+    if (this.#cachedCount > CACHED_COUNT) this.#reset(acls);
     const host = this.#keyOf(address);
     const known = this.#decisions.get(host)?.get(identity);
     if (known !== undefined) return known;
@@ -57,6 +70,7 @@ export class Authorizer {
       this.options,
       { principal, groups, host: address },
       count,
+      letters,
     );
     this.#decisions.set(host, (this.#decisions.get(host) ?? new Map()).set(identity, decisions));
     this.#cachedCount += 1 + (groups?.length ?? 0);
@@ -82,10 +96,26 @@ export class Authorizer {
 
   /** Must be called in the turn that publishes an image, so that no stream outlives its right. */
   onMetadata(): void {
-    const { acls } = this.metadata.image();
-    if (acls === this.#announced) return;
-    this.#announced = acls;
+    const basis = this.#currentBasis();
+    if (basis === this.#announced) return;
+    this.#announced = basis;
     for (const listener of [...this.#listeners]) listener();
+  }
+
+  /** Returns the same object until a decision may have changed. */
+  #currentBasis(): Basis {
+    const image = this.metadata.image();
+    const known = this.#basis;
+    const before = this.#compared;
+    if (known !== undefined && image === before) return known;
+    this.#compared = image;
+    const { acls, configs, topicIds } = image;
+    const hasSameTopics = configs === before?.configs && topicIds === before.topicIds;
+    const letters = known !== undefined && hasSameTopics ? known.letters : letterOriginsOf(image);
+    if (acls === known?.acls && areSame(letters, known.letters)) return known;
+    this.#reset(acls);
+    this.#basis = { acls, letters };
+    return this.#basis;
   }
 
   #keyOf(address: string): string {
@@ -100,11 +130,14 @@ export class Authorizer {
   }
 
   #reset(acls: Acls): void {
-    this.#acls = acls;
     const hosts = new Set([...acls.values()].map(({ host }) => host));
     this.#namedHosts = [...hosts].filter((host) => host !== WILDCARD);
     this.#hostKeys.clear();
     this.#decisions.clear();
     this.#cachedCount = 0;
   }
+}
+
+function areSame(left: LetterOrigins, right: LetterOrigins): boolean {
+  return left === right || JSON.stringify([...left]) === JSON.stringify([...right]);
 }

@@ -1,4 +1,11 @@
 /** What one identity on one host may do under one set of ACLs. Each decision is made once. */
+import type { LetterOrigins } from "../../../core/metadata/letter-origins.ts";
+import {
+  defaultLetterTopic,
+  isDefaultLetterTopic,
+  queueOfLetterTopic,
+  queueOfRedriveGroup,
+} from "../../../core/model/dead-letters.ts";
 import {
   type AclBinding,
   type AclOperation,
@@ -15,11 +22,15 @@ import {
   decideAny,
 } from "../../../core/security/acl/decide.ts";
 import { SCHEMAS_TOPIC } from "../../operations/schema-log.ts";
+import { letterDecision } from "./letter-rights.ts";
 
 export interface Decision {
   readonly allowed: boolean;
-  /** `protected`: the ACLs allow the change of `_schemas`, but none of them names the topic. */
-  readonly reason: AclDecision["reason"] | "protected" | "no-authorizer";
+  /**
+   * `protected`: the ACLs allow the change of `_schemas`, but none of them names the topic.
+   * `dead-letters`: the topic has jobs that the requester may not read.
+   */
+  readonly reason: AclDecision["reason"] | "protected" | "dead-letters" | "no-authorizer";
   readonly acl?: AclBinding | undefined;
 }
 
@@ -41,11 +52,19 @@ export class Decisions {
   readonly #policy: AclPolicy;
   readonly #requester: AclRequester;
   readonly #onCached: () => void;
+  readonly #letters: LetterOrigins;
   readonly #onAny = new Map<string, Decision>();
   readonly #cache: { [Type in ResourceType]?: { [Name in AclOperation]?: Map<string, Decision> } } =
     {};
 
-  constructor(acls: Acls, policy: AclPolicy, requester: AclRequester, onCached = () => {}) {
+  constructor(
+    acls: Acls,
+    policy: AclPolicy,
+    requester: AclRequester,
+    onCached = () => {},
+    letters: LetterOrigins = new Map(),
+  ) {
+    this.#letters = letters;
     this.#acls = acls;
     this.#policy = policy;
     this.#requester = requester;
@@ -78,12 +97,35 @@ export class Decisions {
   #decide(operation: AclOperation, type: ResourceType, name: string): Decision {
     const own = decide(this.#acls, this.#policy, this.#requester, operation, type, name);
     if (own.reason === "super-user") return own;
+    if (type === "group" && own.reason !== "acl") return this.#ofMarks(operation, name) ?? own;
+    if (type === "topic" && (this.#letters.has(name) || isDefaultLetterTopic(name)))
+      return this.#ofLetters(operation, name, own);
     if (type === "subject" && own.reason !== "acl") return this.#inherited(operation, name, own);
     if (type !== "topic" || name !== SCHEMAS_TOPIC || !own.allowed || READS.has(operation))
       return own;
     // A right on every topic must not be enough to destroy the schema registry.
     const isNamed = own.acl?.patternType === "literal" && own.acl.resourceName === name;
     return isNamed || this.of("alter", "cluster", CLUSTER_RESOURCE_NAME).allowed ? own : PROTECTED;
+  }
+
+  #ofLetters(operation: AclOperation, topic: string, own: Decision): Decision {
+    const origin = this.#letters.get(topic) ?? { groupId: queueOfLetterTopic(topic), sources: [] };
+    // The name of a long id does not say whose topic it is, so any queue's user may learn that it is missing.
+    if (origin.groupId === undefined && !this.#letters.has(topic) && operation === "describe")
+      return this.onAny(operation, "group");
+    const plain = (...right: [AclOperation, ResourceType, string]): Decision =>
+      decide(this.#acls, this.#policy, this.#requester, ...right);
+    return letterDecision(plain, operation, origin, own);
+  }
+
+  /** A user of a queue's default dead-letter topic also needs `GROUP.redrive`, which marks its letters. */
+  #ofMarks(operation: AclOperation, groupId: string): Decision | undefined {
+    const queue = queueOfRedriveGroup(groupId);
+    if (queue === undefined || (operation !== "read" && operation !== "describe")) return undefined;
+    const topic = defaultLetterTopic(queue);
+    if (!this.#letters.has(topic)) return undefined;
+    const decision = this.#decide(operation, "topic", topic);
+    return decision.allowed ? decision : undefined;
   }
 
   /** `own` is the decision for a subject that no ACL of the requester matches. */
@@ -107,6 +149,9 @@ export function ruleOf({ acl, allowed, reason }: Decision): string {
   if (reason === "super-user") return "the principal is a super user";
   if (reason === "no-authorizer") return "the broker has no authorizer";
   if (reason === "no-match") return "no ACL of the resource allows it";
+  if (reason === "dead-letters") {
+    return "dead letters need Read on their queue's group and on each topic whose jobs they hold";
+  }
   if (reason === "protected") {
     return `a change of ${SCHEMAS_TOPIC} needs an ACL that names the topic, or alter on the cluster`;
   }

@@ -74,7 +74,10 @@ export class Rights {
       resourceType === "cluster"
         ? "the cluster"
         : `${resourceType} ${resourceName.slice(0, SHOWN_LENGTH)}`;
-    const hint = decision.reason === "protected" ? `: ${denial.rule}` : "";
+    const hint =
+      decision.reason === "protected" || decision.reason === "dead-letters"
+        ? `: ${denial.rule}`
+        : "";
     const message = `${caller.principal} lacks the right to ${operation} on ${resource}${hint}`;
     return { code: CODES[resourceType][0], message };
   }

@@ -2,6 +2,7 @@
 
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
 import type { ConfigScope } from "../../../core/config/definitions.ts";
+import { DEAD_LETTER_TOPIC } from "../../../core/config/group-config.ts";
 import { levelOfKey } from "../../../core/config/keys/levels.ts";
 import { describeOpenKeys } from "../../../core/config/open-keys.ts";
 import { allowsTiering } from "../../../core/config/remote/remote-config.ts";
@@ -20,6 +21,7 @@ import { groupSources } from "../../../core/metadata/group-configs.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { settingsFrom } from "../../../core/metadata/origins.ts";
 import { REMOTE_STORAGE_ENABLE, tieringOf } from "../../../core/metadata/remote-settings.ts";
+import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
 import { isScheduledTopic } from "../../../core/model/internal-topics.ts";
@@ -186,7 +188,11 @@ export class Configs {
       throw new OttlaError("BROKER_NOT_AVAILABLE", "the broker has not loaded the metadata yet");
     }
     checkGroupResource(image, groupId);
-    return describe("group", groupSources(image, groupId, this.#config));
+    return describe("group", groupSources(image, groupId, this.#config)).map((entry) =>
+      entry.key === DEAD_LETTER_TOPIC && entry.value.trim() === ""
+        ? { ...entry, value: defaultLetterTopic(groupId), isSet: true }
+        : entry,
+    );
   }
 
   /** The name "" stands for the cluster-wide defaults. */

@@ -3,6 +3,7 @@
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import { isDistantProducerId } from "../../../core/metadata/decide/producer-ids.ts";
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { type ErrorCode, OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset, type TopicPartition } from "../../../core/model/ids.ts";
 import { internalTopic } from "../../../core/model/internal-topics.ts";
@@ -129,8 +130,11 @@ export class ProduceService {
   produce(one: ProduceOne): Promise<ProduceResult> {
     const startedMs = this.#ports.clock.monotonicMs();
     const internal = internalTopic(one.topic, this.#partitions.metadataVersion);
-    if (internal !== undefined && one.admit === undefined) {
-      const message = `topic ${one.topic} is internal: only ${internal.owner} writes to it`;
+    const isRefused = internal
+      ? one.admit === undefined
+      : !one.isLetters && isDefaultLetterTopic(one.topic);
+    if (isRefused) {
+      const message = `topic ${one.topic} is internal: only ${internal?.owner ?? "its queue"} writes to it`;
       const error = new OttlaError("INVALID_TOPIC_EXCEPTION", message, { field: "topic" });
       return Promise.resolve(this.#refuse(one, error, NONE));
     }

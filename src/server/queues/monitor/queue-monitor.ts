@@ -3,12 +3,16 @@
  * each leader count lost jobs and resume its dead letters. It reads the coordinator's memory, so it
  * works while `__consumer_offsets` takes no writes.
  */
+
+import { authorizerSettingsOf } from "../../../core/config/security/access-config.ts";
 import type { DescribedShareOffsets } from "../../../core/group/share/calls.ts";
 import type { ShareGroup } from "../../../core/group/share/group.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
 import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
+import { lettersAwaitUpgrade } from "../../../core/metadata/letter-origins.ts";
 import { isReadOnly } from "../../../core/metadata/mirrors.ts";
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { NONE, type PartitionIndex } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueProblem } from "../../../core/model/queue-problems.ts";
@@ -29,6 +33,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { GroupCoordinator } from "../../coordinator/groups/group-coordinator.ts";
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 import type { DeadLetterTopics } from "./dead-letter-topics.ts";
+import type { OldStarts } from "./old-starts.ts";
 import type { QueueLinks } from "./queue-links.ts";
 
 export interface QueueMonitorOptions {
@@ -36,6 +41,7 @@ export interface QueueMonitorOptions {
   readonly groups: Pick<GroupCoordinator, "shards" | "shardFor" | "shardAt" | "now">;
   readonly links: QueueLinks;
   readonly deadLetterTopics: DeadLetterTopics;
+  readonly oldStarts: Pick<OldStarts, "wake">;
 }
 
 interface Health {
@@ -51,6 +57,7 @@ export class QueueMonitor {
   readonly #settings: GroupConfigs;
   readonly #health = new WeakMap<ShareGroup, Health>();
   readonly #rateLimitedUntilMs = new WeakMap<ShareGroup, number>();
+  readonly #enforcesAcls: boolean;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -58,12 +65,14 @@ export class QueueMonitor {
     this.#ports = ports;
     this.#options = options;
     this.#settings = new GroupConfigs(options.lifecycle.config);
+    this.#enforcesAcls = authorizerSettingsOf(options.lifecycle.config)?.mode === "enforce";
     ports.meter.onCollect((set) => this.#collect(set));
   }
 
   /** Called when this broker coordinates a queue. */
   start(): void {
     if (this.#isClosed) return;
+    this.#options.oldStarts.wake();
     this.#timer ??= this.#ports.timers.every(INSPECT_MS, () => {
       this.#inspectAll().catch((error: unknown) =>
         this.#ports.fatal("a queue's check failed", error),
@@ -124,7 +133,8 @@ export class QueueMonitor {
     if (group === undefined) return undefined;
     const settings = this.#settings.of(image, groupId).share;
     const dead = settings.deadLetterTopic;
-    const isMissing = dead !== "" && !image.topicIds.has(dead);
+    const isDefault = isDefaultLetterTopic(dead);
+    const isMissing = !isDefault && !image.topicIds.has(dead);
     if (image.metadataVersion < JOBS_METADATA_VERSION) {
       // Older leaders cannot say whether letters wait, so the topic is created in advance.
       if (isMissing && settings.createsDeadLetterTopic) deadLetterTopics.create(image, dead, true);
@@ -161,6 +171,8 @@ export class QueueMonitor {
       isRateLimited: this.#nowMs() < (this.#rateLimitedUntilMs.get(group) ?? 0),
       writeRefusal: writeRefusal?.message,
       missingTopics: [...subscriptionOf(group)].filter((topic) => !image.topicIds.has(topic)),
+      lettersAwaitUpgrade:
+        (isDefault || isCompacted) && lettersAwaitUpgrade(image, this.#enforcesAcls),
       deadLetterTopic: isMissing ? "missing" : isCompacted ? "compacted" : "usable",
     });
     const lostCount = partitions.reduce((sum, { losses }) => sum + (losses?.count ?? 0), 0);
@@ -171,6 +183,7 @@ export class QueueMonitor {
       partitions: describedOffsets(partitions, wallMs),
       problems,
       workersCount,
+      deadLetterTopic: dead,
     };
   }
 

@@ -1,4 +1,5 @@
 /** Assembles the parts of a broker that keep queues' jobs, and that report their problems. */
+
 import type { InspectedPartition } from "../../../core/queue/messages.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { GroupCoordinator } from "../../coordinator/groups/group-coordinator.ts";
@@ -6,6 +7,8 @@ import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 import type { Topics } from "../../operations/topics.ts";
 import type { ShareService } from "../share/share-service.ts";
 import { DeadLetterTopics } from "./dead-letter-topics.ts";
+import { LetterCounts } from "./letter-counts.ts";
+import { OldStarts } from "./old-starts.ts";
 import { QueueLinks } from "./queue-links.ts";
 import { QueueMonitor } from "./queue-monitor.ts";
 import { RetentionHolds } from "./retention-holds.ts";
@@ -23,6 +26,7 @@ export class QueueOperations {
   readonly monitor: QueueMonitor;
   readonly holds: RetentionHolds;
   readonly #links: QueueLinks;
+  readonly #oldStarts: OldStarts;
 
   constructor(ports: Ports, options: QueueOperationsOptions) {
     const { groups, lifecycle, obstacles, shares, topics } = options;
@@ -45,7 +49,17 @@ export class QueueOperations {
     });
     const deadLetterTopics = new DeadLetterTopics(ports, topics);
     const holds = new RetentionHolds(ports, lifecycle, links);
-    this.monitor = new QueueMonitor(ports, { lifecycle, groups, links, deadLetterTopics });
+    const oldStarts = new OldStarts(ports, lifecycle, groups);
+    const letterCounts = new LetterCounts(ports, lifecycle, groups);
+    ports.meter.onCollect((set) => letterCounts.collect(set));
+    this.#oldStarts = oldStarts;
+    this.monitor = new QueueMonitor(ports, {
+      lifecycle,
+      groups,
+      links,
+      deadLetterTopics,
+      oldStarts,
+    });
     this.#links = links;
     this.holds = holds;
     lifecycle.onQueuesStream = (stream) => links.accept(stream);
@@ -61,6 +75,7 @@ export class QueueOperations {
   close(): void {
     this.monitor.close();
     this.holds.close();
+    this.#oldStarts.close();
     this.#links.close();
   }
 }

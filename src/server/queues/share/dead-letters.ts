@@ -24,7 +24,7 @@ export interface DeadLettersOptions {
   readonly groupId: string;
   readonly replica: ReadableReplica;
   readonly image: () => MetadataImage;
-  readonly store: Pick<ShareStore, "produce">;
+  readonly store: Pick<ShareStore, "prepareLetters" | "produce">;
   /** Called for a letter whose job had left the log. */
   readonly onLost: (offset: Offset) => void;
 }
@@ -67,11 +67,12 @@ export class DeadLetters {
    * the record's content, which a redrive takes from the job's topic.
    */
   async write(dead: readonly DeadRange[], settings: SharePartitionSettings): Promise<Span[]> {
+    const { groupId, onLost, replica, store } = this.#options;
+    const topic = await store.prepareLetters(groupId, replica.name.topic, settings.deadLetterTopic);
     const originals = settings.copiesDeadRecords ? await this.#read(dead) : NO_ORIGINALS;
     const attempt = async (from: Originals, maxBytes: number): Promise<Span[]> => {
       const { builder, missing, spans } = this.#build(dead, from, maxBytes);
-      await this.#produce(settings.deadLetterTopic, await this.#seal(builder, from.codec));
-      const { groupId, onLost, replica } = this.#options;
+      await this.#produce(topic, await this.#seal(builder, from.codec));
       if (!from.isPartial) for (const offset of missing) onLost(offset);
       else if (settings.copiesDeadRecords && missing.length > 0) {
         const fields = { groupId, ...replica.name, offset: missing[0], letters: missing.length };
@@ -197,7 +198,8 @@ export class DeadLetters {
       const partition = (replica.name.partition + step) % partitions.length;
       const leader = partitions[partition]?.leader ?? NONE;
       if (leader === NONE) continue;
-      const { error } = await store.produce(leader, { topic, partition, batch, isLetters: true });
+      const letters = { topic, partition, batch, isLetters: true, source: replica.name.topic };
+      const { error } = await store.produce(leader, letters);
       if (error === undefined) return;
       refusal = new OttlaError(error.code, error.message);
       if (error.code !== "NOT_ENOUGH_REPLICAS") break;

@@ -100,8 +100,6 @@ export interface ShareResult {
   readonly lockGraceMs?: number;
   readonly paused?: boolean;
   readonly forbidsRenewals?: boolean;
-  /** The group has no dead-letter topic. */
-  readonly skipsFailed?: boolean;
   /** Of a watch: about how many records it could have acquired. */
   readonly readyCount?: number;
   /** With `priorities`: the index of the first topic that may have ready records. */

@@ -5,6 +5,8 @@
 
 import { refusedState } from "../../../core/group/share/states.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import { takesLettersOf } from "../../../core/metadata/letter-origins.ts";
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import {
   NO_SHARE_STATE,
@@ -29,12 +31,14 @@ import {
 import { CallChannel, type Peers } from "../../links/call-channel.ts";
 import { MessageBatch } from "../../links/message-batch.ts";
 import type { ProduceOne, ProduceResult } from "../../operations/produce/produce-api.ts";
+import type { LetterTopics } from "./letter-topics.ts";
 import { bytesOf, MESSAGE_BYTES } from "./message-size.ts";
 import type { ShareStore } from "./share-store.ts";
 
 export interface ShareLinksOptions extends Peers {
   readonly groups: Pick<GroupApi, "findCoordinator">;
   readonly coordinator: Pick<ShareGroupCoordinator, "accessState">;
+  readonly letterTopics: Pick<LetterTopics, "prepare">;
   readonly produce: (one: ProduceOne) => Promise<Pick<ProduceResult, "error">>;
 }
 
@@ -80,6 +84,10 @@ export class ShareLinks implements ShareStore {
     return this.#callCoordinator(request);
   }
 
+  prepareLetters(groupId: string, source: string, wanted: string): Promise<string> {
+    return this.#options.letterTopics.prepare(groupId, source, wanted);
+  }
+
   produce(leader: BrokerId, batch: BrokerBatch): Promise<{ error: ItemError | undefined }> {
     return this.#call(leader, batch);
   }
@@ -121,12 +129,17 @@ export class ShareLinks implements ShareStore {
   async #serve(call: ShareCall): Promise<ShareStateReadResult> {
     const { coordinator, produce } = this.#options;
     if (!("batch" in call)) return await coordinator.accessState(call);
-    const { isLetters, partition, topic, topicId } = call;
+    const { isLetters, partition, source = "", topic, topicId } = call;
     if (topicId !== undefined && this.#options.image().topicIds.get(topic) !== topicId) {
       return refusedState({
         code: "UNKNOWN_TOPIC_ID",
         message: `topic ${topic} has another id here`,
       });
+    }
+    // This broker checks the letters' readers, so it must know their source first.
+    if (isDefaultLetterTopic(topic) && !takesLettersOf(this.#options.image(), topic, source)) {
+      const message = `the leader of ${topic} does not know yet that it takes these letters`;
+      return refusedState({ code: "LEADER_NOT_AVAILABLE", message });
     }
     // The log keeps and patches the bytes, and the caller may send them again.
     const batch = new Uint8Array(call.batch);

@@ -619,12 +619,10 @@ export class SharePartition implements LeaderListener {
       const dead = window.deadRanges(this.#committedVersion);
       if (dead.length === 0 || this.#isReadOnly()) break;
       const settings = settingsOf(this.#groupId);
-      const isWanted = settings.deadLetterTopic !== "";
       try {
-        const spans = isWanted ? await this.#deadLetters.write(dead, settings) : dead;
-        if (isWanted)
-          for (const { first, last } of spans)
-            count(this.#groupId, "dead_lettered", last - first + 1);
+        const spans = await this.#deadLetters.write(dead, settings);
+        for (const { first, last } of spans)
+          count(this.#groupId, "dead_lettered", last - first + 1);
         // Writes after the end share one sequence number, so they must all have the same state.
         if (this.#ended !== undefined) break;
         window.archive(spans);

@@ -1,6 +1,7 @@
 /** The share partitions of a broker: opened by a fetch or an inspection, and dropped when they are idle. */
 
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import { defaultLetterTopic, isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
 import type { InspectedPartition, PartitionReport } from "../../../core/queue/messages.ts";
 import type { Timer } from "../../../ports/clock.ts";
@@ -138,7 +139,7 @@ export class SharePartitions {
       const message = `no topic has the id ${id.topicId}`;
       return { error: { code: "UNKNOWN_TOPIC_ID", message }, leader: undefined };
     }
-    const denied = check?.(topic) ?? partitions.readRefusal(topic);
+    const denied = check?.(topic) ?? partitions.readRefusal(topic) ?? loopRefusal(groupId, topic);
     if (denied !== undefined) return { error: denied, leader: undefined };
     const leader = partitions.leader(topic, id.partition);
     if (leader === undefined || leader.closed) {
@@ -212,6 +213,13 @@ export class SharePartitions {
     this.#sweeper?.cancel();
     this.#sweeper = undefined;
   }
+}
+
+/** Each letter that failed again would come back as another one. */
+function loopRefusal(groupId: string, topic: string): ItemError | undefined {
+  if (!isDefaultLetterTopic(topic) || topic !== defaultLetterTopic(groupId)) return undefined;
+  const message = `queue ${groupId} cannot read its own dead letters; redrive them, or use another group`;
+  return { code: "INVALID_TOPIC_EXCEPTION", message };
 }
 
 function keyOf(groupId: string, { topicId, partition }: TopicPartition): string {

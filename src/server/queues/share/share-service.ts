@@ -255,7 +255,6 @@ export class ShareService implements ShareApi {
       deliveryCountLimit: settings.deliveryCountLimit,
       paused: settings.isPaused,
       forbidsRenewals: !settings.isRenewalEnabled,
-      skipsFailed: settings.deadLetterTopic === "",
       keepsDelays: storesDueTimes(image),
       keepsLocks: storesLocks(image),
       partitions,

@@ -5,7 +5,7 @@ import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgemen
 import type { ShareWindow } from "../../../../src/core/share-partition/window.ts";
 import { acquireFrom, denseLog, windowOver } from "../../../support/share-window.ts";
 
-const DEFAULTS = { ...effectiveGroupConfig({ properties: new Map() }).share, deadLetterTopic: "d" };
+const DEFAULTS = effectiveGroupConfig({ properties: new Map() }).share;
 const MINUTE_MS = 60_000;
 
 type Held = ReturnType<typeof acquireFrom>["acquired"];

@@ -65,15 +65,11 @@ test.each([2, 3, 5, 10])(
   },
 );
 
-test("a reason is cut to 256 bytes between characters, and is not needed without a topic", () => {
-  const rejected = (deadLetterTopic: string) => {
-    const window = windowOver(log, { deadLetterTopic });
-    acquireFrom(window, log, "a");
-    window.acknowledge("a", [{ ...ack(0, 0, reject), reason: "€".repeat(500) }], 0);
-    return window.stored();
-  };
-  expect(rejected("dead").ranges).toMatchObject([{ state: "archiving", reason: "€".repeat(85) }]);
-  expect(rejected("")).toEqual({ startOffset: 1, ranges: [] });
+test("a reason is cut to 256 bytes between characters", () => {
+  const window = windowOver(log);
+  acquireFrom(window, log, "a");
+  window.acknowledge("a", [{ ...ack(0, 0, reject), reason: "€".repeat(500) }], 0);
+  expect(window.stored().ranges).toMatchObject([{ state: "archiving", reason: "€".repeat(85) }]);
 });
 
 test("state beyond the end of a truncated log is dropped", () => {

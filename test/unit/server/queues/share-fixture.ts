@@ -15,7 +15,7 @@ import { ShareConnection } from "../../../../src/server/queues/share/share-conne
 import { ShareService } from "../../../../src/server/queues/share/share-service.ts";
 import type { ShareStore } from "../../../../src/server/queues/share/share-store.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
-import { image, partition, TOPIC_ID } from "../replication/cluster-image.ts";
+import { image, partition, TOPIC, TOPIC_ID } from "../replication/cluster-image.ts";
 
 const text = (bytes: Uint8Array | null) => bytes && new TextDecoder().decode(bytes);
 const errorOf = (code: ErrorCode | undefined) => code && { code, message: code };
@@ -33,7 +33,7 @@ export class ShareFixture {
     isRenewalEnabled: true,
     autoOffsetReset: "earliest",
     isolationLevel: "read_uncommitted",
-    deadLetterTopic: "",
+    deadLetterTopic: TOPIC,
     copiesDeadRecords: true,
   };
   state = NO_SHARE_STATE;
@@ -135,6 +135,7 @@ export class ShareFixture {
         this.writesCount++;
         return { error };
       },
+      prepareLetters: async (_group, _source, wanted) => wanted,
       produce: async (_, { batch: bytes }) => {
         await delay();
         const error = errorOf(this.produceError(bytes));

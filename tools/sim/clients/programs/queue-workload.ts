@@ -47,6 +47,8 @@ export class QueueWorkload {
   readonly #bootstrapServers: readonly string[];
   readonly #invariants: ShareRecordInvariants;
   readonly #settings: { readonly lockDurationMs: number; readonly deliveryCountLimit: number };
+  /** Otherwise the broker creates the default topic, amid the faults. */
+  readonly #namesLetterTopic: boolean;
   readonly #producer: ClientMachine;
   readonly #workers: readonly ClientMachine[];
   readonly #history: HistoryWriter;
@@ -63,6 +65,7 @@ export class QueueWorkload {
     this.#bootstrapServers = bootstrapServers(cluster.shape);
     const deliveryCountLimit = prng.pick([2, 3, 5]);
     this.#settings = { lockDurationMs: prng.pick([1_000, 3_000]), deliveryCountLimit };
+    this.#namesLetterTopic = prng.fork("letters").chance(1, 2);
     this.#invariants = new ShareRecordInvariants(cluster, QUEUE);
     cluster.watch([this.#invariants, shareState(cluster, QUEUE.groupId, deliveryCountLimit)]);
     const { network, world } = cluster;
@@ -140,8 +143,8 @@ export class QueueWorkload {
     const common = { p: "job-auditor", type: "info", group: QUEUE.groupId } as const;
     const keys = Array.from({ length: this.#partitionsCount }, (_, partition) => {
       const key = historyKey(QUEUE.topic, partition);
-      for (const letter of this.#invariants.letters(partition)) {
-        history.write({ ...common, f: "deadLetter", key, ...letter });
+      for (const { count, offset } of this.#invariants.letters(partition)) {
+        history.write({ ...common, f: "deadLetter", key, offset, count });
       }
       return key;
     });
@@ -252,9 +255,7 @@ export class QueueWorkload {
       requestTimeoutMs: 3_000,
       groupId: QUEUE.groupId,
       topics: [QUEUE.topic],
-      deadLetterTopic: QUEUE.deadLetterTopic,
-      autoOffsetReset: "earliest",
-      ...(this.#features.has("transactions") && { isolationLevel: "read_committed" }),
+      ...(this.#namesLetterTopic && { deadLetterTopic: QUEUE.deadLetterTopic }),
       prefetch: prng.pick([0, 0, 8]),
       ...this.#settings,
     });

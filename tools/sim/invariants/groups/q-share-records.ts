@@ -2,6 +2,7 @@
 
 import { text } from "../../../../src/core/base/bytes.ts";
 import type { MetadataImage } from "../../../../src/core/metadata/image.ts";
+import { defaultLetterTopic } from "../../../../src/core/model/dead-letters.ts";
 import { NONE, type Offset, partitionKey } from "../../../../src/core/model/ids.ts";
 import {
   ACKNOWLEDGE,
@@ -24,7 +25,14 @@ import { Attempts } from "./q-share-attempts.ts";
 export interface QueueNames {
   readonly groupId: string;
   readonly topic: string;
+  /** The queue's letters may be in this topic or in its default one. */
   readonly deadLetterTopic: string;
+}
+
+interface Letter {
+  readonly offset: Offset;
+  readonly count: number;
+  readonly value: Uint8Array | null;
 }
 
 /** A member on one broker process. */
@@ -177,17 +185,19 @@ export class ShareRecordInvariants implements Invariant {
     return this.letters(partition).map(({ offset }) => offset);
   }
 
-  /** The same, with each record's delivery count. */
-  letters(partition: number): readonly { readonly offset: Offset; readonly count: number }[] {
-    return wholeLogs(this.#context, this.#names.deadLetterTopic)
+  /** The same, with each record's delivery count and value. */
+  letters(partition: number): readonly Letter[] {
+    const { deadLetterTopic, groupId } = this.#names;
+    return [deadLetterTopic, defaultLetterTopic(groupId)]
+      .flatMap((topic) => wholeLogs(this.#context, topic))
       .flatMap(({ batches }) => batches.flatMap(({ bytes }) => recordsOfBatch(bytes)))
-      .flatMap(({ headers }) => {
+      .flatMap(({ headers, value: job }) => {
         const number = (name: string): number => {
           const value = headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value;
           return value ? Number(text(value)) : NONE;
         };
         return number("partition") === partition
-          ? [{ offset: number("offset"), count: number("delivery.count") }]
+          ? [{ offset: number("offset"), count: number("delivery.count"), value: job }]
           : [];
       });
   }
@@ -195,15 +205,23 @@ export class ShareRecordInvariants implements Invariant {
   /** Q3 and Q4. The group must have finished every record that is not aborted, and none may have been removed. */
   checkDrained(): void {
     for (const { batches, key, partition } of wholeLogs(this.#context, this.#names.topic)) {
-      const dead = new Set(this.deadLetters(partition));
+      const dead = new Map(this.letters(partition).map(({ offset, value }) => [offset, value]));
       const fold = this.#context.transactions.after(key, batches.at(-1));
       const readable = batches.filter(
         ({ producerId, baseOffset }) =>
           endOf(fold, producerId, baseOffset)?.marker.committed !== false,
       );
-      for (const { offset } of readable.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
+      for (const { offset, value } of readable.flatMap(({ bytes }) => recordsOfBatch(bytes))) {
         if (!dead.has(offset) && this.#record(key, offset).acceptancesCount === 0) {
           this.#fail("Q3 every record is accepted or dead-lettered", key, offset, "is neither");
+        }
+        if (dead.has(offset) && dead.get(offset)?.join() !== value?.join()) {
+          this.#fail(
+            "Q3 every record is accepted or dead-lettered",
+            key,
+            offset,
+            "is not in its letter",
+          );
         }
         if (dead.has(offset) && this.isAccepted(key, offset)) {
           this.#fail("Q4 an accepted record has no dead letter", key, offset, "has one");

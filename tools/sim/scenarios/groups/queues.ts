@@ -1,5 +1,7 @@
 /** Share groups: locks, the stored state and its fencing, dead letters, and a log that changes. */
+
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
+import { wholeLogs } from "../../observers/logs/whole-logs.ts";
 import { type Script, scenario, TOPIC } from "../script/script.ts";
 import {
   ask,
@@ -95,6 +97,36 @@ const deadLetters = scenario(
   },
 );
 
+const defaultLetters = scenario(
+  "queue-default-dead-letter-topic",
+  "a queue that names no topic, or a compacted one, keeps its letters, also while a broker is down",
+  QUEUE_SHAPE,
+  async (script) => {
+    const key = "errors.deadletterqueue.topic.name";
+    const queue = await ScriptedQueue.start(script, { [key]: "" });
+    const set = (resource: "group" | "topic", name: string, setting: string, value: string) => {
+      const operations = [{ key: setting, value, operation: "set" as const }];
+      const request = { resources: [{ resource, name, operations }], validateOnly: false };
+      return ask(script, CONTROLLER, `set ${setting}`, (api) =>
+        api.controller("alter-configs", request, 5_000),
+      );
+    };
+    const lettersCount = () => wholeLogs(script.cluster, "__dead-letters.workers")[0]?.endOffset;
+    await queue.produce("k=0", "k=1");
+    await queue.failOver();
+    const member = queue.member();
+    await member.expectFetch("both records are locked", [0, 1]);
+    await member.acknowledge("reject", 0);
+    await script.until("the default topic has the letter", () => lettersCount() === 1);
+    await set("topic", "orders.dead", "cleanup.policy", "compact");
+    await set("group", "workers", key, "orders.dead");
+    await script.wait(500);
+    await member.acknowledge("reject", 1);
+    await script.until("it also takes that of a compacted topic", () => lettersCount() === 2);
+    queue.invariants.checkDrained();
+  },
+);
+
 const replacedLeader = scenario(
   "queue-replaced-leader",
   "a write of the old leader that arrives after the new leader's read is refused",
@@ -181,7 +213,7 @@ const poison = scenario(
   "a record that kills its consumers becomes a dead letter, and its neighbours do not",
   QUEUE_SHAPE,
   async (script) => {
-    const queue = await ScriptedQueue.start(script);
+    const queue = await ScriptedQueue.start(script, { "share.delivery.count.limit": "20" });
     await queue.produce("m0", "poison", "m2");
     for (let workers = 0; workers < 8; workers++) {
       const member = queue.member();
@@ -197,10 +229,10 @@ const poison = scenario(
 
 const readCommitted = scenario(
   "queue-read-committed",
-  "a read_committed group gets no open or aborted record, and no marker",
+  "by default a group gets no open or aborted record, and no marker",
   QUEUE_SHAPE,
   async (script) => {
-    const queue = await ScriptedQueue.start(script, { "share.isolation.level": "read_committed" });
+    const queue = await ScriptedQueue.start(script);
     const producer = await ScriptedTransactor.start(script, "ledger", { flow: 2 });
     const member = queue.member();
     await producer.send("aborted");
@@ -384,6 +416,7 @@ export const QUEUE_SCENARIOS = [
   locks,
   nothingEarly,
   deadLetters,
+  defaultLetters,
   replacedLeader,
   isolatedLeader,
   firstStartOffset,

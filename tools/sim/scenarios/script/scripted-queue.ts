@@ -57,7 +57,7 @@ export class ScriptedQueue {
     ]);
   }
 
-  /** Creates the group without members. It starts at the earliest offset unless `configs` differ. */
+  /** Creates the group without members. Unless `configs` differ, it retries at once and has a named topic. */
   static async start(script: Script, configs: Record<string, string> = {}): Promise<ScriptedQueue> {
     const queue = new ScriptedQueue(script);
     const counts = { partitionsCount: NONE, replicationFactor: NONE };
@@ -67,7 +67,8 @@ export class ScriptedQueue {
       api.controller("create-topics", { topics, validateOnly: false }, TIMEOUT_MS),
     );
     const operations = Object.entries({
-      "share.auto.offset.reset": "earliest",
+      "share.delivery.count.limit": `${DELIVERY_COUNT_LIMIT}`,
+      "share.retry.backoff.ms": "0",
       "errors.deadletterqueue.topic.name": NAMES.deadLetterTopic,
       ...configs,
     }).map(([key, value]) => ({ key, value, operation: "set" as const }));

@@ -1,7 +1,9 @@
 /** The controller, topics and partitions as the clients of one listener see them. */
+
 import type { ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { checkTopicName } from "../../../../core/metadata/decide/topics/topic-names.ts";
 import type { MetadataImage, PartitionImage, TopicImage } from "../../../../core/metadata/image.ts";
+import { isDefaultLetterTopic } from "../../../../core/model/dead-letters.ts";
 import type { ErrorCode } from "../../../../core/model/errors.ts";
 import { toOttlaError } from "../../../../core/model/errors.ts";
 import { NONE } from "../../../../core/model/ids.ts";
@@ -77,7 +79,7 @@ export class TopicView {
       errorCode: 0,
       name: topic.name,
       topicId: topic.id,
-      isInternal: isInternalTopic(topic.name, metadataVersion),
+      isInternal: isInternalTopic(topic.name, metadataVersion) || isDefaultLetterTopic(topic.name),
       partitions: topic.partitions.map((partition, index) => this.partition(partition, index)),
     };
   }

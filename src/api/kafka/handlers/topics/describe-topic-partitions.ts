@@ -4,6 +4,7 @@ import type { ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../../core/kafka-wire/reader.ts";
 import type { PartitionImage, TopicImage } from "../../../../core/metadata/image.ts";
 import { topicByName } from "../../../../core/metadata/image.ts";
+import { isDefaultLetterTopic } from "../../../../core/model/dead-letters.ts";
 import { isInternalTopic } from "../../../../core/model/internal-topics.ts";
 import type { CallerApi } from "../../../../server/access/caller-api.ts";
 import { TURN_COUNT } from "../../../../server/concurrency/in-turns.ts";
@@ -59,7 +60,7 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
     const from = cursor?.topicName === name ? Math.max(0, cursor.partitionIndex) : 0;
     if (remaining === 0) return { topics, nextCursor: { topicName: name, partitionIndex: from } };
     const page = topic.partitions.slice(from, from + remaining);
-    const isInternal = isInternalTopic(name, image.metadataVersion);
+    const isInternal = isInternalTopic(name, image.metadataVersion) || isDefaultLetterTopic(name);
     const topicAuthorizedOperations = authorizedOperations(broker, "topic", name);
     topics.push({ ...described(topic, page, from, view), isInternal, topicAuthorizedOperations });
     remaining -= page.length;

@@ -70,7 +70,9 @@ export const SHARE_GROUP_RULES = {
     if (request.partitions === null) {
       const all = screened(rights, await broker.describeShareGroupOffsets(request));
       const isVisible = ({ topic }: NamedPartition) => rights.allows("describe", "topic", topic);
-      return { ...all, partitions: all.partitions.filter(isVisible) };
+      const isNamed = rights.allows("describe", "topic", all.deadLetterTopic ?? "");
+      const deadLetterTopic = isNamed ? all.deadLetterTopic : undefined;
+      return { ...all, deadLetterTopic, partitions: all.partitions.filter(isVisible) };
     }
     const { allowed, merge } = screen(request.partitions, ({ topic }) =>
       rights.refusal(name, "describe", "topic", topic),

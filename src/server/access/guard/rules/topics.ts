@@ -3,6 +3,7 @@
 import { DEAD_LETTER_TOPIC } from "../../../../core/config/group-config.ts";
 import type { AlterConfigs, DeleteTopics, ItemError } from "../../../../core/metadata/commands.ts";
 import type { ConfigResourceType } from "../../../../core/metadata/records.ts";
+import { defaultLetterTopic } from "../../../../core/model/dead-letters.ts";
 import { NONE } from "../../../../core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../../../../core/model/internal-topics.ts";
 import type { AclOperation, ResourceType } from "../../../../core/security/acl/binding.ts";
@@ -194,13 +195,15 @@ export const createPartitions: AdminRule<"create-partitions"> = async (call, ask
 /** The broker writes dead letters with its own rights, so the caller that names the topic needs Write. */
 function deadLetterRefusal(
   rights: Rights,
-  { operations, resource }: AlterConfigs["resources"][number],
+  { name, operations, resource }: AlterConfigs["resources"][number],
 ): ItemError | undefined {
   if (resource !== "group") return undefined;
   for (const { key, operation, value } of operations) {
     const topic = key === DEAD_LETTER_TOPIC && operation !== "delete" ? (value?.trim() ?? "") : "";
     const error =
-      topic === "" ? undefined : rights.refusal("AlterConfigs", "write", "topic", topic);
+      topic === "" || topic === defaultLetterTopic(name)
+        ? undefined
+        : rights.refusal("AlterConfigs", "write", "topic", topic);
     if (error !== undefined) return error;
   }
   return undefined;

@@ -216,6 +216,8 @@ export type {
   DeadLetterId,
   DeadLetterPage,
   DeadLettersOptions,
+  DiscardOptions,
+  DiscardResult,
   QueueDeadLetter,
   QueueDescription,
   QueuePartitionDescription,

@@ -1,10 +1,16 @@
-/** A queue's dead letters with their jobs and errors, and sending letters back. */
+/** A queue's dead letters with their jobs and errors, and sending letters back or discarding them. */
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { idPath, send } from "../../lib/api.ts";
 import { ottla } from "../../lib/cluster.ts";
-import type { DeadLetterPage, Queue, Redriven, RedriveRequest } from "../../lib/contract.ts";
+import type {
+  DeadLetterPage,
+  Discarded,
+  Queue,
+  Redriven,
+  RedriveRequest,
+} from "../../lib/contract.ts";
 import { count, dateTime, number, printable, size, UNKNOWN } from "../../lib/format.ts";
 import { useApi } from "../../lib/resource.ts";
 import { hrefWith, param, topicHref } from "../../lib/router.ts";
@@ -22,23 +28,11 @@ type Letter = DeadLetterPage["letters"][number];
 /** As the command's `--letter` takes it. */
 const nameOf = ({ partition, offset }: Letter): string => `${partition}:${offset}`;
 
-export function DeadLetters({ queue }: { queue: Queue }): VNode {
-  const topic = queue.deadLetterTopic;
-  if (topic === null) {
-    return (
-      <Card title="Dead letters" padded>
-        <p class="soft">
-          This queue has no dead-letter topic, so it skips the jobs that are rejected or run out of
-          attempts. Set the workers' <code>deadLetterTopic</code> option to keep them.
-        </p>
-      </Card>
-    );
-  }
-  return <Letters queue={queue} topic={topic} />;
-}
+/** Beside a named topic, the letters of the default topic have this partition number. */
+const DEFAULT_TOPIC_PARTITION = 10_000;
 
-function Letters({ queue, topic }: { queue: Queue; topic: string }): VNode {
-  const { dead, groupId } = queue;
+export function DeadLetters({ queue }: { queue: Queue }): VNode {
+  const { dead, deadLetterTopic: topic, groupId } = queue;
   const [checked, setChecked] = useState<readonly string[]>([]);
   /** One for each page after the first, up to the one that is shown. */
   const [cursors, setCursors] = useState<readonly string[]>([]);
@@ -51,6 +45,12 @@ function Letters({ queue, topic }: { queue: Queue; topic: string }): VNode {
     setChecked(on ? [...selected, name] : selected.filter((each) => each !== name));
   const actions = (
     <>
+      <Button
+        compact
+        label="Discard selected"
+        disabled={selected.length === 0}
+        href={hrefWith({ dialog: "discard", item: selected.join() })}
+      />
       <Button
         compact
         label="Send selected back"
@@ -90,16 +90,19 @@ function Letters({ queue, topic }: { queue: Queue; topic: string }): VNode {
                 {
                   title: "Letter",
                   whole: true,
-                  cell: (letter) => (
-                    <a
-                      href={topicHref(topic, undefined, {
-                        record: `${letter.partition}-${letter.offset}`,
-                      })}
-                      title="Show the job and the whole error"
-                    >
-                      {nameOf(letter)}
-                    </a>
-                  ),
+                  cell: (letter) =>
+                    topic === null || letter.partition >= DEFAULT_TOPIC_PARTITION ? (
+                      nameOf(letter)
+                    ) : (
+                      <a
+                        href={topicHref(topic, undefined, {
+                          record: `${letter.partition}-${letter.offset}`,
+                        })}
+                        title="Show the job and the whole error"
+                      >
+                        {nameOf(letter)}
+                      </a>
+                    ),
                 },
                 {
                   title: "Key",
@@ -139,7 +142,8 @@ function Letters({ queue, topic }: { queue: Queue; topic: string }): VNode {
       </Loaded>
       <div class="card-footer">
         <span>
-          {count(dead, "dead letter")} in <a href={topicHref(topic)}>{topic}</a>
+          {count(dead, "dead letter")}
+          {topic !== null && <> in {dead === 0 ? topic : <a href={topicHref(topic)}>{topic}</a>}</>}
         </span>
         {(next !== null || cursors.length > 0) && (
           <span class="row">
@@ -164,7 +168,36 @@ function Letters({ queue, topic }: { queue: Queue; topic: string }): VNode {
         )}
       </div>
       {param("dialog") === "redrive" && <Redrive queue={queue} names={param("item")?.split(",")} />}
+      {param("dialog") === "discard" && (
+        <Discard queue={queue} names={param("item")?.split(",") ?? []} />
+      )}
     </Card>
+  );
+}
+
+function idOf(name: string): { partition: number; offset: number } {
+  const [, partition, offset] = /^(\d+):(\d+)$/.exec(name) ?? [];
+  return { partition: Number(partition), offset: Number(offset) };
+}
+
+function Discard({ queue: { groupId }, names }: { queue: Queue; names: readonly string[] }): VNode {
+  async function run(): Promise<string> {
+    const request: RedriveRequest = { letters: names.map(idOf) };
+    const target = idPath("queues", groupId, "/discard");
+    const { discarded } = await send<Discarded>("POST", target, request);
+    return `Discarded ${count(discarded, "dead letter")}.`;
+  }
+  return (
+    <ActionDialog
+      title={`Discard ${count(names.length, "dead letter")}`}
+      action="Discard"
+      command={ottla("queue discard", [groupId], { letter: names })}
+      run={run}
+    >
+      <p>
+        These jobs will not run. Their letters leave this list, and retention then removes them.
+      </p>
+    </ActionDialog>
   );
 }
 
@@ -172,11 +205,7 @@ function Letters({ queue, topic }: { queue: Queue; topic: string }): VNode {
 function Redrive({ queue, names }: { queue: Queue; names: readonly string[] | undefined }): VNode {
   const { dead, groupId } = queue;
   async function run(): Promise<string> {
-    const letters = names?.map((name) => {
-      const [, partition, offset] = /^(\d+):(\d+)$/.exec(name) ?? [];
-      return { partition: Number(partition), offset: Number(offset) };
-    });
-    const request: RedriveRequest = { letters: letters ?? "all" };
+    const request: RedriveRequest = { letters: names?.map(idOf) ?? "all" };
     const target = idPath("queues", groupId, "/redrive");
     const { sent, skipped } = await send<Redriven>("POST", target, request);
     const rest = skipped === 0 ? "" : ` Skipped ${number(skipped)} whose jobs no longer exist.`;

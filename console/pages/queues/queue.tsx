@@ -123,8 +123,8 @@ function DescribedQueue({ id }: { id: string }): VNode {
                 })),
                 {
                   label: "Dead",
-                  hint: "Dead letters that were not sent back",
-                  value: number(value.deadLetterTopic === null ? null : value.dead),
+                  hint: "Dead letters that were neither sent back nor discarded",
+                  value: number(value.dead),
                   tone: value.dead > 0 ? "bad" : undefined,
                 },
                 ...(value.lost ? [{ ...LOST, value: number(value.lost) }] : []),

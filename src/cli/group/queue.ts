@@ -23,7 +23,7 @@ import { decodedLetters, printLetters, readableLetters } from "./dead-letters.ts
 
 type Options = ClusterOptions & OutputOptions;
 
-interface RedriveFlags extends Options {
+interface LetterFlags extends Options {
   readonly all?: true;
   readonly letter?: readonly DeadLetterId[];
 }
@@ -88,11 +88,8 @@ export function registerQueue(program: Command): void {
   command("redrive", "send dead letters back to their topics", "mail --all", "mail --letter 0:17")
     .option("--all", "send every dead letter")
     .option("--letter <partition:offset>", "send this dead letter; repeatable", addLetter)
-    .action(async (groupId: string, options: RedriveFlags) => {
-      const { all, letter: letters } = options;
-      if ((all === undefined) === (letters === undefined)) {
-        throw new UsageError("specify either --all or --letter");
-      }
+    .action(async (groupId: string, options: LetterFlags) => {
+      const letters = chosenLetters(options);
       const result = await withQueues(options, (queues) => queues.redrive(groupId, { letters }));
       if (options.output === "json") await writeJson({ groupId, ...result });
       else await writeLine(`dead letters sent back: ${result.sent}`);
@@ -100,7 +97,22 @@ export function registerQueue(program: Command): void {
         note(`Skipped, because their jobs no longer exist: ${result.skipped}.`);
     });
 
-  command("delete", "delete a queue's group and settings, but not its topics", "mail").action(
+  command(
+    "discard",
+    "give dead letters up without running them",
+    "mail --letter 0:17",
+    "mail --all",
+  )
+    .option("--all", "discard every dead letter")
+    .option("--letter <partition:offset>", "discard this dead letter; repeatable", addLetter)
+    .action(async (groupId: string, options: LetterFlags) => {
+      const letters = chosenLetters(options) ?? "all";
+      const result = await withQueues(options, (queues) => queues.discard(groupId, { letters }));
+      if (options.output === "json") await writeJson({ groupId, ...result });
+      else await writeLine(`dead letters discarded: ${result.discarded}`);
+    });
+
+  command("delete", "delete a queue's group and settings, but not its jobs' topics", "mail").action(
     async (groupId: string, options: Options) => {
       await withAdmin(options, async (admin) => {
         const found = (await admin.listGroups()).find((each) => each.groupId === groupId);
@@ -109,12 +121,19 @@ export function registerQueue(program: Command): void {
             `group ${shownGroup(groupId)} is not a queue; use \`ottla group delete\``,
           );
         }
-        await admin.deleteGroups([groupId], { deleteConfigs: true });
+        const { deleteQueue } = await import("../../client/queue/admin/delete-queue.ts");
+        for (const sentence of await deleteQueue(admin, groupId)) note(sentence);
       });
       if (options.output === "json") await writeJson({ groupId, deleted: true });
       else await writeLine(`queue ${shownGroup(groupId)} deleted`);
     },
   );
+}
+
+/** Undefined for all. */
+function chosenLetters({ all, letter }: LetterFlags): readonly DeadLetterId[] | undefined {
+  if ((all === undefined) !== (letter === undefined)) return letter;
+  throw new UsageError("specify either --all or --letter");
 }
 
 function parseLimit(text: string): number {

@@ -35,6 +35,7 @@ test.each([1, 7, 1_000])(
     const backlogs = logs.map(({ length: to }, partition) => ({
       topic: "dead",
       partition,
+      number: partition,
       from: 0,
       to,
       sent: new Set([4]),
@@ -62,7 +63,8 @@ function adminOf(dead: readonly RawRecord[]) {
     clusterTime: async () => 1_000,
     describeGroups: async () => [{ type: "share", members: [] }],
     describeGroupConfigs: async () => [{ key: "errors.deadletterqueue.topic.name", value: "dead" }],
-    describeTopics: async () => [{ partitions: [{ leader: 1 }] }],
+    describeTopics: async ([name]: string[]) =>
+      name === "dead" ? [{ partitions: [{ leader: 1 }] }] : [],
     listShareGroupOffsets: async () => [{ topic: "jobs" }],
     listOffsets: async ([one]: [{ offset: string }]) => [
       { partition: 0, offset: one.offset === "end" ? dead.length : 0 },

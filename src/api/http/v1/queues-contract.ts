@@ -28,7 +28,7 @@ export const QueuePage = GroupPage.omit({ groups: true }).extend({
   queues: z.array(
     GroupSummary.pick({ groupId: true, topics: true, lag: true }).extend({
       workers: count,
-      dead: count.nullable().describe("Null if unknown, or without a dead-letter topic"),
+      dead: count.nullable().describe("Null if unknown"),
       problems: z.array(QueueProblem).nullable().describe("Null if unknown"),
     }),
   ),
@@ -72,7 +72,7 @@ export const Queue = z.object({
     }),
   ),
   deadLetterTopic: z.string().nullable(),
-  dead: count.describe("Dead letters that were not sent back"),
+  dead: count.describe("Dead letters that were neither sent back nor discarded"),
   lastErrors: z.array(z.object(failure)),
   lost,
   problems: z.array(QueueProblem).describe("What stops the queue, followed by warnings"),
@@ -91,3 +91,6 @@ export const Redriven = z.object({
   skipped: count.describe("Letters whose job is neither in them nor in its topic"),
 });
 export type Redriven = z.infer<typeof Redriven>;
+
+export const Discarded = z.object({ discarded: count });
+export type Discarded = z.infer<typeof Discarded>;

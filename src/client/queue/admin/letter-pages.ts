@@ -45,7 +45,7 @@ export async function letterPage<Letter extends QueueDeadLetter>(
   };
   let letters: Letter[] = [];
   for (const backlog of backlogs) {
-    const { partition } = backlog;
+    const partition = backlog.number;
     let to = ends === undefined ? backlog.to : Math.min(backlog.to, ends.get(partition) ?? 0);
     let own: Letter[] = [];
     for (let step = 0; step < STEPS_COUNT && to > backlog.from; step++) {
@@ -53,7 +53,10 @@ export async function letterPage<Letter extends QueueDeadLetter>(
       let older: Letter[] = [];
       for await (const page of pagesOf(clients, { ...backlog, from, to })) {
         const dead = page.filter((each) => isDead(each, groupId, backlog));
-        older = trimmed([...dead.reverse().map(show), ...older]);
+        older = trimmed([
+          ...dead.reverse().map((each) => ({ ...show(each), partition })),
+          ...older,
+        ]);
       }
       own = trimmed([...own, ...older]);
       to = from;

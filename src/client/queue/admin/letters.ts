@@ -1,11 +1,17 @@
 /**
- * Finds a queue's dead letters. Which ones were sent back is stored as offsets of the consumer group
+ * Finds a queue's dead letters. Which ones were sent back or discarded is stored as offsets of the consumer group
  * `<group>.redrive`: all below the offset, and those that its metadata lists.
  */
 
 import type { Compression } from "../../../core/model/compression.ts";
+import {
+  defaultLetterTopic,
+  MARKED_COUNT,
+  markedOffsets,
+} from "../../../core/model/dead-letters.ts";
 import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { LIMITS } from "../../../core/model/limits.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { CallOptions } from "../../admin/types.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
@@ -31,20 +37,56 @@ export interface QueueClients {
 
 /** The letters of one partition, from the first that may not have been sent back. */
 export interface Backlog extends LetterRange {
+  /** The partition's number in the ids of its letters. */
+  readonly number: number;
   readonly sent: Set<number>;
 }
 
-/** The most letters that are marked above the offset, and the size of an offset's metadata. */
-const MARKED_COUNT = 100_000;
+/** The size of an offset's metadata. */
 const METADATA_BYTES = 4_096;
 export const HEADER = "__dlq.errors.";
 
-/** A missing topic has no letters. Rejects at once if a partition has no leader. */
+/** Beside a named topic, the default one's partitions are numbered from here, which no topic reaches. */
+const BESIDE_NAMED = LIMITS.partitionsPerTopicCount;
+
+/**
+ * The letters in the queue's topic, and those that its default topic has from before it named one.
+ * Rejects at once if a partition has no leader.
+ */
 export async function backlogsOf(
   admin: Admin,
   groupId: string,
-  topic: string,
+  topic: string | null,
   call: CallOptions = {},
+): Promise<Backlog[]> {
+  const own = defaultLetterTopic(groupId);
+  if (topic === own) return await backlogsIn(admin, groupId, own, call);
+  const [named, earlier] = await Promise.all([
+    topic === null ? [] : backlogsIn(admin, groupId, topic, call),
+    // A broker of release 0.6.0 knows no default topics, and hides the name under ACLs.
+    backlogsIn(admin, groupId, own, call).catch(orIfDenied([])),
+  ]);
+  const first = topic === null ? 0 : BESIDE_NAMED;
+  return [...named, ...earlier.map((one) => ({ ...one, number: first + one.partition }))];
+}
+
+export function orIfDenied<Value>(value: Value): (thrown: unknown) => Value {
+  return (thrown) => {
+    if (toOttlaError(thrown).code.endsWith("_AUTHORIZATION_FAILED")) return value;
+    throw thrown;
+  };
+}
+
+export function deadCount(backlogs: readonly Backlog[]): number {
+  return backlogs.reduce((sum, { from, sent, to }) => sum + to - from - sent.size, 0);
+}
+
+/** A missing topic has no letters. */
+async function backlogsIn(
+  admin: Admin,
+  groupId: string,
+  topic: string,
+  call: CallOptions,
 ): Promise<Backlog[]> {
   const [described] = await admin.describeTopics([topic], call).catch((thrown: unknown) => {
     if (toOttlaError(thrown).code === "UNKNOWN_TOPIC_OR_PARTITION") return [];
@@ -71,17 +113,8 @@ export async function backlogsOf(
     const isOwn = (each: { readonly partition: number }): boolean => each.partition === partition;
     const marked = marks.find(isOwn);
     const from = Math.min(to, Math.max(starts.find(isOwn)?.offset ?? 0, marked?.offset ?? 0));
-    const sent = new Set<number>();
-    for (const [, first, last = first] of marked?.metadata.matchAll(/(\d+)(?:-(\d+))?/g) ?? []) {
-      const end = Math.min(to, Number(last) + 1);
-      for (
-        let offset = Math.max(from, Number(first));
-        offset < end && sent.size < MARKED_COUNT;
-        offset++
-      )
-        sent.add(offset);
-    }
-    return { topic, partition, from, to, sent };
+    const sent = markedOffsets(marked?.metadata ?? "", from, to);
+    return { topic, partition, number: partition, from, to, sent };
   });
 }
 

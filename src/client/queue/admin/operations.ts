@@ -1,11 +1,19 @@
 /** Describes and pauses a queue, for the SDK and the HTTP API alike. */
+import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { type QueueProblem, queueProblem } from "../../../core/model/queue-problems.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { CallOptions } from "../../admin/types.ts";
 import { DEAD_LETTER_KEY } from "../options.ts";
 import { type LetterPage, letterPage, type PageRequest } from "./letter-pages.ts";
-import { type Backlog, backlogsOf, letterOf, type QueueClients } from "./letters.ts";
+import {
+  type Backlog,
+  backlogsOf,
+  deadCount,
+  letterOf,
+  orIfDenied,
+  type QueueClients,
+} from "./letters.ts";
 import type { QueueDeadLetter, QueueDescription } from "./types.ts";
 
 type Jobs = Pick<QueueDescription, "workers" | "partitions" | "problems" | "lost">;
@@ -41,10 +49,14 @@ async function lettersOf(
   topic: string | null,
 ): Promise<Pick<QueueDescription, "dead" | "lastErrors" | "problems">> {
   try {
-    const backlogs = topic === null ? [] : await backlogsOf(clients.admin, groupId, topic, PATIENT);
+    const backlogs = await backlogsOf(clients.admin, groupId, topic, PATIENT);
     const page = await letterPage(clients, groupId, backlogs, {
       limit: LAST_ERRORS,
       show: letterOf,
+    }).catch((thrown: unknown) => {
+      // Describe on the group is enough to count the letters in its default topic.
+      if (backlogs.some((one) => one.topic !== defaultLetterTopic(groupId))) throw thrown;
+      return orIfDenied({ letters: [] })(thrown);
     });
     return { dead: deadCount(backlogs), lastErrors: page.letters, problems: [] };
   } catch (thrown) {
@@ -54,14 +66,9 @@ async function lettersOf(
   }
 }
 
-/** Null for a queue without a dead-letter topic. */
-export async function countDead(
-  admin: Admin,
-  groupId: string,
-  call: CallOptions,
-): Promise<number | null> {
-  const { deadLetterTopic: topic } = await settingsOf(admin, groupId);
-  return topic === null ? null : deadCount(await backlogsOf(admin, groupId, topic, call));
+export async function countDead(admin: Admin, groupId: string, call: CallOptions): Promise<number> {
+  const { deadLetterTopic } = await settingsOf(admin, groupId);
+  return deadCount(await backlogsOf(admin, groupId, deadLetterTopic, call));
 }
 
 export async function listDeadLetters<Letter extends QueueDeadLetter>(
@@ -69,16 +76,32 @@ export async function listDeadLetters<Letter extends QueueDeadLetter>(
   groupId: string,
   request: PageRequest<Letter>,
 ): Promise<LetterPage<Letter>> {
-  const { admin } = clients;
-  const backlogs = await backlogsOf(admin, groupId, await deadLetterTopicOf(admin, groupId));
-  return await letterPage(clients, groupId, backlogs, request);
+  return await letterPage(clients, groupId, await queueBacklogs(clients.admin, groupId), request);
 }
 
-export async function deadLetterTopicOf(admin: Admin, groupId: string): Promise<string> {
-  await workersOf(admin, groupId);
-  const { deadLetterTopic } = await settingsOf(admin, groupId);
-  if (deadLetterTopic !== null) return deadLetterTopic;
-  throw new OttlaError("INVALID_REQUEST", `share group ${groupId} has no dead-letter topic`);
+/** Throws GROUP_ID_NOT_FOUND unless the group is a share group, or has left a default dead-letter topic. */
+export async function queueBacklogs(admin: Admin, groupId: string): Promise<Backlog[]> {
+  try {
+    await workersOf(admin, groupId);
+  } catch (thrown) {
+    if (toOttlaError(thrown).code !== "GROUP_ID_NOT_FOUND") throw thrown;
+    const left = await backlogsOf(admin, groupId, null);
+    if (left.length === 0) throw thrown;
+    return left;
+  }
+  return await backlogsOf(admin, groupId, await letterTopicOf(admin, groupId));
+}
+
+/** A worker's user may lack DescribeConfigs. Its coordinator names the topic too, but only while it is up. */
+async function letterTopicOf(admin: Admin, groupId: string): Promise<string | null> {
+  try {
+    return (await settingsOf(admin, groupId)).deadLetterTopic;
+  } catch (thrown) {
+    if (toOttlaError(thrown).code !== "GROUP_AUTHORIZATION_FAILED") throw thrown;
+    const { deadLetterTopic } = await admin.diagnoseShareGroup(groupId);
+    if (deadLetterTopic === null) throw thrown;
+    return deadLetterTopic;
+  }
 }
 
 async function jobsOf(admin: Admin, groupId: string, isPaused: boolean): Promise<Jobs> {
@@ -116,10 +139,6 @@ function outageOf(thrown: unknown): string {
   const { message, retriable } = toOttlaError(thrown);
   if (retriable) return message;
   throw thrown;
-}
-
-function deadCount(backlogs: readonly Backlog[]): number {
-  return backlogs.reduce((sum, { from, sent, to }) => sum + to - from - sent.size, 0);
 }
 
 /** Throws GROUP_ID_NOT_FOUND unless the group is a share group. */

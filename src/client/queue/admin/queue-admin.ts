@@ -11,11 +11,13 @@ import { Producer } from "../../producer/producer.ts";
 import { arrayOf, integer, object, optional, string } from "../../shapes.ts";
 import { jobOf, type LetterRange, letterOf, type QueueClients } from "./letters.ts";
 import { describeQueue, listDeadLetters, setPaused } from "./operations.ts";
-import { redrive } from "./redrive.ts";
+import { discard, redrive } from "./redrive.ts";
 import type {
   DeadLetterId,
   DeadLetterPage,
   DeadLettersOptions,
+  DiscardOptions,
+  DiscardResult,
   QueueDescription,
   RedriveOptions,
   RedriveResult,
@@ -23,16 +25,17 @@ import type {
 
 const READ_MS = 30_000;
 
-const parseLetters = optional(
-  arrayOf(
-    object<DeadLetterId>({
-      partition: integer(0, 0x7fff_ffff),
-      offset: integer(0, Number.MAX_SAFE_INTEGER),
-    }),
-  ),
+const parseLetters = arrayOf(
+  object<DeadLetterId>({
+    partition: integer(0, 0x7fff_ffff),
+    offset: integer(0, Number.MAX_SAFE_INTEGER),
+  }),
 );
 
-/** Each method rejects with GROUP_ID_NOT_FOUND unless the group is a share group. */
+/**
+ * Each method rejects with GROUP_ID_NOT_FOUND unless the group is a share group. The letters in a deleted
+ * queue's default topic can still be listed, sent back and discarded.
+ */
 export class QueueAdmin implements AsyncDisposable {
   readonly #options: ClientOptions;
   readonly #clients: QueueClients;
@@ -86,8 +89,16 @@ export class QueueAdmin implements AsyncDisposable {
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
     // A misspelt selection must not send every letter.
     refuseUnknown("redrive", options, ["letters"]);
-    const letters = parseLetters(options?.letters, "letters");
+    const letters = optional(parseLetters)(options?.letters, "letters");
     return await redrive(this.#clients, parseGroupId(groupId), letters);
+  }
+
+  /** Gives dead letters up for good. They are no longer listed or counted, and retention removes them. */
+  async discard(groupId: string, options: DiscardOptions): Promise<DiscardResult> {
+    refuseUnknown("discard", options, ["letters"]);
+    const letters =
+      options?.letters === "all" ? undefined : parseLetters(options?.letters, "letters");
+    return await discard(this.#clients, parseGroupId(groupId), letters);
   }
 
   async close(): Promise<void> {

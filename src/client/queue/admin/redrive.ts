@@ -1,10 +1,13 @@
-/** Writes the jobs of dead letters to their topics again. */
+/** Writes the jobs of dead letters to their topics again, or discards the letters. */
+import { LETTERS_SOURCES } from "../../../core/config/letter-keys.ts";
+import { defaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import type { Admin } from "../../admin/admin.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
 import { headerText } from "../../consumer/headers.ts";
 import {
   type Backlog,
-  backlogsOf,
+  deadCount,
   HEADER,
   isDead,
   type Job,
@@ -12,11 +15,12 @@ import {
   letterOf,
   markableCount,
   marksOf,
+  orIfDenied,
   pagesOf,
   type QueueClients,
 } from "./letters.ts";
-import { deadLetterTopicOf } from "./operations.ts";
-import type { DeadLetterId, RedriveResult } from "./types.ts";
+import { queueBacklogs } from "./operations.ts";
+import type { DeadLetterId, DiscardResult, RedriveResult } from "./types.ts";
 
 const REFUSALS = /^(MESSAGE_TOO_LARGE|INVALID_RECORD|TOPIC_AUTHORIZATION_FAILED)$/;
 const STEP_COUNT = 250;
@@ -33,8 +37,11 @@ export async function redrive(
   selection: readonly DeadLetterId[] | undefined,
 ): Promise<RedriveResult> {
   const { admin } = clients;
-  const backlogs = await backlogsOf(admin, groupId, await deadLetterTopicOf(admin, groupId));
-  const topics = new Set((await admin.listShareGroupOffsets(groupId)).map(({ topic }) => topic));
+  const backlogs = await queueBacklogs(admin, groupId);
+  const topics = new Set([
+    ...(await admin.listShareGroupOffsets(groupId)).map(({ topic }) => topic),
+    ...(await recordedSources(admin, groupId, backlogs)),
+  ]);
   const run = new Redrive(clients, groupId, topics);
   if (selection === undefined) for (const backlog of backlogs) await run.sendAll(backlog);
   else {
@@ -44,6 +51,38 @@ export async function redrive(
     }
   }
   return run.result();
+}
+
+/** Marks the letters as a redrive does, and sends nothing. */
+export async function discard(
+  clients: QueueClients,
+  groupId: string,
+  selection: readonly DeadLetterId[] | undefined,
+): Promise<DiscardResult> {
+  const backlogs = await queueBacklogs(clients.admin, groupId);
+  const discarded = selection?.length ?? deadCount(backlogs);
+  const chosen =
+    selection === undefined
+      ? backlogs.filter(({ from, to }) => from < to)
+      : [...(await selected(clients, groupId, backlogs, selection)).keys()];
+  const offsets = chosen.flatMap(({ from, partition, sent, to, topic }) => {
+    const marks = marksOf(sent, selection === undefined ? to : from);
+    return marks === undefined ? [] : [{ topic, partition, ...marks }];
+  });
+  if (offsets.length > 0) await clients.admin.alterGroupOffsets(`${groupId}.redrive`, offsets);
+  return { discarded };
+}
+
+/** The topics that the broker has taken letters from, which a deleted queue no longer reads. */
+async function recordedSources(
+  admin: Admin,
+  groupId: string,
+  backlogs: readonly Backlog[],
+): Promise<readonly string[]> {
+  const name = defaultLetterTopic(groupId);
+  if (!backlogs.some(({ topic }) => topic === name)) return [];
+  const [described] = await admin.describeConfigs([{ type: "topic", name }]).catch(orIfDenied([]));
+  return described?.entries.find(({ key }) => key === LETTERS_SOURCES)?.value.split(",") ?? [];
 }
 
 class Redrive {
@@ -211,17 +250,19 @@ async function selected(
   for (const id of selection) {
     const { offset, partition } = id;
     const backlog = backlogs.find(
-      (one) => one.partition === partition && one.from <= offset && offset < one.to,
+      (one) => one.number === partition && one.from <= offset && offset < one.to,
     );
     const [letter] = backlog
       ? await clients.read({ ...backlog, from: offset, to: offset + 1 })
       : [];
     if (backlog === undefined || letter === undefined || !isDead(letter, groupId, backlog)) {
-      throw refuse(`${nameOf(id)} is not a dead letter of ${groupId}, or was sent back before`);
+      throw refuse(
+        `${nameOf(id)} is not a dead letter of ${groupId}, or was sent back or discarded before`,
+      );
     }
     if (marksOf(backlog.sent.add(offset), backlog.from) === undefined) {
       throw refuse(
-        "too many letters of a partition were sent back ahead of an older one; send that one too, or all",
+        "too many letters of a partition were sent back or discarded ahead of an older one; choose that one too, or all",
       );
     }
     found.set(backlog, [...(found.get(backlog) ?? []), letter]);

@@ -2,7 +2,7 @@
 import type { QueueProblem } from "../../../core/model/queue-problems.ts";
 
 export interface DeadLetterId {
-  /** In the dead-letter topic. */
+  /** In the dead-letter topic. If the queue names one, 10,000 stands for its default topic. */
   readonly partition: number;
   readonly offset: number;
 }
@@ -54,8 +54,9 @@ export interface QueueDescription {
   readonly workers: number;
   /** The partitions that the group has read. */
   readonly partitions: readonly QueuePartitionDescription[];
+  /** Null only from a broker of release 0.6.0 or earlier, for a queue that names none. */
   readonly deadLetterTopic: string | null;
-  /** Letters that were not sent back. It includes those of other groups that share the topic. */
+  /** Letters that were neither sent back nor discarded. It includes those of other groups that share the topic. */
   readonly dead: number;
   /** The newest of those letters, newest first. */
   readonly lastErrors: readonly QueueDeadLetter[];
@@ -74,4 +75,13 @@ export interface RedriveResult {
   readonly sent: number;
   /** Letters that do not hold their job, which its topic no longer has either. */
   readonly skipped: number;
+}
+
+export interface DiscardOptions {
+  /** The letters to give up, or every letter that exists when the call begins. */
+  readonly letters: readonly DeadLetterId[] | "all";
+}
+
+export interface DiscardResult {
+  readonly discarded: number;
 }

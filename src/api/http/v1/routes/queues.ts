@@ -12,7 +12,7 @@ import {
   listDeadLetters,
   setPaused,
 } from "../../../../client/queue/admin/operations.ts";
-import { redrive } from "../../../../client/queue/admin/redrive.ts";
+import { discard, redrive } from "../../../../client/queue/admin/redrive.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { CallerApi } from "../../../../server/access/caller-api.ts";
 import { BatchSource } from "../../../services/gateway/read/batch-source.ts";
@@ -23,6 +23,7 @@ import { matches, pageOf } from "../paging.ts";
 import {
   DeadLetterPage,
   DeadLettersQuery,
+  Discarded,
   Queue,
   QueuePage,
   QueuesQuery,
@@ -106,6 +107,21 @@ export const QUEUE_ROUTES: readonly Route[] = [
       const { body, params, query } = call;
       const letters = body.letters === "all" ? undefined : body.letters;
       return withClients(call, (clients) => redrive(clients, query.id ?? params.group, letters));
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/queues/{group}/discard",
+    api: "admin",
+    name: "discardDeadLetters",
+    summary: "Give dead letters up without running them",
+    query: IdQuery,
+    body: RedriveRequest,
+    response: Discarded,
+    handle: (call) => {
+      const { body, params, query } = call;
+      const letters = body.letters === "all" ? undefined : body.letters;
+      return withClients(call, (clients) => discard(clients, query.id ?? params.group, letters));
     },
   }),
 ];

@@ -3,6 +3,7 @@
  * request and after `maxAgeMs`.
  */
 
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { type OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
@@ -175,7 +176,10 @@ export class TopicWatch {
     const meant =
       pattern === undefined || this.#pattern !== pattern
         ? undefined
-        : [...counts.keys()].filter((name) => !INTERNAL_TOPICS.has(name) && pattern.test(name));
+        : [...counts.keys()].filter(
+            (name) =>
+              !INTERNAL_TOPICS.has(name) && !isDefaultLetterTopic(name) && pattern.test(name),
+          );
     onTopics(meant, counts, request);
   }
 

@@ -9,7 +9,6 @@ const queue = new QueueConsumer({
   groupId: "reports",
   topics: JOB_TOPICS,
   byPriority: true,
-  deadLetterTopic: "reports.dead",
   keyDeserializer: String,
   valueDeserializer: (bytes) => JSON.parse(String(bytes)),
 });

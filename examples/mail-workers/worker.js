@@ -1,5 +1,6 @@
 // Sends the mails in "emails". Start as many workers as you like: each mail goes to one of them.
-// A mail is tried for about an hour. One that is refused for good, or fails each time, goes to "emails.dead".
+// A mail is tried for about an hour. One that is refused for good, or fails each time, becomes a dead letter,
+// which `ottla queue dead-letters mail` lists.
 // SIGINT or SIGTERM starts a graceful shutdown.
 import { QueueConsumer } from "ottla";
 import { sendMail } from "./fake-sender.js";
@@ -8,7 +9,6 @@ const queue = new QueueConsumer({
   bootstrapServers: process.env.OTTLA_BOOTSTRAP_SERVERS ?? "127.0.0.1:9192",
   groupId: "mail",
   topics: ["emails"],
-  deadLetterTopic: "emails.dead",
   // A record that is not JSON is rejected before it reaches the handler.
   valueDeserializer: (bytes) => JSON.parse(String(bytes)),
 });

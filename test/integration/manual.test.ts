@@ -439,7 +439,7 @@ describe("examples", () => {
     const workers = [1, 2].map(() => node("examples/mail-workers/worker.js"));
     const sent = () => workers.flatMap(({ lines }) => lines.filter((line) => /^sent/.test(line)));
     await eventually("six mails are sent", () => sent().length >= 6);
-    const dead = await command("consume emails.dead --from beginning --max-messages 2");
+    const dead = await command("consume __dead-letters.mail --from beginning --max-messages 2");
     expect(
       jsonLines(dead)
         .map(({ to }) => to)

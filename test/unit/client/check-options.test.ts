@@ -35,7 +35,7 @@ describe("an option that is unsafe to ignore", () => {
 
   it.each([
     { maxAttempts: 10 },
-    { "share.auto.offset.reset": "earliest" },
+    { "share.auto.offset.reset": "latest" },
     { "errors.deadletterqueue.topic.name": "dead" },
   ])("%j is refused by new QueueConsumer()", (options) => {
     const create = () => new QueueConsumer({ groupId: "g", topics: ["t"], ...base, ...options });

@@ -145,7 +145,13 @@ export class SessionCalls {
   onStreamLost(brokerId: BrokerId, error: OttlaError, nowMs: number): void {
     if (this.#coordinator?.brokerId !== brokerId) return;
     for (const call of this.#calls.values()) call.lastError = error;
+    // The broker has refused a request or the login, and would refuse the same commit again. The
+    // other calls stay, because only a commit carries the application's own data.
+    const refused = [...this.#calls.values()].filter(
+      ({ body, sentMs }) => !error.retriable && sentMs !== undefined && "commit" in body,
+    );
     this.#lose(nowMs);
+    for (const call of refused) this.#settle(call, error, undefined, nowMs);
   }
 
   onAnswer(brokerId: BrokerId, answer: GroupResponse, nowMs: number): void {

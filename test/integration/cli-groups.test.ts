@@ -291,7 +291,7 @@ describe("consume --group", () => {
   const lines = (text: string) => text.split("\n").filter((line) => line !== "");
 
   it("prints all that there is, commits it, and goes on from there", async () => {
-    const words = ["orders", "returns", "--group", "readers", "--from", "beginning"];
+    const words = ["orders", "returns", "--group", "readers"];
     const first = await consume(...words, "--exit-at-end");
     expect([first.code, first.stderr]).toEqual([0, ""]);
     expect(new Set(lines(first.stdout)).size).toBe(55);
@@ -302,6 +302,13 @@ describe("consume --group", () => {
     expect(described?.state).toBe("Empty");
     const again = await consume(...words, "--exit-at-end");
     expect([again.code, again.stdout, again.stderr]).toEqual([0, "", ""]);
+  });
+
+  it("names the offsets that were deleted before the group read them", async () => {
+    await admin.alterGroupOffsets("overtaken", [{ topic: "returns", partition: 0, offset: 2 }]);
+    const { stderr, stdout } = await consume("returns", "--group", "overtaken", "-n", "1");
+    expect(stdout).toBe("returns 0 5\n");
+    expect(stderr).toMatch(/^warning: offsets 2 to 4 of returns-0 were deleted[^\n]*\n$/);
   });
 
   it("commits what it has printed, and no more", async () => {

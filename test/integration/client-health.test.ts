@@ -32,7 +32,7 @@ it("a group member emits its rebalances, commits and failed commits", async () =
   for (const name of ["rebalance", "commit", "error"] as const)
     consumer.on(name, (event) => events.push(event));
   await consumer.subscribe({ topics: ["orders"] });
-  await consumer.messages().next();
+  consumer.acknowledge((await consumer.messages().next()).value);
   await consumer.commit();
   const partitions = [{ topic: "orders", partition: 0 }];
   const oversized = { topic: "orders", partition: 0, offset: 1, metadata: "x".repeat(5_000) };

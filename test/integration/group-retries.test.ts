@@ -1,6 +1,7 @@
 /** What a group commits when `run` closes, retries and writes dead letters, on real brokers. */
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { ConsumerOptions, MessageFailure } from "../../src/client/index.ts";
+import { LIMITS } from "../../src/core/model/limits.ts";
 import { eventually } from "../../tools/support/eventually.ts";
 import { fill, makeTopic, type TextConsumer, textConsumer } from "../support/consume.ts";
 import { type GroupCluster, startGroupCluster } from "../support/group-cluster.ts";
@@ -8,7 +9,10 @@ import { type GroupCluster, startGroupCluster } from "../support/group-cluster.t
 let { bootstrapServers, admin, producer, stop } = {} as GroupCluster;
 
 beforeAll(async () => {
-  const properties = { "auto.create.topics.enable": "false" };
+  const properties = {
+    "auto.create.topics.enable": "false",
+    "group.min.session.timeout.ms": "1000",
+  };
   ({ bootstrapServers, admin, producer, stop } = await startGroupCluster(properties));
 });
 
@@ -41,6 +45,46 @@ function failing(calls: unknown[]): (message: { readonly value: unknown }) => vo
     if (value === "1") throw new Error("no stock");
   };
 }
+
+it("commit() in a handler covers its message only once the handler has returned", async () => {
+  const consumer = await member("requested", { enableAutoCommit: false });
+  const offsets: unknown[] = [];
+  await consumer.run({
+    eachMessage: async ({ offset }) => {
+      await consumer.commit();
+      offsets.push(await committed("requested"));
+      if (offset === 2) void consumer.close();
+    },
+  });
+  expect([offsets, await committed("requested")]).toEqual([[0, 1, 2], 3]);
+});
+
+it("a handler that blocks the event loop beyond the session spends its attempts", async () => {
+  const consumer = await member("blocks", { sessionTimeoutMs: 1_000 });
+  const blocked = new Int32Array(new SharedArrayBuffer(4));
+  const failures: MessageFailure[] = [];
+  const running = consumer.run({
+    eachMessage: ({ offset }) => void (offset === 1 && Atomics.wait(blocked, 0, 0, 4_000)),
+    onError: (failure) => failures.push(failure),
+  });
+  await eventually("onError is called", () => failures.length > 0);
+  expect(failures).toMatchObject([{ offset: 1, error: { code: "SLOW_HANDLER" } }]);
+  await Promise.all([consumer.close(), running]);
+  expect(await committed("blocks")).toBe(1);
+});
+
+it("a commit settles whatever its text is, and the next one works", async () => {
+  await using consumer = await member("texts", { requestTimeoutMs: 600_000 });
+  const place = { topic: "texts", partition: 0, offset: 1 };
+  const half = "ab\u{1F600}".slice(0, 3);
+  await consumer.commit([{ ...place, metadata: half }]);
+  expect(await consumer.committed()).toMatchObject([{ metadata: "ab\uFFFD" }]);
+  await admin.alterGroupOffsets(half, [place]);
+  const huge = { ...place, metadata: "x".repeat(LIMITS.grpcMessageBytes + 1024 * 1024) };
+  await expect(consumer.commit([huge])).rejects.toMatchObject({ code: "LIMIT_EXCEEDED" });
+  await consumer.commit([{ ...place, offset: 2 }]);
+  expect(await committed("texts")).toBe(2);
+});
 
 it("run settles only after close has committed and finished", async () => {
   const consumer = await member("settles");

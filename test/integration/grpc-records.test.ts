@@ -93,7 +93,7 @@ async function committed(groupId: string, topic: string): Promise<number | null 
 }
 
 const startOf = (topic: string, more = {}) => ({
-  start: { groupId: topic, topics: [topic], fromBeginning: true, ...more },
+  start: { groupId: topic, topics: [topic], ...more },
 });
 
 test("a record that the topic refuses fails alone in a stream", async () => {
@@ -253,6 +253,22 @@ describe("Subscribe", () => {
     expect(valuesOf(member.records())).toEqual(numbers(0, 7));
     member.stream.end({ acknowledge: [{ topic, offset: 2 }] });
     expect([await member.ended, await committed(topic, topic)]).toEqual(["OK", 4]);
+  });
+
+  test("starts at the end only if asked, and names the offsets that are gone", async () => {
+    const topic = await newTopic("gone", 1, numbered(0, 3));
+    const live = open("Subscribe");
+    live.stream.write(startOf(topic, { fromEnd: true }));
+    await eventually(async () => expect(await committed(topic, topic)).toBe(3));
+    live.stream.end();
+    expect([await live.ended, live.records()]).toEqual(["OK", []]);
+    await call("Send", { topic, records: numbered(3, 9) });
+    await admin.deleteRecords([{ topic, partition: 0, beforeOffset: 7 }]);
+    const start = startOf(topic, { fromEnd: true, autoAcknowledge: true, credit: 2 });
+    const { records, responses } = await call("Subscribe", start);
+    expect(valuesOf(records)).toEqual([7, 8]);
+    const gaps = responses.flatMap((each) => each.gaps);
+    expect(gaps).toMatchObject([{ topic, fromOffset: 3, toOffset: 7 }]);
   });
 
   test("sends no more than its credit, and a half-closed stream ends when that is used", async () => {

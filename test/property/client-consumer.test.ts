@@ -55,6 +55,8 @@ test("each record comes once, in order, in whatever ways a program reads in turn
           for (const { offset, partition } of messages) seen[partition]?.push(offset);
           left -= messages.length;
           wanted -= messages.length;
+          if (way === "messages" || way === "batches")
+            consumer.acknowledge(messages.at(-1) as Message);
           if (wanted <= 0) stop.abort();
           return wanted <= 0;
         };
@@ -119,6 +121,7 @@ test("nor is any lost between a run on several partitions and iterations beside 
           for await (const message of consumer.messages({ signal })) {
             take(message);
             taken++;
+            consumer.acknowledge(message);
             if (taken === count) break;
           }
         }

@@ -209,6 +209,10 @@ async function consume(
     ...(options.clientRack === undefined ? {} : { clientRack: options.clientRack }),
     ...(options.group === undefined ? {} : { groupId: options.group }),
   });
+  consumer.on("gap", ({ fromOffset, partition, toOffset, topic }) => {
+    const gone = `offsets ${fromOffset} to ${toOffset - 1} of ${topic}-${partition} were deleted before they were read`;
+    note(`warning: ${gone}; continuing at offset ${toOffset}`);
+  });
   const stop = new AbortController();
   const late = new AbortController();
   let isInterrupted = false;
@@ -231,7 +235,9 @@ async function consume(
         const ends = fromLeaders(consumer.endOffsets(partitions), options);
         stops.setEnds(await whileOpen(ends, stop.signal));
       }
-      await whileOpen(consumer.subscribe({ topics }), stop.signal);
+      // A partition that was parked at its end may come back at an earlier offset.
+      const onAssigned = (assigned: readonly TopicPartition[]): void => consumer.resume(assigned);
+      await whileOpen(consumer.subscribe({ topics, onAssigned }), stop.signal);
     }
     if (process.stderr.isTTY) {
       const starts = consumer

@@ -13,7 +13,12 @@ import { checkOptions, type KnownKeys } from "../check-options.ts";
 import { TOPIC_NAME, TOPIC_NAME_ALLOWED } from "../topic-name.ts";
 import { type StartOffset, timestampOf } from "./core/partition-state.ts";
 import type { GroupProtocol } from "./group/options.ts";
-import type { ConsumerCloseOptions, Subscription, TopicPartition } from "./types.ts";
+import type {
+  ConsumerCloseOptions,
+  PartitionOffset,
+  Subscription,
+  TopicPartition,
+} from "./types.ts";
 
 const PATTERN_CHARACTERS = 1_024;
 
@@ -46,6 +51,14 @@ export function checkCall<Options>(
   checkObject("options", options, `an object for ${call}`);
   const given: unknown = Object.assign(Object.create(settings ?? null), options);
   checkOptions<Options>(given, { call, scope: "consumer", known });
+}
+
+/** Returns the place of a message, or of a batch's last message. */
+export function lastMessageOf(item: unknown): PartitionOffset {
+  const { messages } = (item ?? {}) as { readonly messages?: unknown };
+  const message = (Array.isArray(messages) ? messages.at(-1) : item) as PartitionOffset | undefined;
+  if (typeof message?.topic === "string" && Number.isSafeInteger(message.offset)) return message;
+  throw invalidArgument("message", item, "a consumed message or batch");
 }
 
 /**

@@ -12,9 +12,10 @@ import { callLeaders, QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";
 import { closedError } from "../errors.ts";
 import type { ConsumerEvents, Listener } from "../observability/events.ts";
 import { traceHandlers, traceMessage } from "../observability/instrument.ts";
-import type { ConsumerStatus, StatusOptions } from "../observability/status.ts";
+import { type ConsumerStatus, type StatusOptions, withProblems } from "../observability/status.ts";
 import type { Bytes } from "../serializers.ts";
 import { checkTopicName } from "../topic-name.ts";
+import { AbandonedMessages } from "./abandoned.ts";
 import {
   type CallSettings,
   checkPartition,
@@ -23,12 +24,14 @@ import {
   checkTopicPartition,
   closeTimeoutOf,
   invalid,
+  lastMessageOf,
   listOf,
   partitionsOf,
 } from "./arguments.ts";
 import type { Message } from "./core/messages.ts";
 import type { PartitionState, StartOffset } from "./core/partition-state.ts";
-import { Deliveries } from "./core/unacknowledged.ts";
+import { Pauses } from "./core/pauses.ts";
+import { Deliveries, type Processed } from "./core/unacknowledged.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ConsumerDriver } from "./driver.ts";
 import { GroupDriver } from "./group/driver.ts";
@@ -42,8 +45,10 @@ import {
   consumerOptions,
   type ResolvedConsumerOptions,
 } from "./options.ts";
+import { RequestedCommits } from "./requested-commits.ts";
 import { Runner } from "./run.ts";
 import { batchesOptions, checkMessagesOptions } from "./run-options.ts";
+import { SlowHandlers } from "./slow-handlers.ts";
 import { Transformer } from "./transform.ts";
 import type { TransformOptions } from "./transform-options.ts";
 import type {
@@ -80,16 +85,16 @@ const LEAVE_MS = 30_000;
  *     await consumer.subscribe({ topics: ["orders"] });
  *     for await (const message of consumer) await bill(message);
  *
- * A message counts as processed when the next one is requested. With `enableAutoCommit`, processed
- * offsets are committed every `autoCommitIntervalMs`, before partitions are revoked, and on
- * `close`. The message that a loop was processing when it exited is not committed and is delivered
- * again.
+ * A message counts as processed when its handler returns, or its loop requests the next one. With
+ * `enableAutoCommit`, processed offsets are committed every `autoCommitIntervalMs`, before partitions
+ * are revoked, and on `close`. The message that a loop had when it exited is delivered again, unless
+ * it was passed to `acknowledge`.
  *
- * Iteration continues until `close`. A new loop continues where the last one stopped. Iteration
+ * Iteration continues until `close`. A new loop continues at the first unprocessed message. Iteration
  * throws OFFSET_OUT_OF_RANGE (with `autoOffsetReset` "none"), CORRUPT_MESSAGE, INVALID_RECORD (a
  * `DeserializationError`), UNKNOWN_TOPIC_OR_PARTITION, NO_BROKER_REACHABLE (no broker was ever reached)
  * or ABORTED. A partition that the error names stops until a seek; the others continue in the next
- * loop.
+ * loop. After MESSAGE_ABANDONED or SLOW_HANDLER, the next loop gets the message again.
  *
  * In a group, iteration also throws the errors of rebalance callbacks, and errors that end the
  * membership: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL and
@@ -112,6 +117,10 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   readonly #deadLetters: DeadLetters;
   readonly #settings: CallSettings;
   readonly #deliveries = new Deliveries();
+  readonly #pauses = new Pauses();
+  readonly #abandoned: AbandonedMessages;
+  readonly #slow: SlowHandlers | undefined;
+  readonly #commits: RequestedCommits | undefined;
   /** Notified when a batch or an offset arrives, the group changes, or the consumer closes. */
   readonly #change = new ChangeSignal();
   #assignments = 0;
@@ -132,7 +141,8 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       autoOffsetReset: this.#options.core.autoOffsetReset,
     };
     this.#deadLetters = new DeadLetters(options, group?.core.groupId);
-    this.#driver = new ConsumerDriver(this.#cluster, this.#options.core, {
+    const fetching = { ...this.#options.core, pauses: this.#pauses };
+    this.#driver = new ConsumerDriver(this.#cluster, fetching, {
       onReady: () => this.#change.notify(),
       onTopicGone: () => {
         if (this.#group?.isSubscribed !== true) return false;
@@ -140,14 +150,22 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
         return true;
       },
     });
+    const parts = { cluster: this.#cluster, driver: this.#driver, deliveries: this.#deliveries };
+    this.#abandoned = new AbandonedMessages(parts);
     if (group !== undefined) {
-      this.#group = new GroupDriver(this.#cluster, {
-        ...group,
-        fetching: this.#driver,
-        deliveries: this.#deliveries,
-        change: this.#change,
-        autoOffsetReset: this.#options.core.autoOffsetReset,
-      });
+      this.#group = new GroupDriver(
+        this.#cluster,
+        {
+          ...group,
+          fetching: this.#driver,
+          deliveries: this.#deliveries,
+          change: this.#change,
+          autoOffsetReset: this.#options.core.autoOffsetReset,
+        },
+        (nowMs) => this.#slow?.watch(nowMs),
+      );
+      this.#slow = new SlowHandlers({ ...parts, group: this.#group }, group.core);
+      this.#commits = new RequestedCommits({ ...parts, offsets: this.#group.offsets });
     }
     this.#reader = new MessageReader({
       driver: this.#driver,
@@ -162,11 +180,12 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       takeError: () => this.#group?.takeError(),
     });
     const shared = {
-      cluster: this.#cluster,
-      driver: this.#driver,
+      ...parts,
       group: this.#group,
       reader: this.#reader,
-      deliveries: this.#deliveries,
+      abandoned: this.#abandoned,
+      slow: this.#slow,
+      commits: this.#commits,
       change: this.#change,
     };
     this.#iterators = new Iterators({ ...shared, hasSubscription: () => this.#assignments > 0 });
@@ -235,6 +254,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     checkStart(target.offset);
     const state = this.#state(target);
     this.#deliveries.forget(state);
+    this.#abandoned.forget(state);
     const { deliveredTopicId, failed, topicId } = state;
     // A failed partition has reported the new topic, so the application knows which one it means.
     if (failed) state.deliveredTopicId = "";
@@ -254,22 +274,40 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     }
   }
 
-  /** Stops delivery from these partitions until `resume`. */
+  /** Stops delivery from these partitions until `resume`, also if a rebalance takes them and gives them back. */
   pause(partitions: readonly TopicPartition[]): void {
-    for (const each of partitionsOf("partitions", partitions))
-      this.#driver.core.pause(this.#state(each));
+    for (const [partition, state] of this.#pausable(partitions)) {
+      if (state === undefined) this.#pauses.pause(partition);
+      else this.#driver.core.pause(state);
+    }
     this.#driver.touch();
   }
 
+  /** Ends the pause of these partitions, also of those that a rebalance has taken. */
   resume(partitions: readonly TopicPartition[]): void {
-    for (const each of partitionsOf("partitions", partitions))
-      this.#driver.core.resume(this.#state(each));
+    for (const [partition, state] of this.#pausable(partitions)) {
+      if (state === undefined) this.#pauses.resume(partition);
+      else this.#driver.core.resume(state);
+    }
     this.#driver.touch();
   }
 
+  /** Returns the paused partitions, including those that a rebalance has taken since. */
   paused(): readonly TopicPartition[] {
     const states = this.#driver.core.states().filter((state) => state.paused);
-    return states.map(({ partition, topic }) => ({ topic, partition }));
+    const assigned = states.map(({ partition, topic }) => ({ topic, partition }));
+    return [...assigned, ...this.#pauses.partitions()];
+  }
+
+  /**
+   * Marks a loop's message or batch as processed, so that the loop can end with `break` and the next
+   * one continues after it. The next commit includes it.
+   */
+  acknowledge(item: Message<Key, Value> | MessageBatch<Key, Value>): void {
+    const { offset, partition, topic } = lastMessageOf(item);
+    const state = this.#driver.core.state(topic, partition);
+    if (state === undefined) return;
+    this.#advance(state, { offset: offset + 1, leaderEpoch: state.consumedEpoch });
   }
 
   /** Returns the next message's offset, once it is known. */
@@ -298,19 +336,15 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
   }
 
   /**
-   * Commits offsets for the group. Without arguments it commits every delivered message, including
-   * the one being processed. Rejects with ILLEGAL_GENERATION (the partition is no longer assigned
+   * Commits offsets for the group. Without arguments it commits the processed messages, and a message
+   * that is in progress follows when it is processed. Rejects with ILLEGAL_GENERATION (the partition is no longer assigned
    * to this member), OFFSET_METADATA_TOO_LARGE, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID (the
    * topic was recreated since it was read) or REQUEST_TIMED_OUT.
    */
   async commit(offsets?: readonly OffsetCommit[]): Promise<void> {
     this.#checkOpen();
     const group = this.#grouped("commit");
-    if (offsets === undefined) {
-      this.#deliveries.clear();
-      await group.offsets.commitProcessed();
-      return;
-    }
+    if (offsets === undefined) return await this.#commits?.commit();
     const seen = new Set<string>();
     const commits = partitionsOf("offsets", offsets).map((entry) => {
       const { offset, partition, topic } = entry;
@@ -331,7 +365,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     });
     await group.offsets.commit(commits.map(({ commit }) => commit));
     for (const { state, commit } of commits) {
-      if (state !== undefined) this.#deliveries.committed(state, commit);
+      if (state !== undefined) this.#advance(state, commit);
     }
   }
 
@@ -384,7 +418,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
    * Calls the handler for each message or batch in turn. With `partitionsConsumedConcurrently`
    * above 1, it handles several partitions at once, and with `orderBy: "key"` several keys. Resolves
    * when the consumer is closed or the signal aborts, and rejects with the errors that iteration
-   * throws, except that an undecodable record goes to `onError`. It first waits for running
+   * throws, except that `deadLetter` or `onError` takes an undecodable record. It first waits for running
    * handlers. If `close` was called, it also waits until that has committed and left the group.
    */
   run(options: RunOptions<Key, Value>): Promise<void> {
@@ -441,7 +475,9 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
 
   /** Returns the consumer's health and lag. It does not wait for a broker. */
   status(options?: StatusOptions): ConsumerStatus {
-    return this.#driver.status(this.#group?.core.member.failure, options);
+    const status = this.#driver.status(this.#group?.core.member.failure, options);
+    const warnings = [...status.warnings, ...this.#abandoned.warnings()];
+    return { ...status, ...withProblems(status, this.#slow?.problems() ?? []), warnings };
   }
 
   /** Calls `handler` in the message's OpenTelemetry span, as `run` does. For `for await` loops. */
@@ -464,6 +500,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     else if (group !== undefined) await this.#commitLast(group, leftMs);
     this.#closed = true;
     this.#group?.close();
+    this.#slow?.close();
     forgetTopicIds(this);
     this.#driver.close();
     this.#cluster.close();
@@ -526,6 +563,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     const { core } = this.#driver;
     core.clear();
     this.#reader.drop();
+    this.#abandoned.forget();
     this.#isManuallyAssigned = true;
     const generation = ++this.#assignments;
     const states = partitions.map(({ offset = "beginning", partition, topic }) =>
@@ -584,6 +622,25 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       offset,
       timestamp,
     }));
+  }
+
+  #advance(state: PartitionState, processed: Processed): void {
+    this.#deliveries.advance(state, processed);
+    this.#abandoned.advance(state, processed);
+  }
+
+  /** A group's assignment can change at any time, so only a manual one must have each partition. */
+  #pausable(
+    partitions: readonly TopicPartition[],
+  ): (readonly [TopicPartition, PartitionState | undefined])[] {
+    const isManual = this.#group === undefined || this.#isManuallyAssigned;
+    return partitionsOf("partitions", partitions).map((each) => {
+      this.#checkOpen();
+      return [
+        each,
+        isManual ? this.#state(each) : this.#driver.core.state(each.topic, each.partition),
+      ];
+    });
   }
 
   #state({ partition, topic }: TopicPartition): PartitionState {

@@ -17,6 +17,7 @@ import type { ConsumerStatus, StatusOptions } from "../observability/status.ts";
 import { WakeTimer } from "../wake-timer.ts";
 import { FetchCore, type FetchCoreOptions } from "./core/fetch-core.ts";
 import type { FetchedData, FetchRequestEffect, LookupEffect } from "./core/fetch-effects.ts";
+import type { Pauses } from "./core/pauses.ts";
 import { FetchStream } from "./fetch-stream.ts";
 
 /**
@@ -38,6 +39,7 @@ export interface ConsumerDriverEvents {
 
 export class ConsumerDriver {
   readonly core: FetchCore;
+  readonly pauses: Pauses | undefined;
   readonly #cluster: ClusterClient;
   readonly #options: FetchCoreOptions;
   readonly #events: ConsumerDriverEvents;
@@ -58,6 +60,7 @@ export class ConsumerDriver {
     const { random } = cluster.environment;
     const stallMs = options.stallMs + random.below(Math.ceil(options.stallMs * STALL_SPREAD));
     this.core = new FetchCore({ ...options, stallMs });
+    this.pauses = options.pauses;
     this.#cluster = cluster;
     this.#options = options;
     this.#wakeTimer = new WakeTimer(cluster.environment.timers, () => this.touch());
@@ -113,6 +116,7 @@ export class ConsumerDriver {
     const effects = this.core.drain(nowMs);
     for (const request of effects.requests) this.#request(request);
     this.#lookUp(effects.lookups);
+    for (const reset of effects.resets) this.#health.reportReset(reset);
     if (effects.metadataWanted) this.#wantMetadata();
     else this.#metadataWanted = false;
     this.#wakeTimer.arm(effects.wakeAtMs, nowMs);

@@ -4,6 +4,7 @@ import { onAbort } from "../../adapters/system/on-abort.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import { isPromiseLike } from "../arguments.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
+import { waitingOf } from "../observability/consumer-health.ts";
 import { DeserializationError } from "./core/messages.ts";
 import type { PartitionState } from "./core/partition-state.ts";
 import type { Deliveries } from "./core/unacknowledged.ts";
@@ -36,6 +37,20 @@ export function moveTo(parts: FailureParts, state: PartitionState, offset: Offse
   parts.driver.touch();
 }
 
+/**
+ * `skip` for records whose partition was revoked since they failed. If it has come back before them,
+ * or not at all, their pause ends and they are delivered again.
+ */
+export function skipReassigned(parts: FailureParts, { end, offset, state: old }: Records): void {
+  const { driver } = parts;
+  driver.pauses?.dropError(old, offset);
+  const state = driver.core.state(old.topic, old.partition);
+  if (state?.thrown.delete(offset) !== true) return;
+  state.paused = state.isPauseRequested || state.thrown.size > 0;
+  if (state.position === offset) moveTo(parts, state, end);
+  driver.touch();
+}
+
 /** A stalled partition gives up its fetched batches, which would fill the buffer that others need. */
 export function setStalled(
   { driver }: FailureParts,
@@ -48,15 +63,23 @@ export function setStalled(
   driver.touch();
 }
 
+/** An outage fails every partition and key, so their process warnings are limited. */
+const WARNING_INTERVAL_MS = 60_000;
+
 /** The failures of one run or iteration. */
 export class Failures {
   readonly #parts: FailureParts;
-  readonly #onError: ErrorHandler;
+  readonly #onError: ErrorHandler | undefined;
   readonly #stop = new AbortController();
   readonly #removeListener: (() => void) | undefined;
   #fatal: Thrown | undefined;
+  #warnedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: FailureParts, onError: ErrorHandler, signal: AbortSignal | undefined) {
+  constructor(
+    parts: FailureParts,
+    onError: ErrorHandler | undefined,
+    signal: AbortSignal | undefined,
+  ) {
     this.#parts = parts;
     this.#onError = onError;
     if (signal?.aborted === true) this.#stop.abort(signal.reason);
@@ -70,6 +93,10 @@ export class Failures {
 
   get fatal(): Thrown | undefined {
     return this.#fatal;
+  }
+
+  get hasOnError(): boolean {
+    return this.#onError !== undefined;
   }
 
   fail(error: unknown): void {
@@ -92,13 +119,14 @@ export class Failures {
   /** Pauses the partition at the records and calls `onError`. Throws what `onError` throws. */
   report({ end, offset, state }: Records, error: unknown): void {
     const parts = this.#parts;
-    const { paused: wasPaused, position, version } = state;
+    const { position, version } = state;
     let isReporting = true;
     let isSkipped = false;
     const skip = (): void => {
+      if (!isAssigned(parts, state)) skipReassigned(parts, { state, offset, end });
       if (isSkipped || !isAssigned(parts, state) || state.position !== offset) return;
       isSkipped = true;
-      state.paused = wasPaused;
+      state.paused = state.isPauseRequested;
       state.thrown.delete(offset);
       // A skip during the call keeps the fetched batches, so many bad records cost no refetches.
       if (isReporting && position === end && state.version === version) state.position = end;
@@ -131,6 +159,33 @@ export class Failures {
     const failure = { topic, partition, offset, error, ...raw };
     // Not enumerable, so that a failure can be logged and compared as data.
     Object.defineProperty(failure, "skip", { value: skip });
-    this.watch(this.#onError(failure as MessageFailure));
+    this.watch(this.#onError?.(failure as MessageFailure));
+    this.#warn(state);
+  }
+
+  /** Reports a failed attempt that no `onError` will follow, because the retries have no limit. */
+  onRetry({ offset, state }: Records, attempts: number, error: unknown): void {
+    const { partition, topic } = state;
+    state.retrying.set(offset, { attempts, error });
+    // Doubling keeps an outage from flooding the log.
+    if (Number.isInteger(Math.log2(attempts))) {
+      this.#parts.cluster.observer.emit("error", {
+        operation: "process",
+        error,
+        topic,
+        partition,
+        offset,
+      });
+    }
+    this.#warn(state);
+  }
+
+  #warn(state: PartitionState): void {
+    const { cluster } = this.#parts;
+    const nowMs = cluster.nowMs();
+    const sentence = nowMs - this.#warnedMs < WARNING_INTERVAL_MS ? undefined : waitingOf(state);
+    if (sentence === undefined) return;
+    this.#warnedMs = nowMs;
+    cluster.observer.warnUnlessHeard("error", sentence);
   }
 }

@@ -1,16 +1,24 @@
-/** The consumer's async iterators. Asking for the next item acknowledges the previous one. */
+/**
+ * The consumer's async iterators. Asking for the next item acknowledges the previous one. Ending an
+ * iterator in any other way puts it back.
+ */
 import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
 import { abortedError } from "../errors.ts";
+import type { AbandonedMessages } from "./abandoned.ts";
 import { invalid } from "./arguments.ts";
 import { DeserializationError, type Message } from "./core/messages.ts";
+import type { PartitionState } from "./core/partition-state.ts";
+import { RecentDeliveries } from "./core/recent-deliveries.ts";
 import type { Deliveries, Delivery } from "./core/unacknowledged.ts";
 import type { BatchLimits, Cursor } from "./cursor.ts";
 import type { ConsumerDriver } from "./driver.ts";
 import { Failures } from "./failures.ts";
 import type { GroupDriver } from "./group/driver.ts";
 import type { MessageBatch, MessageReader } from "./message-reader.ts";
+import type { RequestedCommits } from "./requested-commits.ts";
+import type { SlowHandlers } from "./slow-handlers.ts";
 import type { MessagesOptions } from "./types.ts";
 
 export interface IteratorParts<Key, Value> {
@@ -20,6 +28,9 @@ export interface IteratorParts<Key, Value> {
   readonly reader: MessageReader<Key, Value>;
   readonly deliveries: Deliveries;
   readonly change: ChangeSignal;
+  readonly abandoned: AbandonedMessages;
+  readonly slow: SlowHandlers | undefined;
+  readonly commits: RequestedCommits | undefined;
   /** Whether `subscribe` or `assign` has been called. */
   readonly hasSubscription: () => boolean;
 }
@@ -29,6 +40,9 @@ export type Item<Key, Value> =
   | MessageBatch<Key, Value>
   | DeserializationError;
 
+type Items<Key, Value> = AsyncIterableIterator<Item<Key, Value>> &
+  Required<AsyncIterator<Item<Key, Value>>>;
+
 export interface IteratorSettings<Key, Value> {
   /** Without a cursor of its own, an iterator uses the shared one. */
   readonly cursor: Cursor<Key, Value> | undefined;
@@ -37,7 +51,14 @@ export interface IteratorSettings<Key, Value> {
   readonly signal: AbortSignal | undefined;
   /** Whether an undecodable record is yielded as its error. Otherwise the error is thrown. */
   readonly yieldsErrors: boolean;
+  /** True for `run`, which counts the attempts of its handlers itself. */
+  readonly isHandler?: boolean;
+  /** With it, the iterator's `throw` puts these items back. */
+  readonly recent?: RecentDeliveries;
 }
+
+/** A loop has no `retry` option. It fails when its body has been overdue this often for one message. */
+const OVERDUE_ATTEMPTS = 3;
 
 interface Iteration<Taken> {
   readonly take: (nowMs: number) => Taken | undefined;
@@ -61,6 +82,8 @@ export class Iterators<Key, Value> {
 
   /** Ends every iterator at its next step. */
   close(): void {
+    const { abandoned, deliveries } = this.#parts;
+    for (const delivery of deliveries.inProgress()) abandoned.reportUncommitted(delivery);
     this.#closed = true;
     this.#parts.cluster.pace.close();
   }
@@ -91,12 +114,14 @@ export class Iterators<Key, Value> {
     limits: BatchLimits | undefined,
     { onError, signal }: MessagesOptions,
   ): AsyncIterableIterator<Item<Key, Value>> {
-    if (onError === undefined) {
-      return this.open({ cursor: undefined, limits, signal, yieldsErrors: false }).items;
-    }
+    const common = { cursor: undefined, limits, recent: new RecentDeliveries() };
+    if (onError === undefined) return this.open({ ...common, signal, yieldsErrors: false }).items;
     const failures = new Failures(this.#parts, onError, signal);
-    const settings = { cursor: undefined, limits, signal: failures.signal, yieldsErrors: true };
-    const { delivery, items } = this.open(settings);
+    const { delivery, items } = this.open({
+      ...common,
+      signal: failures.signal,
+      yieldsErrors: true,
+    });
     const end = async (): Promise<IteratorResult<Item<Key, Value>>> => {
       failures.close();
       await items.return?.();
@@ -118,26 +143,32 @@ export class Iterators<Key, Value> {
         throw failures.fatal === undefined ? thrown : failures.fatal.error;
       }
     };
-    const iterator = { next, return: end, [Symbol.asyncIterator]: () => iterator };
+    const fail = (error: unknown): Promise<IteratorResult<Item<Key, Value>>> => {
+      failures.close();
+      return items.throw(error);
+    };
+    const iterator = { next, return: end, throw: fail, [Symbol.asyncIterator]: () => iterator };
     return iterator;
   }
 
   /** `delivery` describes the item that was yielded last. */
   open(settings: IteratorSettings<Key, Value>): {
-    readonly items: AsyncIterableIterator<Item<Key, Value>>;
+    readonly items: Items<Key, Value>;
     readonly delivery: Delivery;
   } {
-    const { cursor, limits, signal, yieldsErrors } = settings;
-    const { change, cluster, group, deliveries, reader } = this.#parts;
-    const { delivery, inherited } = deliveries.open({ concurrent: cursor !== undefined });
-    const leave = (): void => {
-      deliveries.leave(delivery);
-      if (cursor === undefined && this.#concurrentCount > 0) reader.renew();
-    };
+    const { cursor, isHandler = false, limits, recent, signal, yieldsErrors } = settings;
+    const { abandoned, change, cluster, commits, group, deliveries, reader, slow } = this.#parts;
+    const delivery = deliveries.open({ isHandler });
     const end = (): IteratorResult<Item<Key, Value>> => {
-      leave();
+      const { state } = delivery;
+      if (!this.#closed) abandoned.add(delivery);
+      else if (state !== undefined) abandoned.putBack(state, delivery.from, delivery.epochBefore);
+      delivery.state = undefined;
+      deliveries.end(delivery);
+      commits?.onEnded(delivery, state);
+      if (cursor === undefined && this.#concurrentCount > 0) reader.renew();
       // A revocation may be waiting for this delivery.
-      if (delivery.state?.held === true) change.notify();
+      if (state?.held === true) change.notify();
       return { done: true, value: undefined };
     };
     const taken = (nowMs: number): Item<Key, Value> | undefined => {
@@ -147,35 +178,57 @@ export class Iterators<Key, Value> {
           ? reader.takeMessage(from, delivery)
           : reader.takeBatch(from, delivery, limits)) ??
         reader.takeFailure(from, delivery, yieldsErrors);
-      if (item !== undefined && group !== undefined) delivery.sinceMs = nowMs;
+      if (item === undefined) return undefined;
+      recent?.add(delivery.state as PartitionState, delivery.from);
+      if (slow === undefined) return item;
+      delivery.begin(nowMs);
+      if (!isHandler) this.#limitAttempts(delivery, slow);
       return item;
     };
     const next = (): Promise<IteratorResult<Item<Key, Value>>> => {
       const { state } = delivery;
+      const nowMs = cluster.nowMs();
+      if (slow?.check(delivery, nowMs) === false && !isHandler) slow.settle(delivery);
       delivery.state = undefined;
+      commits?.onEnded(delivery, state);
       if (!delivery.open) deliveries.reopen(delivery);
       // As in `end`.
       if (state?.held === true) change.notify();
-      if (inherited.length > 0) deliveries.acknowledge(inherited.splice(0));
       group?.pulled();
       if (this.#closed) return Promise.resolve(end());
-      if (signal?.aborted === true) {
-        leave();
-        return Promise.reject(abortedError(signal));
+      try {
+        if (signal?.aborted === true) throw abortedError(signal);
+        if (!isHandler) abandoned.checkSpin(nowMs);
+        const value = cluster.pace.isSpent(nowMs) ? undefined : taken(nowMs);
+        // Fast path: a message that is already decoded is returned without an async function.
+        if (value !== undefined) return Promise.resolve({ done: false, value });
+      } catch (thrown) {
+        end();
+        return Promise.reject(thrown);
       }
-      const nowMs = cluster.nowMs();
-      const value = cluster.pace.isSpent(nowMs) ? undefined : taken(nowMs);
-      // Fast path: a message that is already decoded is returned without an async function.
-      if (value !== undefined) return Promise.resolve({ done: false, value });
       const isOver = (): boolean => this.#closed || !delivery.open;
       return this.#nextLoaded(settings, { take: taken, end, isOver });
     };
-    const iterator: AsyncIterableIterator<Item<Key, Value>> = {
+    const iterator: Items<Key, Value> = {
       next,
       return: () => Promise.resolve(end()),
+      // `for await` never calls this. `Readable.from` does when its stream is destroyed.
+      throw: (error: unknown) => {
+        end();
+        for (const [state, from] of recent?.takeOldest() ?? []) abandoned.putBack(state, from);
+        return Promise.reject(error);
+      },
       [Symbol.asyncIterator]: () => iterator,
     };
     return { items: iterator, delivery };
+  }
+
+  /** Throws if the message has spent its attempts. The next loop starts to count again. */
+  #limitAttempts(delivery: Delivery, slow: SlowHandlers): void {
+    const spent = slow.spentOn(delivery);
+    if (spent === undefined || spent.attempts < OVERDUE_ATTEMPTS) return;
+    slow.settle(delivery);
+    throw spent.error;
   }
 
   async #nextLoaded<Taken>(

@@ -8,7 +8,7 @@ import type { ChangeSignal } from "../change-signal.ts";
 import { type Job, KeyScheduler, type WindowLimits } from "./core/key-scheduler.ts";
 import type { DeserializationError, Message, RecordSource } from "./core/messages.ts";
 import type { PartitionState, PendingWindow } from "./core/partition-state.ts";
-import { type FailureParts, isAssigned, setStalled } from "./failures.ts";
+import { type FailureParts, isAssigned, setStalled, skipReassigned } from "./failures.ts";
 
 export interface Pending<Key, Value> {
   readonly state: PartitionState;
@@ -33,7 +33,6 @@ export class KeyWindow<Key, Value> implements PendingWindow {
   readonly #scheduler: KeyScheduler<Pending<Key, Value>>;
   /** Jobs that went to `onError`. They hold their keys until `resume` or `skip`. */
   readonly #failed = new Set<Job<Pending<Key, Value>>>();
-  #wasPaused = false;
   /** Undefined while the window is empty. */
   #state: PartitionState | undefined;
   #seeks = 0;
@@ -102,7 +101,6 @@ export class KeyWindow<Key, Value> implements PendingWindow {
     }
     const { driver } = this.#parts;
     const { state } = job.item;
-    if (this.#failed.size === 0) this.#wasPaused = state.paused;
     this.#failed.add(job);
     state.paused = true;
     try {
@@ -117,9 +115,12 @@ export class KeyWindow<Key, Value> implements PendingWindow {
   /** The partition continues when its last failed job is skipped. */
   skip(job: Job<Pending<Key, Value>>): void {
     this.refresh();
+    const { offset, state } = job.item;
+    if (!isAssigned(this.#parts, state))
+      skipReassigned(this.#parts, { state, offset, end: offset + 1 });
     if (!this.#failed.delete(job)) return;
-    job.item.state.thrown.delete(job.item.offset);
-    if (this.#failed.size === 0) job.item.state.paused = this.#wasPaused;
+    state.thrown.delete(offset);
+    if (this.#failed.size === 0) state.paused = state.isPauseRequested;
     this.finish(job);
     this.#parts.driver.touch();
   }
@@ -143,9 +144,7 @@ export class KeyWindow<Key, Value> implements PendingWindow {
     const { oldest } = this;
     if (oldest === undefined) return;
     const { driver } = this.#parts;
-    oldest.state.position = oldest.offset;
-    oldest.state.consumedEpoch = oldest.epochBefore;
-    driver.core.rewind(oldest.state);
+    driver.core.reposition(oldest.state, oldest.offset, oldest.epochBefore);
     driver.touch();
     this.#dropFrom(0);
   }

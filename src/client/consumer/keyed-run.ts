@@ -15,7 +15,8 @@ import type { HandlerSlots } from "./handler-slots.ts";
 import type { Iterators } from "./iterators.ts";
 import { KeyWindow, type Pending } from "./key-window.ts";
 import type { MessageReader } from "./message-reader.ts";
-import { Retries, type RetryParts, type RetryPolicy, type Task } from "./retries.ts";
+import { Retries, type RetryParts, type RetryPolicy, type Spent, type Task } from "./retries.ts";
+import { untilGivenUp } from "./slow-handlers.ts";
 
 export interface KeyedRunParts<Key, Value> extends RetryParts {
   readonly reader: MessageReader<Key, Value>;
@@ -84,7 +85,13 @@ export class KeyedRun<Key, Value> {
   async #read(cursor: Cursor<Key, Value>): Promise<void> {
     const { cluster, iterators } = this.#parts;
     const { signal } = this.#settings.failures;
-    const opened = iterators.open({ cursor, limits: undefined, signal, yieldsErrors: true });
+    const opened = iterators.open({
+      cursor,
+      limits: undefined,
+      signal,
+      yieldsErrors: true,
+      isHandler: true,
+    });
     let batch: { source: RecordSource; keys: ReadonlyMap<number, string> } | undefined;
     for await (const item of opened.items) {
       const message = item as Pending<Key, Value>["message"];
@@ -98,6 +105,8 @@ export class KeyedRun<Key, Value> {
       const window = this.#windowOf(state);
       const sinceMs = cluster.nowMs();
       window.add({ state, offset, epochBefore, key, sinceMs, sources, message }, bytes);
+      // The window limits the commits now, and a slow handler must not be taken for the reader.
+      opened.delivery.state = undefined;
       this.#schedule(window);
       this.#startHandlers();
     }
@@ -167,14 +176,28 @@ export class KeyedRun<Key, Value> {
   }
 
   async #handle(window: KeyWindow<Key, Value>, job: Job<Pending<Key, Value>>): Promise<void> {
-    const { change, cluster, deliveries, group } = this.#parts;
-    const { sources, state } = job.item;
-    const delivery = deliveries.beginKeyed(state, sources, cluster.nowMs());
+    const { change, cluster, commits, deliveries, group, slow } = this.#parts;
+    const { message, state } = job.item;
+    const { handler } = this.#settings;
+    const delivery = deliveries.beginKeyed(job.item, cluster.nowMs());
     this.#startedCount++;
     this.#settings.slots.take();
     group?.pulled();
+    let spent: Spent | undefined =
+      message instanceof DeserializationError
+        ? { error: message, attempts: 1 }
+        : slow?.spentOn(delivery);
     try {
-      const outcome = await this.#process(window, job, delivery);
+      // The `await` also keeps a synchronous handler from finishing within `#startHandlers`.
+      if (spent === undefined)
+        await untilGivenUp(delivery, () => handler(message as Message<Key, Value>));
+    } catch (error) {
+      spent = { error, attempts: 1 };
+    }
+    slow?.check(delivery, cluster.nowMs());
+    try {
+      const outcome =
+        spent === undefined ? "finished" : await this.#retry(window, job, delivery, spent);
       if (outcome === "finished") window.finish(job);
       else if (outcome === "interrupted") window.putBack(job);
       else {
@@ -187,6 +210,7 @@ export class KeyedRun<Key, Value> {
       this.#settings.failures.fail(error);
     }
     deliveries.end(delivery);
+    commits?.onEnded(delivery, state);
     this.#startedCount--;
     this.#settings.slots.release();
     this.#schedule(window);
@@ -197,22 +221,14 @@ export class KeyedRun<Key, Value> {
     if (group?.core.member.isOut === true && group.isSubscribed) group.touch();
   }
 
-  async #process(
+  async #retry(
     window: KeyWindow<Key, Value>,
     job: Job<Pending<Key, Value>>,
     delivery: Delivery,
+    spent: Spent,
   ): Promise<Outcome> {
-    const { handler, taskOf } = this.#settings;
+    const { taskOf } = this.#settings;
     const { message, state } = job.item;
-    let error: unknown = message;
-    if (!(message instanceof DeserializationError)) {
-      try {
-        await handler(message);
-        return "finished";
-      } catch (thrown) {
-        error = thrown;
-      }
-    }
     let outcome: Outcome = "interrupted";
     const retries = new Retries(this.#parts, this.#settings, delivery, taskOf(state, message), {
       hasMoved: () => window.isObsolete(job),
@@ -223,7 +239,7 @@ export class KeyedRun<Key, Value> {
         outcome = { error: last };
       },
     });
-    return (await retries.recover(error)) ? "finished" : outcome;
+    return (await retries.recover(spent)) ? "finished" : outcome;
   }
 
   /** The job keeps its key and its place in the window, but neither a handler nor a delivery. */
@@ -243,6 +259,7 @@ export class KeyedRun<Key, Value> {
     await Promise.resolve();
     this.#startHandlers();
     const isDue = await taken;
+    delivery.begin(this.#parts.cluster.nowMs());
     deliveries.reopen(delivery);
     return isDue;
   }

@@ -24,7 +24,7 @@ import {
   type RawRecord,
   type RecordSource,
 } from "./core/messages.ts";
-import type { PartitionState } from "./core/partition-state.ts";
+import { nameOf, type PartitionState } from "./core/partition-state.ts";
 import type { Delivery } from "./core/unacknowledged.ts";
 import {
   type BatchLimits,
@@ -77,8 +77,8 @@ export class MessageReader<Key, Value> {
   readonly #reserved = new Set<string>();
   readonly #isBusy = ({ partition, topic, window }: PartitionState): boolean =>
     window?.isFull === true ||
-    (this.#reserved.size > 0 && this.#reserved.has(nameOf(topic, partition))) ||
-    (this.#claims.size > 0 && this.#claims.has(nameOf(topic, partition)));
+    (this.#reserved.size > 0 && this.#reserved.has(nameOf({ topic, partition }))) ||
+    (this.#claims.size > 0 && this.#claims.has(nameOf({ topic, partition })));
   readonly #closing = new AbortController();
   #closed = false;
 
@@ -126,8 +126,8 @@ export class MessageReader<Key, Value> {
   }
 
   /** Keeps every cursor from the partition, also if it is reassigned, until the returned function is called. */
-  reserve({ partition, topic }: PartitionState): () => void {
-    const name = nameOf(topic, partition);
+  reserve(state: PartitionState): () => void {
+    const name = nameOf(state);
     this.#reserved.add(name);
     return () => {
       this.#reserved.delete(name);
@@ -177,6 +177,7 @@ export class MessageReader<Key, Value> {
       }
     }
     delivery.sources = sources;
+    delivery.end = (messages.at(-1) as Message<Key, Value>).offset + 1;
     const { highWatermark, partition, topic } = state;
     return { topic, partition, messages, highWatermark };
   }
@@ -292,14 +293,14 @@ export class MessageReader<Key, Value> {
 
   #claim(cursor: Cursor<Key, Value>, state: PartitionState): void {
     cursor.claim = state;
-    this.#claims.add(nameOf(state.topic, state.partition));
+    this.#claims.add(nameOf(state));
   }
 
   #release(cursor: Cursor<Key, Value>): void {
     const { claim } = cursor;
     if (claim === undefined) return;
     cursor.claim = undefined;
-    this.#claims.delete(nameOf(claim.topic, claim.partition));
+    this.#claims.delete(nameOf(claim));
     // Another cursor may now take the partition's buffered batches.
     if (this.#driver.core.hasNext) this.#options.change.notify();
   }
@@ -451,15 +452,12 @@ export class MessageReader<Key, Value> {
   }
 }
 
-function nameOf(topic: string, partition: number): string {
-  return `${topic}/${partition}`;
-}
-
 function recordDelivery(delivery: Delivery, span: Span<unknown, unknown>, from: Offset): void {
   const { batch, state } = span.ready;
   delivery.sources = span.sources;
   delivery.state = state;
   delivery.from = from;
+  delivery.end = from + 1;
   delivery.epochBefore = state.consumedEpoch;
   state.consumedEpoch = batch.header.leaderEpoch;
   state.deliveredTopicId = state.topicId;

@@ -9,6 +9,7 @@ import {
   type RetryParts,
   type RetryPolicy,
   rewinding,
+  type Spent,
   type Task,
 } from "./retries.ts";
 
@@ -34,11 +35,11 @@ export class PartitionRetries {
   }
 
   /** Takes over the worker's slot and delivery. Resolves when the worker may read its next message. */
-  recover(delivery: Delivery, task: Task, error: unknown): Promise<void> {
+  recover(delivery: Delivery, task: Task, spent: Spent): Promise<void> {
     return new Promise((freeWorker) => {
       const own = this.#parts.deliveries.detach(delivery);
       delivery.waiting = true;
-      const running = this.#recover(own, task, error, freeWorker).then(() => {
+      const running = this.#recover(own, task, spent, freeWorker).then(() => {
         this.#running.delete(running);
         freeWorker();
       });
@@ -72,7 +73,7 @@ export class PartitionRetries {
   async #recover(
     delivery: Delivery,
     task: Task,
-    error: unknown,
+    spent: Spent,
     freeWorker: () => void,
   ): Promise<void> {
     const parts = this.#parts;
@@ -93,12 +94,13 @@ export class PartitionRetries {
     };
     try {
       await new Retries(parts, this.#settings, delivery, task, { rest, ...redelivery }).recover(
-        error,
+        spent,
       );
     } catch (thrown) {
       failures.fail(thrown);
     }
     parts.deliveries.end(delivery);
+    parts.commits?.onEnded(delivery, state);
     setStalled(parts, state, false);
     unreserve?.();
     slots.release();
@@ -111,7 +113,7 @@ export class PartitionRetries {
     delivery.waiting = true;
     const isDue = await taken;
     delivery.waiting = false;
-    delivery.sinceMs = this.#parts.cluster.nowMs();
+    delivery.begin(this.#parts.cluster.nowMs());
     this.#parts.group?.pulled();
     return isDue;
   }

@@ -3,6 +3,7 @@
  * reports it. The delivery stays unacknowledged throughout, so no commit passes the record.
  */
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { NONE } from "../../core/model/ids.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import { invalid } from "./arguments.ts";
 import { backoffMsOf } from "./backoff.ts";
@@ -13,14 +14,23 @@ import { type DeadLetters, errorMessage } from "./dead-letters.ts";
 import { rawRecord } from "./decoding.ts";
 import { type FailureParts, type Failures, isAssigned, moveTo, type Records } from "./failures.ts";
 import type { GroupDriver, Thrown } from "./group/driver.ts";
+import type { RequestedCommits } from "./requested-commits.ts";
 import type { ResolvedRetry } from "./run-options.ts";
+import { type SlowHandlers, untilGivenUp } from "./slow-handlers.ts";
 import type { DeadLetterOptions } from "./types.ts";
 
 export interface RetryParts extends FailureParts {
   readonly group: GroupDriver | undefined;
   readonly change: ChangeSignal;
   readonly deadLetters: DeadLetters;
+  readonly slow: SlowHandlers | undefined;
+  readonly commits: RequestedCommits | undefined;
   readonly isClosing: () => boolean;
+}
+
+/** The last error of a message, and how many attempts it has spent. */
+export interface Spent extends Thrown {
+  readonly attempts: number;
 }
 
 export interface RetryPolicy {
@@ -97,36 +107,46 @@ export class Retries {
   }
 
   /**
-   * `error` is the first attempt's. Returns true if the records are processed or dead letters.
-   * Rejects with what the application's callbacks throw.
+   * Returns true if the records are processed or dead letters. Rejects with what the application's
+   * callbacks throw, and without `onError` with the last attempt's error.
    */
-  async recover(error: unknown): Promise<boolean> {
-    // A `commit()` may have acknowledged the delivery while its handler ran.
-    this.#delivery.state = this.#task.state;
+  async recover(spent: Spent): Promise<boolean> {
+    const { cluster, slow } = this.#parts;
+    const { offset, state } = this.#task;
+    // A seek in the handler has discarded the delivery.
+    this.#delivery.state = state;
+    slow?.check(this.#delivery, cluster.nowMs());
     try {
-      return await this.#settle(this.#task, { error });
+      return await this.#settle(this.#task, spent);
     } catch (thrown) {
       this.#putBack();
       throw thrown;
+    } finally {
+      state.retrying.delete(offset);
     }
   }
 
   /** Returns true if the records are processed or dead letters. Otherwise they come again. */
-  async #settle(task: Task, first: Thrown | undefined): Promise<boolean> {
-    const { deadLetter, retry } = this.#policy;
-    let failure = first;
-    let attempts = 1;
-    while (failure !== undefined && attempts < retry.attempts && this.#mayRetry(failure.error)) {
+  async #settle(task: Task, spent: Spent | undefined): Promise<boolean> {
+    const { deadLetter, failures, retry } = this.#policy;
+    let failure: Thrown | undefined = spent ?? (await this.#attempt(task, 1));
+    let attempts = spent?.attempts ?? 1;
+    for (;;) {
+      // The attempt has cost the partition. Its count applies when the records are delivered again.
+      if (this.#delivery.isOverdue && this.#redelivery.hasMoved()) return false;
+      if (failure === undefined || attempts >= retry.attempts) break;
+      if (!this.#mayRetry(failure.error)) break;
+      if (retry.attempts === Number.POSITIVE_INFINITY)
+        failures.onRetry(task, attempts, failure.error);
       let isDue = await this.#backOff(attempts, failure.error);
       // Another key may have paused the partition since the backoff ended.
       while (isDue && task.state.paused) isDue = await this.#redelivery.rest(0);
       if (!isDue || this.#isInterrupted()) return this.#putBack();
-      failure = await this.#attempt(task);
-      attempts++;
+      failure = await this.#attempt(task, ++attempts);
     }
     if (failure === undefined) return true;
     if (deadLetter === undefined) {
-      this.#redelivery.report(task, failure.error);
+      this.#report(task, failure.error);
       return false;
     }
     // The shutdown itself may have made the handler fail.
@@ -137,9 +157,26 @@ export class Retries {
       this.#offset = part.offset;
       if (pace.isSpent()) await pace.next();
       if (this.#isInterrupted()) return this.#putBack();
-      if (!(await this.#settle(part, await this.#attempt(part)))) return false;
+      this.#narrowTo(part);
+      if (!(await this.#settle(part, this.#parts.slow?.spentOn(this.#delivery)))) return false;
     }
     return true;
+  }
+
+  /** The messages before `part` may be committed, and only `part` can be overdue. */
+  #narrowTo({ end, offset }: Task): void {
+    const delivery = this.#delivery;
+    if (offset > delivery.from) delivery.epochBefore = NONE;
+    delivery.from = offset;
+    delivery.end = end;
+    delivery.begin(this.#parts.cluster.nowMs());
+  }
+
+  /** After `resume`, or in the next run, the records have all their attempts again. */
+  #report(task: Task, error: unknown): void {
+    this.#parts.slow?.settle(this.#delivery);
+    if (!this.#policy.failures.hasOnError) throw error;
+    this.#redelivery.report(task, error);
   }
 
   #mayRetry(error: unknown): boolean {
@@ -148,14 +185,21 @@ export class Retries {
     return this.#policy.retry.retryIf(error);
   }
 
-  async #attempt(task: Task): Promise<Thrown | undefined> {
+  async #attempt(task: Task, attempt: number): Promise<Thrown | undefined> {
+    const { cluster, slow } = this.#parts;
+    const delivery = this.#delivery;
+    delivery.attempt = attempt;
     this.#keepAlive();
+    let failure: Thrown | undefined;
     try {
-      await task.attempt();
-      return undefined;
+      await untilGivenUp(delivery, task.attempt);
     } catch (error) {
-      return { error };
+      failure = { error };
     }
+    if (slow?.check(delivery, cluster.nowMs()) === false && failure === undefined) {
+      slow.settle(delivery);
+    }
+    return failure;
   }
 
   async #deadLetter(
@@ -175,9 +219,10 @@ export class Retries {
       await deadLetters.send(topic, raw, error, attempts);
     } catch (thrown) {
       if (this.#redelivery.hasMoved()) return this.#putBack();
-      this.#redelivery.report(task, notWritten(raw, topic, thrown, error));
+      this.#report(task, notWritten(raw, topic, thrown, error));
       return false;
     }
+    this.#parts.slow?.settle(this.#delivery);
     const place = { topic: raw.topic, partition: raw.partition, offset: raw.offset };
     this.#parts.cluster.observer.emit("error", { operation: "dead-letter", error, ...place });
     this.#policy.failures.watch(options.onSent?.({ topic, raw, error, attempts }));
@@ -197,7 +242,7 @@ export class Retries {
    */
   #keepAlive(): void {
     const { cluster, group } = this.#parts;
-    this.#delivery.sinceMs = cluster.nowMs();
+    this.#delivery.begin(cluster.nowMs());
     group?.pulled();
     group?.touch();
   }

@@ -80,7 +80,7 @@ export function runOptions<Key, Value>(
   checkCall("run()", options, RUN_KEYS, settings);
   const { deadLetter, eachBatch, eachMessage, onError } = options;
   // Without this check, a TypeError would hide the first error that a handler throws.
-  checkFunction("onError", onError);
+  checkOptional("onError", onError, "function");
   checkFunction("eachMessage", eachMessage ?? eachBatch);
   checkSignal(options.signal);
   if (deadLetter !== undefined) {
@@ -92,9 +92,20 @@ export function runOptions<Key, Value>(
   return {
     ...ordering(options),
     limits: batchLimits(options),
-    retry: retryOptions(options.retry === undefined ? { attempts: 1 } : options.retry),
+    retry: retryOf(options),
     deadLetter,
   };
+}
+
+/** A program that says nothing about failures outlasts an outage: its retries have no limit. */
+function retryOf<Key, Value>({
+  deadLetter,
+  onError,
+  retry,
+}: RunOptions<Key, Value>): ResolvedRetry {
+  if (retry !== undefined) return retryOptions(retry);
+  const isHandled = deadLetter !== undefined || typeof onError === "function";
+  return { ...retryOptions({}), attempts: isHandled ? 1 : Number.POSITIVE_INFINITY };
 }
 
 function ordering<Key, Value>(

@@ -12,7 +12,7 @@ import type { Item, Iterators } from "./iterators.ts";
 import { KeyedRun } from "./keyed-run.ts";
 import type { MessageBatch, MessageReader } from "./message-reader.ts";
 import { PartitionRetries } from "./partition-retries.ts";
-import type { RetryParts, Task } from "./retries.ts";
+import type { RetryParts, Spent, Task } from "./retries.ts";
 import { type ResolvedRunOptions, runOptions } from "./run-options.ts";
 import type { RunOptions } from "./types.ts";
 
@@ -74,7 +74,7 @@ export class Runner<Key, Value> {
       throw invalid("run", "called during another run", 'one run at a time with orderBy "key"');
     }
     const { eachBatch, eachMessage, onError, signal } = options;
-    const failures = new Failures(this.#parts, onError, signal);
+    const failures = new Failures(this.#parts, onError ?? undefined, signal);
     const handler = (eachMessage ?? eachBatch) as Run<Key, Value>["handler"];
     const slots = new HandlerSlots(this.#parts, resolved.concurrency, failures.signal);
     const run = { ...resolved, failures, slots, handler, isBatched: handler !== eachMessage };
@@ -126,16 +126,36 @@ export class Runner<Key, Value> {
     await retries.ended();
   }
 
+  /** A handler that hangs takes its loop with it, so the worker starts another. */
   async #work(
     cursor: Cursor<Key, Value> | undefined,
     run: Run<Key, Value>,
     retries: PartitionRetries,
   ): Promise<void> {
-    const { cluster, driver, iterators } = this.#parts;
+    for (let isHung = true; isHung; ) {
+      isHung = await new Promise<boolean>((resolve, reject) => {
+        this.#loop(cursor, run, retries, () => resolve(true)).then(() => resolve(false), reject);
+      });
+    }
+  }
+
+  async #loop(
+    cursor: Cursor<Key, Value> | undefined,
+    run: Run<Key, Value>,
+    retries: PartitionRetries,
+    onHung: () => void,
+  ): Promise<void> {
+    const { cluster, driver, iterators, slow } = this.#parts;
     const { failures, handler, isBatched, slots } = run;
     const limits = isBatched ? run.limits : undefined;
     const { signal } = failures;
-    const { delivery, items } = iterators.open({ cursor, limits, signal, yieldsErrors: true });
+    const settings = { cursor, limits, signal, yieldsErrors: true, isHandler: true };
+    const { delivery, items } = iterators.open(settings);
+    delivery.giveUp = () => {
+      void items.return();
+      slots.release();
+      onHung();
+    };
     for await (const item of items) {
       const state = delivery.state ?? driver.core.state(item.topic, item.partition);
       // Another worker's handler may have run since the iterator checked the pace.
@@ -144,20 +164,23 @@ export class Runner<Key, Value> {
       delivery.waiting = false;
       // A handler may modify its batch, so a retry needs the original list.
       const kept = "messages" in item ? { ...item, messages: [...item.messages] } : item;
-      let error: unknown = item;
-      if (!(item instanceof DeserializationError)) {
+      let spent: Spent | undefined =
+        item instanceof DeserializationError
+          ? { error: item, attempts: 1 }
+          : slow?.spentOn(delivery);
+      if (spent === undefined) {
         try {
-          await handler(item);
-          // A `commit()` in another partition's retry must not cover the next message.
-          delivery.waiting = true;
-          slots.release();
-          continue;
-        } catch (thrown) {
-          error = thrown;
+          await handler(item as Message<Key, Value> | MessageBatch<Key, Value>);
+        } catch (error) {
+          spent = { error, attempts: 1 };
         }
+        // The handler was given up, and another loop has taken over.
+        if (!delivery.open) return;
       }
-      if (state === undefined) slots.release();
-      else await retries.recover(delivery, this.#task(state, kept, run), error);
+      if (spent === undefined || state === undefined) {
+        delivery.waiting = true;
+        slots.release();
+      } else await retries.recover(delivery, this.#task(state, kept, run), spent);
     }
   }
 

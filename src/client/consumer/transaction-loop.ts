@@ -32,6 +32,8 @@ export interface Intake<Item> {
   next(): Promise<Item | undefined>;
   /** The loop awaits any result but undefined. */
   handle(item: Item, output: Output): unknown;
+  /** Called when the last item's handler has ended, also by a throw. */
+  onHandled?(): void;
   /** Called after the last item, unless the transaction has failed. It may still send. */
   beforeCommit?(output: Output): Promise<void>;
   /** The partitions that the member must still own. */
@@ -182,6 +184,7 @@ export class TransactionLoop<Item> {
       }
     } finally {
       timer.cancel();
+      intake.onHandled?.();
     }
     if (output.failure === undefined) await intake.beforeCommit?.(output);
   }

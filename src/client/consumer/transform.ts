@@ -12,11 +12,13 @@ import type { BatchLimits } from "./cursor.ts";
 import { isAssigned, moveTo } from "./failures.ts";
 import type { Item, Iterators } from "./iterators.ts";
 import type { MessageBatch } from "./message-reader.ts";
+import type { SlowHandlers } from "./slow-handlers.ts";
 import { type Intake, type LoopParts, type Output, TransactionLoop } from "./transaction-loop.ts";
 import { type TransformOptions, transformOptions } from "./transform-options.ts";
 
 export interface TransformParts<Key, Value> extends LoopParts {
   readonly iterators: Iterators<Key, Value>;
+  readonly slow: SlowHandlers | undefined;
   /** Aborts when the consumer begins to close. */
   readonly closing: AbortSignal;
 }
@@ -81,7 +83,7 @@ export class Transformer<Key, Value> {
     limits: BatchLimits | undefined,
     signal: AbortSignal,
   ): Intake<Item<Key, Value>> {
-    const { cluster, group, iterators } = this.#parts;
+    const { change, cluster, group, iterators, slow } = this.#parts;
     const settings = { cursor: undefined, limits, signal, yieldsErrors: false };
     const { delivery, items } = iterators.open(settings);
     const inputs = new TransformInputs();
@@ -97,7 +99,14 @@ export class Transformer<Key, Value> {
       },
       handle: (item, output) => {
         transaction = output;
+        delivery.timeoutMs = output.timeoutMs;
         return handle(item, output);
+      },
+      onHandled: () => {
+        slow?.check(delivery, cluster.nowMs());
+        // The transaction's outcome decides whether the message is processed.
+        delivery.state = undefined;
+        change.notify();
       },
       beforeCommit: async () => {
         endingSinceMs = cluster.nowMs();

@@ -105,7 +105,7 @@ export interface MessageFailure extends HandlerFailure {
   readonly raw?: RawRecord;
   /**
    * Continues after the message, or after the whole batch. It then counts as processed. Does
-   * nothing if the partition was revoked or its position has moved.
+   * nothing after a seek. If a rebalance has moved the partition or its position, it only ends the pause.
    */
   readonly skip: () => void;
 }
@@ -162,20 +162,23 @@ export interface KeyOrderOptions {
 interface RunBase extends IterationOptions, BatchSizeOptions, KeyOrderOptions {
   /**
    * How many partitions are handled concurrently, 1 to 1,000. Each partition stays in order, and
-   * `maxPollIntervalMs` limits each handler. `commit()` without offsets skips messages that
-   * handlers are still processing. Default 1.
+   * `maxPollIntervalMs` limits each handler. Default 1.
    */
   readonly partitionsConsumedConcurrently?: number | undefined;
-  /** Calls a handler that threw again, with backoff. Default: no retries. */
+  /**
+   * Calls a handler that threw again, with backoff. Default: no retries if `deadLetter` or `onError`
+   * is set, and otherwise until the handler succeeds.
+   */
   readonly retry?: RetryOptions | undefined;
   /** Writes a message whose last attempt failed to another topic, and continues after it. */
   readonly deadLetter?: DeadLetterOptions | undefined;
   /**
    * Called when a handler or a deserializer has failed, after `retry` and `deadLetter`. The
    * partition is paused at the failed message: `resume` retries it, and `skip` continues after it.
-   * Other partitions continue. If this function throws or rejects, the run ends.
+   * Other partitions continue. If this function throws or rejects, the run ends. Without it, the run
+   * ends with the failure's error.
    */
-  readonly onError: ErrorHandler;
+  readonly onError?: ErrorHandler | undefined;
 }
 
 export type RunOptions<Key, Value> =

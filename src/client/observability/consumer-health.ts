@@ -7,7 +7,8 @@ import {
   unhealthyAfterMs,
 } from "../cluster/cluster-client.ts";
 import { callLeaders, QUICK_ATTEMPT_MS } from "../cluster/leader-calls.ts";
-import type { PartitionState } from "../consumer/core/partition-state.ts";
+import type { ResetEffect } from "../consumer/core/fetch-effects.ts";
+import { nameOf, type PartitionState } from "../consumer/core/partition-state.ts";
 import {
   type ConsumerStatus,
   type PartitionStatus,
@@ -17,6 +18,7 @@ import {
 } from "./status.ts";
 
 const SHOWN_KEY_BYTES = 256;
+const SHOWN_RESETS_COUNT = 100;
 
 /**
  * The lookups of one partition's end offset. Fetch responses are not enough: a broker sends none
@@ -36,6 +38,8 @@ export class ConsumerHealth {
   readonly #probes = new WeakMap<PartitionState, Probe>();
   /** The last failure that was emitted for each partition. */
   readonly #reported = new WeakMap<PartitionState, unknown>();
+  /** The latest sentences of `reportReset`. */
+  #resets: readonly string[] = [];
 
   constructor(cluster: ClusterClient, closing: AbortSignal, readCommitted = false) {
     this.#readCommitted = readCommitted;
@@ -50,6 +54,22 @@ export class ConsumerHealth {
       const { lastError: error, partition, topic } = state;
       this.#reported.set(state, error);
       this.#cluster.observer.emit("error", { operation: "fetch", error, topic, partition });
+    }
+  }
+
+  reportReset({ from, partition, to, topic }: ResetEffect): void {
+    const { observer } = this.#cluster;
+    const name = nameOf({ topic, partition });
+    const cause =
+      from < to
+        ? `offsets ${from} to ${to - 1} were deleted before they were read`
+        : `offset ${from} is beyond the end of the log`;
+    const sentence = `${name}: ${cause}; reading continues at the oldest record, offset ${to}`;
+    this.#resets = [...this.#resets, sentence].slice(-SHOWN_RESETS_COUNT);
+    if (from > to) observer.alert(sentence);
+    else {
+      observer.emit("gap", { topic, partition, fromOffset: from, toOffset: to });
+      observer.warnUnlessHeard("gap", sentence);
     }
   }
 
@@ -78,7 +98,7 @@ export class ConsumerHealth {
     this.#startProbes(states, nowMs);
     return {
       ...withProblems(client, problems),
-      warnings: states.flatMap(warningOf),
+      warnings: [...states.flatMap((state) => waitingOf(state) ?? []), ...this.#resets],
       lag,
       partitions,
     };
@@ -142,12 +162,21 @@ export class ConsumerHealth {
   }
 }
 
-function warningOf({ partition, paused, thrown, topic }: PartitionState): string | [] {
-  const [first] = thrown;
-  if (!paused || first === undefined) return [];
-  const [offset, error] = first;
-  const cause = (error as Error | undefined)?.message ?? describeValue(error);
-  return `${topic}-${partition} is paused at offset ${offset} until resume() or skip(): ${cause}`;
+/** Says which failed message the partition waits at, if any. */
+export function waitingOf(state: PartitionState): string | undefined {
+  const [thrown] = state.thrown;
+  if (state.paused && thrown !== undefined) {
+    const [offset, error] = thrown;
+    return `${nameOf(state)} is paused at offset ${offset} until resume() or skip(): ${causeOf(error)}`;
+  }
+  const [retrying] = state.retrying;
+  if (retrying === undefined) return undefined;
+  const [offset, { attempts, error }] = retrying;
+  return `${nameOf(state)} is retried at offset ${offset} until the handler succeeds; attempt ${attempts} failed: ${causeOf(error)}`;
+}
+
+function causeOf(error: unknown): string {
+  return (error as Error | undefined)?.message ?? describeValue(error);
 }
 
 function pendingOf({ window }: PartitionState, nowMs: number): PendingStatus | undefined {

@@ -34,6 +34,16 @@ export interface CommitEvent extends ClientIdentity {
   }[];
 }
 
+/** Offsets were deleted before the consumer read them. It continues at the oldest record. */
+export interface GapEvent extends ClientIdentity {
+  readonly topic: string;
+  readonly partition: number;
+  /** The first offset that is gone. */
+  readonly fromOffset: number;
+  /** The offset after the last one that is gone. The consumer continues there. */
+  readonly toOffset: number;
+}
+
 /** An operation failed. Attempts that the client retries by itself are not reported. */
 export interface ClientErrorEvent extends ClientIdentity {
   readonly operation:
@@ -73,6 +83,7 @@ export interface ClientEvents {
 export interface ConsumerEvents extends ClientEvents {
   readonly rebalance: RebalanceEvent;
   readonly commit: CommitEvent;
+  readonly gap: GapEvent;
 }
 
 export interface ProducerEvents extends ClientEvents {
@@ -87,7 +98,7 @@ export type Listener<Event> = (event: Event) => unknown;
 
 export const EVENT_NAMES: Readonly<Record<ClientKind, readonly EventName[]>> = {
   producer: ["connection", "error", "transaction"],
-  consumer: ["connection", "error", "rebalance", "commit"],
+  consumer: ["connection", "error", "rebalance", "commit", "gap"],
   admin: ["connection", "error"],
 };
 
@@ -103,7 +114,7 @@ const FAILURES: Readonly<Record<ClientErrorEvent["operation"], readonly [LogLeve
   acknowledge: ["warn", "failed to acknowledge a record, which may be delivered again"],
   group: ["error", "consumer group operation failed"],
   "dead-letter": ["warn", "sent a record to the dead-letter topic"],
-  stall: ["warn", "a queue or a job is not making progress"],
+  stall: ["warn", "a message or a queue is not making progress"],
   process: ["error", "failed to process a record"],
 };
 
@@ -122,6 +133,7 @@ export const LOG_LINES: {
   error: ({ operation }) => FAILURES[operation],
   rebalance: ({ type }) => [type === "lost" ? "warn" : "info", `partitions ${type}`],
   commit: () => ["debug", "committed offsets"],
+  gap: () => ["error", "records were deleted before they were read"],
   transaction: ({ outcome }) => OUTCOMES[outcome],
 };
 

@@ -84,6 +84,12 @@ export const CLIENT_METRICS = {
     labels: ["topic"],
     client: "consumer",
   },
+  ottla_client_missed_offsets_total: {
+    type: "Counter",
+    help: "Offsets that were deleted before the consumer read them.",
+    labels: ["topic"],
+    client: "consumer",
+  },
   ottla_client_acknowledged_records_total: {
     type: "Counter",
     help: "Confirmed outcomes of a queue consumer's records: accept, release or reject.",
@@ -231,6 +237,9 @@ export class ClientMetrics {
       this.#record("ottla_client_rebalances_total", { group: event.groupId, type: event.type }, 1);
     } else if ("offsets" in event) {
       this.#record("ottla_client_commits_total", { group: event.groupId }, 1);
+    } else if ("toOffset" in event) {
+      const { fromOffset, toOffset, topic } = event;
+      this.#record("ottla_client_missed_offsets_total", { topic }, toOffset - fromOffset);
     } else if ("outcome" in event) {
       this.#record("ottla_client_transactions_total", { outcome: event.outcome }, 1);
       this.#record("ottla_client_transaction_duration_seconds", {}, event.durationMs / 1_000);

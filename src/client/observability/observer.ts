@@ -83,9 +83,17 @@ export class Observer {
 
   /** Whether anything receives this event. */
   wants(name: EventName): boolean {
+    return this.metrics !== undefined || this.#isHeard(name);
+  }
+
+  /** Makes a process warning of an event that no logger, listener or channel receives. */
+  warnUnlessHeard(name: EventName, message: string): void {
+    if (!this.#isHeard(name)) this.#diagnostics.warn(message);
+  }
+
+  #isHeard(name: EventName): boolean {
     return (
       this.#logger !== undefined ||
-      this.metrics !== undefined ||
       (this.#listeners.get(name)?.length ?? 0) > 0 ||
       this.#channels.get(name)?.hasSubscribers === true
     );

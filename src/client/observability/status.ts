@@ -63,7 +63,10 @@ export interface PartitionStatus {
 }
 
 export interface ConsumerStatus extends ClientStatus {
-  /** A sentence for each partition that a throw has paused. They leave `healthy` true. */
+  /**
+   * Sentences on partitions that wait at a failed message, and on offsets that were deleted unread.
+   * They leave `healthy` true.
+   */
   readonly warnings: readonly string[];
   /** The sum of the partitions' lag; null while that of any partition is unknown. */
   readonly lag: number | null;

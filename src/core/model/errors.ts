@@ -685,7 +685,13 @@ export const ERRORS = {
     -1,
     false,
     "DEADLINE_EXCEEDED",
-    "A job runs unusually long. Check its handler, or raise the limit that the message names.",
+    "A handler runs too long. Check it, or raise the limit that the message names.",
+  ),
+  MESSAGE_ABANDONED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "A loop ends before its message counts as processed. Call acknowledge() before break, or wait before another attempt.",
   ),
   NO_BROKER_REACHABLE: row(
     -1,

@@ -51,9 +51,10 @@ it("one member gets it all, and the next one goes on where it was", async () => 
     await consumer.subscribe({ topics: ["first"] });
     for await (const message of consumer) {
       seen.push(message);
+      // The program says that it is done with the last one as well.
+      consumer.acknowledge(message);
       if (seen.length === 30) break;
     }
-    // The program says that it is done with the last one as well.
     await consumer.commit();
   }
   expect(seen.map(({ partition, value }) => `${partition}/${value}`)).toContain(
@@ -118,7 +119,7 @@ it("a cooperative join stops only what moves, and keeps pauses and positions", a
   expect(assigned).toHaveLength(4);
   expect(new Set(revoked)).toEqual(new Set(b.partitions));
   expect(a.partitions).toHaveLength(2);
-  expect(a.consumer.paused().map(name)).toEqual(a.partitions);
+  expect(a.consumer.paused().map(name)).toEqual([...a.partitions, ...b.partitions]);
   for (const partition of a.consumer.assignment()) {
     expect(a.consumer.position(partition)).toBe(5);
   }
@@ -201,8 +202,9 @@ it("callbacks may seek and commit; what they throw comes out of the iteration", 
     },
   });
   const first: number[] = [];
-  for await (const { offset } of consumer) {
-    first.push(offset);
+  for await (const message of consumer) {
+    first.push(message.offset);
+    consumer.acknowledge(message);
     if (first.length === 6) break;
   }
   expect(Math.min(...first)).toBe(7);
@@ -247,7 +249,7 @@ it("where a seek went back to is committed, also while a commit is under way", a
   await consumer.subscribe({ topics: ["back"] });
   const messages = consumer[Symbol.asyncIterator]();
   const read = async (count: number) => {
-    for (let index = 0; index < count; index++) await messages.next();
+    for (let index = 0; index < count; index++) consumer.acknowledge((await messages.next()).value);
   };
   await read(10);
   await consumer.commit();

@@ -46,6 +46,7 @@ async function read(
   if (count === 0) return values;
   for await (const message of consumer) {
     values.push(`${message.value}`);
+    consumer.acknowledge(message);
     if (values.length === count) break;
   }
   return values;

@@ -183,9 +183,10 @@ it("goes on where iterations were left, in the midst of a batch or waiting for o
       onError: () => undefined,
     });
   };
-  for await (const { value } of consumer) {
-    seen.push(value);
-    if (value === "1") break;
+  for await (const message of consumer) {
+    seen.push(message.value);
+    consumer.acknowledge(message);
+    if (message.value === "1") break;
   }
   await run(4);
   const given = new AbortController();

@@ -19,8 +19,9 @@ async function batchValues(
   options: BatchesOptions = {},
 ): Promise<unknown[][]> {
   const batches: unknown[][] = [];
-  for await (const { messages } of consumer.batches(options)) {
-    batches.push(messages.map(({ value }) => value));
+  for await (const batch of consumer.batches(options)) {
+    batches.push(batch.messages.map(({ value }) => value));
+    consumer.acknowledge(batch);
     if (batches.flat().length >= count) break;
   }
   return batches;

@@ -41,12 +41,15 @@ it("lets a program iterate first, and subscribe behind that", async () => {
   expect(await first).toMatchObject({ done: true });
 });
 
-it("runs no handler whose failure nobody would hear of", async () => {
+it("refuses a run without a handler, or with an onError that is no function", async () => {
   await using consumer = new Consumer(options);
   const run = consumer.run.bind(consumer) as (options: object) => Promise<void>;
   const refusal = { code: "INVALID_ARGUMENT" };
   const eachMessage = (): void => undefined;
-  await expect(run({ eachMessage })).rejects.toMatchObject({ ...refusal, field: "onError" });
+  await expect(run({ eachMessage, onError: "log" })).rejects.toMatchObject({
+    ...refusal,
+    field: "onError",
+  });
   const none = run({ onError: eachMessage });
   await expect(none).rejects.toMatchObject({ ...refusal, field: "eachMessage" });
 });

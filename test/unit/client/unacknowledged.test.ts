@@ -19,7 +19,7 @@ test("an unacknowledged delivery is not processed yet", () => {
   const deliveries = new Deliveries();
   const state = stateAt(7);
   expect(deliveries.processed(state)).toEqual({ offset: 7, leaderEpoch: 4 });
-  const { delivery } = deliveries.open();
+  const delivery = deliveries.open();
   give(delivery, state, 6);
   expect(deliveries.holds(state)).toBe(true);
   expect(deliveries.processed(state)).toEqual({ offset: 6, leaderEpoch: 3 });
@@ -31,8 +31,8 @@ test("an unacknowledged delivery is not processed yet", () => {
 test("an expired delivery blocks no revocation and stays unprocessed", () => {
   const deliveries = new Deliveries();
   const state = stateAt(9);
-  const forgotten = deliveries.open().delivery;
-  const { delivery } = deliveries.open();
+  const forgotten = deliveries.open();
+  const delivery = deliveries.open();
   give(forgotten, state, 5);
   forgotten.sinceMs = 100;
   give(delivery, state, 8);
@@ -49,33 +49,15 @@ test("an expired delivery blocks no revocation and stays unprocessed", () => {
 test("the earliest of several deliveries limits the commit", () => {
   const deliveries = new Deliveries();
   const state = stateAt(9);
-  for (const from of [8, 5, 7]) give(deliveries.open().delivery, state, from);
+  for (const from of [8, 5, 7]) give(deliveries.open(), state, from);
   expect(deliveries.processed(state)?.offset).toBe(5);
-  deliveries.clear();
-  expect(deliveries.processed(state)?.offset).toBe(9);
-});
-
-test("an abandoned delivery is acknowledged only by the next loop's first pull", () => {
-  const deliveries = new Deliveries();
-  const state = stateAt(3);
-  const other = deliveries.open();
-  const { delivery } = deliveries.open();
-  give(delivery, state, 2);
-  deliveries.leave(delivery);
-  // Nobody works on it: a partition that goes does not wait for it.
-  expect(deliveries.holds(state)).toBe(false);
-  expect(deliveries.processed(state)?.offset).toBe(2);
-  deliveries.acknowledge(other.inherited);
-  expect(deliveries.processed(state)?.offset).toBe(2);
-  deliveries.acknowledge(deliveries.open().inherited);
-  expect(deliveries.processed(state)?.offset).toBe(3);
 });
 
 test("an iteration that threw and continues gets its delivery back", () => {
   const deliveries = new Deliveries();
   const state = stateAt(3);
-  const { delivery } = deliveries.open();
-  deliveries.leave(delivery);
+  const delivery = deliveries.open();
+  deliveries.end(delivery);
   expect(delivery.open).toBe(false);
   deliveries.reopen(delivery);
   give(delivery, state, 2);
@@ -85,7 +67,7 @@ test("an iteration that threw and continues gets its delivery back", () => {
 test("a seek discards earlier deliveries", () => {
   const deliveries = new Deliveries();
   const state = stateAt(9);
-  give(deliveries.open().delivery, state, 2);
+  give(deliveries.open(), state, 2);
   deliveries.forget(state);
   expect(deliveries.processed(state)?.offset).toBe(9);
 });
@@ -96,47 +78,42 @@ test("a partition without a position has nothing to commit", () => {
   expect(new Deliveries().processed(state)).toBeUndefined();
 });
 
-test("an explicit commit counts as processed, also for an abandoned delivery", () => {
+test("an explicit commit counts as processed", () => {
   const deliveries = new Deliveries();
   const state = stateAt(20);
-  const { delivery } = deliveries.open();
+  const delivery = deliveries.open();
   give(delivery, state, 10);
-  deliveries.committed(state, { offset: 15, leaderEpoch: 4 });
+  deliveries.advance(state, { offset: 15, leaderEpoch: 4 });
   expect(deliveries.processed(state)).toEqual({ offset: 15, leaderEpoch: 4 });
-  deliveries.leave(delivery);
-  deliveries.committed(state, { offset: 17, leaderEpoch: 4 });
-  expect(deliveries.processed(state)).toEqual({ offset: 17, leaderEpoch: 4 });
 });
 
 test("a commit below the processed offset or above the position does not move it", () => {
   const deliveries = new Deliveries();
   const state = stateAt(20);
-  give(deliveries.open().delivery, state, 10);
-  deliveries.committed(state, { offset: 5, leaderEpoch: 4 });
+  give(deliveries.open(), state, 10);
+  deliveries.advance(state, { offset: 5, leaderEpoch: 4 });
   expect(deliveries.processed(state)).toEqual({ offset: 10, leaderEpoch: 3 });
-  deliveries.committed(state, { offset: 30, leaderEpoch: 4 });
+  deliveries.advance(state, { offset: 30, leaderEpoch: 4 });
   expect(deliveries.processed(state)).toEqual({ offset: 20, leaderEpoch: 4 });
 });
 
-test("the oldest concurrent delivery counts, and clear acknowledges none of them", () => {
+test("the oldest running handler counts for the poll interval", () => {
   const deliveries = new Deliveries();
   const state = stateAt(9);
-  const alone = deliveries.open().delivery;
+  const alone = deliveries.open();
   give(alone, state, 8);
   alone.sinceMs = 50;
-  expect(deliveries.concurrentSinceMs()).toBeUndefined();
+  expect(deliveries.handlersSinceMs()).toBeUndefined();
   const [first, second] = [300, 200].map((sinceMs) => {
-    const { delivery } = deliveries.open({ concurrent: true });
+    const delivery = deliveries.open({ isHandler: true });
     give(delivery, state, 6);
     delivery.sinceMs = sinceMs;
     return delivery;
   });
-  expect(deliveries.concurrentSinceMs()).toBe(200);
+  expect(deliveries.handlersSinceMs()).toBe(200);
   if (second !== undefined) second.state = undefined;
-  expect(deliveries.concurrentSinceMs()).toBe(300);
-  // "All that I was given is done", says a program that is at it in another handler.
-  deliveries.clear();
-  expect(alone.state).toBeUndefined();
+  expect(deliveries.handlersSinceMs()).toBe(300);
+  alone.state = undefined;
   expect(deliveries.processed(state)?.offset).toBe(6);
   if (first !== undefined) first.state = undefined;
   expect(deliveries.processed(state)?.offset).toBe(9);

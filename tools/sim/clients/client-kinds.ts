@@ -33,6 +33,7 @@ export type ReaderClient = Pick<
 };
 
 export type MemberClient = Pick<Consumer, "batches" | "close" | "commit" | "groupMetadata"> & {
+  acknowledge?: Consumer["acknowledge"];
   subscribe(what: Parameters<Consumer["subscribe"]>[0]): Promise<void>;
   committed(): Promise<readonly unknown[]>;
 };

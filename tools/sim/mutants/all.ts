@@ -22,6 +22,7 @@ import type { Mutant, TestMutant } from "./mutant.ts";
 import { OLDER_METADATA_MUTANTS } from "./older-metadata-mutants.ts";
 import { OUTAGE_MUTANTS } from "./outage-mutants.ts";
 import { OVERLOAD_MUTANTS } from "./overload-mutants.ts";
+import { PROGRESS_MUTANTS } from "./progress-mutants.ts";
 import { QUEUE_MUTANTS } from "./queue-mutants.ts";
 import {
   QUEUE_OPERATION_MUTANTS,
@@ -85,6 +86,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCHEDULE_MUTANTS,
   ...LIMIT_MUTANTS,
   ...BACKOFF_MUTANTS,
+  ...PROGRESS_MUTANTS,
   ...STREAMS_MUTANTS,
   ...STREAMS_TIME_MUTANTS,
   ...STREAMS_PROGRESS_MUTANTS,

@@ -2,6 +2,7 @@
 
 import { ACL_SCENARIOS } from "./clients/acls.ts";
 import { BACKOFF_SCENARIOS } from "./clients/consumer-backoff.ts";
+import { PROGRESS_SCENARIOS } from "./clients/consumer-progress.ts";
 import { DEDUPLICATION_SCENARIOS } from "./clients/deduplication.ts";
 import { DISTANT_CLIENT_SCENARIOS } from "./clients/distant-clients.ts";
 import { idempotence } from "./clients/idempotence.ts";
@@ -241,5 +242,6 @@ export const SCENARIOS: readonly Scenario[] = [
   ...SCHEDULE_ROUTING_SCENARIOS,
   ...LIMIT_SCENARIOS,
   ...BACKOFF_SCENARIOS,
+  ...PROGRESS_SCENARIOS,
   ...STREAMS_SCENARIOS,
 ];

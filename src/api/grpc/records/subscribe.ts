@@ -34,6 +34,8 @@ export function serveSubscribe(
       signal,
       onAssigned: (partitions) => write({ assigned: partitions }),
       onRevoked: (partitions) => write({ revoked: partitions }),
+      onGap: ({ fromOffset, partition, toOffset, topic }) =>
+        write({ gaps: [{ topic, partition, fromOffset, toOffset }] }),
       send: async (records) => {
         for (const list of responseLists(records)) write({ records: list });
         await stream.drained();

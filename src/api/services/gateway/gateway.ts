@@ -3,6 +3,7 @@
  * calls carry the caller, so the broker that executes a call treats it as that caller's own.
  */
 
+import { systemDiagnostics } from "../../../adapters/system/system-diagnostics.ts";
 import {
   Admin,
   type ClientOptions,
@@ -126,7 +127,9 @@ export class Gateway {
     const connect = (address: PeerAddress) => this.#connect(caller, address, onFetched);
     const slicer = batchSlicer({ ports: this.ports, share, owner: owner.caller, last: this.#last });
     const { environment, ...common } = this.#clientOptions(caller);
-    const own = { ...environment, slicer, transport: { connect } };
+    // What a caller's consumer warns of is no warning of the broker's process.
+    const diagnostics = { ...systemDiagnostics, warn: () => undefined };
+    const own = { ...environment, diagnostics, slicer, transport: { connect } };
     return new Consumer({ ...options, ...common, environment: own });
   }
 

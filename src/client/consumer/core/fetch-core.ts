@@ -22,9 +22,11 @@ import type {
   FetchRequestEffect,
   FetchStartEffect,
   LookupEffect,
+  ResetEffect,
 } from "./fetch-effects.ts";
 import { PartitionErrors } from "./partition-errors.ts";
 import { type PartitionState, type StartOffset, timestampOf } from "./partition-state.ts";
+import type { Pauses } from "./pauses.ts";
 
 export interface FetchCoreOptions {
   /** Maximum bytes of buffered batches, across all brokers. */
@@ -41,6 +43,8 @@ export interface FetchCoreOptions {
   /** After a stream has been silent for this long, the consumer refreshes metadata. */
   readonly stallMs: number;
   readonly retry: RetryLimits;
+  /** Keeps the pause of a partition that is removed. Without it, the pause ends. */
+  readonly pauses?: Pauses;
 }
 
 interface Stream {
@@ -72,6 +76,7 @@ export class FetchCore {
     this.#streams.get(brokerId)?.window.onFreed(sizeBytes),
   );
   readonly #down = new Set<BrokerId>();
+  readonly #resets: ResetEffect[] = [];
   /** How many partitions are delivered concurrently. */
   #concurrency = 1;
   #nextLookup = 1;
@@ -115,11 +120,13 @@ export class FetchCore {
     this.seek(state, start);
     state.consumedEpoch = epochBefore;
     state.fetchedEpoch = epochBefore;
+    this.#options.pauses?.onAdded(state);
     return state;
   }
 
   /** Stops reading one partition. */
   remove(state: PartitionState): void {
+    if (this.state(state.topic, state.partition) === state) this.#options.pauses?.onRemoved(state);
     this.#invalidate(state);
     this.#errors.drop(state);
     this.#partitions.remove(state);
@@ -130,6 +137,7 @@ export class FetchCore {
     for (const state of this.states()) this.#invalidate(state);
     this.#partitions.clear();
     this.#errors.clear();
+    this.#options.pauses?.clear();
   }
 
   /** Drops fetched batches and continues at `start`. */
@@ -146,6 +154,7 @@ export class FetchCore {
 
   /** Also drops the partition's buffered batches, to free memory for other partitions. */
   pause(state: PartitionState): void {
+    state.isPauseRequested = true;
     if (state.paused) return;
     this.#invalidate(state);
     state.paused = true;
@@ -153,6 +162,7 @@ export class FetchCore {
 
   resume(state: PartitionState): void {
     state.paused = false;
+    state.isPauseRequested = false;
     state.thrown.clear();
   }
 
@@ -261,6 +271,8 @@ export class FetchCore {
       state.start = "end";
       return;
     }
+    const { position } = state;
+    if (position !== undefined) this.#onReset(state, position, result.offset);
     state.start = undefined;
     state.position = result.offset;
     state.fetchOffset = result.offset;
@@ -315,6 +327,13 @@ export class FetchCore {
    * Fetches a partition again from its position, after a batch was taken and not fully delivered.
    */
   rewind(state: PartitionState): void {
+    this.#invalidate(state);
+  }
+
+  /** Moves the position within records that were fetched, without the other effects of a seek. */
+  reposition(state: PartitionState, offset: Offset, epochBefore: LeaderEpoch): void {
+    state.position = offset;
+    state.consumedEpoch = epochBefore;
     this.#invalidate(state);
   }
 
@@ -416,7 +435,19 @@ export class FetchCore {
       }
       wakeAtMs = Math.min(wakeAtMs, stream.heardMs + this.#options.stallMs);
     }
-    return { requests, lookups, metadataWanted, wakeAtMs };
+    return { requests, lookups, resets: this.#resets.splice(0), metadataWanted, wakeAtMs };
+  }
+
+  /**
+   * Moving forward is no seek: messages that were delivered before retention deleted them can still
+   * be processed and retried.
+   */
+  #onReset(state: PartitionState, from: Offset, to: Offset): void {
+    const { partition, topic } = state;
+    if (from !== to) this.#resets.push({ topic, partition, from, to });
+    if (to < from) state.startAt(to);
+    state.consumedEpoch = NONE;
+    state.fetchedEpoch = NONE;
   }
 
   #restartRecreated(state: PartitionState): void {
@@ -556,9 +587,10 @@ export class FetchCore {
       } else if (autoOffsetReset === "none") this.#fail(state, refusal);
       else {
         this.#invalidate(state);
-        const reset = autoOffsetReset === "earliest" ? "beginning" : "end";
         // After a truncation, the records from the divergence on are new (KIP-320).
-        state.startAt(divergedAt ?? reset);
+        if (divergedAt !== undefined) state.startAt(divergedAt);
+        // Any other start could pass unread records, also if the position is beyond the log's end.
+        else state.start = "beginning";
       }
     } else if (refusal.retriable) this.#retryLater(state, refusal, nowMs);
     else this.#fail(state, refusal);

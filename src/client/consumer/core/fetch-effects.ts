@@ -33,9 +33,18 @@ export interface LookupEffect {
   readonly timestamp: number;
 }
 
+/** The position `from` was outside the log, and reading continues at the log's start, `to`. */
+export interface ResetEffect {
+  readonly topic: string;
+  readonly partition: number;
+  readonly from: Offset;
+  readonly to: Offset;
+}
+
 export interface FetchEffects {
   readonly requests: readonly FetchRequestEffect[];
   readonly lookups: readonly LookupEffect[];
+  readonly resets: readonly ResetEffect[];
   readonly metadataWanted: boolean;
   readonly wakeAtMs: number;
 }

@@ -13,6 +13,11 @@ export function timestampOf(start: Exclude<StartOffset, number>): number {
   return start.timestampMs;
 }
 
+/** Names a partition in messages, and in maps that outlast its assignment. */
+export function nameOf(of: { readonly topic: string; readonly partition: number }): string {
+  return `${of.topic}-${of.partition}`;
+}
+
 /** The messages that a run with `orderBy: "key"` has read, from the oldest unfinished one on. */
 export interface PendingWindow {
   readonly oldest:
@@ -38,7 +43,10 @@ export class PartitionState {
   version = 0;
   /** Incremented each time the partition gets a new start position. */
   seeks = 0;
-  /** Offset of the next record to deliver; undefined until `start` has been looked up. */
+  /**
+   * Offset of the next record to deliver; undefined until `start` has been looked up. It stays set
+   * during the lookup that follows OFFSET_OUT_OF_RANGE.
+   */
   position: Offset | undefined;
   /** Offset of the next record to fetch. */
   fetchOffset: Offset = 0;
@@ -50,8 +58,12 @@ export class PartitionState {
   lookedUpFrom: BrokerId = NONE;
   lookedUpMs = 0;
   paused = false;
+  /** True from `pause` to `resume`. An error can pause the partition too. */
+  isPauseRequested = false;
   /** The errors that have paused the partition, by offset, until a skip or `resume`. */
   readonly thrown = new Map<Offset, unknown>();
+  /** The last failure of each message that is retried without a limit, by offset. */
+  readonly retrying = new Map<Offset, { readonly attempts: number; readonly error: unknown }>();
   /** Set while the group assigns or revokes the partition. Nothing is fetched or delivered. */
   held = false;
   /** Set while a backoff keeps the partition from being read. Nothing is fetched. */

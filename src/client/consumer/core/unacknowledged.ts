@@ -1,7 +1,7 @@
 /**
- * Tracks messages that were delivered to the application and not acknowledged yet. A message counts
- * as processed when the next one is requested. A partition's commit offset therefore stops at its
- * oldest unacknowledged delivery.
+ * Tracks messages that were delivered to the application and are not known to be processed. That is
+ * known when a handler returns, or a loop requests the next message. A partition's commit offset
+ * stops at its oldest such delivery.
  */
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
 import { NONE } from "../../../core/model/ids.ts";
@@ -14,6 +14,8 @@ export class Delivery {
   state: PartitionState | undefined;
   /** Offset of the first delivered message. */
   from: Offset = 0;
+  /** The offset after the last delivered message. */
+  end: Offset = 0;
   /** Leader epoch of the record before `from`. */
   epochBefore: LeaderEpoch = NONE;
   /** The stored batches that the messages came from. */
@@ -24,21 +26,36 @@ export class Delivery {
   sinceMs = 0;
   /** False once the iteration has ended. */
   open = true;
-  /**
-   * True for a retry, and for a worker of a concurrent run. Progress by others does not extend its
-   * poll interval. A `commit()` without offsets does not acknowledge it, because the calling handler can
-   * only vouch for its own message.
-   */
-  readonly concurrent: boolean;
+  /** The number of the handler's attempt, as far as the retries know it. */
+  attempt = 1;
+  /** Set once the attempt has outlasted its time limit. */
+  isOverdue = false;
+  /** Set if a revocation has stopped waiting for the message. */
+  isExpired = false;
+  /** Set if `commit()` was called meanwhile. The message is then committed when it is processed. */
+  wantsCommit = false;
+  /** The transaction's timeout, if one limits the handler. */
+  timeoutMs = Number.POSITIVE_INFINITY;
+  /** Makes the run continue without waiting for the handler. */
+  giveUp: ((error: unknown) => void) | undefined;
+  /** True in `run`. Progress by other handlers does not extend this one's poll interval. */
+  readonly isHandler: boolean;
   /**
    * True for a handler of a keyed run. It only delays a revocation, also after a seek. The
    * partition's window limits the commits.
    */
   readonly keyed: boolean;
 
-  constructor(concurrent: boolean, keyed = false) {
-    this.concurrent = concurrent;
+  constructor(isHandler: boolean, keyed = false) {
+    this.isHandler = isHandler;
     this.keyed = keyed;
+  }
+
+  /** Starts the time of a message, or of another attempt. */
+  begin(nowMs: number): void {
+    this.sinceMs = nowMs;
+    this.isOverdue = false;
+    this.isExpired = false;
   }
 }
 
@@ -47,31 +64,28 @@ export interface Processed {
   readonly leaderEpoch: LeaderEpoch;
 }
 
+interface KeyedMessage {
+  readonly state: PartitionState;
+  readonly offset: Offset;
+  readonly sources: readonly RecordSource[];
+}
+
 export class Deliveries {
   readonly #active = new Set<Delivery>();
-  /**
-   * Deliveries of loops that exited by `break` or a throw. It is unknown whether they were
-   * processed.
-   */
-  #abandoned: Delivery[] = [];
 
-  /**
-   * Registers a new iterator. Its first pull acknowledges the `inherited` deliveries of earlier
-   * loops.
-   */
-  open({ concurrent }: { readonly concurrent: boolean } = { concurrent: false }): {
-    readonly delivery: Delivery;
-    readonly inherited: Delivery[];
-  } {
-    const delivery = new Delivery(concurrent);
+  /** Registers a new iterator, until `end`. */
+  open({ isHandler }: { readonly isHandler: boolean } = { isHandler: false }): Delivery {
+    const delivery = new Delivery(isHandler);
     this.#active.add(delivery);
-    return { delivery, inherited: [...this.#abandoned] };
+    return delivery;
   }
 
   /** Registers a running handler of a keyed run, until `end`. */
-  beginKeyed(state: PartitionState, sources: readonly RecordSource[], nowMs: number): Delivery {
+  beginKeyed({ offset, sources, state }: KeyedMessage, nowMs: number): Delivery {
     const delivery = new Delivery(true, true);
     delivery.state = state;
+    delivery.from = offset;
+    delivery.end = offset + 1;
     delivery.sources = sources;
     delivery.sinceMs = nowMs;
     this.#active.add(delivery);
@@ -80,39 +94,28 @@ export class Deliveries {
 
   /** Moves an iterator's message into a delivery of its own, until `end`. The iterator can then go on. */
   detach(original: Delivery): Delivery {
-    const { epochBefore, from, sinceMs, sources, state } = original;
-    const delivery = Object.assign(new Delivery(true), {
-      epochBefore,
-      from,
-      sinceMs,
-      sources,
-      state,
-    });
+    const delivery = Object.assign(new Delivery(true), original, { giveUp: undefined });
     original.state = undefined;
+    original.wantsCommit = false;
     this.#active.add(delivery);
     return delivery;
   }
 
+  /** The delivery no longer limits commits, so its message must be processed or put back. */
   end(delivery: Delivery): void {
-    if (!this.#active.delete(delivery)) this.acknowledge([delivery]);
+    delivery.open = false;
+    this.#active.delete(delivery);
   }
 
-  acknowledge(deliveries: readonly Delivery[]): void {
-    this.#abandoned = this.#abandoned.filter((each) => !deliveries.includes(each));
-  }
-
-  /** Reactivates an iterator that is used again after it threw. */
+  /** Reactivates an iterator that is used again after it ended, or a keyed handler after a backoff. */
   reopen(delivery: Delivery): void {
     delivery.open = true;
-    this.#abandoned = this.#abandoned.filter((each) => each !== delivery);
     this.#active.add(delivery);
   }
 
-  /** Marks the iteration as ended. It may still be reopened. */
-  leave(delivery: Delivery): void {
-    delivery.open = false;
-    if (this.#active.delete(delivery) && delivery.state !== undefined)
-      this.#abandoned.push(delivery);
+  /** The deliveries that a handler or a loop's body is working on. */
+  inProgress(): Delivery[] {
+    return [...this.#active].filter(({ state, waiting }) => state !== undefined && !waiting);
   }
 
   /**
@@ -124,29 +127,20 @@ export class Deliveries {
     for (const delivery of this.#all()) if (delivery.state === state) delivery.state = undefined;
   }
 
-  /** Acknowledges all deliveries for an explicit `commit()`, except concurrent and waiting ones. */
-  clear(): void {
-    this.#abandoned = [];
-    for (const delivery of this.#active) {
-      if (!delivery.concurrent && !delivery.waiting) delivery.state = undefined;
-    }
-  }
-
-  /** Returns when the oldest delivery of a concurrent worker began; undefined if there is none. */
-  concurrentSinceMs(): number | undefined {
+  /** Returns when the oldest running handler began; undefined if there is none. */
+  handlersSinceMs(): number | undefined {
     let sinceMs: number | undefined;
-    for (const { concurrent, sinceMs: since, state, waiting } of this.#active) {
-      if (concurrent && !waiting && state !== undefined)
-        sinceMs = Math.min(sinceMs ?? since, since);
+    for (const { isHandler, sinceMs: since, state, waiting } of this.#active) {
+      if (isHandler && !waiting && state !== undefined) sinceMs = Math.min(sinceMs ?? since, since);
     }
     return sinceMs;
   }
 
   /**
-   * Advances a partition's deliveries to an offset that the application committed explicitly.
-   * Otherwise the final auto-commit would move the offset back.
+   * Advances a partition's deliveries to an offset that the application has committed or
+   * acknowledged. Otherwise the next auto-commit would move the offset back.
    */
-  committed(state: PartitionState, { leaderEpoch, offset }: Processed): void {
+  advance(state: PartitionState, { leaderEpoch, offset }: Processed): void {
     for (const delivery of this.#all()) {
       if (delivery.state !== state || delivery.from >= offset) continue;
       delivery.from = offset;
@@ -154,29 +148,27 @@ export class Deliveries {
     }
   }
 
-  /** Whether a message of the partition is being processed. */
+  /** Whether a revocation must wait for a message of the partition. */
   holds(state: PartitionState): boolean {
-    for (const delivery of this.#active) if (delivery.state === state) return true;
+    for (const delivery of this.#active) {
+      if (delivery.state === state && !delivery.isExpired) return true;
+    }
     return false;
   }
 
   /**
-   * Abandons the partition's deliveries that began at or before `sinceMs`. They stay unprocessed,
-   * and a rebalance no longer waits for them. Returns when the oldest remaining delivery began, or
-   * undefined if none remains.
+   * Makes a rebalance stop waiting for the partition's deliveries that began at or before `sinceMs`.
+   * They stay unprocessed. Returns when the oldest remaining delivery began, or undefined if none
+   * remains.
    */
   expire(state: PartitionState, sinceMs: number): number | undefined {
     let next: number | undefined;
     for (const delivery of this.#active) {
-      if (delivery.state !== state) continue;
-      // However long it has waited, the message is about to be put back. `clear` must not get it first.
+      if (delivery.state !== state || delivery.isExpired) continue;
+      // However long it has waited, the message is about to be put back.
       const beganMs = delivery.waiting ? sinceMs + 1 : delivery.sinceMs;
       if (beganMs > sinceMs) next = Math.min(next ?? beganMs, beganMs);
-      else {
-        this.#active.delete(delivery);
-        this.#abandoned.push(delivery);
-        delivery.open = false;
-      }
+      else delivery.isExpired = true;
     }
     return next;
   }
@@ -202,6 +194,6 @@ export class Deliveries {
 
   /** The deliveries that limit commits. */
   #all(): Delivery[] {
-    return [...this.#active, ...this.#abandoned].filter(({ keyed }) => !keyed);
+    return [...this.#active].filter(({ keyed }) => !keyed);
   }
 }

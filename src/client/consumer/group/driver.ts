@@ -57,8 +57,14 @@ export class GroupDriver {
    */
   #leaving = false;
   #closed = false;
+  readonly #beforeDrain: ((nowMs: number) => void) | undefined;
 
-  constructor(cluster: ClusterClient, options: GroupDriverOptions) {
+  constructor(
+    cluster: ClusterClient,
+    options: GroupDriverOptions,
+    beforeDrain?: (nowMs: number) => void,
+  ) {
+    this.#beforeDrain = beforeDrain;
     this.#cluster = cluster;
     this.#options = options;
     this.#wakeTimer = new WakeTimer(cluster.environment.timers, () => this.touch());
@@ -292,7 +298,8 @@ export class GroupDriver {
     this.#drainScheduled = false;
     if (this.#closed) return;
     const nowMs = this.#cluster.nowMs();
-    const busySinceMs = this.#options.deliveries.concurrentSinceMs();
+    this.#beforeDrain?.(nowMs);
+    const busySinceMs = this.#options.deliveries.handlersSinceMs();
     this.core.member.onProgress(this.#pulls, this.#waiting > 0, nowMs, busySinceMs);
     const { drops, lookupWanted, sends, steps, topics, wakeAtMs } = this.core.drain(nowMs);
     this.#events.onMembership(this.core.member.failure);

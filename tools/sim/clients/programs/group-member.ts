@@ -129,6 +129,7 @@ class HistoryMember {
         const { done, value: batch } = await batches.next();
         if (done === true) return undefined;
         this.#delivered(batch);
+        this.consumer.acknowledge?.(batch);
       }
       return undefined;
     } catch (thrown) {

@@ -24,7 +24,6 @@ function backoffScenario(name: string, title: string, order: KeyOrderOptions): S
     const consumer = new Consumer({
       ...stage.options,
       groupId: "g",
-      autoOffsetReset: "earliest",
       maxPollIntervalMs: 3_000,
       autoCommitIntervalMs: 500,
       // The failing partition's backlog could fill it.

@@ -3,7 +3,7 @@
  * first unacknowledged record of each partition.
  */
 import { ChangeSignal } from "../../../../client/change-signal.ts";
-import type { Consumer, RawRecord, TopicPartition } from "../../../../client/index.ts";
+import type { Consumer, GapEvent, RawRecord, TopicPartition } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { ClientSpeed } from "../client-speed.ts";
 import type { Gateway } from "../gateway.ts";
@@ -27,6 +27,7 @@ export interface SubscriptionOptions extends SourceOptions {
   readonly send: (records: readonly RawRecord[]) => Promise<void>;
   readonly onAssigned: (partitions: readonly TopicPartition[]) => void;
   readonly onRevoked: (partitions: readonly TopicPartition[]) => void;
+  readonly onGap: (gap: GapEvent) => void;
 }
 
 const COMMIT_INTERVAL_MS = 1_000;
@@ -69,6 +70,7 @@ export class Subscription {
       enableAutoCommit: false,
       metadataMaxAgeMs: METADATA_MAX_AGE_MS,
     });
+    this.#consumer.on("gap", options.onGap);
   }
 
   /** Settles when the member has left the group. After `endInput` it rejects if the last commit fails. */

@@ -4,6 +4,7 @@ export class PollTimer {
   #polledMs = 0;
   #pulls = -1;
   #waiting = true;
+  #wasAsking = false;
 
   constructor(maxPollIntervalMs: number) {
     this.#maxPollIntervalMs = maxPollIntervalMs;
@@ -25,7 +26,9 @@ export class PollTimer {
     const moved = !stuck && (waiting || pulls !== this.#pulls);
     this.#pulls = pulls;
     this.#waiting = waiting && busySinceMs === undefined;
-    if (moved) this.#polledMs = aliveMs;
+    // The interval starts when a wait ends with a message, not when the wait was last seen.
+    if (moved || this.#wasAsking) this.#polledMs = aliveMs;
+    this.#wasAsking = waiting;
     return moved;
   }
 }

@@ -170,6 +170,7 @@ export type {
   CommitEvent,
   ConnectionEvent,
   ConsumerEvents,
+  GapEvent,
   ProducerEvents,
   RebalanceEvent,
   TransactionEvent,

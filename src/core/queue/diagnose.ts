@@ -68,7 +68,6 @@ type Finding = readonly [QueueReason, string];
 interface Pace {
   readonly quietMs: number;
   readonly lockedCount: number;
-  readonly separatedCount: number;
   readonly unusualMs: number;
 }
 
@@ -150,14 +149,12 @@ function paceOf({ partitions, settings }: QueueFacts): Pace {
   const pace = {
     quietMs: Infinity,
     lockedCount: 0,
-    separatedCount: 0,
     unusualMs: settings.lockDurationMs,
   };
   for (const { report } of partitions) {
     if (report?.jobs === undefined) continue;
     pace.quietMs = Math.min(pace.quietMs, report.jobs.quietMs);
     pace.lockedCount += report.jobs.lockedCount;
-    pace.separatedCount += report.jobs.separatedCount;
     pace.unusualMs = Math.max(pace.unusualMs, UNUSUAL_FACTOR * report.jobs.longestJobMs);
   }
   return pace;
@@ -196,8 +193,7 @@ function* ofPartition(one: PartitionFacts, facts: QueueFacts, pace: Pace): Itera
   if (jobs.oldestLock !== undefined && jobs.oldestLock.heldMs >= pace.unusualMs) {
     const { heldMs, offset } = jobs.oldestLock;
     const held = `A worker has held offset ${offset} of ${name} for ${span(heldMs)}.`;
-    const why = `Workers have repeatedly left ${count(pace.separatedCount, "job")} unsettled. Loops keep such jobs apart, so a batch may not fill.`;
-    yield ["job-held-long", pace.separatedCount > 0 ? `${held} ${why}` : held];
+    yield ["job-held-long", held];
   }
   yield* ofRetention(one, jobs, facts.settings);
   if (jobs.readyCount === 0 || facts.settings.isPaused) return;

@@ -25,8 +25,6 @@ export interface JobsReport {
   readonly readyCount: number;
   /** The ready jobs that a worker takes only one at a time. */
   readonly isolatedCount: number;
-  /** The unfinished jobs that were left unsettled more than once, which loops keep apart. */
-  readonly separatedCount: number;
   readonly lockedCount: number;
   readonly delayedCount: number;
   readonly archivingCount: number;

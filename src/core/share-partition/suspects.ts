@@ -4,7 +4,7 @@
  * many attempts it has left.
  */
 import { SUSPICION } from "../model/share-state.ts";
-import { isFinished, type Range, sizeOf } from "./ranges.ts";
+import { type Range, sizeOf } from "./ranges.ts";
 
 /** What happened to a record before a delivery. */
 export type History = Readonly<Pick<Range, "deliveryCount" | "suspicion">>;
@@ -47,13 +47,6 @@ export function fetchLimitOf(locked: Range, deliveryCountLimit: number): number 
 export function isolatedCount(all: readonly Range[], deliveryCountLimit: number): number {
   return all
     .filter((one) => one.state === "available" && fetchLimit(one, deliveryCountLimit, true) === 1)
-    .reduce((sum, one) => sum + sizeOf(one), 0);
-}
-
-/** The unfinished records that a worker's loops keep apart. */
-export function separatedCount(all: readonly Range[]): number {
-  return all
-    .filter((one) => !isFinished(one) && one.unsettledCount > 1)
     .reduce((sum, one) => sum + sizeOf(one), 0);
 }
 

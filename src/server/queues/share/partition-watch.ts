@@ -8,7 +8,7 @@ import { causeOf, STALL_MS } from "../../../core/queue/diagnose.ts";
 import { LockAges } from "../../../core/queue/lock-ages.ts";
 import { LossLedger, noLosses, type SurveyedBatch } from "../../../core/queue/loss-ledger.ts";
 import type { JobsReport, PartitionReport } from "../../../core/queue/messages.ts";
-import { isolatedCount, separatedCount } from "../../../core/share-partition/suspects.ts";
+import { isolatedCount } from "../../../core/share-partition/suspects.ts";
 import type { ShareWindow, Span } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { IsolationLevel } from "../../operations/fetch/fetch-api.ts";
@@ -164,7 +164,6 @@ export class PartitionWatch {
       startOffset,
       lag: readyCount + hiddenCount + lockedCount + delayedCount + archivingCount,
       readyCount,
-      separatedCount: separatedCount(all),
       isolatedCount: isolatedCount(all, window.settings.deliveryCountLimit),
       lockedCount,
       delayedCount,

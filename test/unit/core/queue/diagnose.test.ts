@@ -13,7 +13,6 @@ const MOVING: JobsReport = {
   startOffset: 0,
   lag: 5,
   readyCount: 5,
-  separatedCount: 0,
   lockedCount: 0,
   delayedCount: 0,
   archivingCount: 0,

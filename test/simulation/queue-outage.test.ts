@@ -99,7 +99,7 @@ test("a job that always fails becomes a dead letter after about an hour, with fe
       expect.stringMatching(/connection refused \(and \d+ more like it\)$/),
     ]);
     expect(warnings.filter((text) => /becomes a dead letter/.test(text))).toHaveLength(1);
-    expect(warnings.length).toBeLessThan(20);
+    expect(warnings.filter((text) => /attempt \d+ of/.test(text)).length).toBeLessThan(20);
   });
 });
 

@@ -1,6 +1,5 @@
 /** Which topics a mirror command works on, and how the copier treats them. */
 
-import { isDefaultLetterTopic } from "../../core/model/dead-letters.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
 import {
@@ -63,7 +62,7 @@ export function needsMirror(
   return (
     isSelected(selection, name) &&
     !staysLocal(selection, name) &&
-    (!isInternal || SHARED_TOPICS.has(name) || isDefaultLetterTopic(name))
+    (!isInternal || SHARED_TOPICS.has(name))
   );
 }
 

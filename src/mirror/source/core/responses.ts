@@ -1,8 +1,10 @@
 /** Converts between Kafka's messages and the values of `MirrorSource`. */
+
 import { EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import type { Responses } from "../../../core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../core/kafka-wire/reader.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { ERRORS, type ErrorCode, OttlaError } from "../../../core/model/errors.ts";
 import type {
   Failed,
@@ -72,7 +74,8 @@ export function clusterOf(response: Responses["Metadata"]): SourceCluster {
       topics.push({
         name,
         topicId,
-        isInternal,
+        // Dead letters count as internal so that patterns skip them, but they are the users' data.
+        isInternal: isInternal && !isDefaultLetterTopic(name ?? ""),
         // A partition has extra replicas during a reassignment.
         replicationFactor: Math.min(...new Set(sorted.map((each) => each.replicaNodes.length))),
         partitions: sorted.map(({ leaderId, leaderEpoch }) => ({ leader: leaderId, leaderEpoch })),

@@ -154,8 +154,11 @@ async function settingsOf(
 ): Promise<Pick<QueueDescription, "deadLetterTopic" | "paused">> {
   const entries = await admin.describeGroupConfigs(groupId);
   const text = (name: string) => entries.find(({ key }) => key === name)?.value.trim();
+  const isSetEmpty = entries.some(
+    ({ key, source }) => key === DEAD_LETTER_KEY && source !== "DEFAULT_CONFIG",
+  );
   return {
-    deadLetterTopic: text(DEAD_LETTER_KEY) || null,
+    deadLetterTopic: text(DEAD_LETTER_KEY) || (isSetEmpty ? defaultLetterTopic(groupId) : null),
     paused: text(PAUSED_KEY)?.toLowerCase() === "true",
   };
 }

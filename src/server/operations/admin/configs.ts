@@ -189,7 +189,7 @@ export class Configs {
     }
     checkGroupResource(image, groupId);
     return describe("group", groupSources(image, groupId, this.#config)).map((entry) =>
-      entry.key === DEAD_LETTER_TOPIC && entry.value.trim() === ""
+      entry.key === DEAD_LETTER_TOPIC && !entry.isSet
         ? { ...entry, value: defaultLetterTopic(groupId), isSet: true }
         : entry,
     );

@@ -309,7 +309,9 @@ it.concurrent("describes, pauses and resumes a queue, and sends each dead letter
   await metadataApplied(cluster);
   const letters = [{ partition: 0, offset: 1 }];
   expect(await queues.redrive("operated", { letters })).toEqual({ sent: 1, skipped: 0 });
-  await expect(queues.redrive("operated", { letters })).rejects.toThrow(/sent back before/);
+  await expect(queues.redrive("operated", { letters })).rejects.toThrow(
+    /sent back or discarded before/,
+  );
   expect(await queues.describe("operated")).toMatchObject({
     paused: true,
     dead: 2,

@@ -644,12 +644,12 @@ it("neither checks nor exports with a broker that cannot reach the controller", 
 });
 
 it("keeps a worker's setting at a start, and otherwise asks before it removes it", async () => {
-  await root.admin.alterGroupConfigs("mail", { "share.isolation.level": "read_committed" });
+  await root.admin.alterGroupConfigs("mail", { "share.isolation.level": "read_uncommitted" });
   const text = "groups: [{ name: mail }]";
   const wanted = parseResources([{ name: "f", text }]);
   expect(await applyAtStart(wanted, cluster.clientOptions, cluster.httpUrl)).toMatchObject({
     steps: [],
-    warnings: [expect.stringMatching(/read_committed .* stays/)],
+    warnings: [expect.stringMatching(/read_uncommitted .* stays/)],
   });
   await expect(apply(root, text)).rejects.toThrow(
     /workers set share.isolation.level.*--allow-shorten/,

@@ -51,11 +51,14 @@ function run(seed: number): number {
     if (record.count >= settings.deliveryCountLimit) record.outcome = "dying";
   };
   const isAlone = ({ count, deathsCount = 0 }: Model, owner: string | undefined): boolean =>
-    owner === WORKER ? deathsCount >= 4 : deathsCount > 0 && count >= settings.deliveryCountLimit;
-  const lose = (record: Model): void => {
+    deathsCount >= 4 ||
+    (owner !== WORKER && deathsCount > 0 && count >= settings.deliveryCountLimit);
+  const lose = (record: Model, isDisconnected = false): void => {
     if (record.isStarted)
       record.probationMs = 2 * (nowMs - (record.startedMs ?? -Infinity)) + 1_000;
     const owner = record.lock?.owner;
+    const isPoison =
+      (owner === WORKER || isDisconnected) && record.isStarted && (record.deathsCount ?? 0) >= 4;
     const isRepeat = owner === WORKER && (record.deathsCount ?? 0) > 0;
     const isSpared =
       !isAlone(record, owner) && (isRepeat || record.count === settings.deliveryCountLimit);
@@ -66,7 +69,8 @@ function run(seed: number): number {
       record.count = Math.max(record.count, Math.min(5, settings.deliveryCountLimit));
     release(record);
     record.deathsCount = deathsCount;
-    if (owner !== WORKER || record.outcome === undefined) return;
+    if (isPoison) record.outcome = "dying";
+    if ((owner !== WORKER && !isPoison) || record.outcome === undefined) return;
     for (const other of records.values())
       if (other.lock === undefined) other.deathsCount = Math.min(other.deathsCount ?? 0, 1);
   };
@@ -157,7 +161,7 @@ function run(seed: number): number {
     } else if (choice < 85) {
       window.releaseAll(owner, nowMs);
       const held = locked().filter(([, { lock }]) => lock?.owner === owner);
-      for (const [, record] of held) lose(record);
+      for (const [, record] of held) lose(record, true);
     } else if (choice < 92) writeLetters();
     else if (choice < 95) removed.add(random.below(END));
     else if (choice < 97) {

@@ -342,7 +342,7 @@ test("a dry run names a group of Kafka's streams protocol", () =>
 test.each([
   ["failover", ["new 0", "x 10"]],
   ["promote", []],
-] as const)("after %s, a queue without a position runs %j", (command, expected) =>
+] as const)("after %s, a queue with latest and no position runs %j", (command, expected) =>
   onTwoSites(async ({ a, b, sleep }) => {
     await fill(a, "x");
     mirror(a, b).run();
@@ -353,7 +353,12 @@ test.each([
     await sleep(7_000);
     const { mirrors } = await mirror(a, b)[command]();
     const runs: string[] = [];
-    void new QueueConsumer({ ...b.options, groupId: "q", topics: ["x", "new"] }).run({
+    void new QueueConsumer({
+      ...b.options,
+      groupId: "q",
+      topics: ["x", "new"],
+      autoOffsetReset: "latest",
+    }).run({
       eachMessage: ({ offset, topic }) => void runs.push(`${topic} ${offset}`),
     });
     await sleep(10_000);

@@ -318,6 +318,12 @@ const DEAD_LETTERS: readonly Reason[] = [
       "By default a dead letter holds its record, so that the job outlives its topic's retention. Kafka copies the record only on request",
   },
   {
+    api: "DescribeConfigs",
+    path: /(share\.(auto\.offset\.reset|isolation\.level|delivery\.count\.limit)|deadletterqueue\.topic\.name)\]\.value$/,
+    because:
+      "By default a queue runs the jobs that exist, runs no aborted job, retries for about an hour, and keeps dead letters",
+  },
+  {
     api: "Fetch",
     label: /^dead letters, (copied|default|auto-created)$/,
     path: /^\[[01]\]\.(headerOrder|headers\[(trace|empty)=.*)$/,

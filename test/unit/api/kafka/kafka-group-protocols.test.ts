@@ -87,7 +87,7 @@ describe("group settings", () => {
       resources: [{ resourceType: GROUP_RESOURCE, resourceName: "later:1", configurationKeys }],
     } as never);
     expect(results[0]!.configs).toMatchObject([
-      { value: "latest", configSource: 5 },
+      { value: "earliest", configSource: 5 },
       { value: "3", configSource: 8 },
     ]);
     const listed = await ask("ListConfigResources", 1, { resourceTypes: [GROUP_RESOURCE] });

@@ -106,7 +106,7 @@ it.each([
   ["`max.message.bytes`: @\nby default", "about 1 MiB", "about 2 MiB"],
   ["`auto.create.topics.enable` is @ by default", "off", "on"],
   ["| Key | Default |\n|---|---|\n| `share.heartbeat.interval.ms` | @ |\n", "5,000", "500"],
-  ["| Key | Default |\n|---|---|\n| `share.auto.offset.reset` | @ |\n", "`latest`", "`earliest`"],
+  ["| Key | Default |\n|---|---|\n| `share.auto.offset.reset` | @ |\n", "`earliest`", "`latest`"],
 ])("tells a right default from a wrong one in %j", (text, right, wrong) => {
   expect(untrue(text.replace("@", right))).toEqual([]);
   expect(untrue(text.replace("@", wrong))).toHaveLength(1);

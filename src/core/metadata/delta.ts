@@ -73,6 +73,7 @@ export class MetadataDelta {
   #lastBrokerEpoch: number;
   #nextProducerId: number;
   #uncleanElectionsCount: number;
+  #lastCreatedMs: number;
   /** Set once it differs from the base's. */
   #deletedTopicIds: TopicId[] | undefined;
   #reassignmentJob: ReassignmentJob | undefined;
@@ -94,6 +95,7 @@ export class MetadataDelta {
     this.#lastBrokerEpoch = base.lastBrokerEpoch;
     this.#nextProducerId = base.nextProducerId;
     this.#uncleanElectionsCount = base.uncleanElectionsCount;
+    this.#lastCreatedMs = base.lastCreatedMs ?? 0;
     this.#reassignmentJob = base.reassignmentJob;
     this.#backups = base.backups;
     this.#uncopied = base.uncopied ?? [];
@@ -242,6 +244,7 @@ export class MetadataDelta {
         this.#lastBrokerEpoch = Math.max(this.#lastBrokerEpoch, record.lastBrokerEpoch);
         this.#uncleanElectionsCount = record.uncleanElectionsCount;
         this.#deletedTopicIds = record.deletedTopicIds?.slice();
+        this.#lastCreatedMs = Math.max(this.#lastCreatedMs, record.lastCreatedMs ?? 0);
         return;
       case "reassignment-job": {
         const { type: _type, ...job } = record;
@@ -291,6 +294,7 @@ export class MetadataDelta {
       ...this.#remote.current,
       nextProducerId: this.#nextProducerId,
       uncleanElectionsCount: this.#uncleanElectionsCount,
+      ...(this.#lastCreatedMs > 0 && { lastCreatedMs: this.#lastCreatedMs }),
       ...(this.#voters && { voters: this.#voters }),
       ...(deletedTopicIds && { deletedTopicIds }),
       ...(this.#reassignmentJob === undefined ? {} : { reassignmentJob: this.#reassignmentJob }),
@@ -429,6 +433,7 @@ export class MetadataDelta {
     const partitions = this.#partitionsOf(topicId);
     assert(partition === partitions.length, `${topicId}-${partition} does not follow its topic`);
     partitions.push(state);
+    this.#lastCreatedMs = Math.max(this.#lastCreatedMs, state.createdMs ?? 0);
     this.#touchPartition(topicId, partition);
   }
 
@@ -452,6 +457,7 @@ export class MetadataDelta {
       partitionEpoch: old.partitionEpoch + 1,
       ...(failed.length > 0 ? { failed } : {}),
       ...(lost ? { lastKnownLeaderLost: true } : {}),
+      ...(old.createdMs === undefined ? {} : { createdMs: old.createdMs }),
     };
     if (record.unclean === true) this.#uncleanElectionsCount++;
     this.#touchPartition(topicId, partition);
@@ -560,5 +566,6 @@ export function* imageToRecords(image: MetadataImage): Generator<MetadataRecord,
     lastBrokerEpoch,
     uncleanElectionsCount,
     ...(deletedTopicIds && { deletedTopicIds }),
+    ...(image.lastCreatedMs !== undefined && { lastCreatedMs: image.lastCreatedMs }),
   };
 }

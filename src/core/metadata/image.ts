@@ -69,6 +69,8 @@ export interface MetadataImage {
   readonly uncleanElectionsCount: number;
   /** The most recently deleted topics, oldest first. Absent until one is deleted at level 12. */
   readonly deletedTopicIds?: readonly TopicId[];
+  /** The highest `createdMs` that any partition has had. Absent until one has had it. */
+  readonly lastCreatedMs?: number;
   /** The current or last job. Absent if there has been none. */
   readonly reassignmentJob?: ReassignmentJob;
   /** Absent until the first backup starts. */

@@ -8,6 +8,7 @@
 import { assert } from "../base/assert.ts";
 import { text, utf8 } from "../base/bytes.ts";
 import {
+  BEGINNINGS_METADATA_VERSION,
   CONSUMER_GROUPS_METADATA_VERSION,
   type FeatureLevel,
   MANUAL_DENIES_METADATA_VERSION,
@@ -46,6 +47,7 @@ const LATER_BROKER_FIELDS = {
 };
 const ORIGIN = { level: STANDBY_METADATA_VERSION, feature: "an origin" };
 const REWIND = { level: STANDBY_METADATA_VERSION, feature: "a rewind" };
+const CREATION_TIME = { level: BEGINNINGS_METADATA_VERSION, feature: "a creation time" };
 
 const PARTITION_FIELDS = [
   "replicas",
@@ -137,6 +139,7 @@ const LAYOUTS = {
     since: 1,
     required: ["topicId", "partition", ...PARTITION_FIELDS, "leaderEpoch", "partitionEpoch"],
     optional: ["failed", "lastKnownLeaderLost"],
+    later: { createdMs: CREATION_TIME },
   },
   "partition-change": {
     version: 1,
@@ -151,6 +154,7 @@ const LAYOUTS = {
     since: 1,
     required: ["lastBrokerEpoch", "uncleanElectionsCount"],
     optional: ["deletedTopicIds"],
+    later: { lastCreatedMs: CREATION_TIME },
   },
   "remote-log": {
     version: 1,

@@ -131,6 +131,8 @@ export interface PartitionState {
   readonly leader: BrokerId;
   readonly leaderEpoch: LeaderEpoch;
   readonly partitionEpoch: PartitionEpoch;
+  /** See `creation-times.ts`. Absent if the partition is from before `metadata.version` 14. */
+  readonly createdMs?: number;
 }
 
 export interface PartitionRecord extends PartitionState {
@@ -188,6 +190,8 @@ export interface CountersRecord {
   readonly uncleanElectionsCount: number;
   /** From level 12. */
   readonly deletedTopicIds?: readonly TopicId[];
+  /** From level 14. */
+  readonly lastCreatedMs?: number;
 }
 
 export interface AclRecord extends StoredAcl {

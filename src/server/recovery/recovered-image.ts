@@ -103,6 +103,7 @@ export function recoverImage(
       partitions.push({ topic: topic.name, partition, outcome, replicas, inSync, stored, damage });
       return {
         ...members,
+        ...(state.createdMs !== undefined && { createdMs: state.createdMs }),
         isr: [],
         leader: NONE,
         leaderEpoch:

@@ -3,6 +3,7 @@
 import { OttlaError } from "../../../model/errors.ts";
 import { internalTopic } from "../../../model/internal-topics.ts";
 import { clusterLoadOf } from "../../cluster-load.ts";
+import { creationTime } from "../../creation-times.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../image.ts";
 import { configuredMinIsr } from "../../image-configs.ts";
 import { readOnlyError } from "../../mirrors.ts";
@@ -32,7 +33,7 @@ export type CreatePartitions = is.Of<typeof CREATE_PARTITIONS>;
 export function decideCreatePartitions(
   image: MetadataImage,
   request: CreatePartitions,
-  context: Pick<DecideContext, "seed" | "isGone" | "charge">,
+  context: Pick<DecideContext, "seed" | "isGone" | "charge" | "wallMs">,
 ): Decision<Record<string, never>> {
   const topic = topicByName(image, request.topic);
   if (topic === undefined) {
@@ -57,7 +58,7 @@ export function addedPartitions(
   image: MetadataImage,
   topic: TopicImage,
   { partitionsCount, assignment }: Pick<CreatePartitions, "partitionsCount" | "assignment">,
-  context: Pick<DecideContext, "seed" | "isGone" | "charge">,
+  context: Pick<DecideContext, "seed" | "isGone" | "charge" | "wallMs">,
   limits: LimitCheck,
 ): PartitionRecord[] {
   const internal = internalTopic(topic.name, image.metadataVersion);
@@ -111,6 +112,7 @@ export function addedPartitions(
   const leaderEpoch = topic.mirror?.ownEpoch ?? 0;
   return replicas.map((ids, index) => ({
     ...newPartition(image, of, now + index, ids),
+    ...creationTime(image, context.wallMs),
     leaderEpoch,
   }));
 }

@@ -13,6 +13,7 @@ import { STANDBY_METADATA_VERSION } from "../../../model/metadata-version.ts";
 import type { Load } from "../../../placement/load.ts";
 import { Topology } from "../../../placement/spread.ts";
 import { clusterLoadOf } from "../../cluster-load.ts";
+import { creationTime } from "../../creation-times.ts";
 import type { MetadataImage } from "../../image.ts";
 import { MIN_INSYNC_REPLICAS, topicSources } from "../../image-configs.ts";
 import type { ItemError } from "../../item-error.ts";
@@ -136,7 +137,7 @@ export function decideCreateTopics(
       };
     }
     if (!request.validateOnly)
-      records.push(...topicRecords(image, topic, topicId, { configs, ...planned }));
+      records.push(...topicRecords(image, topic, topicId, { configs, ...planned }, context.wallMs));
     return {
       name: topic.name,
       error: null,
@@ -334,6 +335,7 @@ function topicRecords(
   topic: NewTopic,
   topicId: TopicId,
   plan: Plan & { readonly configs: readonly ConfigRecord[] },
+  wallMs: number | undefined,
 ): readonly MetadataRecord[] {
   const { name } = topic;
   const minIsr = minIsrOf(image, topic);
@@ -341,8 +343,9 @@ function topicRecords(
   return [
     { type: "topic", topicId, name, ...(hasOrigin && { origin: { kind: "created" } }) },
     ...plan.configs,
-    ...plan.replicas.map((replicas, partition) =>
-      newPartition(image, { topicId, minIsr }, partition, replicas),
-    ),
+    ...plan.replicas.map((replicas, partition) => ({
+      ...newPartition(image, { topicId, minIsr }, partition, replicas),
+      ...creationTime(image, wallMs),
+    })),
   ];
 }

@@ -20,6 +20,8 @@ export interface GroupsConfig {
   readonly offsetsRetentionCheckIntervalMs: number;
   /** `offsets.retention.minutes` */
   readonly offsetsRetentionMs: number;
+  /** Only the default retention comes with a limit on the offsets of abandoned groups. */
+  readonly offsetsRetentionIsSet?: boolean;
   readonly offsetsTopicCompression: Compression;
   readonly offsetsTopicPartitions: number;
   readonly offsetsTopicReplicationFactor: number;
@@ -58,6 +60,7 @@ export function groupsConfig(properties: ReadonlyMap<string, string>): GroupsCon
     offsetsLoadBufferBytes: number("offsets.load.buffer.size"),
     offsetsRetentionCheckIntervalMs: number("offsets.retention.check.interval.ms"),
     offsetsRetentionMs: number("offsets.retention.minutes") * MINUTE_MS,
+    offsetsRetentionIsSet: properties.has("offsets.retention.minutes"),
     offsetsTopicCompression,
     offsetsTopicPartitions: number("offsets.topic.num.partitions"),
     offsetsTopicReplicationFactor: number("offsets.topic.replication.factor"),

@@ -198,9 +198,18 @@ export interface OffsetFetch {
   readonly waitsUntilStable?: boolean;
   /** Checked if the group is a consumer group (KIP-848). Administrators name no member. */
   readonly member?: { readonly memberId: string; readonly memberEpoch: number } | undefined;
+  /**
+   * Set if a consumer may be asking. With "offsets", a partition that was added after the group began
+   * has its log start offset until the first commit. With "times", the consumer decides that itself.
+   */
+  readonly starts?: "offsets" | "times";
 }
 
 export interface FetchedOffset extends PartitionResult, WideOffset {
+  /** With "times": the partition's creation time, and the group's beginning. 0 if not stored. */
+  readonly createdMs?: number;
+  readonly groupBeganMs?: number;
+  readonly lastCreatedMs?: number;
   /** Negative: nothing to resume from. It is -1 unless a client has committed another value. */
   readonly offset: Offset;
   readonly leaderEpoch: LeaderEpoch;

@@ -2,7 +2,12 @@
 import type { ProposingProducer } from "../coordinator/proposal-queue.ts";
 import type { TopicId } from "../model/ids.ts";
 import { Group } from "./classic/group.ts";
-import { decodeGroupValue, decodeKey, decodeOffsetValue } from "./offsets-topic/records.ts";
+import {
+  decodeBeginningValue,
+  decodeGroupValue,
+  decodeKey,
+  decodeOffsetValue,
+} from "./offsets-topic/records.ts";
 import { TransactionalProducers } from "./transactional-producers.ts";
 
 export class GroupTable {
@@ -63,6 +68,12 @@ export class GroupTable {
       }
     } else if (decoded.type === "departure") {
       this.#groups.get(groupId)?.replayDeparture(decoded.memberId);
+    } else if (decoded.type === "beginning") {
+      const beginning = value === null ? undefined : decodeBeginningValue(value);
+      const group = this.#groups.get(groupId) ?? this.create(groupId);
+      group.beginning = beginning;
+      group.isBeginningRecorded = beginning !== undefined;
+      this.removeIfUnused(group);
     } else if (value === null) {
       const group = this.#groups.get(groupId);
       group?.replayRemoval();

@@ -8,7 +8,7 @@ import { assert } from "../base/assert.ts";
 import { DeadlineQueue } from "../coordinator/deadline-queue.ts";
 import { ProposalQueue, type ProposingProducer } from "../coordinator/proposal-queue.ts";
 import type { StateMachine } from "../coordinator/state-machine.ts";
-import type { ProducerId, TopicId } from "../model/ids.ts";
+import type { PartitionIndex, ProducerId, TopicId } from "../model/ids.ts";
 import { OFFSETS_TOPIC } from "../model/internal-topics.ts";
 import type { Marker } from "../record/markers.ts";
 import {
@@ -33,7 +33,7 @@ import {
   type Token,
 } from "./calls.ts";
 import { type MembershipConfig, sessionRefusal } from "./classic/admission.ts";
-import { CONSUMER_PROTOCOL_TYPE } from "./classic/consumer-protocol.ts";
+import { assignedPartitions, CONSUMER_PROTOCOL_TYPE } from "./classic/consumer-protocol.ts";
 import { describeGroup, type MeasuredGroup, measureGroup } from "./classic/describe.ts";
 import type { Group, Session } from "./classic/group.ts";
 import { type GroupEffects, Membership } from "./classic/membership.ts";
@@ -46,6 +46,14 @@ import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
 import { type PlacedPosition, refusedVerdicts } from "./mirrored.ts";
+import { type GroupBeginning, UNKNOWN_BEGINNING } from "./offsets/beginning.ts";
+import {
+  BARE_DORMANT_AFTER_MS,
+  crowding,
+  DORMANT_AFTER_MS,
+  type Dormancy,
+  EXPIRY_NOTICE_MS,
+} from "./offsets/dormancy.ts";
 import { fetchOffsets } from "./offsets/fetch.ts";
 import {
   OffsetManager,
@@ -56,6 +64,8 @@ import {
 import { latestValue, OffsetTable } from "./offsets/offset-table.ts";
 import {
   BARRIER,
+  encodeBeginningKey,
+  encodeBeginningValue,
   encodeDepartureKey,
   encodeGroupKey,
   encodeGroupValue,
@@ -82,6 +92,8 @@ export class GroupShard implements StateMachine {
   readonly #disconnected = new DisconnectedMembers((...member) => this.isWatched(...member));
   readonly #rebalancing = new Set<string>();
   #rebalancedCount = 0;
+  /** Dormant groups that were close to the limit at the last check. */
+  #crowded: ReadonlySet<string> = new Set();
 
   /** Without an `environment`, the shard has no consumer groups. */
   constructor(config: ShardConfig, environment?: ConsumerEnvironment) {
@@ -122,6 +134,11 @@ export class GroupShard implements StateMachine {
     this.#membership = new Membership(config, effects);
     const classic: ClassicGroups = {
       get: (groupId) => this.#groups.get(groupId),
+      begin: (groupId, now) => {
+        const group = this.#groups.get(groupId) ?? this.#begin(groupId, now);
+        this.#proposeBeginning(group);
+        this.#groups.removeIfUnused(group);
+      },
       release: (group) => {
         this.#membership.release(group);
         this.#groups.removeIfUnused(group);
@@ -297,7 +314,7 @@ export class GroupShard implements StateMachine {
         this.#answer(0, "join", token, REFUSED.join(error, request.memberId));
         return;
       }
-      group = this.#groups.create(request.groupId);
+      group = this.#begin(request.groupId, now);
     }
     this.#membership.join(group, token, request, now);
     this.#groups.removeIfUnused(group);
@@ -376,7 +393,7 @@ export class GroupShard implements StateMachine {
         this.#answer(0, "commit", token, REFUSED.commit(error));
         return;
       }
-      group = this.#groups.create(request.groupId);
+      group = consumer ? this.#groups.create(request.groupId) : this.#begin(request.groupId, now);
     }
     const refusal = consumer
       ? commitRefusal(consumer, request, this.kind(ConsumerGroups).topics)
@@ -386,6 +403,7 @@ export class GroupShard implements StateMachine {
       this.#groups.removeIfUnused(group);
       return;
     }
+    if (request.offsets.length > 0) this.#proposeBeginning(group);
     const { partitions, sequence } = this.#offsets.commit(
       group,
       request.offsets,
@@ -451,6 +469,31 @@ export class GroupShard implements StateMachine {
     const error = consumer && fetchRefusal(consumer, request);
     if (error !== undefined) return { error, partitions: [] };
     return fetchOffsets(this.#groups.get(request.groupId)?.offsets, request, ignoresInFlight);
+  }
+
+  beginningOf(groupId: string): GroupBeginning {
+    return this.#groups.get(groupId)?.beginning ?? UNKNOWN_BEGINNING;
+  }
+
+  /** Whether the group has an offset in the topic, or a member that subscribes to it. */
+  reads(groupId: string, topic: string): boolean {
+    const group = this.#groups.get(groupId);
+    if (group?.offsets.hasTopic(topic) || group?.subscribedTopics?.has(topic)) return true;
+    const consumer = this.#consumers?.get(groupId);
+    if (consumer === undefined) return false;
+    if (consumer.subscribedTopics()?.has(topic)) return true;
+    // After a load, members own partitions before their patterns are matched again.
+    const topicId = this.kind(ConsumerGroups).topics.byName(topic)?.id ?? "";
+    return [...consumer.members.values()].some(({ current }) => current.assigned.has(topicId));
+  }
+
+  /** Whether a classic group's leader, whose metadata may be newer, has assigned the partition. */
+  hasAssigned(groupId: string, topic: string, partition: PartitionIndex): boolean {
+    return [...(this.#groups.get(groupId)?.members.values() ?? [])].some(({ assignment }) =>
+      assignedPartitions(assignment).some(
+        (one) => one.topic === topic && one.partitions.includes(partition),
+      ),
+    );
   }
 
   /** Answers when everything proposed so far is committed. */
@@ -568,16 +611,40 @@ export class GroupShard implements StateMachine {
   }
 
   /** Deletes the group's expired offsets, and the group itself if it is empty and keeps none. */
-  expire(groupId: string, now: Now): void {
+  expire(groupId: string, now: Now, retentionMs?: number): void {
     this.proposals.nowMs = now.monotonicMs;
     const consumer = this.#consumers?.get(groupId);
     if (consumer !== undefined) {
-      const isUnused = this.#offsets.expire(this.#offsetOwner(consumer), now.wallMs);
+      const isUnused = this.#offsets.expire(this.#offsetOwner(consumer), now.wallMs, retentionMs);
       if (isUnused) this.#deleteOfKind(this.kind(ConsumerGroups), groupId);
       return;
     }
     const group = this.#groups.get(groupId);
-    if (group !== undefined && this.#offsets.expire(group, now.wallMs)) this.#delete(group);
+    if (group !== undefined && this.#offsets.expire(group, now.wallMs, retentionMs))
+      this.#delete(group);
+  }
+
+  dormancyOf(groupId: string, wallMs: number): Dormancy | undefined {
+    const consumer = this.#consumers?.get(groupId);
+    const group = consumer ? this.#offsetOwner(consumer) : this.#groups.get(groupId);
+    return group && this.#offsets.dormancy(group, this.beginningOf(groupId).beganMs, wallMs);
+  }
+
+  /** Whether the group will soon lose dormant offsets, by their age or by the limit. */
+  isExpiring(groupId: string, { sinceMs }: Dormancy, wallMs: number): boolean {
+    const leftMs = sinceMs + this.#config.offsetsRetentionMs - wallMs;
+    return leftMs <= EXPIRY_NOTICE_MS || this.#crowded.has(groupId);
+  }
+
+  /** Expires the dormant offsets that are beyond the limit, and returns their groups. */
+  limitDormant(groups: ReadonlyMap<string, Dormancy>, now: Now): readonly string[] {
+    const { beyond, near } = crowding(groups);
+    this.#crowded = new Set(near);
+    for (const groupId of beyond) {
+      const isBare = this.#groups.get(groupId)?.offsets.isEmpty ?? true;
+      this.expire(groupId, now, isBare ? BARE_DORMANT_AFTER_MS : DORMANT_AFTER_MS);
+    }
+    return beyond;
   }
 
   // From the log.
@@ -654,7 +721,22 @@ export class GroupShard implements StateMachine {
       : this.#membership.transactionalCommitRefusal(group, request);
   }
 
+  #begin(groupId: string, now: Now): Group {
+    const group = this.#groups.create(groupId);
+    const lastCreatedMs = this.#config.lastCreatedMs?.();
+    if (lastCreatedMs !== undefined) group.beginning = { beganMs: now.wallMs, lastCreatedMs };
+    return group;
+  }
+
+  #proposeBeginning(group: Group): void {
+    if (group.beginning === undefined || group.isBeginningRecorded) return;
+    group.isBeginningRecorded = true;
+    const value = encodeBeginningValue(group.beginning);
+    group.proposedSequence = this.proposals.propose([{ key: encodeBeginningKey(group.id), value }]);
+  }
+
   #proposeGroup(group: Group): void {
+    this.#proposeBeginning(group);
     const key = encodeGroupKey(group.id);
     const value = encodeGroupValue(group.toValue());
     group.noteRecorded();
@@ -671,6 +753,7 @@ export class GroupShard implements StateMachine {
     }));
     if (group.isRecorded) records.push({ key: encodeGroupKey(id), value: null });
     for (const tombstone of tombstones) records.push(tombstone);
+    if (group.isBeginningRecorded) records.push({ key: encodeBeginningKey(id), value: null });
     for (const session of group.pending.values()) {
       this.#deadlines.set(session, Number.POSITIVE_INFINITY);
     }

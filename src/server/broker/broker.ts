@@ -230,11 +230,15 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
       const request = { brokerId: self, brokerEpoch };
       return await session.request("allocate-producer-ids", request, requestTimeoutMs);
     });
+    const { leaderHere } = lifecycle;
+    const newLogEnds = (): LogEnds =>
+      new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
     this.#groups = new GroupCoordinator(ports, {
       self,
       image,
       config: groups,
       topics: this.#topics,
+      newLogStarts: newLogEnds,
       onShareGroups: () => this.#queues.monitor.start(),
       askPermission: (question) => permissions.ask(question),
     });
@@ -279,8 +283,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
       shares: this.#shares,
       topics: this.#topics,
     });
-    const { leaderHere } = lifecycle;
-    const ends = new LogEnds(ports, { self, image, interBrokerListenerName, leaderHere });
+    const ends = newLogEnds();
     new GroupMetrics(ports, {
       image,
       properties: config.properties,

@@ -173,7 +173,7 @@ class GroupStream {
     if (fetch) {
       const call = fetchFrom(fetch);
       const fetching = this.#broker
-        .offsetFetch(call)
+        .offsetFetch({ starts: fetch.withTimes ? "times" : "offsets", ...call })
         .then((result) => ({ error: result.error, answer: { fetch: fetchMessage(result) } }));
       return { name: "OffsetFetch", groupId: call.groupId, answer: fetching };
     }

@@ -102,6 +102,15 @@ export function subscribedTopics(bytes: Uint8Array): readonly string[] | undefin
   }
 }
 
+/** Returns nothing for bytes that are not an assignment. */
+export function assignedPartitions(bytes: Uint8Array): readonly TopicPartitions[] {
+  try {
+    return decodeAssignment(bytes).partitions;
+  } catch {
+    return [];
+  }
+}
+
 export function readTopicPartitions(reader: WireReader): TopicPartitions[] {
   return reader.list(() => {
     const topic = reader.string();

@@ -14,6 +14,7 @@ import { EMPTY_BYTES, equalBytes, utf8 } from "../../base/bytes.ts";
 import type { Timed } from "../../coordinator/deadline-queue.ts";
 import { NONE } from "../../model/ids.ts";
 import type { GroupError, GroupState, JoinProtocol, Token } from "../calls.ts";
+import type { GroupBeginning } from "../offsets/beginning.ts";
 import { OffsetTable } from "../offsets/offset-table.ts";
 import type { GroupValue } from "../offsets-topic/records.ts";
 import { CONSUMER_PROTOCOL_TYPE, subscribedTopics } from "./consumer-protocol.ts";
@@ -136,6 +137,10 @@ export class Group implements Timed {
   proposedSequence = 0;
   /** Whether the log has, or will have, a record of it beside its offsets. */
   isRecorded = false;
+  /** Undefined if the group was restored or copied, or began below `metadata.version` 14. */
+  beginning: GroupBeginning | undefined;
+  /** The beginning is written just before the group's first other record. */
+  isBeginningRecorded = false;
   /** The timeout of the current join or sync phase. */
   deadlineMs = Number.POSITIVE_INFINITY;
   queuedMs = Number.POSITIVE_INFINITY;
@@ -385,6 +390,7 @@ export class Group implements Timed {
     return (
       this.#state === "Empty" &&
       !this.isRecorded &&
+      !this.isBeginningRecorded &&
       this.#members.size === 0 &&
       this.pending.size === 0 &&
       this.offsets.isEmpty

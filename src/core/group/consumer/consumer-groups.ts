@@ -27,6 +27,8 @@ import { Replay } from "./replay.ts";
 /** The shard's table of classic groups, which also holds the offsets of consumer groups. */
 export interface ClassicGroups {
   get(groupId: string): Group | undefined;
+  /** Stores the beginning of a group that is new. */
+  begin(groupId: string, now: Now): void;
   /** Forgets the group's members and keeps its offsets. */
   release(group: Group): void;
   /** Takes over a group whose record is in the proposal `sequence`. */
@@ -231,6 +233,7 @@ export class ConsumerGroups implements GroupKind {
     }
     const group = classic ? toConsumerGroup(classic, this.topics, now) : new ConsumerGroup(groupId);
     if ("code" in group) return group;
+    this.#classic.begin(groupId, now);
     if (classic !== undefined) this.#classic.release(classic);
     else {
       group.setTargetEpoch(group.targetEpoch, now.wallMs);

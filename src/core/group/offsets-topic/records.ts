@@ -1,7 +1,7 @@
 /**
  * What `__consumer_offsets` holds, in Kafka's formats: the last value of a key counts, null removes.
  *
- *   key version 0, 1: an offset (group, topic, partition); 2: a group; others are skipped
+ *   key version 0, 1: an offset (group, topic, partition); 2: a group; unknown ones are skipped
  *   offset value 0 to 4: 1 has an expiry of its own, 3 the leader epoch, 4 is 3 in flexible form
  *   group value 0 to 4: 1 rebalance timeouts, 2 time of the state, 3 instance ids, 4 flexible
  *
@@ -12,6 +12,7 @@
  *
  * A tombstone with Ottla's own key version, which other readers skip, records that a member has left.
  * The group is written only when a rebalance ends, so a new coordinator would otherwise wait for it.
+ * Another such key holds when the group began, from `metadata.version` 14.
  */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import type { ProposedRecord } from "../../coordinator/proposal-queue.ts";
@@ -19,6 +20,7 @@ import { MalformedFrame, WireReader } from "../../kafka-wire/reader.ts";
 import { WireWriter } from "../../kafka-wire/writer.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { type LeaderEpoch, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
+import type { GroupBeginning } from "../offsets/beginning.ts";
 import { committedValue, type WideOffset, wideOffset } from "../offsets/wide-offset.ts";
 
 export type RecordKey =
@@ -29,6 +31,7 @@ export type RecordKey =
       readonly partition: PartitionIndex;
     }
   | { readonly type: "group"; readonly groupId: string }
+  | { readonly type: "beginning"; readonly groupId: string }
   | { readonly type: "departure"; readonly groupId: string; readonly memberId: string };
 
 export interface OffsetValue extends WideOffset {
@@ -81,6 +84,8 @@ const NEWEST = 4;
 const FLEXIBLE = 4;
 /** Far from the versions and tags that Kafka may give out. */
 const DEPARTURE_KEY = 10_000;
+/** Share groups have the versions in between. */
+const BEGINNING_KEY = 10_100;
 const COMPLETING_TAG = 10_000;
 const TOPIC_ID_TAG = 10_001;
 /** Holds the topic id of a copied offset, in place of `TOPIC_ID_TAG`. */
@@ -110,6 +115,27 @@ export function encodeDepartureKey(groupId: string, memberId: string): Uint8Arra
   return writer.toBytes();
 }
 
+export function encodeBeginningKey(groupId: string): Uint8Array {
+  return beginKey(BEGINNING_KEY, groupId).toBytes();
+}
+
+export function encodeBeginningValue({ beganMs, lastCreatedMs }: GroupBeginning): Uint8Array {
+  const writer = scratch.reset();
+  writer.int16(0);
+  writer.int64(beganMs);
+  writer.int64(lastCreatedMs);
+  return writer.toBytes();
+}
+
+/** Throws as `decodeOffsetValue`. */
+export function decodeBeginningValue(bytes: Uint8Array): GroupBeginning {
+  return guarded("a group's beginning", () => {
+    const reader = new WireReader(bytes);
+    versionOf(reader, "a group's beginning", 0);
+    return { beganMs: reader.int64(), lastCreatedMs: reader.int64() };
+  });
+}
+
 function beginKey(version: number, groupId: string): WireWriter {
   const writer = scratch.reset();
   writer.int16(version);
@@ -123,6 +149,7 @@ export function decodeKey(bytes: Uint8Array): RecordKey | undefined {
     const reader = new WireReader(bytes);
     const version = reader.int16();
     if (version === GROUP_KEY) return { type: "group", groupId: reader.string() };
+    if (version === BEGINNING_KEY) return { type: "beginning", groupId: reader.string() };
     if (version === DEPARTURE_KEY) {
       return { type: "departure", groupId: reader.string(), memberId: reader.string() };
     }
@@ -315,12 +342,12 @@ function copyOf(view: Uint8Array): Uint8Array {
   return view.length === 0 ? EMPTY_BYTES : view.slice();
 }
 
-function versionOf(reader: WireReader, what: string): number {
+function versionOf(reader: WireReader, what: string, newest = NEWEST): number {
   const version = reader.int16();
-  if (version >= 0 && version <= NEWEST) return version;
+  if (version >= 0 && version <= newest) return version;
   throw new OttlaError(
     "UNSUPPORTED_FOR_MESSAGE_FORMAT",
-    `the value of ${what} has version ${version}; supported versions are 0 to ${NEWEST}`,
+    `the value of ${what} has version ${version}; supported versions are 0 to ${newest}`,
   );
 }
 

@@ -21,6 +21,7 @@ import type {
   GroupError,
   PartitionResult,
 } from "../calls.ts";
+import type { MeasuredOffset } from "../classic/describe.ts";
 import {
   judgeOffset,
   type PlacedPosition,
@@ -34,6 +35,7 @@ import {
   type GroupRecord,
   type OffsetValue,
 } from "../offsets-topic/records.ts";
+import { BARE_DORMANT_AFTER_MS, DORMANT_AFTER_MS, type Dormancy } from "./dormancy.ts";
 import { isStable, latestValue, type OffsetChange, type OffsetTable } from "./offset-table.ts";
 import { withExact } from "./wide-offset.ts";
 
@@ -42,6 +44,10 @@ export interface OffsetsConfig {
   readonly offsetMetadataMaxBytes: number;
   /** `offsets.retention.minutes`, in ms. */
   readonly offsetsRetentionMs: number;
+  /** Nobody has set that retention, so unused offsets become dormant. */
+  readonly isRetentionDefault?: boolean;
+  /** The creation time of the newest partition. Undefined if the cluster stores no beginnings. */
+  readonly lastCreatedMs?: () => number | undefined;
   /** The offsets of a mirrored or demoted topic do not expire. */
   readonly isReadOnly?: (topicId: TopicId) => boolean;
   /** When the topic became a mirror, if it is one. */
@@ -174,19 +180,28 @@ export class OffsetManager {
    * for the retention time. KIP-496: a stable consumer group loses the offsets of topics that it does
    * not subscribe to, once their last commit is older than the retention time.
    *
-   * Returns true, and proposes nothing, if the group is empty and keeps no offset. The caller then
-   * deletes the whole group.
+   * Returns true, and proposes nothing, if the group is empty and keeps nothing. The caller then
+   * deletes the whole group. Without offsets, a group that had members still keeps its beginning.
    */
-  expire(group: OffsetOwner, wallMs: number): boolean {
-    const isEmpty = group.state === "Empty" && group.pending.size === 0;
-    const knowsTopics = group.state === "Stable" && group.subscribedTopics !== undefined;
+  expire(
+    group: OffsetOwner,
+    wallMs: number,
+    retentionMs = this.#config.offsetsRetentionMs,
+  ): boolean {
+    const { isEmpty, knowsTopics } = usageOf(group);
     if (!isEmpty && !knowsTopics) return false;
     const changes: OffsetChange[] = [];
-    let kept = !isEmpty;
+    const hasBeginning =
+      group.stateTimestampMs !== NONE && this.#config.lastCreatedMs?.() !== undefined;
+    let kept = !isEmpty || (hasBeginning && wallMs - group.stateTimestampMs < retentionMs);
     for (const [topic, partition, entry] of group.offsets.entries()) {
       if (knowsTopics && group.isSubscribedTo(topic)) continue;
       const { value } = entry;
-      if (isStable(entry) && value !== undefined && this.#isExpired(group, value, wallMs)) {
+      if (
+        isStable(entry) &&
+        value !== undefined &&
+        this.#isExpired(group, value, wallMs, retentionMs)
+      ) {
         // A copied offset gets a full retention time after the promotion.
         const renewed = value.isCopied
           ? { ...value, isCopied: false, commitTimestampMs: wallMs }
@@ -197,6 +212,29 @@ export class OffsetManager {
     }
     if (kept) this.#propose(group, changes);
     return !kept;
+  }
+
+  /** Returns undefined if nothing of the group is dormant. */
+  dormancy(group: OffsetOwner, beganMs: number, wallMs: number): Dormancy | undefined {
+    const { isEmpty, knowsTopics } = usageOf(group);
+    if (!this.#config.isRetentionDefault || (!isEmpty && !knowsTopics)) return undefined;
+    const offsets: MeasuredOffset[] = [];
+    let activeMs = isEmpty ? group.stateTimestampMs : wallMs;
+    const afterMs = group.offsets.isEmpty ? BARE_DORMANT_AFTER_MS : DORMANT_AFTER_MS;
+    let isWhole = wallMs - activeMs >= afterMs;
+    let sinceMs = wallMs;
+    for (const [topic, partition, entry] of group.offsets.entries()) {
+      if (!isEmpty && group.isSubscribedTo(topic)) continue;
+      const { value } = entry;
+      activeMs = Math.max(activeMs, value?.commitTimestampMs ?? NONE);
+      const isPlain = isStable(entry) && value?.expireTimestampMs === NONE && !value.isCopied;
+      if (isPlain && this.#isExpired(group, value, wallMs, DORMANT_AFTER_MS)) {
+        offsets.push({ topic, partition, offset: value.offset });
+        sinceMs = Math.min(sinceMs, unusedSinceMs(group, value));
+      } else isWhole = false;
+    }
+    if (!isWhole && offsets.length === 0) return undefined;
+    return { isWhole, offsets, sinceMs, ranMs: activeMs - beganMs };
   }
 
   /**
@@ -223,12 +261,14 @@ export class OffsetManager {
     return proposeOffsetRecords(this.#proposals, records, finish, producer);
   }
 
-  #isExpired(group: OffsetOwner, value: OffsetValue, wallMs: number): boolean {
+  #isExpired(group: OffsetOwner, value: OffsetValue, wallMs: number, retentionMs: number): boolean {
     if (this.#config.isReadOnly?.(value.topicId ?? "")) return false;
     if (value.expireTimestampMs !== NONE) return wallMs >= value.expireTimestampMs;
-    const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : NONE;
-    const sinceMs = Math.max(value.commitTimestampMs, emptySinceMs);
-    return wallMs - sinceMs >= this.#config.offsetsRetentionMs;
+    // A copied offset is renewed instead, which must happen before it can become dormant.
+    const isRenewedEarly = value.isCopied && this.#config.isRetentionDefault;
+    return (
+      wallMs - unusedSinceMs(group, value) >= (isRenewedEarly ? DORMANT_AFTER_MS : retentionMs)
+    );
   }
 
   #metadataRefusal(
@@ -272,6 +312,19 @@ export function proposeOffsetRecords(
     bytes += size;
   }
   return proposals.propose(proposalOf(proposal), onCommitted);
+}
+
+/** Offsets are unused only in an empty group, or in one whose subscriptions are known. */
+function usageOf(group: OffsetOwner): { readonly isEmpty: boolean; readonly knowsTopics: boolean } {
+  return {
+    isEmpty: group.state === "Empty" && group.pending.size === 0,
+    knowsTopics: group.state === "Stable" && group.subscribedTopics !== undefined,
+  };
+}
+
+function unusedSinceMs(group: OffsetOwner, value: OffsetValue): number {
+  const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : NONE;
+  return Math.max(value.commitTimestampMs, emptySinceMs);
 }
 
 /** Clamped, so that any retention gives a time that a record can hold and that is not -1. */

@@ -57,6 +57,10 @@ export class OffsetTable {
     return this.#topics.get(topic)?.get(partition);
   }
 
+  hasTopic(topic: string): boolean {
+    return this.#topics.has(topic);
+  }
+
   *entries(): IterableIterator<readonly [topic: string, PartitionIndex, OffsetEntry]> {
     for (const [topic, partitions] of this.#topics) {
       for (const [partition, entry] of partitions) yield [topic, partition, entry];

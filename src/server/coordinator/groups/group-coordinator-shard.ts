@@ -11,6 +11,7 @@ import {
   REFUSED,
   type Token,
 } from "../../../core/group/calls.ts";
+import { DORMANT_OFFSETS_COUNT, type Dormancy } from "../../../core/group/offsets/dormancy.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
@@ -32,6 +33,7 @@ export interface GroupCoordinatorShardOptions extends GroupKindsOptions {
 const SLICE_MS = 2;
 /** How often background work checks whether the partition accepts writes again. */
 const WRITE_RETRY_MS = 100;
+const LOGGED_GROUPS_COUNT = 20;
 
 export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
   readonly #ports: Ports;
@@ -97,17 +99,31 @@ export class GroupCoordinatorShard extends CoordinatorShard<GroupShard> {
     try {
       const { producers } = this.leader.log;
       this.machine.expireProducers((id) => producers.get(id) !== undefined);
+      const dormant = new Map<string, Dormancy>();
       let sliceMs = clock.monotonicMs();
       for (const groupId of this.machine.groupIds()) {
         if (holdsRedriveMarks(this.#options.image(), groupId)) continue;
-        this.machine.expire(groupId, this.#context.now());
+        const now = this.#context.now();
+        this.machine.expire(groupId, now);
+        const dormancy = this.machine.dormancyOf(groupId, now.wallMs);
+        if (dormancy !== undefined) dormant.set(groupId, dormancy);
         if (clock.monotonicMs() - sliceMs < SLICE_MS) continue;
         this.afterChange();
         await timers.yield();
         if (!this.active) return;
         sliceMs = clock.monotonicMs();
       }
+      const beyond = this.machine.limitDormant(dormant, this.#context.now());
       this.afterChange();
+      if (beyond.length === 0) return;
+      this.#ports.logger.warn(
+        "too many groups are abandoned, so the shortest-lived lost their offsets",
+        {
+          groups: beyond.slice(0, LOGGED_GROUPS_COUNT),
+          count: beyond.length,
+          limit: DORMANT_OFFSETS_COUNT,
+        },
+      );
     } finally {
       this.#expiring = false;
     }

@@ -74,6 +74,7 @@ import {
 import { GroupCoordinatorShard } from "./group-coordinator-shard.ts";
 import { consumerEnvironment } from "./group-kinds.ts";
 import { type AskPermission, obtainPermission } from "./offsets-permission.ts";
+import { type LogStarts, withBeginnings, withStarts } from "./partition-starts.ts";
 
 export interface GroupCoordinatorOptions {
   readonly self: BrokerId;
@@ -81,6 +82,8 @@ export interface GroupCoordinatorOptions {
   readonly config: GroupsConfig;
   /** `ensure` returns the topic, and creates it first if it is missing. */
   readonly topics: { ensure(topic: NewTopic): Promise<TopicImage> };
+  /** Returns a new cache of what the leaders of partitions report. */
+  readonly newLogStarts: () => LogStarts;
   /** Without it, transactional commits are refused. */
   readonly askPermission?: AskPermission;
   /** Called after each change of a shard that has a share group. */
@@ -303,6 +306,18 @@ export class GroupCoordinator implements GroupApi {
     if (error !== undefined || "code" in shard) {
       return { error: error as GroupError, partitions: [] };
     }
+    const fetched = await this.#fetchStored(shard, request);
+    if (request.starts === undefined || fetched.error !== undefined) return fetched;
+    const { image, newLogStarts } = this.#options;
+    const group = { groupId: request.groupId, groups: shard.machine, image: image() };
+    if (request.starts === "times") return withBeginnings(fetched, group);
+    return await withStarts(this.#ports, fetched, group, newLogStarts);
+  }
+
+  async #fetchStored(
+    shard: GroupCoordinatorShard,
+    request: OffsetFetch,
+  ): Promise<OffsetFetchResult> {
     if (request.requireStable && hasTransactions(this.#options.image())) {
       // A coordinator that was replaced without knowing it would return an offset that a transaction
       // has since moved, and the input would be processed twice.

@@ -4,8 +4,10 @@ import type { GroupsConfig } from "../../../core/config/groups-config.ts";
 import { serverAssignors } from "../../../core/group/consumer/assignors/all.ts";
 import type { ConsumerEnvironment } from "../../../core/group/consumer/environment.ts";
 import type { KnownTopic, TopicCatalog } from "../../../core/group/kind.ts";
+import { DORMANT_AFTER_MS } from "../../../core/group/offsets/dormancy.ts";
 import { GroupShard } from "../../../core/group/shard.ts";
 import { ShareGroups, type ShareGroupsOptions } from "../../../core/group/share/share-groups.ts";
+import { lastCreationMs } from "../../../core/metadata/creation-times.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
 import { isMirror, isReadOnly, mirrorOf } from "../../../core/metadata/mirrors.ts";
@@ -29,6 +31,8 @@ export function createGroups(ports: Ports, options: GroupKindsOptions): GroupSha
       maxSize: config.maxSize,
       offsetMetadataMaxBytes: config.offsetMetadataMaxBytes,
       offsetsRetentionMs: config.offsetsRetentionMs,
+      isRetentionDefault: !config.offsetsRetentionIsSet,
+      lastCreatedMs: () => lastCreationMs(options.image()),
       isReadOnly: (topicId) => isReadOnly(options.image(), topicId),
       mirrorSinceMs: (topicId) => {
         const mark = mirrorOf(options.image(), topicId);
@@ -43,7 +47,8 @@ export function createGroups(ports: Ports, options: GroupKindsOptions): GroupSha
   const shares: ShareGroupsOptions = {
     topics: topicCatalog(image),
     settingsOf: (groupId) => configs.of(image(), groupId).share,
-    retentionMs: config.offsetsRetentionMs,
+    // Such a group has no position to lose.
+    retentionMs: config.offsetsRetentionIsSet ? config.offsetsRetentionMs : DORMANT_AFTER_MS,
   };
   shard.addKind((context) => new ShareGroups(context, shares));
   return shard;

@@ -1,13 +1,15 @@
 /**
  * Group metrics: members, state, committed offsets and lag. Only a group's coordinator exports
  * them, so sums over all brokers are correct. Log end offsets are fetched from the leaders during a
- * scrape. The work yields to the event loop regularly.
+ * scrape. The work yields to the event loop regularly. Dormant offsets are left out until they are
+ * about to expire, so that an abandoned group neither fills the scrape nor keeps a lag alert firing.
  */
 
 import { isHoldUnlimited, retentionHoldOf } from "../../../core/config/group-config.ts";
 import { effectiveTopicConfig } from "../../../core/config/values.ts";
 import type { AnyGroupState } from "../../../core/group/calls.ts";
 import type { MeasuredOffset } from "../../../core/group/classic/describe.ts";
+import { type Dormancy, SHORT_LIVED_MS } from "../../../core/group/offsets/dormancy.ts";
 import { lagRecords, lagSeconds } from "../../../core/group/offsets/lag.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
 import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
@@ -30,7 +32,10 @@ export interface GroupMetricsOptions {
   readonly ends: Pick<LogEnds, "refresh" | "highWatermark" | "timestamp" | "skippedCount">;
 }
 
-type MeasuredShard = Pick<GroupShard, "groupsCount" | "groupIds" | "measure" | "typeOf">;
+type MeasuredShard = Pick<
+  GroupShard,
+  "groupsCount" | "groupIds" | "measure" | "typeOf" | "dormancyOf" | "isExpiring"
+>;
 
 interface MeasuredPartition extends MeasuredOffset {
   readonly topicId: TopicId;
@@ -41,6 +46,13 @@ interface Measured {
   readonly state: AnyGroupState;
   readonly generation: number;
   readonly membersCount: number;
+  readonly partitions: readonly MeasuredPartition[];
+}
+
+/** A group that will soon lose dormant offsets. */
+interface Expiring {
+  readonly groupId: string;
+  readonly ranMs: number;
   readonly partitions: readonly MeasuredPartition[];
 }
 
@@ -83,11 +95,15 @@ export class GroupMetrics {
 
   async #collectGroups(set: SetGauge, shards: readonly MeasuredShard[]): Promise<void> {
     this.#sliceMs = this.#ports.clock.monotonicMs();
-    const groups = await this.#measure(set, shards);
-    await this.#options.ends.refresh(wantedOf(groups));
+    const { expiring, groups } = await this.#measure(set, shards);
+    await this.#options.ends.refresh(wantedOf([...groups, ...expiring]));
     this.#sliceMs = this.#ports.clock.monotonicMs();
     for (const group of groups) {
       this.#show(set, group);
+      await this.#slice();
+    }
+    for (const group of expiring) {
+      this.#showExpiring(set, group);
       await this.#slice();
     }
     if (this.#droppedCount === 0) return;
@@ -101,10 +117,15 @@ export class GroupMetrics {
   }
 
   /** Measures groups and their partitions until the series limit is reached. */
-  async #measure(set: SetGauge, shards: readonly MeasuredShard[]): Promise<readonly Measured[]> {
+  async #measure(
+    set: SetGauge,
+    shards: readonly MeasuredShard[],
+  ): Promise<{ readonly groups: readonly Measured[]; readonly expiring: readonly Expiring[] }> {
     const { topicIds } = this.#options.image();
     const states = new Map<AnyGroupState, number>();
     const groups: Measured[] = [];
+    const expiring: Expiring[] = [];
+    const wallMs = this.#ports.clock.wallMs();
     let seriesCount = 0;
     this.#droppedCount = 0;
     const take = (groupId: string, count: number): boolean => {
@@ -121,12 +142,21 @@ export class GroupMetrics {
         if (measured === undefined) continue;
         const { state } = measured;
         states.set(state, (states.get(state) ?? 0) + 1);
+        const dormancy = shard.dormancyOf(groupId, wallMs);
+        if (dormancy !== undefined && shard.isExpiring(groupId, dormancy, wallMs)) {
+          expiring.push(expiringOf(groupId, dormancy, topicIds));
+        }
+        if (dormancy?.isWhole) {
+          await this.#slice();
+          continue;
+        }
+        const dormant = dormancy && new Set(dormancy.offsets.map(nameOf));
         const shown = take(groupId, GROUP_SERIES_COUNT);
         const topics = new Set<string>();
         const partitions: MeasuredPartition[] = [];
         for (const one of measured.offsets()) {
           const topicId = topicIds.get(one.topic);
-          if (topicId === undefined) continue;
+          if (topicId === undefined || dormant?.has(nameOf(one))) continue;
           const isNew = !topics.has(one.topic);
           // A share group also has the ratio of its topic's retention.
           const topicCount = TOPIC_SERIES_COUNT + (one.finishedCount === undefined ? 0 : 1);
@@ -141,7 +171,18 @@ export class GroupMetrics {
     for (const [state, count] of states) {
       set("kafka_server_group_coordinator_metrics_consumer_group_count", { state }, count);
     }
-    return groups;
+    // Groups in use come first, and then the abandoned ones that ran longest.
+    expiring.sort((a, b) => b.ranMs - a.ranMs);
+    return { groups, expiring: expiring.filter(({ groupId }) => take(groupId, 1)) };
+  }
+
+  #showExpiring(set: SetGauge, { groupId, partitions, ranMs }: Expiring): void {
+    const nowMs = this.#ports.clock.wallMs();
+    let lag = 0;
+    for (const one of partitions) lag += this.#lagOf(one, nowMs).records ?? 0;
+    if (lag === 0) return;
+    const labels = { consumergroup: groupId, short_lived: String(ranMs < SHORT_LIVED_MS) };
+    set("ottla_consumergroup_expiring_lag", labels, lag);
   }
 
   #show(set: SetGauge, group: Measured): void {
@@ -228,7 +269,23 @@ export class GroupMetrics {
   }
 }
 
-function wantedOf(groups: readonly Measured[]): readonly WantedPartition[] {
+function nameOf({ partition, topic }: MeasuredOffset): string {
+  return `${topic}/${partition}`;
+}
+
+function expiringOf(
+  groupId: string,
+  { offsets, ranMs }: Dormancy,
+  topicIds: MetadataImage["topicIds"],
+): Expiring {
+  const partitions = offsets.flatMap((one) => {
+    const topicId = topicIds.get(one.topic);
+    return topicId === undefined || one.offset < 0 ? [] : { topicId, ...one };
+  });
+  return { groupId, ranMs, partitions };
+}
+
+function wantedOf(groups: readonly Pick<Measured, "partitions">[]): readonly WantedPartition[] {
   const wanted = new Map<string, WantedPartition & { readonly offsets: Set<Offset> }>();
   for (const { partitions } of groups) {
     for (const { offset, partition, topicId } of partitions) {

@@ -39,6 +39,8 @@ export class GroupCluster {
   readonly coordinators: readonly GroupCoordinator[];
   /** Stands in for the transaction coordinator. */
   askPermission: AskPermission = async () => ({ error: undefined, coordinatorEpoch: 0 });
+  /** Stands in for the leaders' answers. Undefined while they are silent. */
+  logStartOffset: number | undefined = 0;
   readonly #images: MetadataImage[];
   readonly #leaders = new Map<number, LeaderReplica>();
 
@@ -55,8 +57,13 @@ export class GroupCluster {
         },
       };
       const askPermission: AskPermission = (question) => this.askPermission(question);
+      const newLogStarts = () => ({
+        refresh: () => Promise.resolve(),
+        highWatermark: () => this.logStartOffset,
+        logStartOffset: () => this.logStartOffset ?? 0,
+      });
       const own = { self: id, image: () => this.imageOf(id), config, topics, askPermission };
-      return new GroupCoordinator(memory.ports, own);
+      return new GroupCoordinator(memory.ports, { newLogStarts, ...own });
     });
     cluster.onLeader = (id, leader) => {
       if (leader.name.topic === OFFSETS_TOPIC) this.#leaders.set(id, leader);

@@ -106,6 +106,8 @@ describe("series about groups", () => {
       groupsCount,
       groupIds: () => ids,
       measure: () => group,
+      dormancyOf: () => undefined,
+      isExpiring: () => false,
       typeOf: () => "classic" as const,
     };
     const machine = createMemoryPorts();

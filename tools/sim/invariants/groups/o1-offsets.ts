@@ -186,10 +186,13 @@ export function offsets(context: RunContext): Invariant {
       if (name !== "fetch") return;
       reading.delete(call);
       if (result.error !== undefined || !coordinates(call.node, request.groupId)) return;
-      for (const { topic, partition, error, offset, metadata } of result.partitions) {
+      for (const fetched of result.partitions) {
+        const { topic, partition, error, offset, metadata } = fetched;
         if (error !== undefined) continue;
+        // The start of an added partition stands in for a missing offset. It has no commit time.
+        const isStart = request.starts === "offsets" && fetched.commitTimestampMs < 0;
         const register = registerOf(request.groupId, topic, partition);
-        const value = offset < 0 ? NOTHING : `${offset} ${metadata}`;
+        const value = offset < 0 || isStart ? NOTHING : `${offset} ${metadata}`;
         const seen = register.seenSince(began.get(call) ?? step);
         if (seen.length === 1 && seen[0]?.value === OF_BACKUP) seen[0].value = value;
         const found = seen.filter((write) => write.value === value);

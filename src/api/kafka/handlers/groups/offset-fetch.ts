@@ -83,6 +83,7 @@ async function fetchGroup(
       ...(memberId === null ? {} : { member: { memberId, memberEpoch } }),
       requireStable,
       waitsUntilStable: true,
+      starts: "offsets",
       partitions: piece,
     });
     error ??= fetched.error;

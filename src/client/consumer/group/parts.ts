@@ -13,6 +13,8 @@ export interface GroupDriverOptions extends ResolvedGroupOptions {
   readonly change: ChangeSignal;
   /** Where to begin without a committed offset. */
   readonly autoOffsetReset: "earliest" | "latest" | "none";
+  /** Whether the end of a partition is its last stable offset. Default true. */
+  readonly readCommitted?: boolean | undefined;
 }
 
 export interface GroupParts {

@@ -4,9 +4,8 @@
  */
 
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
-import { NONE } from "../../../core/model/ids.ts";
 import type { ClusterClient } from "../../cluster/cluster-client.ts";
-import type { FetchedOffsetMessage, TopicPartitionMessage } from "../../cluster/messages.ts";
+import type { TopicPartitionMessage } from "../../cluster/messages.ts";
 import type { PartitionState } from "../core/partition-state.ts";
 import type { GroupCore } from "./core/group-core.ts";
 import type { GroupStep } from "./core/member.ts";
@@ -17,6 +16,7 @@ import {
   together,
   without,
 } from "./core/partition-lists.ts";
+import { LatestStarts, type PartitionStart, startOf } from "./latest-starts.ts";
 import { type GroupOffsets, OFFSETS_RETRY_MS } from "./offsets.ts";
 import type { GroupDriverOptions, GroupParts } from "./parts.ts";
 
@@ -40,11 +40,6 @@ export interface RebalanceCallbacks {
   readonly onLost?: RebalanceCallback;
 }
 
-interface Starts {
-  readonly offsets: readonly FetchedOffsetMessage[];
-  readonly recreated: ReadonlySet<string>;
-}
-
 export class RebalanceSteps {
   callbacks: RebalanceCallbacks = {};
   /** Set when an assignment for the current subscription has been applied. */
@@ -54,6 +49,7 @@ export class RebalanceSteps {
   readonly #cluster: ClusterClient;
   readonly #options: GroupDriverOptions;
   readonly #offsets: GroupOffsets;
+  readonly #latest: LatestStarts;
   #steps: GroupStep[] = [];
   #stepping = false;
   /** Incremented each time partitions are lost. A step that is in progress then stops. */
@@ -72,6 +68,13 @@ export class RebalanceSteps {
     this.#cluster = parts.cluster;
     this.#options = parts.options;
     this.#offsets = offsets;
+    this.#latest = new LatestStarts(parts, offsets);
+  }
+
+  /** The consumer subscribes from outside the group. */
+  begin(): void {
+    this.isAssigned = false;
+    this.#latest.begin();
   }
 
   get isStepping(): boolean {
@@ -173,15 +176,12 @@ export class RebalanceSteps {
     const losses = this.#losses;
     const starts = await this.#starts(partitions, losses);
     if (starts === undefined || losses !== this.#losses || this.#parts.closing.aborted) return;
-    const { offsets, recreated } = starts;
-    const states = offsets.map(({ leaderEpoch, offset, partition, topic, topicId }) => {
-      const reset = autoOffsetReset === "earliest" || recreated.has(topic) ? "beginning" : "end";
-      const start = offset < 0 ? reset : offset;
-      const state = fetching.core.add(topic, partition, start, offset < 0 ? NONE : leaderEpoch);
+    const states = starts.map(({ isCommitted, leaderEpoch, partition, start, topic, topicId }) => {
+      const state = fetching.core.add(topic, partition, start, leaderEpoch);
       fetching.core.hold(state);
-      if (offset >= 0) {
-        state.committed = offset;
-        // Use the commit's topic id. The cache may describe an earlier or later topic with this
+      if (typeof start === "number") {
+        if (isCommitted) state.committed = start;
+        // Use the offset's topic id. The cache may describe an earlier or later topic with this
         // name.
         state.topicId = topicId;
       } else if (autoOffsetReset === "none") {
@@ -192,6 +192,7 @@ export class RebalanceSteps {
     });
     for (const { topic } of partitions) fetching.publish(topic);
     fetching.touch();
+    this.#latest.onAssigned();
     this.#given = together(this.#given, partitions);
     this.#parts.events.onRebalance("assigned", partitions);
     await this.#call(this.callbacks.onAssigned, partitions);
@@ -202,30 +203,18 @@ export class RebalanceSteps {
     fetching.touch();
   }
 
-  /** The topics that were created again, as after a wipe of the cluster. All their records are new. */
-  async #recreated(offsets: readonly FetchedOffsetMessage[]): Promise<ReadonlySet<string>> {
-    const { closing: signal, cluster, firstTopicIds } = this.#parts;
-    for (const { offset, topic, topicId } of offsets)
-      if (offset >= 0) firstTopicIds.see(topic, topicId);
-    if (this.#options.autoOffsetReset !== "latest") return new Set();
-    const names = [...new Set(offsets.flatMap(({ offset, topic }) => (offset < 0 ? topic : [])))];
-    const { requestTimeoutMs: timeoutMs } = cluster.options;
-    if (names.length === 0) return new Set();
-    // The cache may still describe the earlier topic.
-    const options = { allowAutoTopicCreation: false, signal, timeoutMs };
-    const { clusterId } = await cluster.refresh(names, options);
-    if (firstTopicIds.seeCluster(clusterId)) return new Set(names);
-    return new Set(
-      names.filter((name) => firstTopicIds.see(name, cluster.cache.topic(name)?.id ?? "")),
-    );
-  }
-
   /** Finds where the partitions start, and retries until it succeeds or they are lost. */
-  async #starts(partitions: PartitionLists, losses: number): Promise<Starts | undefined> {
+  async #starts(
+    partitions: PartitionLists,
+    losses: number,
+  ): Promise<readonly PartitionStart[] | undefined> {
     for (;;) {
       try {
         const offsets = await this.#offsets.committed(flatten(partitions));
-        return { offsets, recreated: await this.#recreated(offsets) };
+        if (this.#options.autoOffsetReset !== "latest") {
+          return offsets.map((one) => startOf(one, "beginning"));
+        }
+        return await this.#latest.find(offsets, () => losses === this.#losses);
       } catch (thrown) {
         const error = toOttlaError(thrown);
         if (losses !== this.#losses || this.#parts.closing.aborted) return undefined;

@@ -98,7 +98,7 @@ export class GroupCore {
   ): void {
     const { groupId, requestTimeoutMs } = this.#options;
     // `requireStable` avoids reading an offset that an in-flight commit may replace.
-    const fetch = { groupId, partitions, requireStable: true };
+    const fetch = { groupId, partitions, requireStable: true, withTimes: true };
     this.#calls.send(
       { fetch },
       {

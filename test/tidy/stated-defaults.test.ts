@@ -102,7 +102,7 @@ function untrue(page: string): string[] {
 
 it.each([
   ["`consumer.heartbeat.interval.ms` (@)", "5 s", "500 ms"],
-  ["`offsets.retention.minutes` (@)", "seven days", "7 hours"],
+  ["`offsets.retention.minutes` (@)", "365 days", "365 hours"],
   ["`max.message.bytes`: @\nby default", "about 1 MiB", "about 2 MiB"],
   ["`auto.create.topics.enable` is @ by default", "off", "on"],
   ["| Key | Default |\n|---|---|\n| `share.heartbeat.interval.ms` | @ |\n", "5,000", "500"],

@@ -850,6 +850,26 @@ tests:
               summary: "Group late is 6m 40s behind"
               description: "This is the age of the oldest record that the group has not committed."
               runbook: "docs/runbook.md#ottlaconsumerlate"
+  - name: "offsets that will expire"
+    interval: 15s
+    input_series:
+      - series: 'ottla_consumergroup_expiring_lag{consumergroup="billing",short_lived="false",cluster="ottla"}'
+        values: '7x60'
+      - series: 'ottla_consumergroup_expiring_lag{consumergroup="one-run",short_lived="true",cluster="ottla"}'
+        values: '7x60'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: OttlaGroupOffsetsExpiring
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              consumergroup: billing
+              short_lived: "false"
+              cluster: ottla
+            exp_annotations:
+              summary: "Group billing will lose its offsets, with 7 records unread"
+              description: "The group has been stopped for a long time. Start it or delete it."
+              runbook: "docs/runbook.md#ottlagroupoffsetsexpiring"
   - name: "copied positions in a mirror"
     interval: 15s
     input_series:

@@ -15,6 +15,10 @@ export const DEFAULT_DIFFERENCES: Readonly<
     reason:
       "topics should survive the loss of a machine. It is capped at the number of registered brokers.",
   },
+  "offsets.retention.minutes": {
+    value: "525600",
+    reason: "a group that is stopped for weeks must neither skip nor repeat records.",
+  },
   "auto.create.topics.enable": {
     value: "false",
     reason: "a misspelt name must not create a topic.",

@@ -81,7 +81,7 @@ offset.metadata.max.bytes | int | 4096 | * => 0.. | read-only | yes | Maximum si
 offsets.commit.timeout.ms | int | 5000 | 1.. | read-only | yes | Timeout for replicating an offset commit.
 offsets.load.buffer.size | int | 5242880 | 1.. | read-only | yes | Read size for loading offsets.
 offsets.retention.check.interval.ms | long | 600000 | 1.. | read-only | yes | Interval between checks for expired offsets.
-offsets.retention.minutes | int | 10080 | 1.. | read-only | yes | How long offsets are kept once their group is empty, or no longer subscribes to their topic.
+offsets.retention.minutes | int | 10080 | 1.. | read-only | yes | How long offsets are kept once their group is empty, or no longer subscribes to their topic. Unless this is set, the number of offsets that are unused for over a week is limited too.
 offsets.topic.compression.codec | int | 0 | * | read-only | yes | Compression of the offsets topic, as a number.
 offsets.topic.num.partitions | int | 50 | 1.. | read-only | yes | Partitions of the offsets topic.
 offsets.topic.replication.factor | short | 3 | 1.. | read-only | yes | Replication factor of the offsets topic.

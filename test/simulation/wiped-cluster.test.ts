@@ -65,7 +65,12 @@ test("a worker joins a new group, and runs the jobs that were sent meanwhile", a
 });
 
 async function memberOf(sim: Simulation, options: object, subscription: object, values: string[]) {
-  const consumer = new Consumer({ ...sim.clientOptions, groupId: "g", ...options });
+  const consumer = new Consumer({
+    ...sim.clientOptions,
+    groupId: "g",
+    autoOffsetReset: "latest",
+    ...options,
+  });
   await consumer.subscribe(subscription);
   void consumer.run({
     eachMessage: ({ value }) => void values.push(String(value)),
@@ -140,7 +145,7 @@ test("a spare member reads a topic from its beginning that it never saw before t
   });
 });
 
-test("a later subscription in the new cluster starts at the end again", async () => {
+test("a new group in the new cluster starts at the end again", async () => {
   await simulate(cluster, async (sim) => {
     const values: string[] = [];
     const consumer = await memberOf(
@@ -155,6 +160,8 @@ test("a later subscription in the new cluster starts at the end again", async ()
     await using producer = new Producer(sim.clientOptions);
     await admin.createTopics([{ name: "other", partitions: 1 }]);
     await producer.send({ topic: "other", value: "skipped" });
+    await consumer.unsubscribe();
+    await admin.deleteGroups(["g"]);
     await consumer.subscribe({ topics: ["other"] });
     await sim.runFor(1_000);
     await producer.send({ topic: "other", value: "later" });

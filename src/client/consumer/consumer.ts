@@ -161,6 +161,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
           deliveries: this.#deliveries,
           change: this.#change,
           autoOffsetReset: this.#options.core.autoOffsetReset,
+          readCommitted: this.#options.core.readCommitted,
         },
         (nowMs) => this.#slow?.watch(nowMs),
       );

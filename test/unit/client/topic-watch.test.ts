@@ -1,7 +1,6 @@
 import { expect, it } from "vitest";
 import { systemClock } from "../../../src/adapters/system/system-clock.ts";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.ts";
-import { FirstTopicIds } from "../../../src/client/consumer/group/first-topic-ids.ts";
 import { TopicWatch } from "../../../src/client/consumer/group/topic-watch.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import { MemoryCluster } from "./memory-cluster.ts";
@@ -18,7 +17,6 @@ it("keeps what a pattern means while brokers that start do not know it yet", asy
   const answers: (readonly string[] | undefined)[] = [];
   const closing = new AbortController();
   const watch = new TopicWatch(cluster, {
-    firstTopicIds: new FirstTopicIds(),
     maxAgeMs: 300_000,
     signal: closing.signal,
     onTopics: (names) => {

@@ -13,7 +13,6 @@ import { GroupEvents } from "../../observability/group-events.ts";
 import { WakeTimer } from "../../wake-timer.ts";
 import { CoordinatorSession } from "./coordinator-session.ts";
 import { GroupCore } from "./core/group-core.ts";
-import { FirstTopicIds } from "./first-topic-ids.ts";
 import type { GroupMetadata } from "./metadata.ts";
 import { GroupOffsets } from "./offsets.ts";
 import type { GroupDriverOptions, GroupParts } from "./parts.ts";
@@ -73,9 +72,7 @@ export class GroupDriver {
     const newMemberId = () => uuidFrom(cluster.environment.random.bytes(16));
     const consumer = protocol === "consumer" ? { newMemberId, remoteAssignor } : undefined;
     this.core = new GroupCore(options.core, consumer);
-    const firstTopicIds = new FirstTopicIds();
     this.#topics = new TopicWatch(cluster, {
-      firstTopicIds,
       maxAgeMs: options.metadataMaxAgeMs,
       signal: this.#closing.signal,
       onTopics: (names, counts, request) => {
@@ -95,7 +92,6 @@ export class GroupDriver {
       options,
       core: this.core,
       events: this.#events,
-      firstTopicIds,
       closing: this.#closing.signal,
       touch: () => this.touch(),
       report: (error) => this.#report(error),
@@ -130,7 +126,7 @@ export class GroupDriver {
     this.rebalance.callbacks = callbacks;
     // A new subscription discards the errors of the previous one.
     this.#errors.length = 0;
-    if (!this.isSubscribed) this.rebalance.isAssigned = false;
+    if (!this.isSubscribed) this.rebalance.begin();
     this.#leaving = false;
     this.#subscribing = what instanceof RegExp;
     this.#topics.follow(what);

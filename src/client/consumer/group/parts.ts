@@ -4,7 +4,6 @@ import type { GroupEvents } from "../../observability/group-events.ts";
 import type { Deliveries } from "../core/unacknowledged.ts";
 import type { ConsumerDriver } from "../driver.ts";
 import type { GroupCore } from "./core/group-core.ts";
-import type { FirstTopicIds } from "./first-topic-ids.ts";
 import type { ResolvedGroupOptions } from "./options.ts";
 
 export interface GroupDriverOptions extends ResolvedGroupOptions {
@@ -22,7 +21,6 @@ export interface GroupParts {
   readonly cluster: ClusterClient;
   readonly options: GroupDriverOptions;
   readonly events: GroupEvents;
-  readonly firstTopicIds: FirstTopicIds;
   /** Aborts when the consumer closes. */
   readonly closing: AbortSignal;
   /** Schedules a drain of the core. */

@@ -12,10 +12,8 @@ import { type ClusterClient, RETRY_LIMITS } from "../../cluster/cluster-client.t
 import { retryDelayMs } from "../../cluster/core/retry-delay.ts";
 import { UnknownTopics } from "../../cluster/core/unknown-topics.ts";
 import { errorFrom, isDenied } from "../../errors.ts";
-import type { FirstTopicIds } from "./first-topic-ids.ts";
 
 export interface TopicWatchOptions {
-  readonly firstTopicIds: FirstTopicIds;
   readonly maxAgeMs: number;
   readonly signal: AbortSignal;
   /**
@@ -74,7 +72,6 @@ export class TopicWatch {
     this.#pattern =
       what instanceof RegExp ? new RegExp(what.source, what.flags.replace(/[gy]/g, "")) : undefined;
     this.#listsAll = !Array.isArray(what);
-    this.#options.firstTopicIds.forgetCluster();
     if (this.#listsAll) this.refreshNow();
   }
 
@@ -141,9 +138,8 @@ export class TopicWatch {
         { timeoutMs: this.#cluster.options.requestTimeoutMs, signal, hedge: true },
       );
       this.#cluster.remember(response);
-      this.#options.firstTopicIds.seeCluster(response.clusterId);
-      for (const { error, id, name } of response.topics) {
-        if (error === null) this.#see(name, id, counts);
+      for (const { error, name } of response.topics) {
+        if (error === null) this.#see(name, counts);
         else refusals.set(name, errorFrom(error));
       }
     };
@@ -183,8 +179,7 @@ export class TopicWatch {
     onTopics(meant, counts, request);
   }
 
-  #see(name: string, id: string, counts: Map<string, number>): void {
-    this.#options.firstTopicIds.see(name, id);
+  #see(name: string, counts: Map<string, number>): void {
     this.#unknownTopics.forget(name);
     this.#keep(name, counts);
   }

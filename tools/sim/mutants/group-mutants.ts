@@ -27,6 +27,22 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "beginning-forgotten-with-the-coordinator",
+    file: "src/core/group/group-table.ts",
+    find: "group.beginning = beginning;",
+    replace: "",
+    scenario: "partition-added-to-a-group",
+    seeds: "cluster",
+  },
+  {
+    name: "creation-time-lost-in-an-election",
+    file: "src/core/metadata/delta.ts",
+    find: "...(old.createdMs === undefined ? {} : { createdMs: old.createdMs }),",
+    replace: "",
+    scenario: "partition-added-to-a-group",
+    seeds: "cluster",
+  },
+  {
     name: "members-forgotten-between-join-and-sync",
     file: "src/core/group/offsets-topic/records.ts",
     find: "if (tag === COMPLETING_TAG) completing = true;",

@@ -41,6 +41,7 @@ import { SET_ASIDE_SCENARIOS } from "./controller/set-aside.ts";
 import { stalledController } from "./controller/stalled-controller.ts";
 import { stalls } from "./controller/stalls.ts";
 import { uncleanRestart } from "./controller/unclean-restart.ts";
+import { partitionAddedToAGroup } from "./groups/added-partitions.ts";
 import { CLOSED_CONNECTION_SCENARIOS } from "./groups/closed-connections.ts";
 import { CONSUMER_GROUP_SCENARIOS } from "./groups/consumer-groups.ts";
 import { commitThatNobodyHas, coordinatorDiesInARebalance } from "./groups/coordinator-dies.ts";
@@ -202,6 +203,7 @@ export const SCENARIOS: readonly Scenario[] = [
   zombieMember,
   rebalanceStorm,
   offsetsOfALiveGroup,
+  partitionAddedToAGroup,
   coordinatorDiesInARebalance,
   commitThatNobodyHas,
   ...CONSUMER_GROUP_SCENARIOS,

@@ -591,6 +591,15 @@ export class GroupShard implements StateMachine {
     });
   }
 
+  /** The classic and consumer groups that have members or offsets. */
+  *offsetOwners(): Iterable<OffsetOwner> {
+    for (const groupId of this.groupIds()) {
+      const consumer = this.#consumers?.get(groupId);
+      const owner = consumer ? this.#offsetOwner(consumer) : this.#groups.get(groupId);
+      if (owner !== undefined) yield owner;
+    }
+  }
+
   /** What metrics show of a group; undefined if there is none. */
   measure(groupId: string): MeasuredGroup | undefined {
     const group = this.#groups.get(groupId);

@@ -91,7 +91,7 @@ export const BEGINNINGS_METADATA_VERSION = 14;
 /** The sources of a queue's default dead-letter topic, which decide who may read it. */
 export const DEAD_LETTERS_METADATA_VERSION = 14;
 
-/** A broker that supports this level lists its queues and their redrives for others. Nothing new is stored. */
+/** A broker that supports this level tells others which records its queues and groups need. Nothing new is stored. */
 export const QUEUE_LISTS_METADATA_VERSION = 14;
 
 /** The level at which a new cluster starts. */

@@ -1,4 +1,5 @@
 /** The messages of the `queues` channel. They travel as JSON, from `metadata.version` 11. */
+import type { UnreadStarts } from "../group/offsets/unread.ts";
 import type { BrokerId, Offset, PartitionIndex, TopicId, TopicPartition } from "../model/ids.ts";
 import type { JobLosses, SharePartitionId } from "../model/share-state.ts";
 
@@ -63,6 +64,8 @@ export interface QueueCalls {
   readonly marks: { readonly item: string; readonly answer: readonly TopicStarts[] };
   /** From any broker to the leader of these partitions of `__consumer_offsets`: the ids of their queues. */
   readonly queues: { readonly item: PartitionIndex; readonly answer: readonly string[] };
+  /** From any broker to the leader of these partitions of `__consumer_offsets`. */
+  readonly unread: { readonly item: PartitionIndex; readonly answer: UnreadStarts };
   /** From a leader to the brokers of its replicas: whether the replica's disk is nearly full. */
   readonly nearlyFull: {
     readonly item: TopicPartition & { readonly brokerId: BrokerId };

@@ -147,6 +147,27 @@ export const QUEUE_OPERATION_TEST_MUTANTS: readonly TestMutant[] = [
     test: "test/simulation/queue-retention.test.ts",
   },
   {
+    name: "default-retention-overtakes-a-stopped-group",
+    file: "src/server/queues/monitor/unread-holds.ts",
+    find: "(offsets[partition] ?? 0) < endOffset",
+    replace: "false",
+    test: "test/simulation/unread-records.test.ts",
+  },
+  {
+    name: "old-answer-misses-a-new-group",
+    file: "src/server/queues/monitor/unread-holds.ts",
+    find: " || answer.atMs < oldestMs",
+    replace: "",
+    test: "test/simulation/unread-records.test.ts",
+  },
+  {
+    name: "abandoned-group-holds-records-for-good",
+    file: "src/core/group/offsets/unread.ts",
+    find: "wallMs - usedMs < AWAY_MS",
+    replace: "true",
+    test: "test/simulation/unread-records.test.ts",
+  },
+  {
     name: "workers-are-counted-on-the-raw-clock",
     file: "src/server/queues/monitor/queue-monitor.ts",
     find: "this.#options.groups.now().monotonicMs",

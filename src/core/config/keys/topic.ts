@@ -39,11 +39,11 @@ remote.log.copy.disable | boolean | false | * |  | yes | Whether a tiered topic 
 remote.log.delete.on.disable | boolean | false | * |  | yes | Must be true to turn remote.storage.enable off, which deletes the records that are only in the object store.
 remote.storage.enable | boolean | false | * |  | yes | Whether old records move to the object store. If the cluster had no store when this was set, it has no effect until it is set again.
 retention.bytes | long | -1 | * => -1.. | log.retention.bytes | yes | Retention size per partition; -1 means unlimited.
-retention.ms | long | 604800000 | -1.. | log.retention.ms log.retention.minutes*60000 log.retention.hours*3600000 | yes | Retention time; -1 means unlimited.
+retention.ms | long | 604800000 | -1.. | log.retention.ms log.retention.minutes*60000 log.retention.hours*3600000 | yes | Retention time; -1 means unlimited. If nobody has set it, records that a queue or a consumer group still needs stay longer.
 segment.bytes | int | 1073741824 | 1048576.. | log.segment.bytes | yes | A segment is rolled at this size.
 segment.index.bytes | int | 10485760 | 4.. | log.index.size.max.bytes | no | Maximum size of an offset index of a segment.
 segment.jitter.ms | long | 0 | 0.. | log.roll.jitter.ms log.roll.jitter.hours*3600000 | no | Maximum random jitter subtracted from segment.ms.
 segment.ms | long | 604800000 | 1.. | log.roll.ms log.roll.hours*3600000 | yes | A segment is rolled after this time.
-share.retention.hold.excluded.groups | list |  | * |  | yes | Queues whose retention hold does not apply to this topic. An entry that ends in * is a prefix of group ids.
+share.retention.hold.excluded.groups | list |  | * |  | yes | Queues and consumer groups whose retention hold does not apply to this topic. An entry that ends in * is a prefix of group ids.
 unclean.leader.election.enable | boolean | false | * | unclean.leader.election.enable | yes | Whether an out-of-sync replica may become leader when no other is available. This can lose acknowledged records.
 `;

@@ -5,7 +5,7 @@
  */
 import { OttlaError } from "../../../core/model/errors.ts";
 import { partitionKey, type TopicPartition } from "../../../core/model/ids.ts";
-import { isLow, isNearlyFull } from "../../../core/queue/disk-space.ts";
+import { hasSpare, isLow, isNearlyFull } from "../../../core/queue/disk-space.ts";
 import { type Hold, needs } from "../../../core/queue/holds.ts";
 import type { SetGauge } from "../../../ports/meter.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -30,6 +30,7 @@ export class HeldTopics {
   readonly #lifecycle: Lifecycle;
   readonly #links: QueueLinks;
   readonly #unlimitedHolds: (replica: ReplicaName) => readonly Hold[];
+  #lacksSpare: ReadonlySet<string | undefined> = new Set();
   #low: ReadonlySet<string | undefined> = new Set();
   #nearlyFull: ReadonlySet<string | undefined> = new Set();
   #held: readonly HeldPartition[] = [];
@@ -46,6 +47,10 @@ export class HeldTopics {
     this.#links = links;
     this.#unlimitedHolds = unlimitedHolds;
     ports.meter.onCollect((set) => this.#collect(set));
+  }
+
+  hasSpare(replica: TopicPartition): boolean {
+    return !this.#lacksSpare.has(this.#lifecycle.logs.pathOf(replica));
   }
 
   isLow(replica: TopicPartition): boolean {
@@ -105,10 +110,11 @@ export class HeldTopics {
   }
 
   async #measureDisks(): Promise<void> {
-    const [low, nearlyFull] = [new Set<string>(), new Set<string>()];
+    const [lacksSpare, low, nearlyFull] = [new Set<string>(), new Set<string>(), new Set<string>()];
     // A directory that cannot be measured goes offline by itself.
     for (const space of await this.#lifecycle.logs.spaces().catch(() => [])) {
       const { directory, freeBytes, inodes } = space;
+      if (!hasSpare(space)) lacksSpare.add(directory);
       if (isNearlyFull(space) || lacksInodes(inodes, NEARLY_FULL_INODES_FACTOR))
         nearlyFull.add(directory);
       if (!isLow(space) && !lacksInodes(inodes, LOW_INODES_FACTOR)) continue;
@@ -117,7 +123,7 @@ export class HeldTopics {
       const message = "disk space is low, so a retention that was set no longer waits for jobs";
       this.#ports.logger.warn(message, { directory, freeBytes, freeInodes: inodes?.freeCount });
     }
-    [this.#low, this.#nearlyFull] = [low, nearlyFull];
+    [this.#lacksSpare, this.#low, this.#nearlyFull] = [lacksSpare, low, nearlyFull];
   }
 
   #collect(set: SetGauge): void {

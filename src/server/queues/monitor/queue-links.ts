@@ -20,6 +20,7 @@ const ITEMS_COUNT = 200;
 const SINCE: Partial<Record<Name, number>> = {
   marks: QUEUE_LISTS_METADATA_VERSION,
   queues: QUEUE_LISTS_METADATA_VERSION,
+  unread: QUEUE_LISTS_METADATA_VERSION,
   nearlyFull: QUEUE_LISTS_METADATA_VERSION,
 };
 

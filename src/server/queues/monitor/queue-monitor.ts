@@ -5,11 +5,18 @@
  */
 
 import { authorizerSettingsOf } from "../../../core/config/security/access-config.ts";
+import {
+  type HeldTopic,
+  type UnreadStarts,
+  unreadStarts,
+} from "../../../core/group/offsets/unread.ts";
 import type { DescribedShareOffsets } from "../../../core/group/share/calls.ts";
 import type { ShareGroup } from "../../../core/group/share/group.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
 import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
+import { topicByName } from "../../../core/metadata/image.ts";
+import { mayHold } from "../../../core/metadata/image-configs.ts";
 import { lettersAwaitUpgrade } from "../../../core/metadata/letter-origins.ts";
 import { isReadOnly } from "../../../core/metadata/mirrors.ts";
 import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
@@ -123,6 +130,18 @@ export class QueueMonitor {
   queuesOf(partition: PartitionIndex): readonly string[] | null {
     const shard = this.#options.groups.shardAt(partition);
     return shard === undefined ? null : [...shard.kind(ShareGroups).ids()];
+  }
+
+  /** Null unless this broker has loaded that partition of `__consumer_offsets`. */
+  unreadOf(partition: PartitionIndex): UnreadStarts | null {
+    const { groups, lifecycle } = this.#options;
+    const { image } = lifecycle.loader;
+    const topicFor = (name: string, groupId: string): HeldTopic | undefined => {
+      const topic = mayHold(image, name, groupId) ? topicByName(image, name) : undefined;
+      return topic && { id: topic.id, partitionsCount: topic.partitions.length };
+    };
+    const owners = groups.shardAt(partition)?.offsetOwners();
+    return owners ? unreadStarts(owners, topicFor, this.#ports.clock.wallMs()) : null;
   }
 
   /** Undefined unless this broker coordinates such a queue, and all brokers can be asked about it. */

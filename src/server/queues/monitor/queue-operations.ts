@@ -44,6 +44,7 @@ export class QueueOperations {
         starts: async (groupId) => this.monitor.startsOf(groupId),
         marks: async (groupId) => this.monitor.marksOf(groupId),
         queues: async (partition) => this.monitor.queuesOf(partition),
+        unread: async (partition) => this.monitor.unreadOf(partition),
         nearlyFull: async (replica) => this.holds.held.isNearlyFull(replica),
       },
     });

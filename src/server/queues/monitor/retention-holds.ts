@@ -1,8 +1,9 @@
 /**
- * Tells this broker's logs which records queues still need. Followers delete and compact on their own,
+ * Tells this broker's logs which records queues and consumer groups still need. Followers delete and compact on their own,
  * so every broker asks the coordinators.
  */
 
+import { UNREAD_HOLD_MS } from "../../../core/group/offsets/unread.ts";
 import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of.ts";
 import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
 import { configuredGroups, GroupConfigs } from "../../../core/metadata/group-configs.ts";
@@ -30,6 +31,7 @@ import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
 import { HeldTopics } from "./held-topics.ts";
 import type { QueueLinks } from "./queue-links.ts";
+import { UnreadHolds } from "./unread-holds.ts";
 
 const SHORTEST_POLL_MS = 200;
 const LONGEST_POLL_MS = 5_000;
@@ -42,6 +44,7 @@ export class RetentionHolds {
   readonly #lifecycle: Lifecycle;
   readonly #links: QueueLinks;
   readonly #settings: GroupConfigs;
+  readonly #unread: UnreadHolds;
   readonly #holds = new JobHolds();
   /** By partition of `__consumer_offsets`, the queues that its coordinator last listed. */
   readonly #listed = new Map<PartitionIndex, readonly string[]>();
@@ -58,6 +61,7 @@ export class RetentionHolds {
     this.#lifecycle = lifecycle;
     this.#links = links;
     this.#settings = new GroupConfigs(lifecycle.config);
+    this.#unread = new UnreadHolds(ports.clock, links, lifecycle.config.retentionCheckIntervalMs);
     this.held = new HeldTopics(ports, lifecycle, links, (replica) =>
       this.#holdsOn(replica).filter(({ isUnlimited }) => isUnlimited),
     );
@@ -73,6 +77,8 @@ export class RetentionHolds {
       if (hold.isUnlimited && against !== "compaction") return Infinity;
       longestMs = Math.max(longestMs, hold.holdMs);
     }
+    if (against !== "compaction" && this.#isUnread(replica, endOffset))
+      longestMs = Math.max(longestMs, UNREAD_HOLD_MS);
     return longestMs > 0 && (isDiskFull || this.held.isLow(replica)) ? 0 : longestMs;
   }
 
@@ -102,6 +108,18 @@ export class RetentionHolds {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+  }
+
+  #isUnread(replica: ReplicaName, endOffset: Offset): boolean {
+    const { config, loader } = this.#lifecycle;
+    const { image } = loader;
+    const coordinatorsCount = topicByName(image, OFFSETS_TOPIC)?.partitions.length ?? 0;
+    return (
+      this.#image !== undefined &&
+      this.held.hasSpare(replica) &&
+      hasDefaultRetention(image, replica.topic, config) &&
+      this.#unread.needs(replica, endOffset, coordinatorsCount)
+    );
   }
 
   /** A hold is unlimited only if the topic has the default retention. */
@@ -153,6 +171,7 @@ export class RetentionHolds {
     await Promise.all([this.#askForMarks(), this.#askForQueues()]);
     await this.#askForStarts(this.#queueIds);
     if (!this.#isClosed) await this.held.check();
+    if (!this.#isClosed) await this.#unread.ask(this.#coordinators());
   }
 
   async #askForQueues(): Promise<void> {

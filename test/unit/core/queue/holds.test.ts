@@ -10,7 +10,7 @@ import { longestDelayOf } from "../../../../src/core/group/share/longest-delay.t
 import { hasDefaultRetention } from "../../../../src/core/metadata/default-retention.ts";
 import { EMPTY_IMAGE, type TopicImage } from "../../../../src/core/metadata/image.ts";
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
-import { isLow, isNearlyFull } from "../../../../src/core/queue/disk-space.ts";
+import { hasSpare, isLow, isNearlyFull } from "../../../../src/core/queue/disk-space.ts";
 import { describeHolds, JobHolds, needs, UNANSWERED_MS } from "../../../../src/core/queue/holds.ts";
 import { LockAges } from "../../../../src/core/queue/lock-ages.ts";
 import { LossLedger, noLosses } from "../../../../src/core/queue/loss-ledger.ts";
@@ -85,6 +85,13 @@ test.each([
 ])("a disk of %d GiB with %d GiB free: low is %s, nearly full is %s", (total, free, low, full) => {
   const space = { totalBytes: total * 2 ** 30, freeBytes: free * 2 ** 30 };
   expect([isLow(space), isNearlyFull(space)]).toEqual([low, full]);
+});
+
+test("consumer groups hold records only while a fifth of the disk is free", () => {
+  expect([20, 19].map((freeBytes) => hasSpare({ freeBytes, totalBytes: 100 }))).toEqual([
+    true,
+    false,
+  ]);
 });
 
 test("a topic excludes groups by id or prefix, and an id cannot stand for others", () => {

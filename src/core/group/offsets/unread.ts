@@ -1,0 +1,57 @@
+/**
+ * The records that consumer groups have not read, which the default retention keeps for longer. A service
+ * that stops for a month then skips nothing. Many groups are used once and abandoned, so this hold is
+ * bounded, and a group that stays away loses it.
+ */
+import type { Offset, PartitionIndex, TopicId } from "../../model/ids.ts";
+import type { OffsetOwner } from "./offset-manager.ts";
+
+const DAY_MS = 86_400_000;
+/** How much longer than the default retention an unread record stays. */
+export const UNREAD_HOLD_MS = 30 * DAY_MS;
+/** The default retention plus the hold: a record that was written as the group stopped has then expired. */
+const AWAY_MS = 7 * DAY_MS + UNREAD_HOLD_MS;
+
+/** By topic and partition, the lowest offset that a group will read. */
+export type UnreadStarts = Record<TopicId, Offset[]>;
+
+export interface HeldTopic {
+  readonly id: TopicId;
+  readonly partitionsCount: number;
+}
+
+/** `topicFor` returns undefined if the group may not hold the topic. */
+export function unreadStarts(
+  groups: Iterable<OffsetOwner>,
+  topicFor: (topic: string, groupId: string) => HeldTopic | undefined,
+  wallMs: number,
+): UnreadStarts {
+  const starts: UnreadStarts = {};
+  for (const group of groups) {
+    for (const name of recentTopics(group, wallMs)) {
+      const topic = topicFor(name, group.id);
+      if (topic === undefined) continue;
+      const lowest = starts[topic.id];
+      starts[topic.id] = Array.from({ length: topic.partitionsCount }, (_, partition) =>
+        Math.min(lowest?.[partition] ?? Infinity, positionOf(group, name, partition)),
+      );
+    }
+  }
+  return starts;
+}
+
+/** The topics that the group subscribes to, or last read within `AWAY_MS`. */
+function recentTopics(group: OffsetOwner, wallMs: number): ReadonlySet<string> {
+  const topics = new Set(group.members.size > 0 ? group.subscribedTopics : []);
+  const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : 0;
+  for (const [topic, , { value }] of group.offsets.entries()) {
+    const usedMs = Math.max(value?.commitTimestampMs ?? 0, emptySinceMs);
+    if (wallMs - usedMs < AWAY_MS) topics.add(topic);
+  }
+  return topics;
+}
+
+/** Without a commit, the group may read the whole partition. */
+function positionOf({ offsets }: OffsetOwner, topic: string, partition: PartitionIndex): Offset {
+  return Math.max(0, offsets.get(topic, partition)?.value?.offset ?? 0);
+}

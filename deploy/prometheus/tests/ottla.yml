@@ -1043,6 +1043,9 @@ tests:
               summary: "Queue resize keeps a topic growing"
               description: "Its unfinished jobs or dead letters outlast the default retention, and so do all later records."
               runbook: "docs/runbook.md#ottlaqueuekeepstopicgrowing"
+      - eval_time: 0s
+        alertname: OttlaHeldTopicRefusesWrites
+        exp_alerts: []
       - eval_time: 1m
         alertname: OttlaHeldTopicRefusesWrites
         exp_alerts:

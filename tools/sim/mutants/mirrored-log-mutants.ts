@@ -45,8 +45,8 @@ export const MIRRORED_LOG_MUTANTS: readonly Mutant[] = [
   {
     name: "demotion-fails-written-batch",
     file: "src/server/operations/produce/produce.ts",
-    find: "if (written === undefined) throw readOnly;",
-    replace: "throw readOnly;",
+    find: "if (written === undefined) throw refusal;",
+    replace: "throw refusal;",
     scenario: "demoted-topic",
     seeds: "mirror",
   },

@@ -3,23 +3,13 @@
  * code.
  */
 import { type ServiceError, status } from "@grpc/grpc-js";
-import $protobuf from "protobufjs/minimal.js";
+import { RequestWriter } from "../../adapters/http2/request-writer.ts";
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { isErrorCode, OttlaError } from "../../core/model/errors.ts";
 import { type Calls, METHODS } from "../../gen/ottla.api.js";
 
 export function methodPath(name: keyof Calls): string {
   return METHODS[name].path;
-}
-
-/**
- * protobufjs writes half a surrogate pair in a short string as invalid UTF-8, which a broker must
- * refuse. This writer replaces it with U+FFFD, as Node does in a longer string.
- */
-class RequestWriter extends $protobuf.BufferWriter {
-  override string(value: string): $protobuf.Writer {
-    return super.string((value as string & { toWellFormed(): string }).toWellFormed());
-  }
 }
 
 export function serializer<Name extends keyof Calls>(

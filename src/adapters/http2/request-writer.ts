@@ -1,0 +1,11 @@
+import $protobuf from "protobufjs/minimal.js";
+
+/**
+ * protobufjs writes half a surrogate pair in a short string as invalid UTF-8, which a broker must
+ * refuse. This writer replaces it with U+FFFD, as Node does in a longer string.
+ */
+export class RequestWriter extends $protobuf.BufferWriter {
+  override string(value: string): $protobuf.Writer {
+    return super.string((value as string & { toWellFormed(): string }).toWellFormed());
+  }
+}

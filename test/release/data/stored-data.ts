@@ -6,7 +6,9 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
+  BEGINNINGS_METADATA_VERSION,
   CONSUMER_GROUPS_METADATA_VERSION,
+  DEAD_LETTERS_METADATA_VERSION,
   JOBS_METADATA_VERSION,
   MANUAL_DENIES_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
@@ -23,6 +25,7 @@ import { type FixtureSet, loadBuild, REPOSITORY } from "../builds.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
 import { readPartition, readPartitions } from "../read-partition.ts";
 import { extract } from "./archive.ts";
+import { GROWN_TOPIC, NEWER_GROUP, OLDER_GROUP, PARCELS } from "./beginnings.ts";
 import {
   acquireJobs,
   CONSUMER_GROUP,
@@ -239,6 +242,33 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
       const { value: job } = await queue.messages().next();
       expect(job).toMatchObject({ offset: 1, deliveryCount: 2 });
       await job?.ack();
+    });
+  }
+
+  if (contents.metadataVersion >= BEGINNINGS_METADATA_VERSION) {
+    it("starts the added partition at its beginning only for the group that is older", async () => {
+      const topics = [{ name: GROWN_TOPIC, partitionIndexes: [1] }];
+      const startOf = (groupId: string) =>
+        withKafka(cluster.kafkaBootstrapServers, async (client) => {
+          const answer = await client.ask("OffsetFetch", 5, { groupId, topics });
+          return Number(answer.topics[0]?.partitions[0]?.committedOffset);
+        });
+      await expect
+        .poll(() => Promise.all([OLDER_GROUP, NEWER_GROUP].map(startOf)))
+        .toEqual([0, -1]);
+    });
+  }
+
+  if (contents.metadataVersion >= DEAD_LETTERS_METADATA_VERSION) {
+    it("has the default topic's letter, and leaves its queue the default start", async () => {
+      const { bootstrapServers } = cluster;
+      await using admin = new build.sdk.Admin({ bootstrapServers });
+      await using queues = new build.sdk.QueueAdmin({ bootstrapServers });
+      const { letters } = await queues.deadLetters(PARCELS);
+      expect(letters.map(({ reason, value }) => [reason, Buffer.from(value!).toString()])).toEqual([
+        ["no address", "torn"],
+      ]);
+      expect(await storedGroupSettings(admin, PARCELS)).toEqual({});
     });
   }
 

@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import type { Admin, NewTopic } from "../../../src/client/index.ts";
 import {
+  BEGINNINGS_METADATA_VERSION,
   CONSUMER_GROUPS_METADATA_VERSION,
+  DEAD_LETTERS_METADATA_VERSION,
   JOBS_METADATA_VERSION,
   MANUAL_DENIES_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
@@ -19,6 +21,7 @@ import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build, FixtureSet } from "../builds.ts";
 import { readPartition } from "../read-partition.ts";
 import { archive } from "./archive.ts";
+import { writeBeginnings, writeDefaultLetter } from "./beginnings.ts";
 import { withKafka, writeConsumerGroup, writeShareGroup } from "./groups.ts";
 import { writeJobs } from "./jobs.ts";
 import { clusterFor, filesOf, type Manifest, readContents, type Shutdown } from "./manifest.ts";
@@ -106,6 +109,9 @@ export async function writeFixture(
     await writeDelayedRetry(build, bootstrapServers, admin);
     await writeSchedules(build, bootstrapServers, admin);
   }
+  if (formatVersion >= BEGINNINGS_METADATA_VERSION) await writeBeginnings(admin);
+  if (formatVersion >= DEAD_LETTERS_METADATA_VERSION)
+    await writeDefaultLetter(build, bootstrapServers, admin);
   if (formatVersion >= VOTERS_METADATA_VERSION) await writeVoters(build, cluster, admin);
 
   const contents = await readContents(build, bootstrapServers);

@@ -201,7 +201,7 @@ const nearlySlow = progress(
         await groups.sleep(9_900);
       }
     })();
-    for (const waitMs of [11_000, 12_000, 13_000]) {
+    for (const waitMs of [16_700, 17_300, 17_700]) {
       await script.wait(waitMs);
       await groups.done(groups.producer.send({ topic: "timely", value: "next" }));
     }

@@ -126,22 +126,22 @@ test("the topic's owner ends an unlimited hold", async () => {
   });
 });
 
-test.each([["a named topic", { deadLetterTopic: "dead" }]])(
-  "dead letters in %s stay until they are sent back",
-  async (_, options) => {
-    await withTopic({}, async (sim) => {
-      await add(sim, "bad");
-      await work(sim, 1, options);
-      await pass(sim, 400);
-      const queues = new QueueAdmin(sim.clientOptions);
-      const { deadLetterTopic } = await queues.describe("mail");
-      expect(await stored(sim, deadLetterTopic)).toEqual(["bad"]);
-      await queues.redrive("mail");
-      await sim.runFor(20_000);
-      expect([await stored(sim, deadLetterTopic), await stored(sim)]).toEqual([[], ["bad"]]);
-    });
-  },
-);
+test.each([
+  ["a named topic", { deadLetterTopic: "dead" }],
+  ["the default topic", {}],
+])("dead letters in %s stay until they are sent back", async (_, options) => {
+  await withTopic({}, async (sim) => {
+    await add(sim, "bad");
+    await work(sim, 1, options);
+    await pass(sim, 400);
+    const queues = new QueueAdmin(sim.clientOptions);
+    const { deadLetterTopic } = await queues.describe("mail");
+    expect(await stored(sim, deadLetterTopic)).toEqual(["bad"]);
+    await queues.redrive("mail");
+    await sim.runFor(20_000);
+    expect([await stored(sim, deadLetterTopic), await stored(sim)]).toEqual([[], ["bad"]]);
+  });
+});
 
 test("a scheduled record outlasts the default retention", async () => {
   await withTopic({}, async (sim) => {

@@ -108,12 +108,12 @@ export class Decisions {
     return isNamed || this.of("alter", "cluster", CLUSTER_RESOURCE_NAME).allowed ? own : PROTECTED;
   }
 
-  #ofLetters(operation: AclOperation, topic: string, own: Decision): Decision {
+  #ofLetters(operation: AclOperation, topic: string, own: AclDecision): Decision {
     const origin = this.#letters.get(topic) ?? { groupId: queueOfLetterTopic(topic), sources: [] };
     // The name of a long id does not say whose topic it is, so any queue's user may learn that it is missing.
     if (origin.groupId === undefined && !this.#letters.has(topic) && operation === "describe")
       return this.onAny(operation, "group");
-    const plain = (...right: [AclOperation, ResourceType, string]): Decision =>
+    const plain = (...right: [AclOperation, ResourceType, string]): AclDecision =>
       decide(this.#acls, this.#policy, this.#requester, ...right);
     return letterDecision(plain, operation, origin, own);
   }

@@ -3,17 +3,19 @@
  * Read on the group and on every topic whose jobs it holds. No ACL on the topic itself changes that.
  */
 import type { LetterOrigin } from "../../../core/metadata/letter-origins.ts";
-import type { AclOperation } from "../../../core/security/acl/binding.ts";
-import type { Decision, Decisions } from "./decisions.ts";
+import type { AclOperation, ResourceType } from "../../../core/security/acl/binding.ts";
+import type { AclDecision } from "../../../core/security/acl/decide.ts";
 
-const DENIED: Decision = { allowed: false, reason: "dead-letters" };
+const DENIED = { allowed: false, reason: "dead-letters" } as const;
+
+type Decision = AclDecision | typeof DENIED;
 
 /** `own` is what the ACLs say about the topic's name. */
 export function letterDecision(
-  byAcls: Decisions["of"],
+  byAcls: (operation: AclOperation, type: ResourceType, name: string) => AclDecision,
   operation: AclOperation,
   { groupId, sources }: LetterOrigin,
-  own: Decision,
+  own: AclDecision,
 ): Decision {
   const onGroup = (wanted: AclOperation): Decision =>
     groupId === undefined ? DENIED : byAcls(wanted, "group", groupId);

@@ -41,6 +41,7 @@ const DEFAULTS: Settings = {
   "default.replication.factor": "1",
   "min.insync.replicas": "1",
   "replica.lag.time.max.ms": "30000",
+  "offsets.retention.minutes": "10080",
   "group.share.delivery.count.limit": "5",
   "errors.deadletterqueue.auto.create.topics.enable": "false",
   // Every cluster is new.

@@ -330,14 +330,6 @@ const DEAD_LETTERS: readonly Reason[] = [
     because:
       "A copied record keeps its own headers, before the six that both add. Kafka drops them",
   },
-  {
-    api: "DescribeConfigs",
-    path: /deadletterqueue\.topic\.name\]\.value$/,
-    ottla: /^null$/,
-    kafka: /^""$/,
-    because:
-      "A group without a dead-letter topic has null, and an empty string in Kafka. Both accept an empty string for none",
-  },
 ];
 
 export const REASONS: readonly Reason[] = [

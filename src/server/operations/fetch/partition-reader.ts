@@ -3,6 +3,7 @@
  * and divergence checks. Both listeners fetch through it.
  */
 import type { ItemError } from "../../../core/metadata/commands.ts";
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import {
   type BrokerId,
@@ -62,6 +63,11 @@ export const UNKNOWN_OFFSETS = {
 /** A leader reports where the logs diverge. A follower returns an error: its own log may be the wrong one. */
 export type Divergence = { readonly diverging: EpochEnd } | { readonly error: ItemError };
 
+/** A follower can get a dead letter before the metadata that says who may read it. Its leader cannot. */
+function followersServe(topic: string): boolean {
+  return !isDefaultLetterTopic(topic);
+}
+
 export class PartitionReader {
   readonly replica: ReadableReplica;
   readonly #context: FetchContext;
@@ -76,7 +82,8 @@ export class PartitionReader {
   /** Undefined if this broker has no replica that the client may read; `Partitions.refusal` says why. */
   static open(context: FetchContext, target: ReadTarget): PartitionReader | undefined {
     const { topic, partition, clientRack } = target;
-    const replica = context.partitions.readable(topic, partition, clientRack !== undefined);
+    const anyReplica = clientRack !== undefined && followersServe(topic);
+    const replica = context.partitions.readable(topic, partition, anyReplica);
     return replica === undefined ? undefined : new PartitionReader(context, target, replica);
   }
 
@@ -125,6 +132,7 @@ export class PartitionReader {
   /** The follower in the client's rack to read from instead (KIP-392), or -1. Counts the redirect. */
   redirect(offset: Offset): BrokerId {
     const { selector, traffic } = this.#context;
+    if (!followersServe(this.#target.topic)) return NONE;
     const preferred = selector.nearest(this.replica, this.#target.clientRack ?? "", offset);
     if (preferred !== NONE) traffic.of(this.#target.topic).readsSentOn++;
     return preferred;

@@ -11,7 +11,7 @@ import {
   listOffset,
 } from "../../../../src/server/operations/fetch/offset-lookup.ts";
 import { BrokerFixture } from "../broker/broker-fixture.ts";
-import { image, partition, TOPIC } from "../replication/cluster-image.ts";
+import { image, partition, TOPIC, TOPIC_ID } from "../replication/cluster-image.ts";
 
 const FOLLOWED = { leader: 2, leaderEpoch: 1 };
 
@@ -85,6 +85,20 @@ describe("a leader", () => {
     expect(await ask(fixture, { offset: 1 }, "b")).toMatchObject({ preferredReadReplica: -1 });
     expect(await ask(fixture, { offset: 0 }, "b")).toMatchObject({ preferredReadReplica: 2 });
   });
+});
+
+/** The partition belongs to a default dead-letter topic. */
+async function askForLetters(state: Partial<PartitionState>, clientRack: string) {
+  const name = "__dead-letters.mail";
+  const plain = racks(state);
+  const topic = { ...plain.topics.get(TOPIC_ID), name };
+  const topics = { topics: new Map([[TOPIC_ID, topic]]), topicIds: new Map([[name, TOPIC_ID]]) };
+  return ask(await BrokerFixture.start({ ...plain, ...topics }), { topic: name }, clientRack);
+}
+
+test("only the leader serves a default dead-letter topic", async () => {
+  expect(await askForLetters({}, "b")).toMatchObject({ code: undefined, preferredReadReplica: -1 });
+  expect(await askForLetters(FOLLOWED, "a")).toMatchObject({ code: "NOT_LEADER_OR_FOLLOWER" });
 });
 
 describe("a follower", () => {

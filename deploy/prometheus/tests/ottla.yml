@@ -858,6 +858,9 @@ tests:
       - series: 'ottla_consumergroup_expiring_lag{consumergroup="one-run",short_lived="true",cluster="ottla"}'
         values: '7x60'
     alert_rule_test:
+      - eval_time: 4m
+        alertname: OttlaGroupOffsetsExpiring
+        exp_alerts: []
       - eval_time: 6m
         alertname: OttlaGroupOffsetsExpiring
         exp_alerts:

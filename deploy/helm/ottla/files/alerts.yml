@@ -377,6 +377,15 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
           description: This is the age of the oldest record that the group has not committed.
           runbook: docs/runbook.md#ottlaconsumerlate
+      - alert: OttlaGroupOffsetsExpiring
+        expr: ottla_consumergroup_expiring_lag{short_lived="false"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} will lose its offsets, with {{ $value }} records unread"
+          description: The group has been stopped for a long time. Start it or delete it.
+          runbook: docs/runbook.md#ottlagroupoffsetsexpiring
       - alert: OttlaShareRecordsFailing
         expr: increase(ottla_share_queue_exhausted_total[10m]) > 0
         for: 1m

@@ -43,6 +43,56 @@ describe.each(["classic", "consumer"] as const)("a %s group", (groupProtocol) =>
     return values.sort((a, b) => a.localeCompare(b));
   }
 
+  test.each([{ topics: [topic] }, { pattern: /^orders$/ }])(
+    "reads what is written while its first rebalance waits, with %o",
+    (subscription) =>
+      simulate(
+        { ...cluster, properties: { "group.initial.rebalance.delay.ms": 3_000 } },
+        async (sim) => {
+          await send(sim, "before", { timestamp: Date.now() + HOUR_MS / 2 });
+          const starting = member(sim, subscription);
+          await using admin = new Admin(sim.clientOptions);
+          await sim.until(async () => (await admin.listGroups()).length > 0);
+          await send(sim, "during");
+          const { values } = await starting;
+          await sim.runFor(10_000);
+          expect(values).toEqual(["during"]);
+        },
+      ),
+  );
+
+  test.each(["earliest", "latest"] as const)(
+    "with %s, is told what an added partition lost before it read it",
+    (autoOffsetReset) =>
+      simulate(cluster, async (sim) => {
+        await readOnce(sim);
+        await using admin = new Admin(sim.clientOptions);
+        await admin.createPartitions({ topic, partitions: 3 });
+        for (const value of ["gone", "kept"]) await send(sim, value, { partition: 2 });
+        await admin.deleteRecords([{ topic, partition: 2, beforeOffset: 1 }]);
+        const options = { groupId: "g", groupProtocol, autoOffsetReset };
+        const consumer = new Consumer({ ...sim.clientOptions, ...options });
+        const gaps: object[] = [];
+        consumer.on("gap", (gap) => gaps.push(gap));
+        await consumer.subscribe({ topics: [topic] });
+        expect(String((await consumer.messages().next()).value.value)).toBe("kept");
+        expect(gaps).toMatchObject([{ topic, partition: 2, fromOffset: 0, toOffset: 1 }]);
+      }),
+  );
+
+  test("is warned at close of a message that a loop has ended at", () =>
+    simulate(cluster, async (sim) => {
+      await send(sim, "one");
+      const consumer = new Consumer({ ...sim.clientOptions, groupId: "g", groupProtocol });
+      const codes: unknown[] = [];
+      consumer.on("error", ({ error }) => codes.push(error.code));
+      await consumer.subscribe({ topics: [topic] });
+      for await (const _ of consumer) break;
+      await consumer.close();
+      await sim.runFor(100);
+      expect(codes).toEqual(["MESSAGE_ABANDONED"]);
+    }));
+
   test("keeps its start without a commit, also in an idle partition", () =>
     simulate(cluster, async (sim) => {
       await send(sim, "before", { timestamp: Date.now() + HOUR_MS / 2 });

@@ -126,7 +126,7 @@ export class GroupDriver {
     this.rebalance.callbacks = callbacks;
     // A new subscription discards the errors of the previous one.
     this.#errors.length = 0;
-    if (!this.isSubscribed) this.rebalance.begin();
+    if (!this.isSubscribed) this.rebalance.begin(what);
     this.#leaving = false;
     this.#subscribing = what instanceof RegExp;
     this.#topics.follow(what);
@@ -292,7 +292,7 @@ export class GroupDriver {
 
   #drain(): void {
     this.#drainScheduled = false;
-    if (this.#closed) return;
+    if (this.#closed || (this.rebalance.isPreparing && this.isSubscribed)) return;
     const nowMs = this.#cluster.nowMs();
     this.#beforeDrain?.(nowMs);
     const busySinceMs = this.#options.deliveries.handlersSinceMs();

@@ -16,7 +16,7 @@ import {
   together,
   without,
 } from "./core/partition-lists.ts";
-import { LatestStarts, type PartitionStart, startOf } from "./latest-starts.ts";
+import { earliestOf, LatestStarts, type PartitionStart, startOf } from "./latest-starts.ts";
 import { type GroupOffsets, OFFSETS_RETRY_MS } from "./offsets.ts";
 import type { GroupDriverOptions, GroupParts } from "./parts.ts";
 
@@ -52,6 +52,7 @@ export class RebalanceSteps {
   readonly #latest: LatestStarts;
   #steps: GroupStep[] = [];
   #stepping = false;
+  #preparingCount = 0;
   /** Incremented each time partitions are lost. A step that is in progress then stops. */
   #losses = 0;
   /**
@@ -72,9 +73,19 @@ export class RebalanceSteps {
   }
 
   /** The consumer subscribes from outside the group. */
-  begin(): void {
+  begin(subscription: readonly string[] | RegExp | string): void {
     this.isAssigned = false;
-    this.#latest.begin();
+    if (this.#options.autoOffsetReset !== "latest") return;
+    this.#preparingCount++;
+    void this.#latest.begin(subscription).then(() => {
+      this.#preparingCount--;
+      this.#parts.touch();
+    });
+  }
+
+  /** While this is true, the member must not join. */
+  get isPreparing(): boolean {
+    return this.#preparingCount > 0;
   }
 
   get isStepping(): boolean {
@@ -192,7 +203,6 @@ export class RebalanceSteps {
     });
     for (const { topic } of partitions) fetching.publish(topic);
     fetching.touch();
-    this.#latest.onAssigned();
     this.#given = together(this.#given, partitions);
     this.#parts.events.onRebalance("assigned", partitions);
     await this.#call(this.callbacks.onAssigned, partitions);
@@ -211,9 +221,9 @@ export class RebalanceSteps {
     for (;;) {
       try {
         const offsets = await this.#offsets.committed(flatten(partitions));
-        if (this.#options.autoOffsetReset !== "latest") {
-          return offsets.map((one) => startOf(one, "beginning"));
-        }
+        const { autoOffsetReset } = this.#options;
+        if (autoOffsetReset === "earliest") return offsets.map(earliestOf);
+        if (autoOffsetReset === "none") return offsets.map((one) => startOf(one, "beginning"));
         return await this.#latest.find(offsets, () => losses === this.#losses);
       } catch (thrown) {
         const error = toOttlaError(thrown);

@@ -14,10 +14,13 @@ interface Abandoned {
   readonly end: Offset;
   /** How many loops in a row have ended at `from`. */
   readonly count: number;
+  /** `commit()` has warned of it. */
+  readonly isReported: boolean;
 }
 
 /** A spin is this many repeats after which the next loop began without a wait. */
 const SPIN = { repeatsCount: 20, waitMs: 5 } as const;
+const ACKNOWLEDGE = "if it is processed, call consumer.acknowledge(message) before break";
 const ADVICE =
   "call consumer.acknowledge(message) before break, or wait before the next loop if the body has failed";
 
@@ -49,7 +52,7 @@ export class AbandonedMessages {
     if (isHandler) return;
     const last = this.#last.get(nameOf(state));
     const count = last?.from === from ? last.count + 1 : 1;
-    const abandoned = { state, from, end, count };
+    const abandoned = { state, from, end, count, isReported: delivery.wantsCommit };
     this.#last.set(nameOf(state), abandoned);
     if (count === 1) {
       this.#spinsCount = 0;
@@ -93,12 +96,26 @@ export class AbandonedMessages {
   }
 
   warnings(): string[] {
+    return this.#waiting()
+      .filter(({ count }) => count > 1)
+      .map(repeatText);
+  }
+
+  /** A program that takes one message in each run repeats it without a second loop in any of them. */
+  reportAtClose(): void {
+    for (const { count, from, isReported, state } of this.#waiting()) {
+      if (count > 1 || isReported) continue;
+      const problem = "a loop ended at this message, so the group gets it again";
+      this.#report(state, from, `${nameOf(state)} at offset ${from}: ${problem}; ${ACKNOWLEDGE}`);
+    }
+  }
+
+  #waiting(): Abandoned[] {
     const { deliveries, driver } = this.#parts;
-    const isWaiting = ({ count, from, state: { partition, topic } }: Abandoned): boolean => {
+    return [...this.#last.values()].filter(({ from, state: { partition, topic } }) => {
       const state = driver.core.state(topic, partition);
-      return count > 1 && state !== undefined && deliveries.processed(state)?.offset === from;
-    };
-    return [...this.#last.values()].filter(isWaiting).map(repeatText);
+      return state !== undefined && deliveries.processed(state)?.offset === from;
+    });
   }
 
   #report({ partition, topic }: PartitionState, offset: Offset, message: string): void {

@@ -84,6 +84,7 @@ export class Iterators<Key, Value> {
   close(): void {
     const { abandoned, deliveries } = this.#parts;
     for (const delivery of deliveries.inProgress()) abandoned.reportUncommitted(delivery);
+    if (this.#parts.group?.isSubscribed) abandoned.reportAtClose();
     this.#closed = true;
     this.#parts.cluster.pace.close();
   }

@@ -20,7 +20,7 @@ export async function deleteQueue(admin: Admin, groupId: string): Promise<string
     namedCount === 0
       ? []
       : [
-          `The queue's dead-letter topic keeps ${count(namedCount, "letter")} until its retention ends.`,
+          `The queue's dead-letter topic keeps ${count(namedCount, "letter")}, until you delete them or set its retention.`,
         ];
   const missing = await admin
     .deleteGroups([groupId], { deleteConfigs: true })

@@ -1,6 +1,6 @@
 /** What retention does to jobs and dead letters while nobody works on them, on virtual time. */
 import { expect, test } from "vitest";
-import { Admin, Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
+import { Admin, Consumer, Producer, QueueAdmin, QueueConsumer } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
 
 const DAY_MS = 86_400_000;
@@ -151,5 +151,57 @@ test("a scheduled record outlasts the default retention", async () => {
     await work(sim, 1);
     for (const days of [20, 21, 30]) await pass(sim, days);
     expect(await work(sim, 1)).toEqual(["later"]);
+  });
+});
+
+test.each([
+  ["another topic", "dead2"],
+  ["none", null],
+])("letters stay in a topic after their queue has named %s", async (_, value) => {
+  await withTopic({}, async (sim) => {
+    await add(sim, "bad");
+    await work(sim, 1, { deadLetterTopic: "dead" });
+    const admin = new Admin(sim.clientOptions);
+    await admin.alterGroupConfigs("mail", { "errors.deadletterqueue.topic.name": value });
+    await pass(sim, 400);
+    expect(await stored(sim, "dead")).toEqual(["bad"]);
+    const [{ entries }] = await admin.describeConfigs([{ type: "topic", name: "dead" }]);
+    expect(entries.filter(({ source }) => source === "DYNAMIC_TOPIC_CONFIG")).toEqual([]);
+  });
+});
+
+test("the dead letters of a consumer group stay too", async () => {
+  await withTopic({}, async (sim) => {
+    await add(sim, "bad");
+    await new Admin(sim.clientOptions).createTopics([{ name: "dead" }]);
+    const consumer = new Consumer({ ...sim.clientOptions, groupId: "billing" });
+    await consumer.subscribe({ topics: ["jobs"] });
+    const eachMessage = () => Promise.reject(new Error("invalid"));
+    void consumer.run({ eachMessage, deadLetter: { topic: "dead" } });
+    await sim.runFor(10_000);
+    await consumer.close();
+    await pass(sim, 400);
+    expect(await stored(sim, "dead")).toEqual(["bad"]);
+  });
+});
+
+test("a stopped queue holds a topic that is created again, until its offsets are deleted", async () => {
+  await withTopic({}, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    await add(sim, "done");
+    await work(sim, 1);
+    await admin.deleteTopics(["jobs"]);
+    await admin.createTopics([{ name: "jobs", partitions: 1 }]);
+    await add(sim, "waits");
+    for (const id of sim.brokerIds) {
+      await sim.stopBroker(id);
+      await sim.startBroker(id);
+    }
+    await sim.runFor(20_000);
+    await pass(sim, 60);
+    expect(await stored(sim)).toEqual(["waits"]);
+    await admin.deleteShareGroupOffsets("mail", ["jobs"]);
+    await sim.runFor(20_000);
+    expect(await stored(sim)).toEqual([]);
   });
 });

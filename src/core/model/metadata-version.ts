@@ -91,6 +91,9 @@ export const BEGINNINGS_METADATA_VERSION = 14;
 /** The sources of a queue's default dead-letter topic, which decide who may read it. */
 export const DEAD_LETTERS_METADATA_VERSION = 14;
 
+/** The names of a queue's topics. Every broker then starts a queue at its earliest job by default. */
+export const QUEUE_STARTS_METADATA_VERSION = 14;
+
 /** A broker that supports this level tells others which records its queues and groups need. Nothing new is stored. */
 export const QUEUE_LISTS_METADATA_VERSION = 14;
 

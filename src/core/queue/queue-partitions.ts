@@ -97,6 +97,8 @@ export function describedOffsets(
 }
 
 function topicsOf(group: ShareGroup, { topicIds, topics }: MetadataImage): TopicImage[] {
-  const wanted = [...subscriptionOf(group)].map((name) => topicIds.get(name) ?? "");
+  const wanted = [...group.topics, ...subscriptionOf(group)].map(
+    (name) => topicIds.get(name) ?? "",
+  );
   return [...new Set([...group.states.keys(), ...wanted])].flatMap((id) => topics.get(id) ?? []);
 }

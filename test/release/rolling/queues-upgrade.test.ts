@@ -1,6 +1,7 @@
 /** The queues of the last release keep their start, and their failed jobs are kept below the new level too. */
 import { expect, test } from "vitest";
 import { buildRelease, LAST_RELEASE, loadBuild, REPOSITORY } from "../builds.ts";
+import { storedGroupSettings } from "../data/groups.ts";
 import { MixedCluster } from "../mixed-cluster.ts";
 import { runCommand } from "./clients.ts";
 
@@ -56,6 +57,8 @@ test.each([
     .poll(() => seen.toSorted((a, b) => a.localeCompare(b)))
     .toEqual(["new runs new", "new runs old", "old runs new"]);
   expect([await startOf("old"), await startOf("new")]).toEqual(["latest", "earliest"]);
+  // A leader of the last release would apply its own default, so the new queue stores this one.
+  expect(await storedGroupSettings(admin, "new")).toEqual({ [RESET]: "earliest" });
 
   if (security === ACLS) {
     await expect

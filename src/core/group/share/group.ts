@@ -12,6 +12,9 @@ import {
   stateRecord,
 } from "./records.ts";
 
+/** Each change of the members writes the names again. */
+const REMEMBERED_TOPICS_COUNT = 200;
+
 /** Its deadline is the end of its session. */
 export class ShareMember implements Timed {
   readonly group: ShareGroup;
@@ -51,6 +54,11 @@ export class ShareGroup implements Timed {
    * that value as its own setting yet. Until then it begins no partition.
    */
   hasOldStart = false;
+  /**
+   * The topics that members have subscribed to, until their offsets are deleted. The queue holds their
+   * jobs even if such a topic is created, or created again, while no worker runs.
+   */
+  topics: readonly string[] = [];
   /** The members' targets must be computed again. */
   isStale = true;
   /** The last proposal about the members. Heartbeats do not wait for writes of share state. */
@@ -87,7 +95,16 @@ export class ShareGroup implements Timed {
   raiseEpoch(): ProposedRecord {
     this.epoch++;
     this.isRecorded = true;
-    return groupRecord(this.id, this.epoch, this.hasOldStart);
+    return this.record();
+  }
+
+  record(): ProposedRecord {
+    return groupRecord(this.id, this.epoch, this);
+  }
+
+  /** The next record stores them. */
+  remember(topics: readonly string[]): void {
+    this.topics = [...new Set([...this.topics, ...topics])].slice(-REMEMBERED_TOPICS_COUNT);
   }
 
   stateOf({ topicId, partition }: TopicPartition): ShareStateValue | undefined {

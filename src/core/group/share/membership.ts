@@ -22,6 +22,7 @@ export interface ShareMembershipOptions {
   readonly topics: TopicCatalog;
   readonly settingsOf: (groupId: string) => ShareGroupSettings;
   readonly setDeadline: (member: ShareMember, deadlineMs: number) => void;
+  readonly storesTopics?: () => boolean;
   readonly onEmpty: (group: ShareGroup, now: Now) => void;
 }
 
@@ -145,6 +146,7 @@ export class ShareMembership {
     // A target also changes with the topics, and one epoch must never have two assignments.
     const needsEpoch = member.target !== before.assignment && before.epoch >= group.epoch;
     if (isResubscribed || needsEpoch) {
+      if (this.#options.storesTopics?.()) group.remember(wanted.topics);
       records.push(group.raiseEpoch());
       this.#context.notify(group.id);
     }

@@ -57,6 +57,7 @@ export type ShareRecord =
       readonly value: number | null;
       /** See `ShareGroup.hasOldStart`. */
       readonly hasOldStart: boolean;
+      readonly topics: readonly string[];
     }
   | {
       readonly type: "member";
@@ -85,20 +86,31 @@ const STATES: readonly StoredDeliveryState[] = [
 ];
 /** The empty tagged field of a group without `hasOldStart`. Release 0.6.0 skips it. */
 const NEW_START_TAG = 0;
+const TOPICS_TAG = 1;
 /** Stored instead of the index of `available`. The range then ends with its delay. */
 const DELAYED = 4;
 
 const scratch = new WireWriter();
 
+interface GroupTags {
+  hasOldStart: boolean;
+  topics: readonly string[];
+}
+
 export function groupRecord(
   groupId: string,
   epoch: number | null,
-  hasOldStart = false,
+  { hasOldStart, topics }: GroupTags = { hasOldStart: false, topics: [] },
 ): ProposedRecord {
   const key = beginKey(GROUP_KEY, groupId).toBytes();
   const writeTags = (writer: WireWriter): void => {
-    writer.uvarint(hasOldStart ? 0 : 1);
+    writer.uvarint(Number(!hasOldStart) + Number(topics.length > 0));
     if (!hasOldStart) writer.endTag(writer.beginTag(NEW_START_TAG));
+    if (topics.length === 0) return;
+    const from = writer.beginTag(TOPICS_TAG);
+    writer.compactCount(topics.length);
+    for (const topic of topics) writer.compactString(topic);
+    writer.endTag(from);
   };
   const write = (writer: WireWriter, value: number): void => writer.int32(value);
   return { key, value: encodeValue(epoch, write, VALUE_VERSION, writeTags) };
@@ -146,9 +158,13 @@ export function decodeShareRecord(
     }
     const groupId = reader.string();
     if (version === GROUP_KEY) {
-      const read = (from: WireReader) => ({ value: from.int32(), hasOldStart: true });
+      const read = (from: WireReader) => ({ value: from.int32(), hasOldStart: true, topics: [] });
       const group = decodeValue(value, read, VALUE_VERSION, readGroupTags);
-      return { type: "group", groupId, ...(group ?? { value: null, hasOldStart: false }) };
+      return {
+        type: "group",
+        groupId,
+        ...(group ?? { value: null, hasOldStart: false, topics: [] }),
+      };
     }
     if (version === MEMBER_KEY) {
       const memberId = reader.string();
@@ -227,13 +243,13 @@ function decodeValue<Value>(
   return value;
 }
 
-function readGroupTags<Group extends { hasOldStart: boolean }>(
-  reader: WireReader,
-  group: Group,
-): Group {
+function readGroupTags<Group extends GroupTags>(reader: WireReader, group: Group): Group {
   for (let left = reader.uvarint(); left > 0; left--) {
-    if (reader.uvarint() === NEW_START_TAG) group.hasOldStart = false;
-    reader.skipTo(reader.tagEnd());
+    const tag = reader.uvarint();
+    const end = reader.tagEnd();
+    if (tag === NEW_START_TAG) group.hasOldStart = false;
+    if (tag === TOPICS_TAG) group.topics = readList(reader, () => reader.compactString());
+    reader.skipTo(end);
   }
   return group;
 }

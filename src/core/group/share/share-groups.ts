@@ -23,7 +23,7 @@ import {
 } from "./calls.ts";
 import { ShareGroup, ShareMember } from "./group.ts";
 import { ShareMembership } from "./membership.ts";
-import { decodeShareRecord, encodeRanges, groupRecord, type ShareRecord } from "./records.ts";
+import { decodeShareRecord, encodeRanges, type ShareRecord } from "./records.ts";
 import type { ShareGroupSettings } from "./settings.ts";
 import { refusedState, ShareStates, type StoredShareOffset } from "./states.ts";
 
@@ -32,6 +32,10 @@ export interface ShareGroupsOptions {
   readonly settingsOf: (groupId: string) => ShareGroupSettings;
   /** How long a group without members and without state is kept. */
   readonly retentionMs: number;
+  /** Whether a leader may have another default start than this broker, and the group has no setting. */
+  readonly lacksStart?: (groupId: string) => boolean;
+  /** Whether the cluster's level lets a group store the names of its topics. */
+  readonly storesTopics?: () => boolean;
 }
 
 export interface StoredShareOffsets {
@@ -48,7 +52,6 @@ export class ShareGroups implements GroupKind {
   readonly #groups = new Map<string, ShareGroup>();
   /** The groups that the replay has found so far. */
   readonly #replayed = new Map<string, ShareGroup>();
-  readonly #oldStartIds = new Set<string>();
   readonly #deadlines = new DeadlineQueue<ShareMember | ShareGroup>();
 
   constructor(context: KindContext, options: ShareGroupsOptions) {
@@ -79,17 +82,20 @@ export class ShareGroups implements GroupKind {
     return this.#groups.keys();
   }
 
-  /** See `ShareGroup.hasOldStart`. */
-  get oldStartIds(): ReadonlySet<string> {
-    return this.#oldStartIds;
+  /** The groups that begin no partition until they have their start as a setting, with its value. */
+  *wantedStarts(): Iterable<readonly [groupId: string, start: "latest" | "earliest"]> {
+    for (const { hasOldStart, id } of this.#groups.values()) {
+      if (hasOldStart) yield [id, "latest"];
+      else if (this.#options.lacksStart?.(id)) yield [id, "earliest"];
+    }
   }
 
   /** Called once the group has a start setting of its own. */
   markStartKept(token: Token, groupId: string, now: Now): void {
     const group = this.#groups.get(groupId);
-    if (group !== undefined && this.#oldStartIds.delete(groupId)) {
+    if (group?.hasOldStart) {
       group.hasOldStart = false;
-      this.#propose([groupRecord(groupId, group.epoch)], now);
+      this.#propose([group.record()], now);
     }
     this.#answer<unknown>(token, null, (error) => error);
   }
@@ -149,7 +155,8 @@ export class ShareGroups implements GroupKind {
     const results = requests.map((request) => {
       const group = this.#find(request.groupId);
       if ("code" in group) return refusedState(group);
-      return this.#states.access(group, request, now, records);
+      const awaitsStart = group.hasOldStart || this.#options.lacksStart?.(group.id) === true;
+      return this.#states.access(group, request, now, records, awaitsStart);
     });
     this.#propose(records, now);
     this.#answer(token, results, (error) => requests.map(() => refusedState(error)));
@@ -232,9 +239,15 @@ export class ShareGroups implements GroupKind {
       const due = this.#deadlines.pop(now.monotonicMs);
       if (due === undefined) return;
       if (due instanceof ShareMember) this.#membership.remove(due, now);
-      else if (due.members.size > 0 || due.states.size > 0) this.#retain(due, now);
+      else if (this.#isInUse(due)) this.#retain(due, now);
       else this.#propose(this.#forget(due), now);
     }
+  }
+
+  /** A remembered topic may have jobs although the group has no state in it. */
+  #isInUse({ members, states, topics }: ShareGroup): boolean {
+    const exists = (topic: string): boolean => this.#options.topics.byName(topic) !== undefined;
+    return members.size > 0 || states.size > 0 || topics.some(exists);
   }
 
   onTopicsChanged(now: Now): void {
@@ -276,7 +289,6 @@ export class ShareGroups implements GroupKind {
         if (isTaken) continue;
       }
       this.#groups.set(group.id, group);
-      if (group.hasOldStart) this.#oldStartIds.add(group.id);
       for (const member of group.members.values()) this.#membership.renew(member, now);
       this.#retain(group, now);
     }
@@ -289,6 +301,7 @@ export class ShareGroups implements GroupKind {
       group.epoch = record.value ?? 0;
       group.isRecorded = true;
       group.hasOldStart = record.hasOldStart;
+      group.topics = record.topics;
     } else if (record.type === "state") {
       group.setState(record, record.value);
       this.#sawStateEpoch(record.value?.stateEpoch ?? 0);
@@ -331,7 +344,6 @@ export class ShareGroups implements GroupKind {
   #forget(group: ShareGroup): readonly ProposedRecord[] {
     this.#deadlines.set(group, Number.POSITIVE_INFINITY);
     this.#groups.delete(group.id);
-    this.#oldStartIds.delete(group.id);
     return group.dropAll();
   }
 

@@ -52,6 +52,7 @@ export class ShareStates {
     request: ShareStateRequest | ShareStateWrite,
     now: Now,
     records: ProposedRecord[],
+    awaitsStart: boolean,
   ): ShareStateReadResult {
     const { leaderEpoch, partition, sequence, topicId } = request;
     if (partition >= (this.#topics.byId(topicId)?.partitionsCount ?? 0)) {
@@ -71,7 +72,7 @@ export class ShareStates {
       const state = { lockingBrokerEpoch: stored.state.lockingBrokerEpoch, ...NO_SHARE_STATE };
       return { error: undefined, stateEpoch: NONE, state };
     }
-    if (group.hasOldStart && isUnstarted && !isWrite) {
+    if (awaitsStart && isUnstarted && !isWrite) {
       const message = `share group ${group.id} is waiting for the controller to store its share.auto.offset.reset`;
       return refusedState({ code: "COORDINATOR_LOAD_IN_PROGRESS", message });
     }
@@ -146,7 +147,12 @@ export class ShareStates {
 
   delete(group: ShareGroup, topic: string, records: ProposedRecord[]): ShareTopicResult {
     const topicId = this.#topics.byName(topic)?.id;
-    if (topicId === undefined || !group.states.has(topicId)) {
+    const wasRemembered = group.topics.includes(topic);
+    if (wasRemembered) {
+      group.topics = group.topics.filter((name) => name !== topic);
+      records.push(group.record());
+    }
+    if (topicId === undefined || !(wasRemembered || group.states.has(topicId))) {
       const message = `share group ${group.id} has no offsets for topic ${topic}`;
       const error: GroupError = { code: "UNKNOWN_TOPIC_OR_PARTITION", message, field: "topic" };
       return { topic, topicId: undefined, error };

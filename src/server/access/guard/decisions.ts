@@ -150,7 +150,7 @@ export function ruleOf({ acl, allowed, reason }: Decision): string {
   if (reason === "no-authorizer") return "the broker has no authorizer";
   if (reason === "no-match") return "no ACL of the resource allows it";
   if (reason === "dead-letters") {
-    return "dead letters need Read on their queue's group and on each topic whose jobs they hold";
+    return "dead letters need Read on their queue's group and on each topic in the setting internal.dead.letter.sources, even a deleted one; an ACL on the letters' own topic has no effect";
   }
   if (reason === "protected") {
     return `a change of ${SCHEMAS_TOPIC} needs an ACL that names the topic, or alter on the cluster`;

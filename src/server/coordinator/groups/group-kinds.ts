@@ -1,5 +1,6 @@
 /** Builds the state machine of one partition of `__consumer_offsets`, with every kind of group. */
 
+import { AUTO_OFFSET_RESET } from "../../../core/config/group-config.ts";
 import type { GroupsConfig } from "../../../core/config/groups-config.ts";
 import { serverAssignors } from "../../../core/group/consumer/assignors/all.ts";
 import type { ConsumerEnvironment } from "../../../core/group/consumer/environment.ts";
@@ -10,9 +11,11 @@ import { ShareGroups, type ShareGroupsOptions } from "../../../core/group/share/
 import { lastCreationMs } from "../../../core/metadata/creation-times.ts";
 import { GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../../../core/metadata/image.ts";
+import { configResource } from "../../../core/metadata/image-configs.ts";
 import { isMirror, isReadOnly, mirrorOf } from "../../../core/metadata/mirrors.ts";
 import { hasCopiedRecords } from "../../../core/metadata/origins.ts";
 import type { BrokerId } from "../../../core/model/ids.ts";
+import { QUEUE_STARTS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { Ports } from "../../../ports/ports.ts";
 
 export interface GroupKindsOptions {
@@ -47,6 +50,10 @@ export function createGroups(ports: Ports, options: GroupKindsOptions): GroupSha
   const shares: ShareGroupsOptions = {
     topics: topicCatalog(image),
     settingsOf: (groupId) => configs.of(image(), groupId).share,
+    lacksStart: (groupId) =>
+      image().metadataVersion < QUEUE_STARTS_METADATA_VERSION &&
+      !image().configs.get(configResource("group", groupId))?.has(AUTO_OFFSET_RESET),
+    storesTopics: () => image().metadataVersion >= QUEUE_STARTS_METADATA_VERSION,
     // Such a group has no position to lose.
     retentionMs: config.offsetsRetentionIsSet ? config.offsetsRetentionMs : DORMANT_AFTER_MS,
   };

@@ -19,6 +19,9 @@ import type { QueueLinks } from "./queue-links.ts";
 const LOW_INODES_FACTOR = 2;
 const NEARLY_FULL_INODES_FACTOR = 1.5;
 
+/** A hold that keeps less, such as one old dead letter, is not what fills the disk. */
+const REFUSED_BYTES = 1024 * 1024;
+
 interface HeldPartition {
   readonly name: ReplicaName;
   /** By queue, the size of the expired segments that it needs. "" stands for unknown queues. */
@@ -75,7 +78,8 @@ export class HeldTopics {
     this.#held = leaders
       .map((leader) => ({ name: leader.name, bytes: this.#heldBytes(leader) }))
       .filter(({ bytes }) => bytes.size > 0);
-    const asked = this.#held.flatMap((held) => {
+    const large = this.#held.filter(({ bytes }) => Math.max(...bytes.values()) >= REFUSED_BYTES);
+    const asked = large.flatMap((held) => {
       const { partition, topicId } = held.name;
       const brokerIds = loader.image.topics.get(topicId)?.partitions[partition]?.replicas ?? [];
       return brokerIds.map((brokerId) => ({ held, item: { brokerId, topicId, partition } }));
@@ -115,6 +119,10 @@ export class HeldTopics {
     for (const space of await this.#lifecycle.logs.spaces().catch(() => [])) {
       const { directory, freeBytes, inodes } = space;
       if (!hasSpare(space)) lacksSpare.add(directory);
+      if (lacksSpare.has(directory) && !this.#lacksSpare.has(directory)) {
+        const message = "disk space is short, so the default retention no longer waits for groups";
+        this.#ports.logger.info(message, { directory, freeBytes });
+      }
       if (isNearlyFull(space) || lacksInodes(inodes, NEARLY_FULL_INODES_FACTOR))
         nearlyFull.add(directory);
       if (!isLow(space) && !lacksInodes(inodes, LOW_INODES_FACTOR)) continue;
@@ -147,5 +155,5 @@ function refusalOf({ bytes, name: { topic } }: HeldPartition, brokerId: number):
   if (queues.length === 0) {
     return `${start} its expired records are kept for queues that are deleted or whose coordinator does not answer; free space, or set the topic's retention.ms`;
   }
-  return `${start} its expired records are kept for queue ${queues.join(" and queue ")}; let the queue finish them, free space, or give them up with: ottla topic end-hold ${topic} ${queues[0]}`;
+  return `${start} its expired records are kept for queue ${queues.join(" and queue ")}; let it finish its jobs, redrive or discard its dead letters, or free space. To let retention remove them, now and later, run: ottla topic end-hold ${topic} ${queues[0]}`;
 }

@@ -1,6 +1,7 @@
 /**
  * Migrates the queues of releases up to 0.6.0, whose default start was `latest`. Such a queue gets that
  * value as a setting of its own, unless it has one. Its coordinator then marks it, so this happens once.
+ * While such a release may still lead a partition, a new queue gets `earliest` as its setting too.
  */
 import { AUTO_OFFSET_RESET } from "../../../core/config/group-config.ts";
 import { ShareGroups } from "../../../core/group/share/share-groups.ts";
@@ -16,7 +17,6 @@ import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 const STEP_MS = 500;
 const CONTROLLER_TIMEOUT_MS = 10_000;
 const QUEUES_PER_STEP = Math.min(100, LIMITS.topicsPerRequestCount);
-const KEEP_LATEST = [{ key: AUTO_OFFSET_RESET, operation: "set", value: "latest" }] as const;
 
 export class OldStarts {
   readonly #ports: Ports;
@@ -42,7 +42,7 @@ export class OldStarts {
       this.#step().then(
         () => {
           this.#timer = undefined;
-          if (this.#oldIds().length > 0) this.wake();
+          if (this.#wanted().length > 0) this.wake();
         },
         (error: unknown) => this.#ports.fatal("the migration of queues failed", error),
       );
@@ -54,29 +54,33 @@ export class OldStarts {
     this.#timer?.cancel();
   }
 
-  #oldIds(): string[] {
-    return [...this.#groups.shards()].flatMap((shard) => [...shard.kind(ShareGroups).oldStartIds]);
+  #wanted(): (readonly [groupId: string, start: string])[] {
+    return [...this.#groups.shards()].flatMap((shard) => [
+      ...shard.kind(ShareGroups).wantedStarts(),
+    ]);
   }
 
   /** Whatever fails is tried again in the next step. */
   async #step(): Promise<void> {
     const { loader, session } = this.#lifecycle;
-    const unset: string[] = [];
-    for (const groupId of this.#oldIds()) {
+    const unset = new Map<string, string>();
+    for (const [groupId, start] of this.#wanted()) {
       if (loader.image.configs.get(configResource("group", groupId))?.has(AUTO_OFFSET_RESET)) {
         this.#mark(groupId);
-      } else unset.push(groupId);
+      } else unset.set(groupId, start);
     }
-    if (unset.length === 0) return;
-    const resources = unset
-      .slice(0, QUEUES_PER_STEP)
-      .map((name) => ({ resource: "group" as const, name, operations: KEEP_LATEST }));
+    if (unset.size === 0) return;
+    const resources = [...unset].slice(0, QUEUES_PER_STEP).map(([name, value]) => {
+      const operations = [{ key: AUTO_OFFSET_RESET, operation: "set" as const, value }];
+      return { resource: "group" as const, name, operations };
+    });
     try {
       const request = { resources, validateOnly: false };
       const reply = await session.request("alter-configs", request, CONTROLLER_TIMEOUT_MS);
       for (const { error, name: groupId } of reply.resources) {
         if (error !== null) continue;
-        this.#ports.logger.info(`an existing queue keeps ${AUTO_OFFSET_RESET}=latest`, { groupId });
+        const fields = { groupId, value: unset.get(groupId) };
+        this.#ports.logger.info(`a queue has stored its ${AUTO_OFFSET_RESET}`, fields);
       }
     } catch (thrown) {
       if (!(thrown instanceof OttlaError)) throw thrown;

@@ -295,16 +295,16 @@ test("a group of release 0.6.0 begins no partition until it has its own start se
   const own = new ShareGroupWorld({ jobs: 1 });
   own.heartbeat("a", 0, ["jobs"]);
   own.failOver();
-  expect([...own.groups.oldStartIds]).toEqual([]);
+  expect([...own.groups.wantedStarts()]).toEqual([]);
   own.log.push({ key: groupRecord("g", 2).key, value: Uint8Array.of(0, 0, 0, 0, 0, 2, 0) });
   own.failOver();
   own.heartbeat("b", 0, ["jobs"]);
   own.failOver();
-  expect([...own.groups.oldStartIds]).toEqual(["g"]);
+  expect([...own.groups.wantedStarts()]).toEqual([["g", "latest"]]);
   expect(own.access(own.request("jobs", 0, 1)).error?.code).toBe("COORDINATOR_LOAD_IN_PROGRESS");
   own.call((token) => own.groups.markStartKept(token, "g", own.now));
   own.failOver();
-  expect([...own.groups.oldStartIds]).toEqual([]);
+  expect([...own.groups.wantedStarts()]).toEqual([]);
   expect(own.access(own.request("jobs", 0, 2)).error).toBeUndefined();
 });
 

@@ -125,18 +125,17 @@ const heldOnFullDisk = scenario(
   async (script) => {
     const queue = await ScriptedQueue.start(script);
     await queue.member().expectFetch("the queue is empty", []);
-    await addJobs(queue, "ab");
+    await addJobs(queue, "a");
     const write = async (): Promise<string> => {
       await script.wait(1_000);
       return await script.answer(script.send("c"));
     };
     const free = script.broker(B).node.disk.fill(400 * 1024 ** 2);
-    script.expectEqual(
-      "a hold that keeps nothing expired refuses nothing",
-      await write(),
-      "acknowledged",
-    );
     script.setClocks(30 * 86_400_000);
+    await script.wait(1_000);
+    for (const key of "bc") await queue.produce(`${key}=`.padEnd(600_000, "x"));
+    script.expectEqual("one small expired job stops nothing", await write(), "acknowledged");
+    script.setClocks(60 * 86_400_000);
     await script.until("writes stop", () => script.said(/takes no writes/).length > 0);
     script.expectEqual("the leader refuses the batch", await write(), "DISK_FULL");
     await untilReasons(script, "no-workers topic-growing");
@@ -146,8 +145,10 @@ const heldOnFullDisk = scenario(
     freeRest();
     await script.untilIsr(A, B, C);
     const member = queue.member();
-    await member.expectFetch("the jobs are delivered", [0, 1, 2]);
-    await member.acknowledge("accept", 0, 1, 2);
+    for (const offset of [0, 1, 2, 3]) {
+      await member.expectFetch("the jobs are delivered", [offset], 1);
+      await member.acknowledge("accept", offset);
+    }
     script.expectEqual("writes resume once they are finished", await write(), "acknowledged");
     await script.until("the finished jobs expire", () => script.log(B)?.at(0) === undefined);
     free();

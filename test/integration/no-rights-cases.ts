@@ -140,6 +140,7 @@ export const HTTP_BODIES: Readonly<Record<string, unknown>> = {
   "POST /api/v1/queues/{group}/pause": {},
   "POST /api/v1/queues/{group}/resume": {},
   "POST /api/v1/queues/{group}/redrive": { letters: "all" },
+  "POST /api/v1/queues/{group}/discard": { letters: "all" },
   "POST /api/v1/transactions/{transactionalId}/abort": {},
   "POST /api/v1/users": { name: "new", password: PASSWORD },
   "PATCH /api/v1/users/{user}": { password: PASSWORD },

@@ -79,14 +79,14 @@ test("the owner ends the hold of a queue that has lost its right to read", async
   await admin.deleteAcls([{ principal: "User:billing", operation: "read" }]);
   for (const topic of TOPICS) await producer.send({ topic, value: "second" });
 
-  const hold = { groupId: "invoicing", holdMs: 7 * 86_400_000 };
+  const hold = { groupId: "invoicing", holdMs: 7 * 86_400_000, isUnlimited: true };
   const described = async () =>
     jsonLines((await command("shop", "topic describe orders --output json")).stdout)[0];
   await expect
     .poll(described, PATIENT)
     .toMatchObject({ retentionHolds: [{ ...hold, records: 1 }] });
   const { stdout } = await command("shop", "topic describe orders");
-  expect(stdout).toMatch(/invoicing +7 days +1/);
+  expect(stdout).toMatch(/invoicing +until finished +1/);
   expect(stdout, "the size").toMatch(/^orders .* [1-9]\d*B$/m);
   expect((await command("shop", "topic end-hold orders invoices")).stderr).toContain(
     "the queues with one are: invoicing",

@@ -93,14 +93,10 @@ it("kafkajs, a queue and the command read tiered records", { timeout: 240_000 },
     bootstrapServers: cluster.bootstrapServers,
     groupId: "workers",
     topics: [TOPIC],
-    autoOffsetReset: "earliest",
   });
   const working = queue.run({ eachMessage: async ({ value }) => void jobs.push(String(value)) });
-  await eventually("the queue is drained", async () => jobs.length > 100);
+  await eventually("the queue is drained", async () => jobs.length >= 100);
   await queue.close();
   await working;
-  // A share group reads uncommitted records by default.
-  expect(jobs.toSorted(compareText)).toEqual(
-    [...VALUES.slice(100), "aborted"].toSorted(compareText),
-  );
+  expect(jobs.toSorted(compareText)).toEqual(VALUES.slice(100).toSorted(compareText));
 });

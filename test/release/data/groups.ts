@@ -95,9 +95,14 @@ export async function writeShareGroup(
 }
 
 /** Opens a share session, and returns the ranges that its first fetch acquires. */
-export async function acquireJobs(client: RawKafkaClient, topicId: string, maxRecords: number) {
+export async function acquireJobs(
+  client: RawKafkaClient,
+  topicId: string,
+  maxRecords: number,
+  groupId = SHARE_GROUP,
+) {
   const { responses } = await client.ask("ShareFetch", 2, {
-    groupId: SHARE_GROUP,
+    groupId,
     memberId: "worker",
     shareSessionEpoch: 0,
     maxWaitMs: 10_000,

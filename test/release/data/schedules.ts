@@ -9,7 +9,7 @@ import { readPartition } from "../read-partition.ts";
 export const REMINDERS_TOPIC = "reminders";
 export const YEARLY = { scheduleId: "yearly", cron: "0 9 1 7 *", timeZone: "Asia/Tokyo" };
 /** Names a topic and its share group. */
-const RETRIES = "retries";
+export const RETRIES = "retries";
 /** Longer than the rest of the recording, and over when a test opens the fixture. */
 const SOON_MS = 30_000;
 
@@ -55,7 +55,7 @@ export async function writeDelayedRetry(
   }
 }
 
-export function retryQueue(build: Build, bootstrapServers: readonly string[]) {
+function retryQueue(build: Build, bootstrapServers: readonly string[]) {
   const options = { bootstrapServers, groupId: RETRIES, topics: [RETRIES] };
   return new build.sdk.QueueConsumer({ ...options, autoOffsetReset: "earliest" });
 }

@@ -48,7 +48,7 @@ import {
 } from "./manifest.ts";
 import { JOB } from "./reassignment-job.ts";
 import { fillTieredTopic, TIERED_TOPIC } from "./remote-storage.ts";
-import { remindersOf, retryQueue, YEARLY } from "./schedules.ts";
+import { RETRIES, remindersOf, YEARLY } from "./schedules.ts";
 import { ACL, DENY, LIMIT, QUOTA, USER } from "./security.ts";
 import { newProducer, RECORDS_PER_BATCH, sendSequenced } from "./sequenced-producer.ts";
 import {
@@ -218,10 +218,11 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
       expectSchedules(cluster));
 
     it("delivers the job that waited for its retry", async () => {
-      await using queue = retryQueue(build, cluster.bootstrapServers);
-      const { value: job } = await queue.messages().next();
-      expect(job).toMatchObject({ offset: 0, deliveryCount: 2 });
-      await job?.ack();
+      // The SDK's worker needs level 11, and Kafka's requests work at every level.
+      const acquired = await withKafka(cluster.kafkaBootstrapServers, (client) =>
+        acquireJobs(client, contents.topics[RETRIES]!.id, 100, RETRIES),
+      );
+      expect(acquired).toEqual([{ firstOffset: 0, lastOffset: 0, deliveryCount: 2 }]);
     });
   }
 

@@ -132,9 +132,8 @@ const heldOnFullDisk = scenario(
     };
     const free = script.broker(B).node.disk.fill(400 * 1024 ** 2);
     script.setClocks(30 * 86_400_000);
-    await script.wait(1_000);
-    for (const key of "bc") await queue.produce(`${key}=`.padEnd(600_000, "x"));
     script.expectEqual("one small expired job stops nothing", await write(), "acknowledged");
+    for (const key of "de") await queue.produce(`${key}=`.padEnd(600_000, "x"));
     script.setClocks(60 * 86_400_000);
     await script.until("writes stop", () => script.said(/takes no writes/).length > 0);
     script.expectEqual("the leader refuses the batch", await write(), "DISK_FULL");

@@ -6,6 +6,7 @@ export const TOPICS = ["orders", "states"] as const;
 const PASSING = "passing";
 const GROUP = "billing";
 const QUEUE = "shipping";
+const DAY_MS = 86_400_000;
 const PAUSE_MS = 50;
 /** Each so many turns the administrator asks for something, and for something that is refused. */
 const ADMIN_TURNS = 20;
@@ -48,7 +49,7 @@ export class LightLoad {
   static async start(bootstrapServers: readonly string[]): Promise<LightLoad> {
     const load = new LightLoad(bootstrapServers);
     await load.#admin.createTopics([
-      { name: TOPICS[0], partitions: 6, replicationFactor: 3 },
+      { name: TOPICS[0], partitions: 6, replicationFactor: 3, configs: { "retention.ms": DAY_MS } },
       {
         name: TOPICS[1],
         partitions: 1,
@@ -56,6 +57,7 @@ export class LightLoad {
         configs: { "cleanup.policy": "compact" },
       },
     ]);
+    await load.#leaveOldJob();
     await load.#consumer.subscribe({ topics: [TOPICS[0]] });
     const work = load.#queue.run({ concurrency: 100, eachMessage: () => undefined });
     load.#running = Promise.all([load.#produce(), load.#transact(), load.#consume(), work]);
@@ -88,6 +90,20 @@ export class LightLoad {
       await this.#transactional.close();
       await this.#admin.close();
     }
+  }
+
+  /** A queue with a dead-letter topic, and a job that is older than the default retention. */
+  async #leaveOldJob(): Promise<void> {
+    const name = "backlog";
+    await this.#admin.createTopics(
+      [name, `${name}.dead`].map((one) => ({ name: one, partitions: 1 })),
+    );
+    await this.#admin.alterGroupConfigs(name, {
+      "errors.deadletterqueue.topic.name": `${name}.dead`,
+    });
+    await this.#admin.alterShareGroupOffsets(name, [{ topic: name, partition: 0, startOffset: 0 }]);
+    await this.#admin.alterGroupConfigs(name, { "share.paused": true });
+    await this.#producer.send({ topic: name, value: "job", timestamp: Date.now() - 30 * DAY_MS });
   }
 
   async #produce(): Promise<void> {

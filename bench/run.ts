@@ -23,6 +23,7 @@ import { groups } from "./workloads/groups.ts";
 import { http } from "./workloads/http.ts";
 import { jobs, orderPerKey } from "./workloads/jobs/jobs.ts";
 import { bytesPerJob, mixedLengths, rollingRestarts } from "./workloads/jobs/real-jobs.ts";
+import { jsonService } from "./workloads/json-service.ts";
 import { large } from "./workloads/large.ts";
 import { latency } from "./workloads/latency.ts";
 import { levelDbFloor } from "./workloads/leveldb-floor.ts";
@@ -66,7 +67,7 @@ const program = new Command("bench")
   .option("--runs <n>", "runs per measurement", "3")
   .option(
     "--only <names...>",
-    `run only these: floor throughput batch-size clients sdk-builds http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
+    `run only these: floor throughput batch-size clients sdk-builds json-service http registry apply validation latency startup memory cores cores-unreplicated idle-cpu failover replace-voter slow-broker overload overload-mixed overload-grpc logins logins-node token-groups reassignment remote mirror standby small-backups groups bullmq mixed-jobs job-bytes job-restarts keys commits coordinator slope large aged cleaner cleaner-keys aborts simulation lateness pending streams-rate streams-keyby streams-backlog streams-loop streams-restart streams-keys streams-deploy consumer-crash urgent-job ${NETWORK_WORKLOADS.join(" ")}; or these rows, alone or with --baseline or --peers: ${PAIRED_ROWS.join(" ")}; with --peers also: everyday thousands start kill-coordinator kill, or growth, which is Ottla alone`,
   )
   .option("--kills <n>", "number of leader kills; every third leader is also the controller", "30")
   .option("--gigabytes <n>", "data written for the memory slope", "20")
@@ -78,7 +79,7 @@ const program = new Command("bench")
   )
   .option(
     "--baseline <directory>",
-    "with rows, clients, sdk-builds, bullmq, idle-cpu, overload-mixed, overload-grpc or streams-rate: compare with this built copy of Ottla",
+    "with rows, clients, sdk-builds, json-service, bullmq, idle-cpu, overload-mixed, overload-grpc or streams-rate: compare with this built copy of Ottla",
   )
   .option("--json <file>", "also write the results to this file")
   .option("--peers", "compare with Kafka and NATS; needs Java, Maven, Go, cc and librdkafka")
@@ -125,6 +126,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
   "batch-size": () => batchSizes(runs),
   clients: () => clients(runs, options.baseline),
   "sdk-builds": () => sdkBuilds(runs, options.baseline),
+  "json-service": () => jsonService(runs, options.baseline),
   http: () => http(runs),
   registry: () => registry(runs),
   apply: () => applyCheck(runs, Number(options.scale)),
@@ -182,7 +184,7 @@ const workloads: Readonly<Record<string, () => Promise<Figure[]>>> = {
 };
 
 // These run only when they are named, because they need 50 GB of disk, a baseline, or namespaces.
-const onRequest: readonly string[] = ["large", "sdk-builds", ...NETWORK_WORKLOADS];
+const onRequest: readonly string[] = ["large", "sdk-builds", "json-service", ...NETWORK_WORKLOADS];
 const chosen = options.only ?? Object.keys(workloads).filter((name) => !onRequest.includes(name));
 const figures: Figure[] = [];
 for (const name of chosen) {

@@ -1,10 +1,15 @@
 import $protobuf from "protobufjs/minimal.js";
 
+/** protobufjs sets up `BufferWriter` only where it finds Node's `Buffer`, so not in a browser. */
+const PlatformWriter: typeof $protobuf.Writer = $protobuf.util.Buffer
+  ? $protobuf.BufferWriter
+  : $protobuf.Writer;
+
 /**
  * protobufjs writes half a surrogate pair in a short string as invalid UTF-8, which a broker must
  * refuse. This writer replaces it with U+FFFD, as Node does in a longer string.
  */
-export class RequestWriter extends $protobuf.BufferWriter {
+export class RequestWriter extends PlatformWriter {
   override string(value: string): $protobuf.Writer {
     return super.string((value as string & { toWellFormed(): string }).toWellFormed());
   }

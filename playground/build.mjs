@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { licenses } from "../deploy/bundle.mjs";
+import { usedCalls } from "./used-calls.mjs";
 
 const OUT = process.argv[2] ?? "dist-playground";
 const DOWNLOADS = ["index.html", "logo.svg", "main.js", "styles.css"];
@@ -25,18 +26,6 @@ const DESCRIPTIONS = [
   [/core.config.keys.[\w-]+\.ts$/, /(?<= \| (?:yes|no) \| ).+$/gm],
   [/core.model.metrics\.ts$/, /(?<=help: ")[^"\\]+(?=")/g],
   [/core.model.errors\.ts$/, /(?<=(?:true|false),\s+"[A-Z_]+",\s+")[^"\\]+(?=")/g],
-];
-
-/**
- * Generated codecs that the page never calls. The SDK's decoders read no requests, the broker's read no
- * responses, and nothing sends the messages of mirrors, backups or security.
- */
-const UNUSED_CODECS = [
-  [
-    /gen.ottla\.js$/,
-    /^( +)(?:\w+Request\.decode|\w*(?:Mirror|Backup|Restore|Acl|Scram|Quota)\w*\.(?:en|de)code) = function[\s\S]*?^\1\};$/gm,
-  ],
-  [/gen.ottla\.codecs\.js$/, /(?<!(?:Request|Calls)\.encode), decode: .+(?= \},$)/gm],
 ];
 
 /** The page has no second cluster, object store or repair. The functions that these files export throw. */
@@ -72,16 +61,7 @@ const worker = await build({
           contents: refusals(readFileSync(path, "utf8")),
         })),
     },
-    {
-      name: "without-unused-codecs",
-      setup({ onLoad }) {
-        for (const [filter, codec] of UNUSED_CODECS) {
-          onLoad({ filter }, ({ path }) => ({
-            contents: readFileSync(path, "utf8").replace(codec, ""),
-          }));
-        }
-      },
-    },
+    usedCalls(),
     {
       name: "without-descriptions",
       setup({ onLoad }) {

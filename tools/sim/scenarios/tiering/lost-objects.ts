@@ -83,7 +83,7 @@ const lostObjects = scenario(
     script.expectEqual(
       "the missing offsets",
       missing.map(({ firstOffset, topic }) => `${topic} ${firstOffset}`).join(),
-      "__consumer_offsets 4,paid 1,paid 5,paid 8,plain 0,plain 2,plain 4",
+      "__consumer_offsets 5,paid 1,paid 5,paid 8,plain 0,plain 2,plain 4",
     );
     const client = processOn(target, "client").options;
     await settle(

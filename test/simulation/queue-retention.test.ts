@@ -113,6 +113,17 @@ test.each([
   );
 });
 
+test("a hold of 0 does not let the default retention remove a job", async () => {
+  await withTopic({}, async (sim) => {
+    await new Admin(sim.clientOptions).alterGroupConfigs("mail", { "share.retention.hold.ms": 0 });
+    await add(sim, "done");
+    await work(sim, 1);
+    await add(sim, "waits");
+    await pass(sim, 30);
+    expect(await work(sim, 1)).toEqual(["waits"]);
+  });
+});
+
 test("the topic's owner ends an unlimited hold", async () => {
   await withTopic({}, async (sim) => {
     await add(sim, "done");
@@ -165,23 +176,25 @@ test.each([
     await admin.alterGroupConfigs("mail", { "errors.deadletterqueue.topic.name": value });
     await pass(sim, 400);
     expect(await stored(sim, "dead")).toEqual(["bad"]);
-    const [{ entries }] = await admin.describeConfigs([{ type: "topic", name: "dead" }]);
-    expect(entries.filter(({ source }) => source === "DYNAMIC_TOPIC_CONFIG")).toEqual([]);
+    const changes = [{ key: "retention.ms", operation: "set", value: `${DAY_MS}` }] as const;
+    await admin.alterConfigs([{ type: "topic", name: "dead", changes }]);
+    await sim.runFor(20_000);
+    expect(await stored(sim, "dead")).toEqual([]);
   });
 });
 
-test("the dead letters of a consumer group stay too", async () => {
+test("the dead letters of a consumer stay too, even without a group", async () => {
   await withTopic({}, async (sim) => {
     await add(sim, "bad");
     await new Admin(sim.clientOptions).createTopics([{ name: "dead" }]);
-    const consumer = new Consumer({ ...sim.clientOptions, groupId: "billing" });
-    await consumer.subscribe({ topics: ["jobs"] });
+    const consumer = new Consumer(sim.clientOptions);
+    await consumer.assign([{ topic: "jobs", partition: 0 }]);
     const eachMessage = () => Promise.reject(new Error("invalid"));
     void consumer.run({ eachMessage, deadLetter: { topic: "dead" } });
     await sim.runFor(10_000);
     await consumer.close();
     await pass(sim, 400);
-    expect(await stored(sim, "dead")).toEqual(["bad"]);
+    expect([await stored(sim, "dead"), await stored(sim)]).toEqual([["bad"], []]);
   });
 });
 

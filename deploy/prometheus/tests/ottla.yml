@@ -1041,6 +1041,7 @@ tests:
           - exp_labels:
               severity: warning
               group: resize
+              topic: uploads
               cluster: ottla
             exp_annotations:
               summary: "Queue resize keeps a topic growing"

@@ -140,7 +140,7 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       enableAutoCommit: group?.enableAutoCommit ?? false,
       autoOffsetReset: this.#options.core.autoOffsetReset,
     };
-    this.#deadLetters = new DeadLetters(this.#cluster, options, group?.core.groupId);
+    this.#deadLetters = new DeadLetters(options, group?.core.groupId);
     const fetching = { ...this.#options.core, pauses: this.#pauses };
     this.#driver = new ConsumerDriver(this.#cluster, fetching, {
       onReady: () => this.#change.notify(),

@@ -1,29 +1,23 @@
 /** Writes records that could not be processed to a dead-letter topic. */
 import { isDeduplicationHeader } from "../../core/model/deduplication.ts";
-import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import { describeValue } from "../arguments.ts";
-import type { ClusterClient } from "../cluster/cluster-client.ts";
-import { closedError, throwIf } from "../errors.ts";
+import { closedError } from "../errors.ts";
 import { CLIENT_OPTION_KEYS, type ClientOptions } from "../options.ts";
 import { Producer, type ProducerRecord } from "../producer/producer.ts";
-import { GROUP_RESOURCE, SET_OPERATION } from "../queue/group-settings.ts";
-import { DEAD_LETTER_KEY } from "../queue/options.ts";
 import type { RawRecord } from "./core/messages.ts";
 
 const PREFIX = "ottla.dlq.";
 const ERROR_CHARACTERS = 1_000;
 
 export class DeadLetters {
-  readonly #cluster: ClusterClient;
   readonly #options: ClientOptions;
   readonly #groupId: string | undefined;
   #producer: Producer | undefined;
-  #namedTopic: string | undefined;
   #closed = false;
 
-  constructor(cluster: ClusterClient, options: ClientOptions, groupId: string | undefined) {
-    this.#cluster = cluster;
+  constructor(options: ClientOptions, groupId: string | undefined) {
     this.#options = innerClientOptions(options);
     this.#groupId = groupId;
   }
@@ -34,29 +28,6 @@ export class DeadLetters {
     // The dead-letter topic's own limit decides which records are too large.
     this.#producer ??= new Producer({ ...this.#options, maxRequestSize: LIMITS.batchBytes });
     await this.#producer.send(deadLetterOf(topic, raw, { group: this.#groupId, error, attempts }));
-    if (this.#namedTopic !== topic) await this.#name(topic);
-  }
-
-  /** Brokers keep the topic that a group names from the default retention, as they do for a queue. */
-  async #name(topic: string): Promise<void> {
-    this.#namedTopic = topic;
-    const [cluster, name] = [this.#cluster, this.#groupId];
-    if (name === undefined) return;
-    const operations = [{ key: DEAD_LETTER_KEY, value: topic, operation: SET_OPERATION }];
-    const resources = [{ resource: { type: GROUP_RESOURCE, name }, operations }];
-    const options = { timeoutMs: cluster.options.requestTimeoutMs, hedge: true };
-    try {
-      const request = { resources, validateOnly: false };
-      const answer = await cluster.find("IncrementalAlterConfigs", request, options);
-      throwIf(answer.resources[0]?.error ?? null, "");
-    } catch (thrown) {
-      const { message, retriable } = toOttlaError(thrown);
-      if (retriable) this.#namedTopic = undefined;
-      if (this.#closed) return;
-      cluster.observer.alert(
-        `the dead letters in topic ${topic} may expire after 7 days, because group ${name} could not name that topic: ${message}. Set ${DEAD_LETTER_KEY} on the group, or retention.ms on the topic`,
-      );
-    }
   }
 
   /** Does not wait. The record of an unacknowledged dead letter is delivered again. */

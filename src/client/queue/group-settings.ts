@@ -5,8 +5,8 @@ import type { DescribeConfigsResponse } from "../cluster/messages.ts";
 import { throwIf } from "../errors.ts";
 import { DEAD_LETTER_KEY, type ResolvedQueueOptions } from "./options.ts";
 
-export const GROUP_RESOURCE = 32;
-export const SET_OPERATION = 0;
+const GROUP_RESOURCE = 32;
+const SET_OPERATION = 0;
 /** How long to wait for a broker that does not show the settings, or does not answer. */
 const SPREAD_MS = 3_000;
 const POLL_MS = 20;

@@ -43,8 +43,6 @@ export interface ShareGroupConfig extends MembershipConfig {
   readonly copiesDeadRecords: boolean;
   readonly retentionHoldMs: number;
   readonly maxRetentionHoldMs: number;
-  /** See `isHoldUnlimited`. */
-  readonly isHoldUnlimited: boolean;
 }
 
 /** Each part applies while the group is of that type. */
@@ -82,7 +80,6 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
       isolationLevel: text("share.isolation.level") as ShareGroupConfig["isolationLevel"],
       maxRetentionHoldMs: boundOf("max", RETENTION_HOLD, sources),
       retentionHoldMs: retentionHoldOf(sources),
-      isHoldUnlimited: isHoldUnlimited(sources),
       deadLetterTopic: text(DEAD_LETTER_TOPIC),
       createsDeadLetterTopic:
         configBoolean("broker", "errors.deadletterqueue.auto.create.topics.enable", sources) &&
@@ -100,12 +97,6 @@ export function effectiveGroupConfig(sources: ConfigSources): GroupConfig {
 export function retentionHoldOf(sources: ConfigSources): number {
   if (sources.group?.has(RETENTION_HOLD)) return bounded(RETENTION_HOLD, sources);
   return Math.min(DEFAULT_HOLD_MS, boundOf("max", RETENTION_HOLD, sources));
-}
-
-/** Unless somebody has limited the hold, the default retention removes none of the queue's jobs. */
-export function isHoldUnlimited(sources: ConfigSources): boolean {
-  const { source } = resolveConfig("broker", boundKey("max", RETENTION_HOLD), sources);
-  return source === "DEFAULT_CONFIG" && sources.group?.has(RETENTION_HOLD) !== true;
 }
 
 export function withLetterTopic(config: GroupConfig, groupId: string): GroupConfig {

@@ -4,9 +4,6 @@ export const LETTERS_SOURCES = "internal.dead.letter.sources";
 /** Instead of the sources, if some of them were not recorded. It is no topic's name. */
 export const UNKNOWN_SOURCES = "*";
 
-/** On a topic that a group no longer names: that group's id, or `*` for several. It is not described. */
-export const FORMER_LETTERS = "internal.dead.letter.former.group";
-
 export function isLetterKey(key: string): boolean {
-  return key === LETTERS_GROUP || key === LETTERS_SOURCES || key === FORMER_LETTERS;
+  return key === LETTERS_GROUP || key === LETTERS_SOURCES;
 }

@@ -15,7 +15,7 @@ import {
   splitList,
 } from "./definitions.ts";
 import { consequenceOf } from "./keys/consequences.ts";
-import { FORMER_LETTERS, isLetterKey } from "./letter-keys.ts";
+import { isLetterKey } from "./letter-keys.ts";
 import type { TopicConfig } from "./topic-config.ts";
 
 /** Marks a topic whose `remote.storage.enable=true` was stored while it had no effect. */
@@ -226,10 +226,7 @@ export function describeConfigs(
 ): readonly DescribedConfig[] {
   // A tool that reconciles a topic's settings would remove a key that it did not set.
   const shown = [...configKeys(scope).values()].filter(
-    ({ name }) =>
-      name !== DORMANT_TIERING &&
-      name !== FORMER_LETTERS &&
-      (!isLetterKey(name) || sources.topic?.has(name)),
+    ({ name }) => name !== DORMANT_TIERING && (!isLetterKey(name) || sources.topic?.has(name)),
   );
   return shown.map((definition) => {
     const found = configuredValue(scope, definition.name, sources);

@@ -683,7 +683,7 @@ export const GAUGES = {
     labels: ["group"],
   },
   ottla_share_queue_held_bytes: {
-    help: "Expired segments that stay for a queue's unfinished jobs or dead letters, under a retention that nobody set. group is empty if the queue is unknown. refused is true while the partition takes no writes, because a disk is nearly full.",
+    help: "Expired segments that stay for a queue's unfinished jobs or dead letters, under a retention that nobody set. group is empty for letters that belong to no queue, and for queues that are unknown. refused is true while the partition takes no writes, because a disk is nearly full.",
     labels: ["group", "topic", "partition", "refused"],
   },
   ottla_share_pending_dead_letters: {

@@ -16,12 +16,7 @@ export interface QueueFacts {
   readonly wallMs: number;
   readonly settings: Pick<
     ShareGroupConfig,
-    | "isPaused"
-    | "deadLetterTopic"
-    | "lockDurationMs"
-    | "maxRecordLocks"
-    | "retentionHoldMs"
-    | "isHoldUnlimited"
+    "isPaused" | "deadLetterTopic" | "lockDurationMs" | "maxRecordLocks" | "retentionHoldMs"
   >;
   /** Why the coordinator takes no writes. */
   readonly writeRefusal: string | undefined;
@@ -244,7 +239,7 @@ function ofStall(
 function* ofRetention(
   one: PartitionFacts,
   jobs: JobsReport,
-  { isHoldUnlimited, retentionHoldMs }: QueueFacts["settings"],
+  { retentionHoldMs }: QueueFacts["settings"],
 ): Iterable<Finding> {
   const { cleanupPolicy, hasDefaultRetention, retentionBytes, retentionMs } = one.config;
   const holdMs = one.isExcluded ? 0 : retentionHoldMs;
@@ -253,7 +248,7 @@ function* ofRetention(
   if (retentionBytes >= 0 && jobs.backlogBytes > NEAR_RETENTION * retentionBytes) {
     const message = `About ${jobs.backlogBytes} bytes follow the ${oldest}, and retention.bytes is ${retentionBytes}.`;
     yield ["near-retention", message];
-  } else if (hasDefaultRetention && isHoldUnlimited && !one.isExcluded) {
+  } else if (hasDefaultRetention && !one.isExcluded) {
     if (jobs.backlogMs <= NEAR_RETENTION * retentionMs) return;
     const message = `The ${oldest} is ${span(jobs.backlogMs)} old. It and the ${jobs.backlogBytes} bytes after it outlast the retention of ${span(retentionMs)}, so the topic keeps growing.`;
     yield ["topic-growing", message];

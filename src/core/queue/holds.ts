@@ -33,15 +33,12 @@ export function awaitsQueues(mark: MirrorMark | undefined): boolean {
   return mark.caughtUpMs === null || mark.caughtUpMs - mark.sinceMs < QUEUES_COPIED_MS;
 }
 
-export interface HoldLimit {
+/** What one queue needs of one topic. */
+export interface Hold {
   /** The extra time against compaction, and against a retention that was set. */
   readonly holdMs: number;
-  /** Whether the default retention never removes the records. */
+  /** False once the topic is known to have a retention that was set. */
   readonly isUnlimited: boolean;
-}
-
-/** What one queue needs of one topic. */
-export interface Hold extends HoldLimit {
   /** "" stands for queues that are not known by name. */
   readonly groupId: string;
   /** Undefined until the coordinator has answered. */
@@ -55,7 +52,8 @@ export interface LetterHold {
   readonly offsets: TopicStarts["offsets"];
 }
 
-interface HoldingQueue extends HoldLimit {
+interface HoldingQueue {
+  readonly holdMs: number;
   readonly sinceMs: number;
   /** Start offsets rise, so an old answer only keeps too much. */
   starts: readonly TopicStarts[] | undefined;
@@ -75,11 +73,11 @@ export class JobHolds {
     return this.#indexed().unanswered.map(([groupId]) => groupId);
   }
 
-  /** Takes every queue that has a hold. A queue keeps its last answer. */
-  configure(queues: readonly (readonly [string, HoldLimit])[], nowMs: number): void {
+  /** Takes every queue. A queue keeps its last answer. */
+  configure(queues: readonly (readonly [groupId: string, holdMs: number])[], nowMs: number): void {
     const added = { sinceMs: nowMs, starts: undefined };
     this.#queues = new Map(
-      queues.map(([id, limit]) => [id, { ...(this.#queues.get(id) ?? added), ...limit }]),
+      queues.map(([id, holdMs]) => [id, { ...(this.#queues.get(id) ?? added), holdMs }]),
     );
     this.#index = undefined;
   }
@@ -97,9 +95,9 @@ export class JobHolds {
 
   on(topicId: TopicId, nowMs: number): readonly Hold[] {
     const { byTopic, unanswered } = this.#indexed();
-    const unknown = unanswered.map(([groupId, { isUnlimited, sinceMs }]): Hold => {
+    const unknown = unanswered.map(([groupId, { sinceMs }]): Hold => {
       const holdMs = nowMs - sinceMs < UNANSWERED_MS ? Infinity : 0;
-      return { groupId, holdMs, isUnlimited, offsets: undefined };
+      return { groupId, holdMs, isUnlimited: true, offsets: undefined };
     });
     return [...(byTopic.get(topicId) ?? []), ...unknown];
   }
@@ -110,9 +108,9 @@ export class JobHolds {
     const add = (topicId: TopicId, hold: Hold): void => {
       if (byTopic.get(topicId)?.push(hold) === undefined) byTopic.set(topicId, [hold]);
     };
-    for (const [groupId, { holdMs, isUnlimited, starts = [] }] of this.#queues) {
+    for (const [groupId, { holdMs, starts = [] }] of this.#queues) {
       for (const { extraMs = 0, offsets, topicId } of starts)
-        add(topicId, { groupId, offsets, holdMs: holdMs + extraMs, isUnlimited });
+        add(topicId, { groupId, offsets, holdMs: holdMs + extraMs, isUnlimited: true });
     }
     for (const { groupId, offsets, topicId } of this.#letters)
       add(topicId, { groupId, offsets, holdMs: 0, isUnlimited: true });

@@ -3,11 +3,7 @@ import type { MembershipConfig, ShareGroupConfig } from "../config/group-config.
 /** The settings of one share group that a partition's leader applies. */
 export type SharePartitionSettings = Omit<
   ShareGroupConfig,
-  | keyof MembershipConfig
-  | "createsDeadLetterTopic"
-  | "retentionHoldMs"
-  | "maxRetentionHoldMs"
-  | "isHoldUnlimited"
+  keyof MembershipConfig | "createsDeadLetterTopic" | "retentionHoldMs" | "maxRetentionHoldMs"
 >;
 
 /**

@@ -3,7 +3,7 @@
  * promotion is refused. So are all positions of the groups that move by name. Any other group gets its
  * positions in the remaining mirrors if they stand still, and is named in a warning otherwise.
  */
-import { isHoldUnlimited, retentionHoldOf } from "../../core/config/group-config.ts";
+import { retentionHoldOf } from "../../core/config/group-config.ts";
 import type { MirroredGroup } from "../../core/group/mirrored.ts";
 import { type DescribedMirror, isMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
@@ -320,9 +320,8 @@ export class GroupMove implements PromotionCompanion {
       const own = settings.get(groupId);
       const group = new Map(Object.entries(own instanceof OttlaError ? {} : (own ?? {})));
       if (type !== "share") return { name: `group ${groupId}`, groupId, positions, holdMs: 0 };
-      const sources = { group, properties: new Map() };
-      const hold = { holdMs: retentionHoldOf(sources), isHoldUnlimited: isHoldUnlimited(sources) };
-      return { name: `queue ${groupId}`, groupId, positions, ...hold };
+      const holdMs = retentionHoldOf({ group, properties: new Map() });
+      return { name: `queue ${groupId}`, groupId, positions, holdMs, isQueue: true };
     });
     const known = new Set(copied.map(({ groupId }) => groupId));
     // The copier of groups warns of the offsets that cannot be read here.

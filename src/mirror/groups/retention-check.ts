@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../core/base/group-by.ts";
 import { EXCLUDED_GROUPS, isExcluded } from "../../core/config/hold-exclusions.ts";
+import { UNREAD_HOLD_MS } from "../../core/group/offsets/unread.ts";
 import { isInheritedDefault } from "../../core/metadata/default-retention.ts";
 import { type DescribedMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -41,8 +42,7 @@ export interface ReadingGroup {
   readonly groupId?: string;
   /** A queue's `share.retention.hold.ms`. */
   readonly holdMs: number;
-  /** Whether a retention that nobody set removes none of the queue's jobs. */
-  readonly isHoldUnlimited?: boolean;
+  readonly isQueue?: boolean;
 }
 
 interface Log extends RetainedLog, SourcePartition {
@@ -91,7 +91,8 @@ export async function checkRetention(
     const own = groups.filter(({ positions }) => positions.some((one) => one.topic === topic));
     if (own.length === 0 && logs.some(isOverLimit)) unread.push(topic);
     for (const group of own) {
-      const ownMs = group.isHoldUnlimited && unset.has(topic) ? Infinity : group.holdMs;
+      const defaultMs = group.isQueue ? Infinity : UNREAD_HOLD_MS;
+      const ownMs = unset.has(topic) ? defaultMs : group.holdMs;
       const holdMs = isExcluded(exclusions.get(topic), group.groupId ?? "") ? 0 : ownMs;
       warnings.push(...(await lossesOf(target, logs, { ...group, holdMs }, nowMs)));
     }

@@ -168,6 +168,13 @@ export const QUEUE_OPERATION_TEST_MUTANTS: readonly TestMutant[] = [
     test: "test/simulation/unread-records.test.ts",
   },
   {
+    name: "unnamed-topic-loses-its-letters",
+    file: "src/server/queues/monitor/retention-holds.ts",
+    find: "this.#hasOtherLetters(replica) !== false",
+    replace: "this.#hasOtherLetters(replica) === true",
+    test: "test/simulation/queue-retention.test.ts",
+  },
+  {
     name: "workers-are-counted-on-the-raw-clock",
     file: "src/server/queues/monitor/queue-monitor.ts",
     find: "this.#options.groups.now().monotonicMs",

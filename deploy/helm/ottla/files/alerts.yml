@@ -405,7 +405,7 @@ groups:
           description: The oldest unfinished job has used three quarters of retention.ms and the queue's hold.
           runbook: docs/runbook.md#ottlaqueuenearretention
       - alert: OttlaQueueKeepsTopicGrowing
-        expr: max by (cluster, group) (ottla_share_queue_problem{reason="topic-growing"} or (ottla_share_queue_held_bytes unless on (cluster, topic) ottla_mirror_lag))
+        expr: max by (cluster, group, topic) (ottla_share_queue_problem{reason="topic-growing"} or (ottla_share_queue_held_bytes unless on (cluster, topic) ottla_mirror_lag))
         for: 15m
         labels:
           severity: warning

@@ -20,7 +20,7 @@ share.partition.max.record.locks | int | 2000 | 100.. | group.share.partition.ma
 share.paused | boolean | false | * |  | yes | Stops deliveries to the share group. Members can still settle the records that they hold.
 share.record.lock.duration.ms | int | 30000 | 1000.. | group.share.record.lock.duration.ms | yes | How long a member holds the lock on an acquired record.
 share.renew.acknowledge.enable | boolean | true | * |  | yes | Whether members may renew their locks.
-share.retention.hold.ms | int | ~ | 0.. |  | yes | How much longer than retention.ms unfinished records are kept, and how long compaction spares them. Unset, it is 7 days, and a retention that nobody set removes none of them.
+share.retention.hold.ms | int | ~ | 0.. |  | yes | How much longer than a retention.ms that was set unfinished records are kept, and how long compaction spares them. Unset, it is 7 days. The default retention removes none of them.
 share.retry.backoff.max.ms | int | 300000 | 0.. |  | yes | The longest delay to which share.retry.backoff.ms doubles.
 share.retry.backoff.ms | int | 1000 | 0.. |  | yes | How long a record is withheld after a release that names no delay. It doubles with each delivery. With 0, it returns at once, as in Kafka.
 share.session.timeout.ms | int | 45000 | 1.. | group.share.session.timeout.ms | yes | A member is removed after this long without a heartbeat.

@@ -16,7 +16,6 @@ flush.messages | long | 9223372036854775807 | 1.. | log.flush.interval.messages 
 flush.ms | long | 9223372036854775807 | 0.. | log.flush.interval.ms log.flush.scheduler.interval.ms | yes | Maximum time that a record stays unflushed if flush.messages is not 1.
 follower.replication.throttled.replicas | list |  | * |  | yes | Replicas whose fetching is throttled, as partition:broker or *.
 index.interval.bytes | int | 4096 | 0.. | log.index.interval.bytes | no | Bytes of a log between two entries of its offset index.
-internal.dead.letter.former.group | string | ~ | * |  | yes | Set by the controller on a topic that a group no longer names for its dead letters, so that they are still kept. It is not described.
 internal.dead.letter.group | string | ~ | * |  | yes | Set by the controller on a default dead-letter topic: the id of its queue.
 internal.dead.letter.sources | string | ~ | * |  | yes | Set by the controller on a default dead-letter topic: the topics whose jobs it holds, or * if they are unknown.
 internal.remote.storage.dormant | boolean | false | * |  | yes | Set by the controller if remote.storage.enable=true was stored while it had no effect. It is not described.

@@ -55,7 +55,7 @@ export class ShareGroup implements Timed {
    */
   hasOldStart = false;
   /**
-   * The topics that members have subscribed to, until their offsets are deleted. The queue holds their
+   * The topics that departed members have read or awaited, until their offsets are deleted. The queue holds their
    * jobs even if such a topic is created, or created again, while no worker runs.
    */
   topics: readonly string[] = [];

@@ -107,6 +107,12 @@ export class ShareMembership {
     const { group } = member;
     this.#options.setDeadline(member, Number.POSITIVE_INFINITY);
     group.members.delete(member.id);
+    // An existing topic without state was never fetched, perhaps because the member may not read it.
+    const wasRead = (topic: string): boolean => {
+      const known = this.#options.topics.byName(topic);
+      return known === undefined || group.states.has(known.id);
+    };
+    if (this.#options.storesTopics?.()) group.remember(member.topics.filter(wasRead));
     group.isStale = true;
     const records = [memberRecord(group.id, member.id, null), group.raiseEpoch()];
     group.membersSequence = this.#context.proposals.propose(records);
@@ -146,7 +152,6 @@ export class ShareMembership {
     // A target also changes with the topics, and one epoch must never have two assignments.
     const needsEpoch = member.target !== before.assignment && before.epoch >= group.epoch;
     if (isResubscribed || needsEpoch) {
-      if (this.#options.storesTopics?.()) group.remember(wanted.topics);
       records.push(group.raiseEpoch());
       this.#context.notify(group.id);
     }

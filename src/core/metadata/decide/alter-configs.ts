@@ -33,7 +33,7 @@ import { withoutSecrets } from "../secret-configs.ts";
 import * as is from "../shapes.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
 import { checkGroupChanges, checkGroupResource } from "./group-settings.ts";
-import { formerLetterMarks, isFixedSetting } from "./topics/letter-topics.ts";
+import { isFixedSetting } from "./topics/letter-topics.ts";
 import { LimitCheck } from "./topics/limit-check.ts";
 import { checkTiering } from "./topics/tiering-checks.ts";
 
@@ -103,7 +103,6 @@ export function decideAlterConfigs(
     return { resource: resource.resource, name: resource.name, error };
   });
   if (request.validateOnly) return { records: [], reply: { resources } };
-  changes.unshift(...formerLetterMarks(image, changes));
   return { ...withConsequences(image, changes, asked, context), reply: { resources } };
 }
 

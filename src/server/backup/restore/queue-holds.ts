@@ -1,6 +1,6 @@
 /** Finds the jobs that the restored queues will keep from retention. */
 
-import { isHoldUnlimited, retentionHoldOf } from "../../../core/config/group-config.ts";
+import { retentionHoldOf } from "../../../core/config/group-config.ts";
 import { type ConfigSources, configNumber } from "../../../core/config/values.ts";
 import { longestDelayOf } from "../../../core/group/share/longest-delay.ts";
 import { decodeShareRecord } from "../../../core/group/share/records.ts";
@@ -80,7 +80,7 @@ export async function queueHolds(
 }
 
 function holdIn(sources: ConfigSources, delayMs: number): number {
-  if (isHoldUnlimited(sources) && isDefaultRetention(sources)) return Infinity;
+  if (isDefaultRetention(sources)) return Infinity;
   const holdMs = retentionHoldOf(sources);
   const longestMs = configNumber("broker", "group.share.max.retention.hold.ms", sources);
   return holdMs === 0 ? 0 : Math.min(holdMs + delayMs, longestMs);

@@ -5,7 +5,7 @@
  * about to expire, so that an abandoned group neither fills the scrape nor keeps a lag alert firing.
  */
 
-import { isHoldUnlimited, retentionHoldOf } from "../../../core/config/group-config.ts";
+import { retentionHoldOf } from "../../../core/config/group-config.ts";
 import { effectiveTopicConfig } from "../../../core/config/values.ts";
 import type { AnyGroupState } from "../../../core/group/calls.ts";
 import type { MeasuredOffset } from "../../../core/group/classic/describe.ts";
@@ -239,8 +239,7 @@ export class GroupMetrics {
     const holds =
       image().metadataVersion >= JOBS_METADATA_VERSION && mayHold(image(), topic, consumergroup);
     const sources = groupSources(image(), consumergroup, { properties });
-    if (holds && isHoldUnlimited(sources) && hasDefaultRetention(image(), topic, { properties }))
-      return;
+    if (holds && hasDefaultRetention(image(), topic, { properties })) return;
     const holdMs = holds ? retentionHoldOf(sources) : 0;
     const ratio = (ageSeconds * 1000) / (retentionMs + holdMs);
     set("ottla_consumergroup_retention_used_ratio", { consumergroup, topic }, ratio);

@@ -153,7 +153,7 @@ function refusalOf({ bytes, name: { topic } }: HeldPartition, brokerId: number):
   const queues = [...bytes.keys()].filter((groupId) => groupId !== "");
   const start = `topic ${topic} takes no writes, because the disk of broker ${brokerId} is nearly full and`;
   if (queues.length === 0) {
-    return `${start} its expired records are kept for queues that are deleted or whose coordinator does not answer; free space, or set the topic's retention.ms`;
+    return `${start} its expired records are dead letters, or are kept for a coordinator that does not answer; free space, delete records, or set the topic's retention.ms`;
   }
   return `${start} its expired records are kept for queue ${queues.join(" and queue ")}; let it finish its jobs, redrive or discard its dead letters, or free space. To let retention remove them, now and later, run: ottla topic end-hold ${topic} ${queues[0]}`;
 }

@@ -30,6 +30,7 @@ import type { Ports } from "../../../ports/ports.ts";
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 import type { ReplicaName } from "../../storage/log-api.ts";
 import { HeldTopics } from "./held-topics.ts";
+import { LetterLogs } from "./letter-logs.ts";
 import type { QueueLinks } from "./queue-links.ts";
 import { UnreadHolds } from "./unread-holds.ts";
 
@@ -37,6 +38,7 @@ const SHORTEST_POLL_MS = 200;
 const LONGEST_POLL_MS = 5_000;
 /** Stands for the queues of the coordinators that have not listed theirs. */
 const UNLISTED = "";
+const OTHER_LETTERS: Hold = { groupId: "", holdMs: 0, isUnlimited: true, offsets: undefined };
 
 export class RetentionHolds {
   readonly held: HeldTopics;
@@ -44,6 +46,8 @@ export class RetentionHolds {
   readonly #lifecycle: Lifecycle;
   readonly #links: QueueLinks;
   readonly #settings: GroupConfigs;
+  readonly #letterLogs: LetterLogs;
+  #letterTopicIds: ReadonlySet<string> = new Set();
   readonly #unread: UnreadHolds;
   readonly #holds = new JobHolds();
   /** By partition of `__consumer_offsets`, the queues that its coordinator last listed. */
@@ -62,9 +66,11 @@ export class RetentionHolds {
     this.#links = links;
     this.#settings = new GroupConfigs(lifecycle.config);
     this.#unread = new UnreadHolds(ports.clock, links, lifecycle.config.retentionCheckIntervalMs);
-    this.held = new HeldTopics(ports, lifecycle, links, (replica) =>
-      this.#holdsOn(replica).filter(({ isUnlimited }) => isUnlimited),
-    );
+    this.#letterLogs = new LetterLogs(ports, lifecycle.replicas);
+    this.held = new HeldTopics(ports, lifecycle, links, (replica) => [
+      ...this.#holdsOn(replica).filter(({ isUnlimited }) => isUnlimited),
+      ...(this.#hasOtherLetters(replica) === true ? [OTHER_LETTERS] : []),
+    ]);
   }
 
   /** A bounded hold ends when the disk runs low. An unlimited one does not: see `HeldTopics`. */
@@ -77,6 +83,7 @@ export class RetentionHolds {
       if (hold.isUnlimited && against !== "compaction") return Infinity;
       longestMs = Math.max(longestMs, hold.holdMs);
     }
+    if (against !== "compaction" && this.#hasOtherLetters(replica) !== false) return Infinity;
     if (against !== "compaction" && this.#isUnread(replica, endOffset))
       longestMs = Math.max(longestMs, UNREAD_HOLD_MS);
     return longestMs > 0 && (isDiskFull || this.held.isLow(replica)) ? 0 : longestMs;
@@ -110,6 +117,18 @@ export class RetentionHolds {
     this.#timer?.cancel();
   }
 
+  /** Whether the log has dead letters that no queue's marks account for. Undefined until it has been read. */
+  #hasOtherLetters(replica: ReplicaName): boolean | undefined {
+    const { config, loader } = this.#lifecycle;
+    const { image } = loader;
+    const applies =
+      this.#image !== undefined &&
+      !this.#letterTopicIds.has(replica.topicId) &&
+      internalTopic(replica.topic, image.metadataVersion) === undefined &&
+      hasDefaultRetention(image, replica.topic, config);
+    return applies && this.#letterLogs.startsWithLetter(replica);
+  }
+
   #isUnread(replica: ReplicaName, endOffset: Offset): boolean {
     const { config, loader } = this.#lifecycle;
     const { image } = loader;
@@ -139,11 +158,9 @@ export class RetentionHolds {
     // The coordinators of the previous release list no queues, but those with a hold have settings.
     const ids = new Set([...configuredGroups(image), ...[...this.#listed.values()].flat()]);
     const isListed = this.#coordinators().every((_, partition) => this.#listed.has(partition));
-    const limits = [...ids, ...(isListed ? [] : [UNLISTED])].flatMap((id) => {
-      const { isHoldUnlimited, retentionHoldMs } = this.#settings.of(image, id).share;
-      const limit = { holdMs: retentionHoldMs, isUnlimited: isHoldUnlimited };
-      return retentionHoldMs > 0 ? [[id, limit] as const] : [];
-    });
+    const limits = [...ids, ...(isListed ? [] : [UNLISTED])].map(
+      (id) => [id, this.#settings.of(image, id).share.retentionHoldMs] as const,
+    );
     this.#queueIds = limits.map(([id]) => id).filter((id) => id !== UNLISTED);
     this.#holds.configure(limits, this.#ports.clock.monotonicMs());
     const letters = letterTopicsOf(image, ids).map(({ groupId, topicId }) => {
@@ -151,6 +168,7 @@ export class RetentionHolds {
       return { groupId, topicId, offsets: marks?.offsets ?? {} };
     });
     this.#letterQueueIds = [...new Set(letters.map(({ groupId }) => groupId))];
+    this.#letterTopicIds = new Set(letters.map(({ topicId }) => topicId));
     this.#holds.holdLetters(letters);
   }
 
@@ -170,6 +188,7 @@ export class RetentionHolds {
   async #poll(): Promise<void> {
     await Promise.all([this.#askForMarks(), this.#askForQueues()]);
     await this.#askForStarts(this.#queueIds);
+    if (!this.#isClosed) await this.#letterLogs.read();
     if (!this.#isClosed) await this.held.check();
     if (!this.#isClosed) await this.#unread.ask(this.#coordinators());
   }

@@ -40,6 +40,8 @@ export function expiredCount(
         // So do uploaded records with a future timestamp, as in Kafka (KAFKA-20609).
         maxTimestamp = maxTimestamp < 0 ? appendedMs : Math.min(maxTimestamp, appendedMs);
       }
+      // Asking for the hold can cost a read, so a young segment does not.
+      if (maxTimestamp >= nowMs - retentionMs) break;
       if (maxTimestamp >= nowMs - retentionMs - hold(segment.endOffset)) break;
       byTime++;
     }

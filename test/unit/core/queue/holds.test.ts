@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { isHoldUnlimited, retentionHoldOf } from "../../../../src/core/config/group-config.ts";
+import { utf8 } from "../../../../src/core/base/bytes.ts";
+import { retentionHoldOf } from "../../../../src/core/config/group-config.ts";
 import {
   checkExcludable,
   EXCLUDED_GROUPS,
@@ -12,6 +13,7 @@ import { EMPTY_IMAGE, type TopicImage } from "../../../../src/core/metadata/imag
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
 import { hasSpare, isLow, isNearlyFull } from "../../../../src/core/queue/disk-space.ts";
 import { describeHolds, JobHolds, needs, UNANSWERED_MS } from "../../../../src/core/queue/holds.ts";
+import { isLetterIn } from "../../../../src/core/queue/letter-headers.ts";
 import { LockAges } from "../../../../src/core/queue/lock-ages.ts";
 import { LossLedger, noLosses } from "../../../../src/core/queue/loss-ledger.ts";
 import { holdsRedriveMarks } from "../../../../src/core/queue/redrive-marks.ts";
@@ -21,13 +23,13 @@ const LIMIT = { holdMs: 9, isUnlimited: true };
 
 test("a queue may need every topic until its coordinator names its own", () => {
   const holds = new JobHolds();
-  holds.configure([["g", LIMIT]], 0);
+  holds.configure([["g", 9]], 0);
   expect([0, UNANSWERED_MS].flatMap((nowMs) => holds.on("t", nowMs))).toMatchObject([
     { holdMs: Infinity, isUnlimited: true },
     { holdMs: 0, isUnlimited: true },
   ]);
   holds.answered("g", [{ topicId: "t", offsets: { 0: 5 } }]);
-  holds.configure([["g", LIMIT]], 1);
+  holds.configure([["g", 9]], 1);
   const [hold] = holds.on("t", 1);
   expect(hold).toMatchObject(LIMIT);
   expect([needs(hold, 0, 5), needs(hold, 0, 6), needs(hold, 1, 1)]).toEqual([false, true, true]);
@@ -37,21 +39,21 @@ test("a queue may need every topic until its coordinator names its own", () => {
 test("a topic lists the queues that hold it, without naming an unanswered one", () => {
   const holds = new JobHolds();
   const topic = { id: "t", name: "orders", partitions: [{}, {}] } as unknown as TopicImage;
-  const limit = { holdMs: 9, isUnlimited: false };
   holds.configure(
-    ["g", "other", "silent"].map((id) => [id, limit]),
+    ["g", "other", "silent"].map((id) => [id, 9]),
     0,
   );
   holds.answered("g", [{ topicId: "t", offsets: { 0: 5 }, extraMs: 1 }]);
   holds.answered("other", [{ topicId: "u", offsets: {} }]);
   holds.holdLetters([{ groupId: "letters", topicId: "t", offsets: { 1: 2 } }]);
-  const common = { topic: "orders", isUnlimited: false };
+  const common = { topic: "orders", isUnlimited: true };
   expect(describeHolds(topic, holds.on("t", 0))).toEqual([
     { ...common, groupId: null, holdMs: UNANSWERED_MS, startOffsets: [0, 0] },
     { ...common, groupId: "g", holdMs: 10, startOffsets: [5, 0] },
     { ...common, groupId: "letters", holdMs: 0, isUnlimited: true, startOffsets: [0, 2] },
   ]);
-  expect(describeHolds(topic, holds.on("t", UNANSWERED_MS))).toHaveLength(2);
+  const bounded = holds.on("t", UNANSWERED_MS).map((hold) => ({ ...hold, isUnlimited: false }));
+  expect(describeHolds(topic, bounded)).toMatchObject([{ groupId: "g" }]);
 });
 
 test.each([
@@ -94,6 +96,16 @@ test("consumer groups hold records only while a fifth of the disk is free", () =
   ]);
 });
 
+test("a record is a dead letter if a header names another topic as its origin", () => {
+  const isLetter = (key: string, origin: string) =>
+    isLetterIn("dead", [{ key, value: utf8(origin) }]);
+  expect([isLetter("ottla.dlq.topic", "a"), isLetter("__dlq.errors.topic", "a")]).toEqual([
+    true,
+    true,
+  ]);
+  expect([isLetter("ottla.dlq.topic", "dead"), isLetter("topic", "a")]).toEqual([false, false]);
+});
+
 test("a topic excludes groups by id or prefix, and an id cannot stand for others", () => {
   const excluded = ["a", "ab", "b.q", "c"].filter((id) => isExcluded("a, b.*", id));
   expect(excluded).toEqual(["a", "b.q"]);
@@ -102,17 +114,17 @@ test("a topic excludes groups by id or prefix, and an id cannot stand for others
   expect(levelOfKey(EXCLUDED_GROUPS)).toBe(13);
 });
 
-test("every queue has a hold, which is unlimited unless somebody has limited it", () => {
+test("every queue has a hold, within the broker's maximum", () => {
   const of = (group: object, properties = {}) => {
     const sources = {
       group: new Map(Object.entries(group)),
       properties: new Map(Object.entries(properties)),
     };
-    return [retentionHoldOf(sources), isHoldUnlimited(sources)];
+    return retentionHoldOf(sources);
   };
-  expect(of({})).toEqual([7 * 86_400_000, true]);
-  expect(of({ "share.retention.hold.ms": "0" })).toEqual([0, false]);
-  expect(of({}, { "group.share.max.retention.hold.ms": "5" })).toEqual([5, false]);
+  expect(of({})).toEqual(7 * 86_400_000);
+  expect(of({ "share.retention.hold.ms": "0" })).toEqual(0);
+  expect(of({}, { "group.share.max.retention.hold.ms": "5" })).toEqual(5);
 });
 
 test("a long job counts for a hundred times its length, and a shorter one then takes its place", () => {

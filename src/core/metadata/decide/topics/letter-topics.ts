@@ -1,7 +1,5 @@
 /** Default dead-letter topics: only a broker creates one, and nobody edits whose jobs it holds. */
-import { DEAD_LETTER_TOPIC } from "../../../config/group-config.ts";
 import {
-  FORMER_LETTERS,
   isLetterKey,
   LETTERS_GROUP,
   LETTERS_SOURCES,
@@ -134,25 +132,6 @@ function withSource(
   if (origin.sources === undefined) return UNKNOWN_SOURCES;
   const text = [...new Set([...origin.sources, source])].join();
   return text.length > LIMITS.configValueCharacters ? UNKNOWN_SOURCES : text;
-}
-
-/** A topic keeps its letters when its group names another, or none. The mark keeps them from the default retention. */
-export function formerLetterMarks(
-  image: MetadataImage,
-  changes: readonly ConfigRecord[],
-): ConfigRecord[] {
-  if (image.metadataVersion < DEAD_LETTERS_METADATA_VERSION) return [];
-  const marks = new Map<string, string>();
-  for (const { key, name: groupId, resource } of changes) {
-    if (resource !== "group" || key !== DEAD_LETTER_TOPIC) continue;
-    const topic = image.configs.get(configResource("group", groupId))?.get(key)?.trim() ?? "";
-    if (!image.topicIds.has(topic) || isDefaultLetterTopic(topic)) continue;
-    const stored = image.configs.get(configResource("topic", topic))?.get(FORMER_LETTERS);
-    marks.set(topic, (marks.get(topic) ?? stored ?? groupId) === groupId ? groupId : "*");
-  }
-  return [...marks].map(([name, value]) => {
-    return { type: "config", resource: "topic", name, key: FORMER_LETTERS, value };
-  });
 }
 
 /** Whether an operator may not change this setting of the topic. Compaction would remove letters. */

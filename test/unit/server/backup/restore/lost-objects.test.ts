@@ -397,6 +397,7 @@ test.each([
   const { backup, bucket } = await stored(logOf(8, () => record(value, -1, key)));
   const jobs = {
     name: "jobs",
+    configs: holdMs < 0 ? {} : { "retention.ms": "100" },
     sourceId: AT.topicId,
     partitionsCount: 1,
     sourceEpochs: [1],

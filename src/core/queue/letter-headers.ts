@@ -1,11 +1,15 @@
 /** Recognizes a dead letter of a queue, a consumer or a streams application by the header that names its origin. */
 import { text } from "../base/bytes.ts";
-import type { RecordHeader } from "../record/records.ts";
+
+interface Header {
+  readonly key: string;
+  readonly value: Uint8Array | null;
+}
 
 const ORIGIN_HEADERS: readonly string[] = ["__dlq.errors.topic", "ottla.dlq.topic"];
 
 /** A letter that was written back to its own topic with its headers is an ordinary record again. */
-export function isLetterIn(topic: string, headers: readonly RecordHeader[]): boolean {
+export function isLetterIn(topic: string, headers: readonly Header[]): boolean {
   return headers.some(
     ({ key, value }) => ORIGIN_HEADERS.includes(key) && value !== null && text(value) !== topic,
   );

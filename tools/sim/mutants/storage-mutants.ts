@@ -109,8 +109,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: "retention-time-ignored",
     file: "src/server/storage/log/retention-policy.ts",
-    find: "maxTimestamp >= nowMs - retentionMs",
-    replace: "maxTimestamp >= nowMs",
+    find: "expiredMs = nowMs - retentionMs",
+    replace: "expiredMs = nowMs",
     scenario: "clock-jump",
     seeds: "cluster",
   },

@@ -41,8 +41,8 @@ export function expiredCount(
         maxTimestamp = maxTimestamp < 0 ? appendedMs : Math.min(maxTimestamp, appendedMs);
       }
       // Asking for the hold can cost a read, so a young segment does not.
-      if (maxTimestamp >= nowMs - retentionMs) break;
-      if (maxTimestamp >= nowMs - retentionMs - hold(segment.endOffset)) break;
+      const expiredMs = nowMs - retentionMs;
+      if (maxTimestamp >= expiredMs || maxTimestamp >= expiredMs - hold(segment.endOffset)) break;
       byTime++;
     }
   }

@@ -543,7 +543,7 @@ describe("groups", () => {
 });
 
 describe("jobs", () => {
-  it("counts a queue's jobs, pauses it, and sends dead letters back", async () => {
+  it("counts a queue's jobs, pauses it, and sends dead letters back or discards them", async () => {
     await admin.createTopics(["mails", "mails.dead"].map((name) => ({ name, partitions: 1 })));
     const values = ["later", "a", "b", "c"];
     await Promise.all(values.map((value) => producer.send({ topic: "mails", value })));
@@ -605,6 +605,11 @@ describe("jobs", () => {
     await expect
       .poll(() => errors.locator("bdi.mono").allTextContents())
       .toEqual([MARKUP, "job 0"]);
+    await errors.getByRole("row").filter({ hasText: "job 0" }).getByRole("checkbox").check();
+    await link("Discard selected").click();
+    await submit("Discard");
+    await shows("Discarded 1 dead letter.");
+    await expect.poll(counts).toEqual(["0", "0", "1", "20"]);
     await Promise.all([queue.close(), run]);
   });
 

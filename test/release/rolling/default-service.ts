@@ -23,6 +23,10 @@ export async function expectServiceStaysExact(release: Release): Promise<void> {
   const untilExact = () => eventually("every order is stored", () => database.isExact);
 
   let stop = await startService(current.sdk, client, database);
+  // A broker of 0.6.0 starts a new queue at the end of its topic, so the first order waits for that start.
+  await expect
+    .poll(() => queues.describe("mail"), { timeout: 60_000 })
+    .toMatchObject({ partitions: [{ waiting: 0 }, { waiting: 0 }] });
   await order();
   await untilExact();
   for (const id of IDS) {

@@ -51,6 +51,8 @@ async function warmedUp(directory: string): Promise<Loads> {
     pathToFileURL(resolve(directory, "dist/client/index.js")).href
   );
   const client = { bootstrapServers: cluster.bootstrapServers };
+  await using admin = new sdk.Admin(client);
+  await admin.createTopics(["written", "orders", "jobs"].map((name) => ({ name, partitions: 1 })));
   // The baseline's defaults may differ.
   const reader = {
     ...client,

@@ -216,7 +216,7 @@ class Writer {
   }
 
   #fields(fields: object): Fields {
-    if (fields.constructor !== Object && isOpaque(typeOf(fields))) throw this.#lost(fields);
+    if (fields.constructor !== Object && isOpaque(fields)) throw this.#lost(fields);
     const copy: Fields = { ...fields };
     for (const key of Object.keys(copy)) copy[key] = this.#part(copy[key], key);
     return copy;
@@ -271,7 +271,10 @@ function isRawJson(value: object): boolean {
   return (JSON as { isRawJSON?: (value: object) => boolean }).isRawJSON?.(value) === true;
 }
 
-function isOpaque(type: string): boolean {
+function isOpaque(value: object): boolean {
+  // A subclass, such as DOMException, may have a tag of its own.
+  if (value instanceof Error || value instanceof Map || value instanceof Set) return true;
+  const type = typeOf(value);
   return OPAQUE.has(type) || /(?:Iterator|Generator)$/.test(type);
 }
 
@@ -280,5 +283,5 @@ function describe(value: unknown): string {
   if (typeof value !== "object" || value === null) return String(value);
   const type = typeOf(value);
   if (type === "Date") return "an invalid Date";
-  return isOpaque(type) ? `an instance of ${type}` : "an object whose toJSON returns nothing";
+  return isOpaque(value) ? `an instance of ${type}` : "an object whose toJSON returns nothing";
 }

@@ -103,6 +103,7 @@ describe("serializers.json", () => {
     ["-Infinity", -Infinity],
     ["Infinity", { toJSON: () => Infinity }],
     ["an instance of Set", new Set()],
+    ["an instance of DOMException", new DOMException("stopped", "AbortError")],
     ["an instance of Set", runInNewContext("new Set([1])")],
     ["an instance of Map", Object.assign(new (class extends Map {})([[1, 2]]), { limit: 3 })],
     ["an instance of Error", new TypeError("a")],

@@ -116,6 +116,8 @@ export class RaftDriver implements MetadataLog {
   #writing: { sinceMs: number; othersMs?: number; readonly done: Promise<void> } | undefined;
 
   readonly #openedMs: number;
+  /** The time for which this node has run. A stall does not count, because no hello is read in it. */
+  #ranMs = 0;
   #loggedNoLeader = false;
   /** The last tick at which this node knew a leader, or could not have one yet. */
   #ledMs: number | undefined;
@@ -472,6 +474,7 @@ export class RaftDriver implements MetadataLog {
     const nowMs = this.#ports.clock.monotonicMs();
     const elapsedMs = nowMs - this.#lastTickMs;
     this.#lastTickMs = nowMs;
+    this.#ranMs += Math.min(elapsedMs, this.#timerMs);
     if (this.#closing !== undefined) return;
     if (this.#raft.leader !== undefined || this.#membership !== "joined") this.#ledMs = nowMs;
     if (!this.#loggedNoLeader && nowMs - this.#openedMs >= NO_LEADER_WARNING_MS)
@@ -609,7 +612,7 @@ export class RaftDriver implements MetadataLog {
         this.#join();
         return;
       case "form":
-        if (this.#lastTickMs - this.#openedMs < (this.#options.formationDelayMs ?? 0)) return;
+        if (this.#ranMs < (this.#options.formationDelayMs ?? 0)) return;
         this.#membership = "forming";
         this.#form(step.voters).catch((error: unknown) => {
           this.#ports.fatal("failed to write the metadata log", error);

@@ -75,6 +75,14 @@ export const VOTER_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
+    name: "stall-counts-as-formation-delay",
+    file: "src/server/quorum/raft-driver.ts",
+    find: "Math.min(elapsedMs, this.#timerMs)",
+    replace: "elapsedMs",
+    scenario: "empty-founder-stalls",
+    seeds: "cluster",
+  },
+  {
     name: "empty-node-drops-recovered-cluster",
     file: "src/server/quorum/raft-peers.ts",
     find: "!isVoter && !isCalledEmpty",

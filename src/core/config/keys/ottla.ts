@@ -11,7 +11,7 @@ broker.slow.threshold.ms | int | 50 | 0.. | read-only | yes | A broker is set as
 cluster.id | string | ~ | non-empty | read-only | yes | The broker creates or joins only a cluster with this id. Random if not set.
 compressed.batch.validation.enable | boolean | true | * | read-only | yes | Whether the leader decompresses each produced batch to validate its records. Set to false only for trusted producers: a malformed batch then blocks the partition's consumers.
 controlled.shutdown.max.ms | int | 30000 | 0.. | read-only | yes | Maximum time that a graceful shutdown waits for leadership transfers.
-controller.quorum.formation.delay.ms | int | 1000 | 0.. | read-only | yes | How long a voter with an empty disk waits to be found by a running cluster, before it founds a new one.
+controller.quorum.formation.delay.ms | int | 3000 | 0.. | read-only | yes | How long a voter with an empty disk waits to be found by a running cluster, before it founds a new one.
 internal.leveldb.rotation.bytes | int | 262144 | 1.. | read-only | yes | For tests: how much a database's manifest and info log grow before the broker reopens it.
 internal.transaction.first.producer.epoch | short | 0 | 0..32766 | read-only | yes | For tests: the epoch with which a new transactional id begins.
 log.journal.max.bytes | int | 67108864 | 0..1073741824 | read-only | yes | Limit for the journal of each log directory, on disk and in memory. The journal makes small writes of all partitions durable with one fsync; 0 turns it off. If unset, the limit grows to 96 KiB per replica, up to 256 MiB.

@@ -91,6 +91,27 @@ const allReplaced = scenario(
   },
 );
 
+const stalledFounder = scenario(
+  "empty-founder-stalls",
+  "the founder of a grown cluster returns empty and stalls, and still waits to be found",
+  { brokers: 3, voters: 1, replicas: [2, 3], overrides: { formationDelayMs: 1_000 } },
+  async (script) => {
+    const { clusterId } = script.image;
+    await changeAndWait(script, [1, 2, 3]);
+    await lose(script, 1);
+    script.wipe(1);
+    script.cut([1], [2, 3]);
+    script.start(1);
+    await script.wait(200);
+    script.pause(1);
+    await script.wait(2_000);
+    script.join([1], [2, 3]);
+    script.resume(1);
+    await script.until("broker 1 serves", () => script.image.brokers.get(1)?.fenced === false);
+    script.expectEqual("the cluster", script.image.clusterId, clusterId);
+  },
+);
+
 const newcomer = scenario(
   "newcomer-with-old-voters",
   "a new broker that lists only former voters is told of the current ones",
@@ -277,6 +298,7 @@ export const VOTER_CHANGES = [
   oldProperties,
   interrupted,
   allReplaced,
+  stalledFounder,
   newcomer,
   unreachable,
   edited,

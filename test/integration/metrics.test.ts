@@ -26,7 +26,7 @@ const QUIET: Readonly<Record<string, string>> = {
   ottla_tls_reload_failures_total: "only with TLS; see tls.test.ts",
   ottla_share_queue_dead_letters:
     "only with a dead-letter topic; see dead-letter-operations.test.ts",
-  ottla_consumergroup_expiring_lag: "only after months; see abandoned-groups.test.ts",
+  ottla_consumergroup_expiring_lag: "only after a week; see abandoned-groups.test.ts",
   ottla_storage_merged_tables_total: "only for a segment with many small tables",
   ottla_storage_recoveries_total: "only after an unclean stop, by what was found",
 };

@@ -377,23 +377,23 @@ groups:
           summary: "Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
           description: This is the age of the oldest record that the group has not committed.
           runbook: docs/runbook.md#ottlaconsumerlate
-      - alert: OttlaGroupOffsetsExpiring
-        expr: ottla_consumergroup_expiring_lag{short_lived="false"} > 0
+      - alert: OttlaUnreadRecordsExpiring
+        expr: ottla_consumergroup_expiring_lag > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.consumergroup }} will lose its offsets, with {{ $value }} records unread"
-          description: The group has been stopped for a long time. Start it or delete it.
-          runbook: docs/runbook.md#ottlagroupoffsetsexpiring
+          summary: "Group {{ $labels.consumergroup }} has not read for a week, and {{ $value }} records wait"
+          description: The default retention keeps them for at most 37 days. Start the group or delete it.
+          runbook: docs/runbook.md#ottlaunreadrecordsexpiring
       - alert: OttlaShareRecordsFailing
         expr: increase(ottla_share_queue_exhausted_total[10m]) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Queue {{ $labels.group }} gave up on records"
-          description: The records reached the delivery count limit and will not be delivered again.
+          summary: "Queue {{ $labels.group }} has jobs that used up their attempts"
+          description: They are dead letters, and run again after a redrive.
           runbook: docs/runbook.md#ottlasharerecordsfailing
       - alert: OttlaQueueNearRetention
         expr: ottla_consumergroup_retention_used_ratio > 0.75 unless on (cluster, topic) ottla_mirror_lag

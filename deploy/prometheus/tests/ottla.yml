@@ -850,29 +850,26 @@ tests:
               summary: "Group late is 6m 40s behind"
               description: "This is the age of the oldest record that the group has not committed."
               runbook: "docs/runbook.md#ottlaconsumerlate"
-  - name: "offsets that will expire"
+  - name: "a group that has stopped"
     interval: 15s
     input_series:
-      - series: 'ottla_consumergroup_expiring_lag{consumergroup="billing",short_lived="false",cluster="ottla"}'
-        values: '7x60'
-      - series: 'ottla_consumergroup_expiring_lag{consumergroup="one-run",short_lived="true",cluster="ottla"}'
+      - series: 'ottla_consumergroup_expiring_lag{consumergroup="billing",cluster="ottla"}'
         values: '7x60'
     alert_rule_test:
       - eval_time: 4m
-        alertname: OttlaGroupOffsetsExpiring
+        alertname: OttlaUnreadRecordsExpiring
         exp_alerts: []
       - eval_time: 6m
-        alertname: OttlaGroupOffsetsExpiring
+        alertname: OttlaUnreadRecordsExpiring
         exp_alerts:
           - exp_labels:
               severity: warning
               consumergroup: billing
-              short_lived: "false"
               cluster: ottla
             exp_annotations:
-              summary: "Group billing will lose its offsets, with 7 records unread"
-              description: "The group has been stopped for a long time. Start it or delete it."
-              runbook: "docs/runbook.md#ottlagroupoffsetsexpiring"
+              summary: "Group billing has not read for a week, and 7 records wait"
+              description: "The default retention keeps them for at most 37 days. Start the group or delete it."
+              runbook: "docs/runbook.md#ottlaunreadrecordsexpiring"
   - name: "copied positions in a mirror"
     interval: 15s
     input_series:
@@ -927,8 +924,8 @@ tests:
               job: ottla
               cluster: ottla
             exp_annotations:
-              summary: "Queue mail gave up on records"
-              description: "The records reached the delivery count limit and will not be delivered again."
+              summary: "Queue mail has jobs that used up their attempts"
+              description: "They are dead letters, and run again after a redrive."
               runbook: "docs/runbook.md#ottlasharerecordsfailing"
   - name: "a job that nears its topic's retention"
     interval: 15s

@@ -49,10 +49,9 @@ import { type PlacedPosition, refusedVerdicts } from "./mirrored.ts";
 import { type GroupBeginning, UNKNOWN_BEGINNING } from "./offsets/beginning.ts";
 import {
   BARE_DORMANT_AFTER_MS,
-  crowding,
+  beyondLimit,
   DORMANT_AFTER_MS,
   type Dormancy,
-  EXPIRY_NOTICE_MS,
 } from "./offsets/dormancy.ts";
 import { fetchOffsets } from "./offsets/fetch.ts";
 import {
@@ -92,8 +91,6 @@ export class GroupShard implements StateMachine {
   readonly #disconnected = new DisconnectedMembers((...member) => this.isWatched(...member));
   readonly #rebalancing = new Set<string>();
   #rebalancedCount = 0;
-  /** Dormant groups that were close to the limit at the last check. */
-  #crowded: ReadonlySet<string> = new Set();
 
   /** Without an `environment`, the shard has no consumer groups. */
   constructor(config: ShardConfig, environment?: ConsumerEnvironment) {
@@ -639,16 +636,9 @@ export class GroupShard implements StateMachine {
     return group && this.#offsets.dormancy(group, this.beginningOf(groupId).beganMs, wallMs);
   }
 
-  /** Whether the group will soon lose dormant offsets, by their age or by the limit. */
-  isExpiring(groupId: string, { sinceMs }: Dormancy, wallMs: number): boolean {
-    const leftMs = sinceMs + this.#config.offsetsRetentionMs - wallMs;
-    return leftMs <= EXPIRY_NOTICE_MS || this.#crowded.has(groupId);
-  }
-
   /** Expires the dormant offsets that are beyond the limit, and returns their groups. */
   limitDormant(groups: ReadonlyMap<string, Dormancy>, now: Now): readonly string[] {
-    const { beyond, near } = crowding(groups);
-    this.#crowded = new Set(near);
+    const beyond = beyondLimit(groups);
     for (const groupId of beyond) {
       const isBare = this.#groups.get(groupId)?.offsets.isEmpty ?? true;
       this.expire(groupId, now, isBare ? BARE_DORMANT_AFTER_MS : DORMANT_AFTER_MS);

@@ -744,8 +744,8 @@ export const GAUGES = {
     labels: ["consumergroup", "topic"],
   },
   ottla_consumergroup_expiring_lag: {
-    help: "Unread records of an abandoned group whose offsets will soon expire. A short-lived group ran for less than a day.",
-    labels: ["consumergroup", "short_lived"],
+    help: "Unread records in the topics that a group has not read for a week. Only for groups that ran for a day or more.",
+    labels: ["consumergroup"],
   },
   ottla_consumergroup_series_dropped: {
     help: "Group series omitted because of the series limit.",

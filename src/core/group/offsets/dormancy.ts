@@ -9,50 +9,36 @@ const DAY_MS = 86_400_000;
 export const DORMANT_AFTER_MS = 7 * DAY_MS;
 /** A group without offsets has only its beginning to lose, and Kafka would have deleted it by then. */
 export const BARE_DORMANT_AFTER_MS = 600_000;
-/** How long before its offsets expire a group is named. */
-export const EXPIRY_NOTICE_MS = 60 * DAY_MS;
 /** A group that ran for less was probably made for a single run. */
 export const SHORT_LIVED_MS = DAY_MS;
 /** For one partition of `__consumer_offsets`. */
 export const DORMANT_OFFSETS_COUNT = 20_000;
 /** A group takes about as much memory as this many offsets. */
 const GROUP_WEIGHT = 10;
-/** Groups beyond this share of the limit are named, before they are beyond the limit itself. */
-const NOTICE_SHARE = 0.75;
 
 export interface Dormancy {
   /** The group has no members, and no offset that is not dormant. */
   readonly isWhole: boolean;
   readonly offsets: readonly MeasuredOffset[];
-  /** Since when the oldest of them has not been needed. */
-  readonly sinceMs: number;
   /** From the group's beginning to its last activity. */
   readonly ranMs: number;
 }
 
-export interface Crowding {
-  /** Groups that lose their dormant offsets. */
-  readonly beyond: readonly string[];
-  /** Groups that are next. */
-  readonly near: readonly string[];
-}
-
 /**
+ * Returns the groups that lose their dormant offsets.
  * Groups that ran longest are kept first, so that throwaway groups cannot displace a stopped service.
  * Only the groups ahead of a group count against it, so its own size never does.
  */
-export function crowding(
+export function beyondLimit(
   groups: ReadonlyMap<string, Dormancy>,
   limit = DORMANT_OFFSETS_COUNT,
-): Crowding {
+): readonly string[] {
   const ranked = [...groups].sort(([, a], [, b]) => b.ranMs - a.ranMs);
   const beyond: string[] = [];
-  const near: string[] = [];
   let ahead = 0;
   for (const [groupId, { offsets }] of ranked) {
     if (ahead >= limit) beyond.push(groupId);
-    else if (ahead >= limit * NOTICE_SHARE) near.push(groupId);
     ahead += GROUP_WEIGHT + offsets.length;
   }
-  return { beyond, near };
+  return beyond;
 }

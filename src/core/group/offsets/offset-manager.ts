@@ -222,7 +222,6 @@ export class OffsetManager {
     let activeMs = isEmpty ? group.stateTimestampMs : wallMs;
     const afterMs = group.offsets.isEmpty ? BARE_DORMANT_AFTER_MS : DORMANT_AFTER_MS;
     let isWhole = wallMs - activeMs >= afterMs;
-    let sinceMs = wallMs;
     for (const [topic, partition, entry] of group.offsets.entries()) {
       if (!isEmpty && group.isSubscribedTo(topic)) continue;
       const { value } = entry;
@@ -230,11 +229,10 @@ export class OffsetManager {
       const isPlain = isStable(entry) && value?.expireTimestampMs === NONE && !value.isCopied;
       if (isPlain && this.#isExpired(group, value, wallMs, DORMANT_AFTER_MS)) {
         offsets.push({ topic, partition, offset: value.offset });
-        sinceMs = Math.min(sinceMs, unusedSinceMs(group, value));
       } else isWhole = false;
     }
     if (!isWhole && offsets.length === 0) return undefined;
-    return { isWhole, offsets, sinceMs, ranMs: activeMs - beganMs };
+    return { isWhole, offsets, ranMs: activeMs - beganMs };
   }
 
   /**

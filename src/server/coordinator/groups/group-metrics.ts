@@ -1,8 +1,8 @@
 /**
  * Group metrics: members, state, committed offsets and lag. Only a group's coordinator exports
  * them, so sums over all brokers are correct. Log end offsets are fetched from the leaders during a
- * scrape. The work yields to the event loop regularly. Dormant offsets are left out until they are
- * about to expire, so that an abandoned group neither fills the scrape nor keeps a lag alert firing.
+ * scrape. The work yields to the event loop regularly. Dormant offsets have one series for each
+ * group that ran for long, so that throwaway groups neither fill the scrape nor keep an alert firing.
  */
 
 import { retentionHoldOf } from "../../../core/config/group-config.ts";
@@ -34,7 +34,7 @@ export interface GroupMetricsOptions {
 
 type MeasuredShard = Pick<
   GroupShard,
-  "groupsCount" | "groupIds" | "measure" | "typeOf" | "dormancyOf" | "isExpiring"
+  "groupsCount" | "groupIds" | "measure" | "typeOf" | "dormancyOf"
 >;
 
 interface MeasuredPartition extends MeasuredOffset {
@@ -49,7 +49,7 @@ interface Measured {
   readonly partitions: readonly MeasuredPartition[];
 }
 
-/** A group that will soon lose dormant offsets. */
+/** A group with dormant offsets, whose unread records are held only for a while. */
 interface Expiring {
   readonly groupId: string;
   readonly ranMs: number;
@@ -143,7 +143,7 @@ export class GroupMetrics {
         const { state } = measured;
         states.set(state, (states.get(state) ?? 0) + 1);
         const dormancy = shard.dormancyOf(groupId, wallMs);
-        if (dormancy !== undefined && shard.isExpiring(groupId, dormancy, wallMs)) {
+        if (dormancy !== undefined && dormancy.ranMs >= SHORT_LIVED_MS) {
           expiring.push(expiringOf(groupId, dormancy, topicIds));
         }
         if (dormancy?.isWhole) {
@@ -176,13 +176,11 @@ export class GroupMetrics {
     return { groups, expiring: expiring.filter(({ groupId }) => take(groupId, 1)) };
   }
 
-  #showExpiring(set: SetGauge, { groupId, partitions, ranMs }: Expiring): void {
+  #showExpiring(set: SetGauge, { groupId, partitions }: Expiring): void {
     const nowMs = this.#ports.clock.wallMs();
     let lag = 0;
     for (const one of partitions) lag += this.#lagOf(one, nowMs).records ?? 0;
-    if (lag === 0) return;
-    const labels = { consumergroup: groupId, short_lived: String(ranMs < SHORT_LIVED_MS) };
-    set("ottla_consumergroup_expiring_lag", labels, lag);
+    if (lag > 0) set("ottla_consumergroup_expiring_lag", { consumergroup: groupId }, lag);
   }
 
   #show(set: SetGauge, group: Measured): void {

@@ -73,9 +73,10 @@ test("offsets stay for a year, unless the broker or the commit has a retention",
   expect(set.shard.groupIds()).toEqual([]);
 });
 
-test("a group has no series after a week, until its unread records are about to be forgotten", async () => {
+test("after a week only a service with unread records has a series, long before they expire", async () => {
   const groups = coordinator();
   groups.commit("service");
+  groups.commit("caught-up");
   groups.wait(2);
   groups.commit("service");
   groups.commit("caught-up", END);
@@ -83,12 +84,10 @@ test("a group has no series after a week, until its unread records are about to 
   groups.wait(6);
   expect(await groups.series()).toContain('kafka_consumergroup_members{consumergroup="service"}');
   groups.wait(1);
-  expect(await groups.series()).toEqual([]);
+  const named = ['ottla_consumergroup_expiring_lag{consumergroup="service"}'];
+  expect(await groups.series()).toEqual(named);
   groups.wait(300);
-  expect(await groups.series()).toEqual([
-    'ottla_consumergroup_expiring_lag{consumergroup="service",short_lived="false"}',
-    'ottla_consumergroup_expiring_lag{consumergroup="one-run",short_lived="true"}',
-  ]);
+  expect(await groups.series()).toEqual(named);
   groups.commit("service");
   expect(await groups.series()).toContain('kafka_consumergroup_members{consumergroup="service"}');
 });
@@ -105,5 +104,7 @@ test("throwaway groups are limited after a week, and do not displace a service",
   groups.wait(1);
   expect(groups.shard.groupsCount).toBe(11);
   expect(groups.shard.has("service")).toBe(true);
-  expect(await groups.series()).toHaveLength(2);
+  expect(await groups.series()).toEqual([
+    'ottla_consumergroup_expiring_lag{consumergroup="service"}',
+  ]);
 });

@@ -107,7 +107,6 @@ describe("series about groups", () => {
       groupIds: () => ids,
       measure: () => group,
       dormancyOf: () => undefined,
-      isExpiring: () => false,
       typeOf: () => "classic" as const,
     };
     const machine = createMemoryPorts();

@@ -144,7 +144,7 @@ const manyBackups = scenario(
 
 const wrongClock = scenario(
   "restore-with-wrong-clock",
-  "the command runs on a machine whose clock is a month behind, and the groups keep their offsets",
+  "the command runs on a machine whose clock is over a year behind, and the groups keep their offsets",
   SHAPE,
   async (script) => {
     await script.produce("m1");
@@ -154,7 +154,7 @@ const wrongClock = scenario(
     await backUp(script);
     script.kill(1, 2, 3, 4);
     const target = await newCluster(script, { "offsets.retention.check.interval.ms": "1000" });
-    const restore = startRestore(target, "command", { clockErrorMs: -30 * DAY_MS });
+    const restore = startRestore(target, "command", { clockErrorMs: -400 * DAY_MS });
     await settle(script, "the restore ends", restore);
     await script.wait(3_000);
     const admin = new Admin(processOn(target, "reader").options);

@@ -11,8 +11,11 @@ export interface Failure {
   readonly isUntrusted?: boolean;
 }
 
-/** These come with a 4xx status. The last two mean that the body was damaged on its way. */
-const TRANSIENT_CODES = ["RequestTimeout", "OperationAborted", "BadDigest", "IncompleteBody"];
+/** These can come with a status below 500. The last three mean that the body was damaged or cut on its way. */
+const TRANSIENT_CODES = [
+  ...["InternalError", "ServiceUnavailable", "RequestTimeout", "OperationAborted"],
+  ...["BadDigest", "IncompleteBody", "ClientDisconnect"],
+];
 const THROTTLED_CODES = ["SlowDown", "ThrottlingException", "KMS.ThrottlingException"];
 const EXPIRED_CODES = ["ExpiredToken", "TokenRefreshRequired"];
 const NOT_S3 = "check that endpoint is the address of an S3 API";

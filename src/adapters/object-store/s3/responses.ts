@@ -17,13 +17,18 @@ export interface ReadObject {
 
 /** Web servers send an ETag too, but S3 sends no body with it. */
 export function storedOf(response: HttpResponse): Outcome<undefined> {
-  if (response.status !== 200) return failureOfResponse(response);
+  if (isFailure(response) || response.status !== 200) return failureOfResponse(response);
   return response.headers.etag === undefined ? notS3("has no ETag") : emptyOf(response);
 }
 
 export function deletedOf(response: HttpResponse): Outcome<undefined> {
   if (isMissing(response)) return { result: undefined };
-  return response.status < 300 ? emptyOf(response) : failureOfResponse(response);
+  return isFailure(response) ? failureOfResponse(response) : emptyOf(response);
+}
+
+/** S3 may send its status before it has done the work, and then report a failure in the body. */
+function isFailure(response: HttpResponse): boolean {
+  return response.status >= 300 || errorCodeOf(response) !== undefined;
 }
 
 function emptyOf({ body }: HttpResponse): Outcome<undefined> {

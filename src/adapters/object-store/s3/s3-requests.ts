@@ -80,6 +80,7 @@ export class S3Requests {
       endMs = performance.now() + DEADLINE_MS;
     };
     let nextMs = 0;
+    let expiredCount = 0;
     for (let attempt = 1; ; attempt++) {
       const waitMs = Math.max(nextMs, this.#throttledUntilMs) - performance.now();
       if (waitMs > 0) await sleep(waitMs);
@@ -90,7 +91,7 @@ export class S3Requests {
       const reason = outcome.reason + (route.proxy ? ` (through the proxy ${route.proxy})` : "");
       if (outcome.isUntrusted) this.#route = undefined;
       if (kind === "expired" || kind === "config") this.#credentials.forget();
-      if (kind === "config" || (kind === "expired" && attempt > 1)) {
+      if (kind === "config" || (kind === "expired" && ++expiredCount > 1)) {
         const recovered = attempt > 1 ? await call.recover?.() : undefined;
         if (recovered !== undefined) return recovered.result;
         throw new OttlaError(

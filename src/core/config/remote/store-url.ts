@@ -138,7 +138,8 @@ function s3Location(url: URL, refuse: Refuse): S3Location {
 }
 
 export function amazonEndpoint(service: "s3" | "sts", region: string): string {
-  return `https://${service}.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+  const ending = region.startsWith("cn-") ? "com.cn" : region.startsWith("eusc-") ? "eu" : "com";
+  return `https://${service}.${region}.amazonaws.${ending}`;
 }
 
 function endpointOf(text: string, refuse: Refuse): URL {

@@ -30,10 +30,27 @@ const entry = (key: string) =>
 it.each([
   ["s3://logs/a?region=eu-west-1", "https://logs.s3.eu-west-1.amazonaws.com/a/k%20%2B"],
   ["s3://my.logs/a?region=eu-west-1", "https://s3.eu-west-1.amazonaws.com/my.logs/a/k%20%2B"],
+  ["s3://logs/a?region=cn-north-1", "https://logs.s3.cn-north-1.amazonaws.com.cn/a/k%20%2B"],
+  ["s3://logs/a?region=eusc-de-east-1", "https://logs.s3.eusc-de-east-1.amazonaws.eu/a/k%20%2B"],
   ["s3://logs/a?endpoint=http://store:9000", "http://store:9000/logs/a/k%20%2B"],
   ["s3://logs/a?endpoint=https://store&addressing=virtual", "https://logs.store/a/k%20%2B"],
 ])("addresses an object of %s", (url, expected) => {
   expect(urlOf(parseStoreUrl(url) as S3Location, { key: "a/k +" }).href).toBe(expected);
+});
+
+it("deletes again after an error in the body of a 200", async () => {
+  const { store, seen } = await storeWith(s3Error(200, "InternalError"), answer(204));
+  await store.delete("k");
+  expect(seen).toHaveLength(2);
+});
+
+it("renews expired credentials once, also after another failure", async () => {
+  const expired = s3Error(400, "ExpiredToken");
+  const { store, seen } = await storeWith(answer(500), expired, STORED, expired, expired);
+  await store.put("k", BYTES);
+  expect(seen).toHaveLength(3);
+  await expect(store.delete("k")).rejects.toMatchObject(failure("INVALID_CONFIG", "renew"));
+  expect(seen).toHaveLength(5);
 });
 
 describe("a put", () => {
@@ -68,6 +85,8 @@ describe("a put", () => {
     ["a proxy's 502", answer(502, "<html>")],
     ["RequestTimeout", s3Error(400, "RequestTimeout")],
     ["BadDigest", s3Error(400, "BadDigest")],
+    ["ClientDisconnect", s3Error(400, "ClientDisconnect")],
+    ["an error in the body of a 200", s3Error(200, "InternalError")],
     ["OperationAborted", s3Error(409, "OperationAborted")],
     ["TemporaryRedirect", s3Error(307, "TemporaryRedirect")],
     ["a reset", (response) => response.destroy()],

@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import {
   type DestinationStream,
   destination,
@@ -6,6 +7,7 @@ import {
   stdTimeFunctions,
 } from "pino";
 import type { LogFields, Logger } from "../../ports/logger.ts";
+import { Repeats } from "./repeats.ts";
 
 type LogLevel = "debug" | "info" | "warn" | "error";
 
@@ -20,6 +22,7 @@ export interface PinoLoggerOptions {
 
 /** The buffer for lines that could not be written. Further lines are dropped once it is full. */
 const KEPT_BYTES = 1024 * 1024;
+const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null };
 const RETRY_MS = 100;
 /** How long an exiting process waits for its remaining log lines to be read. */
 const EXIT_FLUSH_MS = 1_000;
@@ -58,9 +61,12 @@ function standardOutput(): DestinationStream {
 /** One JSON object a line: `level`, `time` (ISO 8601, UTC), `message`, then the fields. */
 export class PinoLogger implements Logger {
   readonly #pino: Pino;
+  /** Shared with the children. */
+  readonly #repeats: Repeats;
 
-  private constructor(logger: Pino) {
+  private constructor(logger: Pino, repeats: Repeats) {
     this.#pino = logger;
+    this.#repeats = repeats;
   }
 
   static create(options: PinoLoggerOptions = {}): PinoLogger {
@@ -75,6 +81,7 @@ export class PinoLogger implements Logger {
         },
         options.destination ?? standardOutput(),
       ),
+      new Repeats(),
     );
   }
 
@@ -87,15 +94,22 @@ export class PinoLogger implements Logger {
   }
 
   warn(message: string, fields?: LogFields): void {
-    this.#pino.warn(plain(fields), message);
+    this.#problem("warn", message, plain(fields));
   }
 
   error(message: string, fields?: LogFields): void {
-    this.#pino.error(plain(fields), message);
+    this.#problem("error", message, plain(fields));
   }
 
   child(fields: LogFields): Logger {
-    return new PinoLogger(this.#pino.child(plain(fields)));
+    return new PinoLogger(this.#pino.child(plain(fields)), this.#repeats);
+  }
+
+  #problem(level: "warn" | "error", message: string, fields: Record<string, unknown>): void {
+    const line = inspect([level, message, this.#pino.bindings(), fields], WHOLE);
+    const occurrence = this.#repeats.count(line, performance.now());
+    if (occurrence === undefined) return;
+    this.#pino[level](occurrence > 1 ? { ...fields, occurrence } : fields, message);
   }
 }
 

@@ -212,6 +212,29 @@ tests:
       - eval_time: 1m
         alertname: OttlaBrokerDown
         exp_alerts: []
+  - name: "a cluster whose targets are all gone"
+    interval: 15s
+    input_series:
+      - series: 'up{instance="ottla-0",job="ottla",cluster="pending"}'
+        values: '1 1 stale'
+      - series: 'up{instance="ottla-0",job="ottla",cluster="shrunk"}'
+        values: '1x130'
+      - series: 'up{instance="ottla-1",job="ottla",cluster="shrunk"}'
+        values: '1 1 stale'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: OttlaClusterVanished
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: OttlaClusterVanished
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              cluster: pending
+            exp_annotations:
+              summary: "Prometheus finds no broker of the cluster"
+              description: "It found some within the last day. No other alert can fire for this cluster."
+              runbook: "docs/runbook.md#ottlaclustervanished"
   - name: "a broker that is up but not ready"
     interval: 15s
     input_series:

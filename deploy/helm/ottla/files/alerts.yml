@@ -87,6 +87,18 @@ groups:
           summary: "Broker {{ $labels.instance }} is down"
           description: The broker has exited, is hung, or is still recovering its logs. Other brokers lead its partitions.
           runbook: docs/runbook.md#ottlabrokerdown
+      # Service discovery drops a pod that has no address, so its `up` is absent and not 0.
+      - alert: OttlaClusterVanished
+        expr: >-
+          group by (cluster) (present_over_time(up{job="ottla"}[1d]))
+          unless on (cluster) up{job="ottla"}
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Prometheus finds no broker of the cluster
+          description: It found some within the last day. No other alert can fire for this cluster.
+          runbook: docs/runbook.md#ottlaclustervanished
       - alert: OttlaBrokerNotReady
         expr: kafka_server_kafkaserver_brokerstate == 1
         for: 1m

@@ -1,5 +1,4 @@
 /** Converts application values to bytes and back. */
-import { utf8 } from "../core/base/bytes.ts";
 import { writeJson } from "../core/base/exact-json.ts";
 import { OttlaError } from "../core/model/errors.ts";
 import { invalidArgument, isPromiseLike } from "./arguments.ts";
@@ -82,7 +81,7 @@ export const serializers = {
    * what JSON would lose, such as a Set, a Map, NaN or Infinity.
    */
   json: (value: unknown): Bytes =>
-    value === undefined || value === null ? null : utf8(writeJson(value, refuseJson)),
+    value === undefined || value === null ? null : Buffer.from(writeJson(value, refuseJson)),
 } as const;
 
 export const deserializers = {

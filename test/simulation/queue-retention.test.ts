@@ -71,7 +71,7 @@ test("the default retention waits for the jobs, and the queue is named before it
   });
 });
 
-test("a broker that starts after a month deletes no job while the queue's coordinator is away", async () => {
+test("a broker that starts after two months deletes no job while the queue's coordinator is away", async () => {
   const single = { "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1 };
   await withTopic(
     {},
@@ -81,7 +81,7 @@ test("a broker that starts after a month deletes no job while the queue's coordi
       await add(sim, "waits");
       const coordinator = sim.leaderOf("__consumer_offsets");
       for (const id of sim.brokerIds) await sim.killBroker(id);
-      await sim.skip(30 * DAY_MS);
+      await sim.skip(60 * DAY_MS);
       const others = sim.brokerIds.filter((id) => id !== coordinator);
       await Promise.all(others.map((id) => sim.startBroker(id)));
       await sim.runFor(30_000);

@@ -7,10 +7,15 @@ const DAY_MS = 86_400_000;
 const topic = "orders";
 
 /** The group has read one record and stopped. */
-function withStoppedGroup(configs: object, run: (sim: Simulation) => Promise<void>, options = {}) {
+function withStoppedGroup(
+  configs: object,
+  run: (sim: Simulation) => Promise<void>,
+  options = {},
+  shape = {},
+) {
   const topics = [{ name: topic, partitions: 1, configs }];
   const cluster = { brokers: 1, topics, checkDeterminism: false, maxVirtualMs: 9_000_000 };
-  return simulate(cluster, async (sim) => {
+  return simulate({ ...cluster, ...shape }, async (sim) => {
     // The broker has learned that no group reads the topic.
     await new Admin(sim.clientOptions).listGroupOffsets("billing");
     await sim.runFor(12_000);
@@ -44,6 +49,17 @@ test.each(["classic", "consumer"])(
     await withStoppedGroup({}, run, { groupProtocol });
   },
 );
+
+test("a broker that cannot reach the coordinator does not trust its answer from before the group began", async () => {
+  const properties = { "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1 };
+  const run = async (sim: Simulation): Promise<void> => {
+    await add(sim, "unread");
+    await sim.killBroker(sim.leaderOf("__consumer_offsets"));
+    await sim.runFor(10_000);
+    expect(await storedAfter(sim, 8)).toContain("unread");
+  };
+  await withStoppedGroup({}, run, {}, { brokers: 3, properties });
+});
 
 test("records that the group has read expire as usual", async () => {
   await withStoppedGroup({}, async (sim) => expect(await storedAfter(sim, 8)).toEqual([]));

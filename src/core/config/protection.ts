@@ -64,10 +64,11 @@ export function protectionOf(key: string): Protection | undefined {
   return [...PROTECTION_KEYS].find(([name]) => key.endsWith(`.${name}`))?.[1];
 }
 
-/** Throws INVALID_CONFIG naming every key that demands protection. It never prints a value. */
+/** Throws INVALID_CONFIG naming every key that demands protection. It never prints a given value. */
 export function refuseProtection(settings: Iterable<readonly [string, string]>): void {
   const keys: string[] = [];
   const features = new Set<string>();
+  let own = "";
   for (const [key, value] of settings) {
     const protection = protectionOf(key);
     if (protection === undefined) continue;
@@ -76,13 +77,14 @@ export function refuseProtection(settings: Iterable<readonly [string, string]>):
     if (protection.builtIn?.includes(value.trim())) continue;
     keys.push(key);
     features.add(protection.feature);
+    if (protection.neutral !== undefined) own += `. Ottla's own ${key} is ${protection.neutral}`;
   }
   const [field] = keys;
   if (field === undefined) return;
   const [demands, them] = keys.length === 1 ? ["demands", "it"] : ["demand", "them"];
   throw new OttlaError(
     "INVALID_CONFIG",
-    `${keys.join(", ")} ${demands} protection that Ottla does not provide (${[...features].join(", ")}); remove ${them} only if the broker may run without that protection`,
+    `${keys.join(", ")} ${demands} protection that Ottla does not provide (${[...features].join(", ")}); remove ${them} only if the broker may run without that protection${own}`,
     { field },
   );
 }

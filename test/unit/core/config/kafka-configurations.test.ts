@@ -52,6 +52,14 @@ describe("settings that demand protection", () => {
     }
   });
 
+  it("name the class that Ottla has instead, so that nobody drops their ACLs", () => {
+    expect(
+      refusal({ "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer" }),
+    ).toContain(
+      "Ottla's own authorizer.class.name is org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    );
+  });
+
   it("are named together", () => {
     expect(refusal({ "authorizer.class.name": "a.B", "principal.builder.class": "a.C" })).toContain(
       "authorizer.class.name, principal.builder.class demand",

@@ -53,12 +53,10 @@ function run(seed: number): number {
   const isAlone = ({ count, deathsCount = 0 }: Model, owner: string | undefined): boolean =>
     deathsCount >= 4 ||
     (owner !== WORKER && deathsCount > 0 && count >= settings.deliveryCountLimit);
-  const lose = (record: Model, isDisconnected = false): void => {
+  const lose = (record: Model): void => {
     if (record.isStarted)
       record.probationMs = 2 * (nowMs - (record.startedMs ?? -Infinity)) + 1_000;
     const owner = record.lock?.owner;
-    const isPoison =
-      (owner === WORKER || isDisconnected) && record.isStarted && (record.deathsCount ?? 0) >= 4;
     const isRepeat = owner === WORKER && (record.deathsCount ?? 0) > 0;
     const isSpared =
       !isAlone(record, owner) && (isRepeat || record.count === settings.deliveryCountLimit);
@@ -69,8 +67,7 @@ function run(seed: number): number {
       record.count = Math.max(record.count, Math.min(5, settings.deliveryCountLimit));
     release(record);
     record.deathsCount = deathsCount;
-    if (isPoison) record.outcome = "dying";
-    if ((owner !== WORKER && !isPoison) || record.outcome === undefined) return;
+    if (owner !== WORKER || record.outcome === undefined) return;
     for (const other of records.values())
       if (other.lock === undefined) other.deathsCount = Math.min(other.deathsCount ?? 0, 1);
   };
@@ -161,7 +158,7 @@ function run(seed: number): number {
     } else if (choice < 85) {
       window.releaseAll(owner, nowMs);
       const held = locked().filter(([, { lock }]) => lock?.owner === owner);
-      for (const [, record] of held) lose(record, true);
+      for (const [, record] of held) lose(record);
     } else if (choice < 92) writeLetters();
     else if (choice < 95) removed.add(random.below(END));
     else if (choice < 97) {

@@ -1,7 +1,6 @@
 /**
  * Finds the record that kills its consumers. A record that was running when its member died is a
- * suspect. After four deaths in a row it runs alone, and a crash then makes it a dead letter, however
- * many attempts it has left.
+ * suspect. After four deaths in a row it runs alone. A death gives up only a record that ran alone.
  */
 import { SUSPICION } from "../model/share-state.ts";
 import { type Range, sizeOf } from "./ranges.ts";
@@ -50,11 +49,6 @@ export function isolatedCount(all: readonly Range[], deliveryCountLimit: number)
     .reduce((sum, one) => sum + sizeOf(one), 0);
 }
 
-/** Whether a crash of its member shows that the locked record is the cause. */
-export function isProvenByCrash({ isStarted, suspicion }: Range): boolean {
-  return isStarted && suspicion >= SUSPICION.isolated;
-}
-
 /**
  * The history of a locked range after its member has died. A last delivery that was not isolated is
  * given back, because another record may have been the cause. For Kafka's consumers, a limit of 1
@@ -83,13 +77,12 @@ export function afterDeath(locked: Range, deliveryCountLimit: number): History {
 }
 
 /**
- * A record that is given up explains the deaths of the others, so they return to one death. A member
- * that crashes for no record's fault then loses a record only at every fourth death.
+ * A record that is given up explains the deaths of the others, so they return to one death. A delayed
+ * record has crashed a worker while it ran alone, and stays isolated.
  */
 export function lowerSuspicions(all: readonly Range[]): void {
   for (const range of all) {
-    if (range.state !== "available" && range.state !== "delayed") continue;
-    range.suspicion = Math.min(range.suspicion, SUSPICION.ran);
+    if (range.state === "available") range.suspicion = Math.min(range.suspicion, SUSPICION.ran);
   }
 }
 

@@ -24,7 +24,6 @@ import {
   fetchLimitOf,
   HOLDING,
   holdingOf,
-  isProvenByCrash,
   lowerSuspicions,
   probationAfter,
   UNDELIVERED,
@@ -67,9 +66,6 @@ export interface DeadRange extends Span {
   readonly deliveryCount: number;
   readonly reason: string;
 }
-
-/** How a member lost a lock: it ran out, the member closed its session, or the connection broke. */
-export type LockEnd = "expired" | "closed" | "disconnected";
 
 /** Counts of records, which the host adds to its metrics. */
 export type WindowEvent =
@@ -316,7 +312,7 @@ export class ShareWindow {
         continue;
       }
       this.#count("expired", sizeOf(range));
-      this.#onDeath(range, "expired", nowMs, wallMs);
+      this.#onDeath(range, "its lock expired", nowMs, wallMs);
     }
     this.#tidy();
   }
@@ -346,16 +342,11 @@ export class ShareWindow {
     this.#tidy();
   }
 
-  releaseAll(
-    owner: string,
-    nowMs = Infinity,
-    end: LockEnd = "disconnected",
-    wallMs?: number,
-  ): void {
+  releaseAll(owner: string, nowMs = Infinity, wallMs?: number): void {
     const held = this.#ranges.all.filter((one) => one.state === "acquired" && one.owner === owner);
     for (const range of held) {
       this.#count("released", sizeOf(range));
-      this.#onDeath(range, end, nowMs, wallMs);
+      this.#onDeath(range, "its consumer disconnected or closed", nowMs, wallMs);
     }
     this.#tidy();
   }
@@ -528,32 +519,21 @@ export class ShareWindow {
     this.#version++;
   }
 
-  /**
-   * A worker renews and returns its locks by itself, so it loses one only by a crash. Another member
-   * also loses locks while it is alive, as when its database is down. Such a loss is a failed attempt.
-   */
-  #onDeath(range: Range, end: LockEnd, nowMs: number, wallMs: number | undefined): void {
+  #onDeath(range: Range, cause: string, nowMs: number, wallMs: number | undefined): void {
     if (range.isStarted) range.probationMs = probationAfter(range, nowMs);
-    const isPoison = (range.isWorker || end === "disconnected") && isProvenByCrash(range);
     const isRepeated = range.suspicion >= SUSPICION.ran;
     const { deliveryCount, suspicion } = afterDeath(range, this.settings.deliveryCountLimit);
     range.suspicion = suspicion;
-    if (!isPoison && deliveryCount < range.deliveryCount) {
+    if (deliveryCount < range.deliveryCount) {
       const wasLast = range.deliveryCount >= this.settings.deliveryCountLimit;
       if (range.isWorker && range.isStarted && wasLast) range.unsettledCount++;
       this.#giveBack(range, deliveryCount);
       return;
     }
     range.deliveryCount = deliveryCount;
-    const cause = end === "expired" ? "its lock expired" : "its consumer disconnected or closed";
-    if (isPoison && deliveryCount < this.settings.deliveryCountLimit) {
-      this.#exhaust(
-        range,
-        `its consumer died each time it ran, at last with no other job: ${cause}`,
-      );
-    } else this.#release(range, cause);
+    this.#release(range, cause);
     if (range.state !== "available") {
-      if (range.isWorker || isPoison) lowerSuspicions(this.#ranges.all);
+      if (range.isWorker) lowerSuspicions(this.#ranges.all);
     } else if (isRepeated && wallMs !== undefined) {
       // Without a backoff, a consumer that restarts in a loop would use up every attempt in seconds.
       this.#backOff(range, {}, { monotonicMs: nowMs, wallMs });
@@ -570,16 +550,13 @@ export class ShareWindow {
 
   #release(range: Range, cause: string): void {
     if (range.deliveryCount >= this.settings.deliveryCountLimit) {
-      this.#exhaust(range, `delivery count limit reached: ${cause}`);
+      this.#count("exhausted", sizeOf(range));
+      const reason = `delivery count limit reached: ${cause}`;
+      this.#giveUp(range, range.isKafkaClient ? KAFKA_EXHAUSTED : reason);
       return;
     }
     range.state = "available";
     this.#version++;
-  }
-
-  #exhaust(range: Range, reason: string): void {
-    this.#count("exhausted", sizeOf(range));
-    this.#giveUp(range, range.isKafkaClient ? KAFKA_EXHAUSTED : reason);
   }
 
   #backOff(range: Range, run: Pick<AcknowledgementRun, "delayMs" | "isUnsettled">, now: Now): void {

@@ -124,10 +124,11 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     seeds: "cluster",
   },
   {
-    name: "poison-needs-all-of-its-attempts",
-    file: "src/core/share-partition/suspects.ts",
-    find: "return isStarted && suspicion >= SUSPICION.isolated;",
-    replace: "return isStarted && suspicion > SUSPICION.isolated;",
+    name: "crash-in-isolation-ends-a-job-early",
+    file: "src/core/share-partition/window.ts",
+    find: "    range.deliveryCount = deliveryCount;\n    this.#release(range, cause);",
+    replace:
+      "    range.deliveryCount = deliveryCount >= 5 ? this.settings.deliveryCountLimit : deliveryCount;\n    this.#release(range, cause);",
     scenario: "queue-poisonous-record",
     seeds: "cluster",
   },

@@ -19,11 +19,7 @@ import { Offers } from "../../../core/share-partition/offers.ts";
 import { Receipts, receiptOf } from "../../../core/share-partition/receipts.ts";
 import type { SharePartitionSettings } from "../../../core/share-partition/settings.ts";
 import { HOLDING } from "../../../core/share-partition/suspects.ts";
-import {
-  type LockEnd,
-  ShareWindow,
-  type WindowEvent,
-} from "../../../core/share-partition/window.ts";
+import { ShareWindow, type WindowEvent } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { OncePerTurn } from "../../concurrency/once-per-turn.ts";
 import type { LeaderListener, ReadableReplica } from "../../replication/readable-replica.ts";
@@ -301,14 +297,14 @@ export class SharePartition implements LeaderListener {
   }
 
   /** Settles when the release is committed, or has failed. */
-  async releaseAll(owner: string, end: LockEnd): Promise<void> {
+  async releaseAll(owner: string): Promise<void> {
     if (this.#window === undefined && this.#deferred.size < DEFERRED_RELEASES) {
       this.#deferred.add(() => this.#window?.releaseAll(owner));
     }
     const window = this.#current();
     if (window === undefined) return;
     const before = window.version;
-    window.releaseAll(owner, this.#context.nowMs(), end, this.#delayClockMs());
+    window.releaseAll(owner, this.#context.nowMs(), this.#delayClockMs());
     if (window.version !== before) await this.#commit(window);
   }
 

@@ -10,7 +10,6 @@ import {
 } from "../../../core/share-partition/acknowledgements.ts";
 import { lockGraceMs } from "../../../core/share-partition/settings.ts";
 import { HOLDING } from "../../../core/share-partition/suspects.ts";
-import type { LockEnd } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { OPENING_WAIT_MS } from "../../operations/openings.ts";
 import { storesLocks } from "./read-state.ts";
@@ -180,7 +179,7 @@ export class ShareService implements ShareApi {
       partitions: new Map(),
       unsubscribe: connection.onClose(() => {
         if (request.isWorker === true && connection.isEndedByBroker) this.#remove(session);
-        else void this.#end(session, "disconnected");
+        else void this.#end(session);
       }),
       nextEpoch: 1,
       fetchesCount: 0,
@@ -245,7 +244,7 @@ export class ShareService implements ShareApi {
       const waitMs = one.acknowledgements.length === 0 ? 0 : OPENING_WAIT_MS;
       return openings.run(one, waitMs, () => this.#acknowledgeOne(session, request, one));
     });
-    if (request.sessionEpoch === CLOSE_SESSION_EPOCH) await this.#end(session, "closed");
+    if (request.sessionEpoch === CLOSE_SESSION_EPOCH) await this.#end(session);
     const partitions = await Promise.all(results);
     const image = this.#options.image();
     return {
@@ -295,11 +294,11 @@ export class ShareService implements ShareApi {
     return { ...result, acknowledgeError: error, leader };
   }
 
-  async #end(session: Session, end: LockEnd): Promise<void> {
+  async #end(session: Session): Promise<void> {
     this.#remove(session);
     // A lock from an earlier leader may be in a partition that the session has never named.
     const partitions = this.#partitions.ofGroup(session.groupId);
-    await Promise.all(partitions.map((one) => one.releaseAll(session.owner, end)));
+    await Promise.all(partitions.map((one) => one.releaseAll(session.owner)));
   }
 
   #remove(session: Session): void {

@@ -1,4 +1,4 @@
-/** With the default settings, failures are retried for about an hour, and a poisonous job ends early. */
+/** With the default settings, failures and crashes are retried for about an hour. */
 import { expect, test } from "vitest";
 import { effectiveGroupConfig } from "../../../../src/core/config/group-config.ts";
 import { ACKNOWLEDGE } from "../../../../src/core/share-partition/acknowledgements.ts";
@@ -38,7 +38,7 @@ test.each<[string, Parameters<typeof run>[2]]>([
     "releases it",
     (window, held, ms) => window.acknowledge("a", as(ACKNOWLEDGE.release, held), ms, ms),
   ],
-  ["closes its session", (window, _, ms) => window.releaseAll("a", ms, "closed", ms)],
+  ["closes its session", (window, _, ms) => window.releaseAll("a", ms, ms)],
   ["lets the lock expire", () => undefined],
 ])("a job lasts about an hour if a Kafka consumer always %s", (_, handle) => {
   const { nowMs, window } = run(1, false, handle);
@@ -47,26 +47,29 @@ test.each<[string, Parameters<typeof run>[2]]>([
   expect(nowMs).toBeLessThan(75 * MINUTE_MS);
 });
 
-test.each([true, false])("the fifth crash ends only the poisonous job (worker: %s)", (isWorker) => {
+test.each([true, false])("crashes end only the poisonous job (worker: %s)", (isWorker) => {
   let crashesCount = 0;
-  const { window } = run(500, isWorker, (own, held, nowMs) => {
+  const { nowMs: endMs, window } = run(500, isWorker, (own, held, nowMs) => {
     const isPoisoned = held.some((one) => one.firstOffset <= 42 && 42 <= one.lastOffset);
     if (!isPoisoned) own.acknowledge("a", as(ACKNOWLEDGE.accept, held), nowMs);
     else {
       if (isWorker) own.acknowledge("a", as(ACKNOWLEDGE.start, held), nowMs);
       crashesCount++;
-      own.releaseAll("a", nowMs, "disconnected", nowMs);
+      own.releaseAll("a", nowMs, nowMs);
     }
   });
-  expect(window.deadRanges(Infinity)).toMatchObject([{ first: 42, last: 42, deliveryCount: 5 }]);
-  expect(crashesCount).toBe(5);
+  expect(window.deadRanges(Infinity)).toMatchObject([{ first: 42, last: 42, deliveryCount: 20 }]);
+  expect(crashesCount).toBe(20);
+  expect(endMs).toBeGreaterThan(55 * MINUTE_MS);
 });
 
-test("a dead letter clears the jobs that shared a Kafka consumer's crashes", () => {
-  const { nowMs, window } = run(8, false, (own, _, ms) =>
-    own.releaseAll("a", ms, "disconnected", ms),
-  );
-  expect(nowMs).toBe(2_000 + 4_000 + 8_000);
-  const { acquired } = acquireFrom(window, denseLog(1, 8), "a", {}, nowMs);
-  expect(acquired).toMatchObject([{ firstOffset: 1, lastOffset: 7 }]);
-});
+test.each([true, false])(
+  "a consumer that always crashes ends no job early (worker: %s)",
+  (isWorker) => {
+    const { nowMs } = run(8, isWorker, (own, held, ms) => {
+      if (isWorker) own.acknowledge("a", as(ACKNOWLEDGE.start, held), ms);
+      own.releaseAll("a", ms, ms);
+    });
+    expect(nowMs).toBeGreaterThan(55 * MINUTE_MS);
+  },
+);

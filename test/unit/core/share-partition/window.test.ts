@@ -57,9 +57,7 @@ test.each([2, 3, 5, 10])(
       else for (const one of held) window.acknowledge("a", [{ ...one, types: [accept] }], 0);
     }
     const dead = window.deadRanges(window.version);
-    expect(dead).toMatchObject([
-      { first: 42, last: 42, deliveryCount: Math.min(5, deliveryCountLimit) },
-    ]);
+    expect(dead).toMatchObject([{ first: 42, last: 42, deliveryCount: deliveryCountLimit }]);
     window.archive(dead);
     expect(window.startOffset).toBe(500);
   },

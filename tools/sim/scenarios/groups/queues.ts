@@ -213,16 +213,19 @@ const poison = scenario(
   "a record that kills its consumers becomes a dead letter, and its neighbours do not",
   QUEUE_SHAPE,
   async (script) => {
-    const queue = await ScriptedQueue.start(script, { "share.delivery.count.limit": "20" });
+    const queue = await ScriptedQueue.start(script, { "share.delivery.count.limit": "7" });
     await queue.produce("m0", "poison", "m2");
-    for (let workers = 0; workers < 8; workers++) {
+    let crashesCount = 0;
+    for (let workers = 0; workers < 10; workers++) {
       const member = queue.member();
       const offsets = await member.fetch();
+      if (offsets.includes(1)) crashesCount++;
       if (offsets.length > 0 && !offsets.includes(1))
         await member.acknowledge("accept", ...offsets);
       await member.disconnect();
     }
     script.expectEqual("the dead letters", queue.invariants.deadLetters(0), [1]);
+    script.expectEqual("each attempt was used", crashesCount, 7);
     queue.invariants.checkDrained();
   },
 );

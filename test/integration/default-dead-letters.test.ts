@@ -122,6 +122,34 @@ test("not even a super user can write to it, take such a name, or edit its sourc
   }
 });
 
+test("a redrive that may not read the job of an empty letter keeps the letter", async () => {
+  const [groupId, topic] = ["bare", "bare-jobs"];
+  const configs = { "cleanup.policy": "delete" };
+  await admin.createTopics(
+    [topic, "bare-letters"].map((name) => ({ name, partitions: 1, configs })),
+  );
+  const rights = ["all topic bare-letters", "all group bare", "all group bare.redrive"];
+  await admin.createAcls([...rights, `write topic ${topic}`].map((one) => aclOf("operator", one)));
+  const key = "errors.deadletterqueue.copy.record.enable";
+
+  await admin.alterGroupConfigs(groupId, { [key]: "false" });
+  await metadataApplied(cluster);
+  await using producer = new Producer(cluster.clientOptions);
+  await producer.send({ topic, value: "job" });
+  const own = { groupId, topics: [topic], deadLetterTopic: "bare-letters" };
+  const queue = new QueueConsumer({ ...cluster.clientOptions, ...own });
+  for await (const job of queue) {
+    await job.reject("invalid");
+    break;
+  }
+  await queue.close();
+  await using queues = new QueueAdmin(optionsOf("operator"));
+  await expect.poll(async () => (await queues.describe(groupId)).dead).toBe(1);
+  await expect(queues.redrive(groupId)).rejects.toMatchObject(DENIED);
+  await using owner = new QueueAdmin(cluster.clientOptions);
+  expect(await owner.redrive(groupId)).toEqual({ sent: 1, skipped: 0 });
+});
+
 test("a queue is deleted only after its letters were sent back or discarded", async () => {
   const output = async (line: string) => {
     const { stderr, stdout } = await command("operator", `queue ${line}`);
@@ -132,4 +160,29 @@ test("a queue is deleted only after its letters were sent back or discarded", as
   expect(await output("redrive mail --all")).toMatch(/sent back: 1/);
   expect(await output("delete mail")).toBe("queue mail deleted\n");
   await expect.poll(async () => JSON.stringify(await admin.listTopics())).not.toContain(LETTERS);
+});
+
+test("a retired topic closes the letters only until its name is granted, or their topic is deleted", async () => {
+  await admin.createTopics([
+    { name: "old", partitions: 1, configs: { "cleanup.policy": "delete" } },
+  ]);
+  const onOld = aclOf("worker", "read topic old");
+  await admin.createAcls([onOld]);
+  await metadataApplied(cluster);
+  await reject("old", "third");
+  await admin.deleteTopics(["old"]);
+  expect(await lettersOf("worker")).toEqual(["third"]);
+  await admin.deleteAcls([onOld]);
+  await metadataApplied(cluster);
+  await expect(lettersOf("worker")).rejects.toMatchObject(DENIED);
+  await using queues = new QueueAdmin(cluster.clientOptions);
+  await queues.discard("mail", { letters: "all" });
+  await admin.deleteTopics([LETTERS]);
+  await admin.createTopics([
+    { name: "new", partitions: 1, configs: { "cleanup.policy": "delete" } },
+  ]);
+  await admin.createAcls([aclOf("worker", "read topic new")]);
+  await metadataApplied(cluster);
+  await reject("new", "fourth");
+  expect(await lettersOf("worker")).toEqual(["fourth"]);
 });

@@ -30,6 +30,8 @@ export const LIMITS = {
   letterBatchBytes: 15 * 1024 * 1024 + 128 * 1024,
   /** Uncompressed size of one batch. Decompression stops here, which defuses a compression bomb. */
   decompressedBatchBytes: 64 * 1024 * 1024,
+  /** One record that a client writes in such a batch. The rest is for the headers of its dead letter. */
+  decompressedRecordBytes: 64 * 1024 * 1024 - 128 * 1024,
   /** A batch that decompresses to more is large work: it is decompressed again, one at a time. */
   smallBatchBytes: 4 * 1024 * 1024,
   /** Memory for decompressing and decoding, of all requests of a broker: small work, and large. */

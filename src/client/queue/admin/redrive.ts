@@ -23,6 +23,7 @@ import { queueBacklogs } from "./operations.ts";
 import type { DeadLetterId, DiscardResult, RedriveResult } from "./types.ts";
 
 const REFUSALS = /^(MESSAGE_TOO_LARGE|INVALID_RECORD|TOPIC_AUTHORIZATION_FAILED)$/;
+const GONE = /^(CORRUPT_MESSAGE|UNKNOWN_TOPIC_OR_PARTITION|INVALID_ARGUMENT)$/;
 const STEP_COUNT = 250;
 /** A job may have fitted into its topic only because its producer compressed it. */
 const COMPRESSIONS = ["none", "gzip", "zstd", "lz4"] as const;
@@ -139,14 +140,15 @@ class Redrive {
     const own = letters.filter((letter) => this.#isOwn(letter));
     if (marksFor(new Set([...sent, ...own.map(({ offset }) => offset)])) === undefined)
       return false;
-    const jobs: (Job | undefined)[] = [];
-    for (const letter of own) jobs.push(await this.#jobOf(letter));
+    const jobs: (Job | OttlaError | undefined)[] = [];
+    for (const letter of own) jobs.push(await this.#jobOf(letter).catch(asRefusal));
     // A caller who may not store the marks must send nothing, or each try would repeat the jobs.
     if (!this.#hasMarked) await this.#mark(backlog, marksFor(sent));
     // With the time of a clock that is behind, the jobs would expire while their letters count as sent.
     const timestamp = await this.#clients.admin.clusterTime();
     const sendOne = async (letter: RawRecord, at: number): Promise<void> => {
       const job = jobs[at];
+      if (job instanceof OttlaError) throw job;
       if (job !== undefined)
         await sendJob(this.#clients, letter, { ...job, ...(timestamp && { timestamp }) });
       this.#counts[job === undefined ? "skipped" : "sent"]++;
@@ -195,6 +197,12 @@ class Redrive {
   }
 }
 
+function asRefusal(thrown: unknown): OttlaError {
+  const error = toOttlaError(thrown);
+  if (!REFUSALS.test(error.code)) throw error;
+  return error;
+}
+
 function isEmpty({ headers, key, value }: Job): boolean {
   return key === null && value === null && headers.length === 0;
 }
@@ -214,9 +222,9 @@ async function originalOf(clients: QueueClients, letter: RawRecord): Promise<Job
       ? jobOf(record)
       : undefined;
   } catch (thrown) {
-    const { code, retriable } = toOttlaError(thrown);
-    if (!retriable || code === "CORRUPT_MESSAGE" || code === "UNKNOWN_TOPIC_OR_PARTITION")
-      return undefined;
+    // A skipped letter is given up, so any failure that leaves the job in its topic must keep the letter.
+    const { code } = toOttlaError(thrown);
+    if (GONE.test(code)) return undefined;
     throw thrown;
   }
 }

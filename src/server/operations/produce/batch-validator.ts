@@ -128,7 +128,7 @@ interface Job {
 function headerSuffices({ header }: Batch, rules: RecordRules): boolean {
   const { keysRequired, minTimestamp = -Infinity, maxTimestamp = Infinity } = rules;
   if (keysRequired === true || minTimestamp > -Infinity) return false;
-  if ((rules.maxDecompressedBytes ?? Infinity) < LIMITS.decompressedBatchBytes) return false;
+  if ((rules.maxDecompressedBytes ?? Infinity) < LIMITS.decompressedRecordBytes) return false;
   return header.baseTimestamp <= header.maxTimestamp && header.maxTimestamp <= maxTimestamp;
 }
 

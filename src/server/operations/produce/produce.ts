@@ -236,7 +236,12 @@ export class ProduceService {
         ? LIMITS.letterBatchBytes
         : Math.min(allowedBytes, LIMITS.batchBytes),
       maxDecompressedBytes:
-        one.isLetters || one.admit !== undefined ? undefined : config.maxDecompressedMessageBytes,
+        one.isLetters || one.admit !== undefined
+          ? undefined
+          : Math.min(
+              config.maxDecompressedMessageBytes ?? Infinity,
+              LIMITS.decompressedRecordBytes,
+            ),
       refusesDeduplication: one.caller !== undefined && one.admit === undefined,
       minTimestamp,
       maxTimestamp,

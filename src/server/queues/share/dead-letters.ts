@@ -62,24 +62,21 @@ export class DeadLetters {
   }
 
   /**
-   * Writes one batch of letters for the first records of `dead`, and returns their offsets. A broker
-   * of an older release may find it too large. The first letter then goes alone, and at last without
-   * the record's content, which a redrive takes from the job's topic.
+   * Writes one batch of letters for the first records of `dead`, and returns their offsets. If it is
+   * too large, the first letter goes alone. If that is too large as well, it rejects, and the job waits:
+   * retention could remove a job that its letter lacks.
    */
   async write(dead: readonly DeadRange[], settings: SharePartitionSettings): Promise<Span[]> {
     const { groupId, onLost, replica, store } = this.#options;
     const topic = await store.prepareLetters(groupId, replica.name.topic, settings.deadLetterTopic);
     const originals = settings.copiesDeadRecords ? await this.#read(dead) : NO_ORIGINALS;
-    const attempt = async (from: Originals, maxBytes: number): Promise<Span[]> => {
-      const { builder, missing, spans } = this.#build(dead, from, maxBytes);
-      await this.#produce(topic, await this.#seal(builder, from.codec));
-      if (!from.isPartial) for (const offset of missing) onLost(offset);
+    const attempt = async (maxBytes: number): Promise<Span[]> => {
+      const { builder, missing, spans } = this.#build(dead, originals, maxBytes);
+      await this.#produce(topic, await this.#seal(builder, originals.codec));
+      if (!originals.isPartial) for (const offset of missing) onLost(offset);
       else if (settings.copiesDeadRecords && missing.length > 0) {
         const fields = { groupId, ...replica.name, offset: missing[0], letters: missing.length };
-        this.#ports.logger.warn(
-          "a dead letter lacks its job, which is malformed or too large",
-          fields,
-        );
+        this.#ports.logger.warn("a dead letter lacks its job, which is malformed", fields);
       }
       return spans;
     };
@@ -87,9 +84,14 @@ export class DeadLetters {
       if (TOO_LARGE.test(toOttlaError(thrown).code)) return next();
       throw thrown;
     };
-    return await attempt(originals, BATCH_BYTES)
-      .catch(ifTooLarge(() => attempt(originals, 0)))
-      .catch(ifTooLarge(() => attempt(NO_ORIGINALS, 0)));
+    return await attempt(BATCH_BYTES)
+      .catch(ifTooLarge(() => attempt(0)))
+      .catch(
+        ifTooLarge(() => {
+          const message = `the letter of offset ${dead[0]?.first} is too large for topic ${topic}. Finish any rolling upgrade, or allow letters without their jobs by setting the group's errors.deadletterqueue.copy.record.enable to false`;
+          throw new OttlaError("MESSAGE_TOO_LARGE", message);
+        }),
+      );
   }
 
   async #read(dead: readonly DeadRange[]): Promise<Originals> {

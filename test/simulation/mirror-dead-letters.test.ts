@@ -35,3 +35,28 @@ test("the letters and their sources reach the mirror, which goes on after a prom
     await until(async () => (await queues.describe("mail")).dead === 3);
     expect(await sourcesOn(b)).toBe("x,y,z");
   }));
+
+test("a letter does not reach the mirror before the source that protects it", () =>
+  onTwoSites(async ({ a, b, sleep, until }) => {
+    const end = { topic: "__dead-letters.mail", partition: 0, offset: "end" } as const;
+    const countOn = async ({ admin }: Site) =>
+      (await admin.listOffsets([end]).catch(() => []))[0]?.offset;
+    await reject(a, "x");
+    await until(async () => (await countOn(a)) === 1);
+    const commands = mirror(a, b, /^__dead-letters/);
+    const { source } = commands.context;
+    const { describeSettings } = source;
+    const earlier = await describeSettings([end.topic]);
+    // A broker of the source may answer from old metadata.
+    source.describeSettings = async (topics) => (topics.length === 0 ? [] : earlier);
+    const copier = commands.run();
+    await until(async () => (await countOn(b)) === 1);
+    await reject(a, "y");
+    await until(async () => (await countOn(a)) === 2);
+    await sleep(5_000);
+    expect([await sourcesOn(b), await countOn(b)]).toEqual(["x", 1]);
+    source.describeSettings = describeSettings;
+    await until(async () => (await countOn(b)) === 2);
+    expect(await sourcesOn(b)).toBe("x,y");
+    copier.kill();
+  }));

@@ -6,6 +6,7 @@
 import { exponentialBackoffMs } from "../base/backoff.ts";
 import { MetadataDelta } from "../metadata/delta.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "../metadata/image.ts";
+import { letterOriginOf, letterOriginsOf } from "../metadata/letter-origins.ts";
 import { remoteLogOf } from "../metadata/remote-logs.ts";
 import { isBackedUp } from "../metadata/remote-settings.ts";
 import { type BrokerId, NONE, type TopicId, type TopicPartition } from "../model/ids.ts";
@@ -154,6 +155,16 @@ export function electionProblems(snapshot: MetadataImage, after: MetadataImage):
       return [{ kind: "changed", text: `topic ${name} was rewound during the backup` }];
   if (after.uncleanElectionsCount === snapshot.uncleanElectionsCount) return [];
   return [{ kind: "changed", text: "there was an unclean leader election during the backup" }];
+}
+
+/** The cut may have a letter of a new source, which the snapshot's settings would not protect. */
+export function letterProblems(snapshot: MetadataImage, after: MetadataImage): CutProblem[] {
+  return [...letterOriginsOf(snapshot)]
+    .filter(
+      ([name, { sources }]) => sources?.join() !== letterOriginOf(after, name)?.sources?.join(),
+    )
+    .filter(([name]) => after.topicIds.get(name) === snapshot.topicIds.get(name))
+    .map(([name]) => ({ kind: "changed", text: `${name} got a new source during the cut` }));
 }
 
 /** A topic that was excluded when the cut began must not look backed up in the point. */

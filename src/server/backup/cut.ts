@@ -17,6 +17,7 @@ import {
   deletedTopicProblem,
   excludedTopics,
   exclusionProblems,
+  letterProblems,
   metadataProblems,
   offlinePartitions,
   offlineProblem,
@@ -109,7 +110,10 @@ export async function readCut(
     ...commitProblems(coordinators, held, released),
     ...(confirmed === undefined || after === undefined
       ? [NO_QUORUM]
-      : metadataProblems(before, [...coordinators, ...ends], after)),
+      : [
+          ...metadataProblems(before, [...coordinators, ...ends], after),
+          ...letterProblems(snapshot, after),
+        ]),
   ];
   return { snapshot, ends, problems };
 }

@@ -1,6 +1,9 @@
+import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
-import { type Batch, compressionOf } from "../../core/record/batch.ts";
+import { isLetterIn } from "../../core/queue/letter-headers.ts";
+import { type Batch, compressionOf, isControl } from "../../core/record/batch.ts";
 import { RecordCursor } from "../../core/record/record-cursor.ts";
+import { decodeRecords, type RecordHeader } from "../../core/record/records.ts";
 import type { Timers } from "../../ports/clock.ts";
 import { type Codecs, openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -29,6 +32,37 @@ export async function walkRecords(
   };
   const isPlain = compressionOf(batch.header) === "none";
   await (isPlain ? walk() : memory.inflate(batch.bytes.length, walk));
+}
+
+/** The headers of the batch's first record. Rejects as `openBatch` does. */
+export async function firstHeaders(
+  ports: WalkPorts,
+  batch: Batch,
+): Promise<readonly RecordHeader[]> {
+  let headers: readonly RecordHeader[] = [];
+  await walkRecords(ports, batch, ({ bytes, end, start }) => {
+    const [record] = decodeRecords({ ...batch.header, recordsCount: 1 }, bytes.slice(start, end));
+    headers = record?.headers ?? [];
+    return true;
+  });
+  return headers;
+}
+
+/** For a command, which has no budget of memory. A malformed record is no letter. */
+export async function startsWithLetter(
+  topic: string,
+  batches: readonly Batch[],
+  codecs: Codecs,
+): Promise<boolean> {
+  const batch = batches.find(({ header }) => !isControl(header) && header.recordsCount > 0);
+  if (batch === undefined) return false;
+  try {
+    const [record] = decodeRecords(batch.header, await openBatch(batch, codecs));
+    return isLetterIn(topic, record?.headers ?? []);
+  } catch (thrown) {
+    if (thrown instanceof OttlaError) return false;
+    throw thrown;
+  }
 }
 
 /** Offset of the last record that is left in the batch; -1 if there is none. */

@@ -1,12 +1,16 @@
 /** The leader's part of mirroring: it appends batches at the offsets that they have in the source. */
 
+import { LETTERS_SOURCES } from "../../../core/config/letter-keys.ts";
 import { frozenError } from "../../../core/metadata/decide/mirror-cuts.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
+import { letterOriginOf } from "../../../core/metadata/letter-origins.ts";
 import { mirrorOf, type StoredMark } from "../../../core/metadata/mirrors.ts";
+import { isDefaultLetterTopic } from "../../../core/model/dead-letters.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { NONE, type Offset, RETIRED_PRODUCER_IDS } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
-import { splitBatches } from "../../../core/record/batch.ts";
+import { jobTopicOf } from "../../../core/queue/letter-headers.ts";
+import { isControl, splitBatches } from "../../../core/record/batch.ts";
 import { fillDeletedGap, isDeletedGap } from "../../../core/replica/mirror-gaps.ts";
 import type {
   MirrorAppend,
@@ -20,6 +24,7 @@ import {
 } from "../../../core/replica/mirror-rewinds.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
+import { firstHeaders } from "../../storage/open-batch.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
 import { partitionError, topicRefusal } from "../partitions.ts";
 import type { Traffic } from "../traffic.ts";
@@ -110,6 +115,7 @@ async function mirrorPartition(
 ): Promise<MirrorLog> {
   const { image, partitions, ports } = context;
   const { baseOffset, partition, startOffset, topic } = one;
+  if (isDefaultLetterTopic(topic)) await requireLetterSources(context, one);
   let leader = partitions.require(topic, partition);
   while (
     !leader.hasMatchedFollowers ||
@@ -155,6 +161,25 @@ async function mirrorPartition(
     lastEpoch,
     ...cleaned,
   };
+}
+
+/**
+ * The topic's sources decide who may read it, and the copier brings them separately from the letters.
+ * All letters of a batch have one source.
+ */
+async function requireLetterSources(
+  { image, ports }: MirrorBatchesContext,
+  { batches, topic }: MirrorAppend,
+): Promise<void> {
+  const sources = letterOriginOf(image(), topic)?.sources;
+  if (sources === undefined || batches.length === 0) return;
+  for (const batch of splitBatches(batches)) {
+    if (isControl(batch.header) || batch.header.recordsCount === 0) continue;
+    const source = jobTopicOf(await firstHeaders(ports, batch));
+    if (source === undefined || sources.includes(source)) continue;
+    const message = `a dead letter of topic ${source} waits until ${LETTERS_SOURCES} of ${topic} is copied`;
+    throw new OttlaError("LEADER_NOT_AVAILABLE", message);
+  }
 }
 
 function append(

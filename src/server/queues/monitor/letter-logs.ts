@@ -6,12 +6,11 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { isLetterIn } from "../../../core/queue/letter-headers.ts";
 import { isControl } from "../../../core/record/batch.ts";
-import { decodeRecords } from "../../../core/record/records.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { ReadableReplica } from "../../replication/readable-replica.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
-import { walkRecords } from "../../storage/open-batch.ts";
+import { firstHeaders } from "../../storage/open-batch.ts";
 
 const READ_BYTES = 4_096;
 
@@ -67,14 +66,7 @@ export class LetterLogs {
     const part = isLocal ? log : await whole.download(start);
     const batches = await part.read(from, { maxBytes: READ_BYTES, upTo: highWatermark });
     const batch = batches.find(({ header }) => !isControl(header) && header.recordsCount > 0);
-    let isLetter = false;
-    if (batch === undefined) return isLetter;
-    await walkRecords(this.#ports, batch, ({ bytes, end, start: at }) => {
-      const [record] = decodeRecords({ ...batch.header, recordsCount: 1 }, bytes.slice(at, end));
-      isLetter = isLetterIn(name.topic, record?.headers ?? []);
-      return true;
-    });
-    return isLetter;
+    return batch !== undefined && isLetterIn(name.topic, await firstHeaders(this.#ports, batch));
   }
 
   #replicaOf({ partition, topicId }: ReplicaName): ReadableReplica | undefined {

@@ -20,6 +20,7 @@ import {
   electionProblems,
   exclusionProblems,
   incompleteTopics,
+  letterProblems,
   snapshotToStore,
   userPartitions,
   verdictOn,
@@ -219,4 +220,16 @@ test("a backup during which a mirror is rewound starts again", () => {
   expect(electionProblems(rewoundIn(), rewoundIn(5))).toEqual(changed);
   expect(electionProblems(rewoundIn(5), rewoundIn(6))).toEqual(changed);
   expect(electionProblems(rewoundIn(5), rewoundIn(5))).toEqual([]);
+});
+
+test("a cut is repeated if a dead-letter topic got a new source after the snapshot", () => {
+  const name = "__dead-letters.mail";
+  const withSources = (sources: string) =>
+    ({
+      topicIds: new Map([[name, "id"]]),
+      configs: new Map([[`topic:${name}`, new Map([["internal.dead.letter.sources", sources]])]]),
+    }) as never;
+  expect(letterProblems(withSources("x"), withSources("x"))).toEqual([]);
+  for (const later of ["x,y", "*"])
+    expect(verdictOn(letterProblems(withSources("x"), withSources(later)), 1)).toBe("retry");
 });

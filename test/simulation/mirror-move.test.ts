@@ -121,6 +121,30 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
     expect(await offsetOf(b, "old", "beginning")).toBe(0);
   }));
 
+test("a promotion does not warn of the old letters and jobs that the default retention keeps", () =>
+  onTwoSites(async (pair) => {
+    const { a, b, sleep, until } = pair;
+    const timestamp = (await a.admin.clusterTime())! - 40 * DAY_MS;
+    const start = [{ topic: "jobs", partition: 0, startOffset: 0 }];
+    for (const topic of ["failed", "jobs"]) await create(a, topic);
+    await a.admin.alterShareGroupOffsets("there", start);
+    await commit(a, "reader", "failed", 0);
+    await sleep(6_000);
+    await write(a, "failed", { timestamp, headers: { "ottla.dlq.topic": "orders" } });
+    await write(a, "jobs", { timestamp });
+    const { kill } = mirror(a, b).run();
+    await until(async () => (await positionOf(b, "reader")) === 0);
+    kill();
+    await b.admin.alterShareGroupOffsets("here", start);
+    expect((await mirror(a, b).promote()).warnings).toEqual([]);
+    await sleep(10_000);
+    for (const topic of ["failed", "jobs"]) {
+      expect([await offsetOf(b, topic, "beginning"), await offsetOf(b, topic, "end")]).toEqual([
+        0, 10,
+      ]);
+    }
+  }));
+
 test("a group that moves alone is warned of its input's own retention", () =>
   onTwoSites(async (pair) => {
     const { a, b } = pair;

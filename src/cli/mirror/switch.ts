@@ -5,7 +5,7 @@ import { type DescribedMirror, isMirror } from "../../core/metadata/mirrors.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { demote, failover, selectedMirrors, uncopiedOfSources } from "../../mirror/failover.ts";
 import { missingPositions, ownPositions } from "../../mirror/groups/group-checks.ts";
-import { checkRetention } from "../../mirror/groups/retention-check.ts";
+import { checkRetention, ownReader } from "../../mirror/groups/retention-check.ts";
 import { count, formatTable, writeJson, writeLine } from "../output.ts";
 import { warn, withTarget } from "./connect.ts";
 import { groupSender, ownGroups, storedGroups } from "./groups.ts";
@@ -95,16 +95,13 @@ async function warnOfRetention(options: MirrorOptions): Promise<readonly Describ
       .ask("describe-mirrors", {})
       .then((here) => selectedMirrors(selectionOf(options), here.mirrors).filter(isMirror));
     if (mirrors.length === 0) return mirrors;
+    const logs = targetLogs(cluster);
     const readers = async () =>
       await Promise.all(
-        (await ownGroups(cluster)).map(async ({ groupId, positions }) => ({
-          name: `group ${groupId}`,
-          positions: await positions(),
-          holdMs: 0,
-        })),
+        (await ownGroups(cluster)).map(async (one) => ownReader(logs, one, await one.positions())),
       );
     const names = new Set(mirrors.map(({ name }) => name));
-    const check = checkRetention(context, targetLogs(cluster), names, readers);
+    const check = checkRetention(context, logs, names, readers);
     const unchecked = (why: string) => [
       `the records that retention will delete were not checked: ${why}`,
     ];

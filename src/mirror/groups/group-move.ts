@@ -19,7 +19,12 @@ import { changedTopics, moveObstacles, topicsOf } from "./core/moves.ts";
 import { type GroupOffset, named, onMirror, stateTopicsOf } from "./core/positions.ts";
 import { GroupChecks, type GroupChoices, type StoredGroups } from "./group-checks.ts";
 import { GroupCopier } from "./group-copier.ts";
-import { checkRetention, type ReadingGroup, type TargetLogs } from "./retention-check.ts";
+import {
+  checkRetention,
+  ownReader,
+  type ReadingGroup,
+  type TargetLogs,
+} from "./retention-check.ts";
 import { retrying } from "./retrying.ts";
 import { readGroups, readSettings, type SourceGroup } from "./source-groups.ts";
 import { type SendGroups, TargetGroups } from "./target-groups.ts";
@@ -325,10 +330,14 @@ export class GroupMove implements PromotionCompanion {
     });
     const known = new Set(copied.map(({ groupId }) => groupId));
     // The copier of groups warns of the offsets that cannot be read here.
-    for (const groupId of await this.#target.list().catch(() => [])) {
+    const target = this.#target;
+    for (const [groupId, type] of await target.types().catch(() => [])) {
       if (known.has(groupId)) continue;
-      const positions = await this.#target.offsets(groupId).catch(() => []);
-      readers.push({ name: `group ${groupId}`, positions, holdMs: 0 });
+      const isQueue = type === "share";
+      const positions = isQueue ? target.queueStarts(groupId) : target.offsets(groupId);
+      readers.push(
+        await ownReader(target.logs, { groupId, isQueue }, await positions.catch(() => [])),
+      );
     }
     return readers;
   }

@@ -5,8 +5,11 @@ import { EXCLUDED_GROUPS, isExcluded } from "../../core/config/hold-exclusions.t
 import { UNREAD_HOLD_MS } from "../../core/group/offsets/unread.ts";
 import { isInheritedDefault } from "../../core/metadata/default-retention.ts";
 import { type DescribedMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
+import { isDefaultLetterTopic } from "../../core/model/dead-letters.ts";
 import { OttlaError } from "../../core/model/errors.ts";
-import { NONE, type Offset } from "../../core/model/ids.ts";
+import { NONE, type Offset, type PartitionIndex } from "../../core/model/ids.ts";
+import type { Batch } from "../../core/record/batch.ts";
+import { startsWithLetter } from "../../server/storage/open-batch.ts";
 import type { MirrorContext } from "../context.ts";
 import { SHARED_TOPICS } from "../core/options.ts";
 import {
@@ -17,6 +20,7 @@ import {
 } from "../core/retention.ts";
 import { nameOf } from "../source/core/responses.ts";
 import type { SourcePartition } from "../source/source.ts";
+import type { TargetTopic } from "../target.ts";
 import type { GroupOffset } from "./core/positions.ts";
 
 type Lookup =
@@ -33,6 +37,10 @@ export interface TargetLogs {
   /** Bytes by `topic-partition`. */
   sizes(): Promise<ReadonlyMap<string, number>>;
   settings(topic: string): Promise<Readonly<Record<string, string>>>;
+  /** At least one batch. */
+  read(topic: TargetTopic, partition: PartitionIndex, offset: Offset): Promise<readonly Batch[]>;
+  /** A queue's `share.retention.hold.ms`. */
+  holdMs(groupId: string): Promise<number>;
 }
 
 export interface ReadingGroup {
@@ -48,10 +56,12 @@ export interface ReadingGroup {
 interface Log extends RetainedLog, SourcePartition {
   readonly retention: Retention;
   readonly expiredEnd: Offset;
+  /** Its oldest record is a dead letter, so the default retention spares it. */
+  readonly hasLetters?: boolean;
 }
 
 /** A failover has no source. */
-type Context = Pick<MirrorContext, "target"> & Partial<MirrorContext>;
+type Context = Pick<MirrorContext, "ports" | "target"> & Partial<MirrorContext>;
 
 const UNLIMITED: Retention = { ms: Infinity, bytes: Infinity };
 
@@ -66,7 +76,7 @@ export async function checkRetention(
   const warnings: string[] = [];
   const partitions: Pick<Log, "topic" | "partition" | "retention">[] = [];
   const exclusions = new Map<string, string | undefined>();
-  const unset = new Set<string>();
+  const unset = new Map<string, TargetTopic>();
   for (const mirror of mirrors) {
     const { name: topic, partitionsCount } = mirror;
     if (!topics.has(topic) || SHARED_TOPICS.has(topic)) continue;
@@ -76,12 +86,26 @@ export async function checkRetention(
     });
     exclusions.set(topic, settings[EXCLUDED_GROUPS]);
     if (mirror.inherited?.includes("retention.ms") && isInheritedDefault(settings["retention.ms"]))
-      unset.add(topic);
+      unset.set(topic, mirror);
     const retention = retentionOf(settings) ?? UNLIMITED;
     for (let partition = 0; partition < partitionsCount; partition++)
       partitions.push({ topic, partition, retention });
   }
-  const all = await describeLogs(context, target, partitions, nowMs);
+  const all: Log[] = [];
+  for (const log of await describeLogs(context, target, partitions, nowMs)) {
+    const { expiredEnd, partition, startOffset, topic } = log;
+    const hasLetters =
+      unset.has(topic) &&
+      expiredEnd > startOffset &&
+      (isDefaultLetterTopic(topic) ||
+        (await startsWithLetter(
+          topic,
+          // Without the right to read the topic, the warning stays.
+          await target.read(unset.get(topic)!, partition, startOffset).catch(() => []),
+          context.ports.codecs,
+        )));
+    all.push(hasLetters ? { ...log, hasLetters, expiredEnd: startOffset } : log);
+  }
   const atRisk = [...groupBy(all, ({ topic }) => topic)].filter(([, logs]) =>
     logs.some((log) => isOverLimit(log) || log.startOffset > log.sourceStart),
   );
@@ -102,6 +126,16 @@ export async function checkRetention(
       `after the promotion, retention deletes the oldest records of ${unread.join(", ")}, where no group has a position; if an application still needs them, raise retention.ms and retention.bytes here now`,
     );
   return warnings;
+}
+
+/** A group or a queue of the target. */
+export async function ownReader(
+  target: TargetLogs,
+  { groupId, isQueue }: { readonly groupId: string; readonly isQueue: boolean },
+  positions: readonly GroupOffset[],
+): Promise<ReadingGroup> {
+  const holdMs = isQueue ? await target.holdMs(groupId) : 0;
+  return { name: `${isQueue ? "queue" : "group"} ${groupId}`, groupId, isQueue, positions, holdMs };
 }
 
 /** The mark usually has the values, which saves the right to describe the topic's settings. */
@@ -149,8 +183,8 @@ async function expiredEndsAt(
   nowMs: number,
 ): Promise<Offset[]> {
   const offsets = await target.offsets(
-    logs.map(({ partition, retention, topic }) => {
-      const timestampMs = Math.floor(nowMs - retention.ms);
+    logs.map(({ hasLetters, partition, retention, topic }) => {
+      const timestampMs = hasLetters ? 0 : Math.floor(nowMs - retention.ms);
       return { topic, partition, offset: timestampMs > 0 ? { timestampMs } : "beginning" };
     }),
   );

@@ -5,7 +5,8 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
-import { expiredEnd, knownGaps } from "./check-partition.ts";
+import { startsWithLetter } from "../../storage/open-batch.ts";
+import { expiredEnd, firstBatches, knownGaps } from "./check-partition.ts";
 import type { Configured } from "./configure-topics.ts";
 import { describeOffsets, type Finding, findingOf, joined } from "./core/findings.ts";
 import { EARLIER_GAP } from "./core/log-mender.ts";
@@ -78,8 +79,14 @@ export async function checkTopics(
     );
     if (ends[0]! > from) {
       holds ??= readHolds();
-      for (const { holdMs, startOffset, ...at } of await holds) {
+      for (const { holdMs, needsLetter, startOffset, ...at } of await holds) {
         if (at.topicId !== backup.topicId || at.partition !== partition) continue;
+        if (ends[0]! <= from) break;
+        if (
+          needsLetter &&
+          !(await startsWithLetter(name, await firstBatches(bucket, backup, pieces), ports.codecs))
+        )
+          continue;
         const held = { config: limits[0][1], nowMs: nowMs - holdMs };
         ends[0] = Math.min(
           ends[0]!,

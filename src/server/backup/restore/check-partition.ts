@@ -2,6 +2,7 @@
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import type { Batch } from "../../../core/record/batch.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { isExpired } from "../../../core/tier/upload-rules.ts";
 import type { Bucket } from "../../tiering/bucket.ts";
@@ -24,6 +25,18 @@ export async function knownGaps(
     gaps.push(...mender.gaps);
   }
   return gaps;
+}
+
+/** The first block that can be read. */
+export async function firstBatches(
+  bucket: Bucket,
+  backup: PartitionBackup,
+  pieces: readonly Piece[],
+): Promise<readonly Batch[]> {
+  const first = pieces.filter(({ object }) => object !== undefined).slice(0, 1);
+  for await (const { batches } of readPieces(bucket, backup, first))
+    if (batches.length > 0) return batches;
+  return [];
 }
 
 /** The end of the batches that have expired. It reads one block at most. */

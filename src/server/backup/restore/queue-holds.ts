@@ -1,7 +1,9 @@
-/** Finds the jobs that the restored queues will keep from retention. */
+/** Finds the records that the target will keep from retention: unfinished jobs, unread records and dead letters. */
 
 import { retentionHoldOf } from "../../../core/config/group-config.ts";
 import { type ConfigSources, configNumber } from "../../../core/config/values.ts";
+import { UNREAD_HOLD_MS } from "../../../core/group/offsets/unread.ts";
+import { decodeKey, decodeOffsetValue } from "../../../core/group/offsets-topic/records.ts";
 import { longestDelayOf } from "../../../core/group/share/longest-delay.ts";
 import { decodeShareRecord } from "../../../core/group/share/records.ts";
 import { isDefaultRetention } from "../../../core/metadata/default-retention.ts";
@@ -20,9 +22,14 @@ import { type CopyContext, storedPositions } from "./partition-copy.ts";
 export interface QueueHold extends TopicPartition {
   readonly startOffset: Offset;
   readonly holdMs: number;
+  /** It applies only if the partition's oldest record is a dead letter. */
+  readonly needsLetter?: boolean;
 }
 
-/** Empty for a single topic, which is restored without its queues, and if the target's limits are unknown. */
+/** By partition. A reader holds the whole of a partition in which it has no position. */
+type Positions = Map<TopicId, Offset[]>;
+
+/** A single topic is restored without its groups. Empty if the target's limits are unknown. */
 export async function queueHolds(
   context: Omit<CopyContext, "checkRunning" | "topics">,
   image: MetadataImage,
@@ -30,7 +37,7 @@ export async function queueHolds(
 ): Promise<QueueHold[]> {
   const topics = planned.map((one) => ({ ...one, topicId: one.sourceId }));
   const topic = topics.find(({ name }) => name === OFFSETS_TOPIC);
-  if (topic === undefined || brokers.length === 0) return [];
+  if (brokers.length === 0) return [];
   if ((await context.target.metadataVersion()) < JOBS_METADATA_VERSION) return [];
   const byId = new Map(topics.map((one) => [one.topicId, one]));
   const sourcesOf = (groupId: string, topicId: TopicId): ConfigSources[] => {
@@ -40,7 +47,26 @@ export async function queueHolds(
   };
   const holds = (groupId: string, topicId: TopicId): boolean =>
     mayHold(image, byId.get(topicId)?.name ?? "", groupId);
-  const starts: (Omit<QueueHold, "holdMs"> & { readonly groupId: string })[] = [];
+  const isUnset = (topicId: TopicId): boolean => sourcesOf("", topicId).every(isDefaultRetention);
+  const everywhere = (topicId: TopicId, offsets: readonly Offset[] = []) =>
+    (byId.get(topicId)?.backups ?? []).map((_, partition) => ({
+      topicId,
+      partition,
+      startOffset: offsets[partition] ?? 0,
+    }));
+  const anyLetters = topics
+    .flatMap(({ topicId }) => (isUnset(topicId) ? everywhere(topicId) : []))
+    .map((at) => ({ holdMs: Infinity, needsLetter: true, ...at }));
+  if (topic === undefined) return anyLetters;
+  const ids = new Map(topics.map(({ name, topicId }) => [name, topicId]));
+  const [queues, groups] = [new Map<string, Positions>(), new Map<string, Positions>()];
+  const offsetsIn = (readers: typeof queues, groupId: string, topicId = ""): Offset[] => {
+    if (!byId.has(topicId) || !holds(groupId, topicId)) return [];
+    const own: Positions = readers.get(groupId) ?? new Map();
+    const offsets = own.get(topicId) ?? [];
+    readers.set(groupId, own.set(topicId, offsets));
+    return offsets;
+  };
   const longestDelays = new Map<string, number>();
   for (const backup of topic.backups.flatMap((one) => one ?? [])) {
     const { pieces } = await checkLayout(context.bucket, backup, context.allowsMissing);
@@ -57,26 +83,42 @@ export async function queueHolds(
     );
     for (const { key, value } of positions.records(0)) {
       const record = decodeShareRecord(key, value);
+      const commit = record === undefined ? decodeKey(key) : undefined;
+      if (commit?.type === "offset" && value !== null) {
+        const offsets = offsetsIn(groups, commit.groupId, ids.get(commit.topic));
+        offsets[commit.partition] = decodeOffsetValue(value).offset;
+      }
+      if (record?.type === "group")
+        for (const name of record.topics) offsetsIn(queues, record.groupId, ids.get(name));
       if (record?.type !== "state" || record.value === null) continue;
       const { groupId, partition, topicId } = record;
-      const { startOffset } = record.value.state;
-      if (holds(groupId, topicId)) starts.push({ groupId, topicId, partition, startOffset });
+      offsetsIn(queues, groupId, topicId)[partition] = record.value.state.startOffset;
       const delay = longestDelayOf(record.value.state, record.value.longestDelay);
       longestDelays.set(groupId, Math.max(longestDelays.get(groupId) ?? 0, delay?.lengthMs ?? 0));
     }
   }
-  const jobs = starts.map(({ groupId, ...start }) => {
-    const delayMs = longestDelays.get(groupId) ?? 0;
-    const each = sourcesOf(groupId, start.topicId).map((sources) => holdIn(sources, delayMs));
-    return { holdMs: Math.min(...each), ...start };
-  });
-  // Letters that were sent back may expire too, but that loses nothing.
-  const letters = letterTopicsOf(image, configuredGroups(image)).flatMap(({ groupId, topicId }) =>
-    holds(groupId, topicId) && sourcesOf(groupId, topicId).every(isDefaultRetention)
-      ? (byId.get(topicId)?.backups ?? []).map((_, partition) => ({ topicId, partition }))
-      : [],
+  const jobs = [...queues].flatMap(([groupId, own]) =>
+    [...own].flatMap(([topicId, offsets]) => {
+      const delayMs = longestDelays.get(groupId) ?? 0;
+      const holdMs = Math.min(...sourcesOf(groupId, topicId).map((one) => holdIn(one, delayMs)));
+      return everywhere(topicId, offsets).map((at) => ({ holdMs, ...at }));
+    }),
   );
-  return [...jobs, ...letters.map((at) => ({ startOffset: 0, holdMs: Infinity, ...at }))];
+  const slowest: Positions = new Map();
+  for (const [topicId, offsets] of [...groups.values()].flatMap((own) => [...own])) {
+    const lowest = everywhere(topicId, offsets).map(({ partition, startOffset }) =>
+      Math.min(startOffset, slowest.get(topicId)?.[partition] ?? Infinity),
+    );
+    slowest.set(topicId, lowest);
+  }
+  const unread = [...slowest]
+    .flatMap(([topicId, offsets]) => (isUnset(topicId) ? everywhere(topicId, offsets) : []))
+    .map((at) => ({ holdMs: UNREAD_HOLD_MS, ...at }));
+  // Letters that were sent back may expire too, but that loses nothing.
+  const letters = letterTopicsOf(image, configuredGroups(image))
+    .filter(({ groupId, topicId }) => holds(groupId, topicId) && isUnset(topicId))
+    .flatMap(({ topicId }) => everywhere(topicId).map((at) => ({ holdMs: Infinity, ...at })));
+  return [...jobs, ...unread, ...letters, ...anyLetters];
 }
 
 function holdIn(sources: ConfigSources, delayMs: number): number {

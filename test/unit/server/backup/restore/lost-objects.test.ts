@@ -2,6 +2,10 @@ import { describe, expect, test } from "vitest";
 import { crc32c } from "../../../../../src/adapters/codecs/codec-packages.ts";
 import { text, utf8 } from "../../../../../src/core/base/bytes.ts";
 import { Prng } from "../../../../../src/core/base/prng.ts";
+import {
+  encodeOffsetKey,
+  encodeOffsetValue,
+} from "../../../../../src/core/group/offsets-topic/records.ts";
 import { stateRecord } from "../../../../../src/core/group/share/records.ts";
 import { EMPTY_IMAGE } from "../../../../../src/core/metadata/image.ts";
 import {
@@ -15,7 +19,7 @@ import {
   writeBatchHeader,
 } from "../../../../../src/core/record/batch.ts";
 import { buildMarker, readMarker } from "../../../../../src/core/record/markers.ts";
-import { BatchBuilder } from "../../../../../src/core/record/records.ts";
+import { BatchBuilder, type RecordHeader } from "../../../../../src/core/record/records.ts";
 import { highestIdRecord } from "../../../../../src/core/registry/records.ts";
 import { ProducerStates } from "../../../../../src/core/replica/producer-states.ts";
 import { objectName } from "../../../../../src/core/tier/keys.ts";
@@ -39,9 +43,14 @@ import { contentsOf } from "./points.ts";
 const AT = { topicId: "topic", partition: 0 };
 const OBJECT_BATCHES_COUNT = 4;
 
-function record(value: Uint8Array, producerId = -1, key: Uint8Array | null = null): Batch {
+function record(
+  value: Uint8Array,
+  producerId = -1,
+  key: Uint8Array | null = null,
+  headers: RecordHeader[] = [],
+): Batch {
   const builder = new BatchBuilder(0);
-  builder.append({ timestamp: 1, key, value, headers: [] });
+  builder.append({ timestamp: 1, key, value, headers });
   const bytes = builder.seal({
     codec: "none",
     producerId,
@@ -404,7 +413,7 @@ test.each([
     backups: [backup],
   };
   const topics = [jobs, { ...jobs, name: "__consumer_offsets", sourceId: "offsets" }];
-  const ports = { clock: { wallMs: () => given.nowMs ?? 5_000 } };
+  const ports = { clock: { wallMs: () => given.nowMs ?? 5_000 }, codecs: {} };
   const context = { ports, bucket, target: { metadataVersion: async () => level } } as never;
   const setting = (key: string, value: number) => new Map(holdMs < 0 ? [] : [[key, `${value}`]]);
   const configs = new Map([["group:g", setting("share.retention.hold.ms", holdMs)]]);
@@ -417,6 +426,59 @@ test.each([
     { effective, topics: [jobs] } as never,
     new Map(),
     () => queueHolds(context, { ...EMPTY_IMAGE, configs }, { brokers, topics } as never),
+  );
+  expect(expiring.map((finding) => finding.lastOffset)).toEqual(lastOffsets);
+});
+
+test.each([
+  ["only what a group has read", { days: 20 }, [2]],
+  ["unread records after their hold", { days: 40 }, [7]],
+  ["unread records under a retention that was set", { days: 20, isSet: true }, [7]],
+  ["no dead letter", { days: 40, isLetter: true }, []],
+  ["no dead letter of a single topic", { days: 40, isLetter: true, isSingle: true }, []],
+  ["dead letters under a retention that was set", { days: 40, isLetter: true, isSet: true }, [7]],
+])("the plan lists as expiring %s", async (_, given, lastOffsets) => {
+  const { days, isLetter, isSet, isSingle } = {
+    isLetter: false,
+    isSet: false,
+    isSingle: false,
+    ...given,
+  };
+  const commit = {
+    offset: 3,
+    leaderEpoch: 0,
+    metadata: "",
+    commitTimestampMs: 1,
+    expireTimestampMs: -1,
+  };
+  const headers = isLetter ? [{ key: "ottla.dlq.topic", value: utf8("other") }] : [];
+  const key = encodeOffsetKey("g", "orders", 0);
+  // One log serves as both the records and the group's positions.
+  const { backup, bucket } = await stored(
+    logOf(8, () => record(encodeOffsetValue(commit), -1, key, headers)),
+  );
+  const configs = isSet ? { "retention.ms": "604800000" } : {};
+  const orders = {
+    name: "orders",
+    configs,
+    sourceId: AT.topicId,
+    partitionsCount: 1,
+    sourceEpochs: [1],
+    backups: [backup],
+  };
+  const offsets = { ...orders, name: "__consumer_offsets", sourceId: "offsets" };
+  const configured = {
+    brokers: [{ properties: new Map() }],
+    topics: isSingle ? [orders] : [orders, offsets],
+  };
+  const ports = { clock: { wallMs: () => days * 86_400_000 }, codecs: {} };
+  const context = { ports, bucket, target: { metadataVersion: async () => 14 } } as never;
+  const effective = new Map([["orders", configIn([], configs)]]);
+  const { expiring } = await checkTopics(
+    context,
+    { effective, topics: [orders] } as never,
+    new Map(),
+    () => queueHolds(context, EMPTY_IMAGE, configured as never),
   );
   expect(expiring.map((finding) => finding.lastOffset)).toEqual(lastOffsets);
 });

@@ -275,12 +275,16 @@ describe("dead letters", () => {
     expect(share.letters).toHaveLength(3);
   });
 
-  test("lose only the content that the topic finds too large", async () => {
+  test("wait while the topic finds one too large, and lose no content", async () => {
     share.produceError = (batch) =>
       new TextDecoder().decode(batch).includes("job 1") ? "MESSAGE_TOO_LARGE" : undefined;
     await a.acknowledge(0, 2, reject);
     await share.run(200);
-    expect(share.letters.map(({ value }) => value)).toEqual(["job 0", null, "job 2"]);
+    expect(share.letters.map(({ value }) => value)).toEqual(["job 0"]);
+    expect(share.state.startOffset).toBe(1);
+    share.produceError = () => undefined;
+    await share.run(5_000);
+    expect(share.letters.map(({ value }) => value)).toEqual(["job 0", "job 1", "job 2"]);
   });
 });
 

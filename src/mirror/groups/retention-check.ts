@@ -9,7 +9,7 @@ import { isDefaultLetterTopic } from "../../core/model/dead-letters.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset, type PartitionIndex } from "../../core/model/ids.ts";
 import type { Batch } from "../../core/record/batch.ts";
-import { startsWithLetter } from "../../server/storage/open-batch.ts";
+import { startsWithLetter } from "../../server/backup/restore/oldest-letter.ts";
 import type { MirrorContext } from "../context.ts";
 import { SHARED_TOPICS } from "../core/options.ts";
 import {

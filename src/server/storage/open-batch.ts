@@ -1,7 +1,5 @@
-import { OttlaError } from "../../core/model/errors.ts";
 import type { Offset } from "../../core/model/ids.ts";
-import { isLetterIn } from "../../core/queue/letter-headers.ts";
-import { type Batch, compressionOf, isControl } from "../../core/record/batch.ts";
+import { type Batch, compressionOf } from "../../core/record/batch.ts";
 import { RecordCursor } from "../../core/record/record-cursor.ts";
 import { decodeRecords, type RecordHeader } from "../../core/record/records.ts";
 import type { Timers } from "../../ports/clock.ts";
@@ -46,23 +44,6 @@ export async function firstHeaders(
     return true;
   });
   return headers;
-}
-
-/** For a command, which has no budget of memory. A malformed record is no letter. */
-export async function startsWithLetter(
-  topic: string,
-  batches: readonly Batch[],
-  codecs: Codecs,
-): Promise<boolean> {
-  const batch = batches.find(({ header }) => !isControl(header) && header.recordsCount > 0);
-  if (batch === undefined) return false;
-  try {
-    const [record] = decodeRecords(batch.header, await openBatch(batch, codecs));
-    return isLetterIn(topic, record?.headers ?? []);
-  } catch (thrown) {
-    if (thrown instanceof OttlaError) return false;
-    throw thrown;
-  }
 }
 
 /** Offset of the last record that is left in the batch; -1 if there is none. */

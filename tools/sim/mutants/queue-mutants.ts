@@ -54,7 +54,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   {
     name: "locks-outlive-their-connection",
     file: "src/server/queues/share/share-service.ts",
-    find: 'else void this.#end(session, "disconnected");',
+    find: "else void this.#end(session);",
     replace: "else this.#remove(session);",
     scenario: "queue-locks",
     seeds: "cluster",

@@ -5,7 +5,6 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
-import { startsWithLetter } from "../../storage/open-batch.ts";
 import { expiredEnd, firstBatches, knownGaps } from "./check-partition.ts";
 import type { Configured } from "./configure-topics.ts";
 import { describeOffsets, type Finding, findingOf, joined } from "./core/findings.ts";
@@ -13,6 +12,7 @@ import { EARLIER_GAP } from "./core/log-mender.ts";
 import type { Piece, Range } from "./core/pieces.ts";
 import { type PlannedTopic, slices } from "./core/plan.ts";
 import { checkLayout } from "./layout.ts";
+import { startsWithLetter } from "./oldest-letter.ts";
 import { type CopyContext, copyPartition } from "./partition-copy.ts";
 import type { QueueHold } from "./queue-holds.ts";
 

@@ -48,18 +48,21 @@ export class ScriptedQueue {
   readonly #script: Script;
   #membersCount = 0;
 
-  private constructor(script: Script) {
+  private constructor(script: Script, deliveryCountLimit = DELIVERY_COUNT_LIMIT) {
     this.#script = script;
     this.invariants = new ShareRecordInvariants(script.cluster, NAMES);
     script.cluster.watch([
       this.invariants,
-      shareState(script.cluster, groupId, DELIVERY_COUNT_LIMIT),
+      shareState(script.cluster, groupId, deliveryCountLimit),
     ]);
   }
 
   /** Creates the group without members. Unless `configs` differ, it retries at once and has a named topic. */
   static async start(script: Script, configs: Record<string, string> = {}): Promise<ScriptedQueue> {
-    const queue = new ScriptedQueue(script);
+    const queue = new ScriptedQueue(
+      script,
+      Number(configs["share.delivery.count.limit"] ?? DELIVERY_COUNT_LIMIT),
+    );
     const counts = { partitionsCount: NONE, replicationFactor: NONE };
     const assignment = [[DEAD_LETTER_LEADER, 7, COORDINATOR]];
     const topics = [{ name: NAMES.deadLetterTopic, ...counts, assignment, configs: {} }];

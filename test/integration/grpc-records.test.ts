@@ -231,6 +231,24 @@ describe("Send and Read", () => {
     }
   });
 
+  test.each([false, true])(
+    "Read with follow=%s fails at deleted records, unless it allows gaps",
+    async (follow) => {
+      const topic = await newTopic(`overtaken-${follow}`, 1, numbered(0, 2));
+      const { cursor } = (await call("Read", { topic })).responses.at(-1);
+      await call("Send", { topic, records: numbered(2, 6) });
+      await admin.deleteRecords([{ topic, partition: 0, beforeOffset: 5 }]);
+      const { status } = await call("Read", { topic, cursor, follow });
+      expect(status).toMatch(/^OFFSET_OUT_OF_RANGE: offsets 2 to 4 of /);
+      const rest = open("Read");
+      rest.stream.end({ topic, cursor, follow, allowGaps: true });
+      await eventually(() => expect(valuesOf(rest.records())).toEqual([5]));
+      expect(rest.responses.flatMap(({ gaps }) => gaps)).toMatchObject([
+        { topic, fromOffset: 2, toOffset: 5 },
+      ]);
+    },
+  );
+
   test("Read follows a topic", async () => {
     const topic = await newTopic("followed", 3, numbered(0, 3));
     const tail = open("Read", 1);

@@ -27,6 +27,7 @@ export async function callApi(
 
 export interface Tail extends Disposable {
   readonly records: TailEvent["records"];
+  readonly gaps: TailEvent["gaps"];
   readonly failures: Answer["json"][];
   readonly lastEventId: string;
   readonly ended: Promise<void>;
@@ -53,7 +54,11 @@ export async function openTail(origin: string, path: string, lastEventId = ""): 
         const [, name, id, data] = /^event: (\w+)\n(?:id: (.*)\n)?data: (.*)$/s.exec(event) ?? [];
         if (data === undefined) continue;
         if (name === "failure") tail.failures.push(JSON.parse(data).error);
-        else tail.records.push(...JSON.parse(data).records);
+        else {
+          const { gaps = [], records } = JSON.parse(data);
+          tail.records.push(...records);
+          tail.gaps.push(...gaps);
+        }
         tail.lastEventId = id ?? tail.lastEventId;
         started();
       }
@@ -61,6 +66,7 @@ export async function openTail(origin: string, path: string, lastEventId = ""): 
   };
   const tail = {
     records: [] as TailEvent["records"],
+    gaps: [] as TailEvent["gaps"],
     failures: [] as Answer["json"][],
     lastEventId,
     // A broken connection ends a tail like any other end.

@@ -59,7 +59,7 @@ function RecordDrawer(props: Props & { partition: number; offset: number }): VNo
   const id = `${partition}-${offset}`;
   async function load(signal: AbortSignal): Promise<TopicRecord> {
     const isWanted = (record: TopicRecord): boolean => recordId(record) === id;
-    const query = { partition, offset, limit: 1, encoding: "text" };
+    const query = { partition, offset, limit: 1, encoding: "text", allowGaps: "true" };
     const record =
       props.known.find(isWanted) ??
       (await get<RecordPage>(path`/topics/${topic.name}/records`, query, signal)).records.find(

@@ -13,6 +13,7 @@ import { Needs } from "../../ui/needs.tsx";
 import { Empty, Loading } from "../../ui/states.tsx";
 import { Badge, Notice } from "../../ui/status.tsx";
 import { takesWrites } from "../topics/mirror.tsx";
+import { Gaps } from "./gaps.tsx";
 import { Produce } from "./produce.tsx";
 import { ReadFailure } from "./read-failure.tsx";
 import { OpenRecord } from "./record-detail.tsx";
@@ -80,6 +81,7 @@ function PagedView({ topic, selection, reload }: ViewProps): VNode {
           {unavailable.slice(0, 10).join(", ")}.
         </Notice>
       )}
+      <Gaps gaps={list.gaps} />
       {content}
       {error && records.length > 0 && (
         <Notice tone="bad" alert>
@@ -148,10 +150,15 @@ function NoRecords({ topic, selection }: Omit<ViewProps, "reload">): VNode {
 function LiveView({ topic, selection, reload }: ViewProps): VNode {
   const [held, setHeld] = useState(false);
   const paused = held || param("record") !== undefined;
-  const { records, received, perSecond, connected, error } = useTail(topic.name, selection, paused);
+  const { records, gaps, received, perSecond, connected, error } = useTail(
+    topic.name,
+    selection,
+    paused,
+  );
   if (error) return <ReadFailure error={error} retry={reload} />;
   return (
     <>
+      <Gaps gaps={gaps} />
       {records.length > 0 ? (
         <RecordTable records={records} />
       ) : (

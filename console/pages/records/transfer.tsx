@@ -6,6 +6,7 @@ import { ottla } from "../../lib/cluster.ts";
 import { quote } from "../../lib/command-line.ts";
 import type { ProduceResponse, RecordPage, Topic } from "../../lib/contract.ts";
 import { count, number, size } from "../../lib/format.ts";
+import type { Query } from "../../lib/router.ts";
 import { ActionDialog } from "../../ui/dialog.tsx";
 import { Checkbox, Field, Select, TextField } from "../../ui/fields.tsx";
 import { dumpLine, type ImportedLine, type ImportOptions, parseDump } from "./dump.ts";
@@ -48,18 +49,26 @@ export function Export({
     let [exported, scanned, bytes] = [0, 0, 0];
     let page: RecordPage | undefined;
     while (!page?.done && exported < Number(limit) && bytes < MAX_FILE_BYTES) {
-      const position = page ? { cursor: page.cursor } : startOf(forward);
-      const query = {
+      const position: Query = page ? { cursor: page.cursor } : startOf(forward);
+      const query: Query = {
         ...scopeOf(forward),
         ...position,
         // The file holds the stored bytes, so only a filter needs the decoded ones.
         decode: String(forward.filter !== undefined),
+        allowGaps: "true",
         limit: Math.min(5000, Number(limit) - exported),
       };
       page = await get<RecordPage>(path`/topics/${name}/records`, query, closed);
       const [missing] = page.unavailablePartitions;
       if (missing !== undefined)
         throw new Error(`Partition ${missing} has no leader, so the file would be incomplete.`);
+      // Offsets that are gone before the first page leave no hole in the file.
+      const [gap] = "cursor" in position ? page.gaps : [];
+      if (gap !== undefined) {
+        throw new Error(
+          `Records of partition ${gap.partition} were deleted during the export, so the file would be incomplete.`,
+        );
+      }
       const part = new Blob(page.records.map((record) => `${dumpLine(name, record)}\n`));
       parts.push(part);
       exported += page.records.length;

@@ -1,7 +1,7 @@
 /** Reads a selection of records page by page. */
 import { useEffect, useRef, useState } from "preact/hooks";
-import { get, online, path } from "../../lib/api.ts";
-import type { RecordPage, TopicRecord } from "../../lib/contract.ts";
+import { get, online, path, type RequestError } from "../../lib/api.ts";
+import type { Gap, RecordPage, TopicRecord } from "../../lib/contract.ts";
 import { type Selection, scopeOf, startOf } from "./selection.ts";
 
 const PAGE_COUNT = 100;
@@ -12,6 +12,7 @@ interface Progress {
   readonly records: readonly TopicRecord[];
   readonly scanned: number;
   readonly unavailablePartitions: readonly number[];
+  readonly gaps: readonly Gap[];
   readonly cursor?: string;
   readonly done: boolean;
   readonly loading: boolean;
@@ -27,6 +28,7 @@ const NOTHING: Progress = {
   records: [],
   scanned: 0,
   unavailablePartitions: [],
+  gaps: [],
   done: false,
   loading: true,
 };
@@ -45,15 +47,20 @@ export function useRecords(topic: string, selection: Selection): RecordList {
     setProgress(state);
     for (let requests = 1; state.loading; requests++) {
       const position = state.cursor === undefined ? startOf(selection) : { cursor: state.cursor };
-
-      const query = { ...scopeOf(selection), ...position, limit: wanted - state.records.length };
+      const limit = wanted - state.records.length;
+      const query = { ...scopeOf(selection), ...position, limit, allowGaps: "true" };
       try {
         const page = await get<RecordPage>(path`/topics/${topic}/records`, query, signal);
         const records = [...state.records, ...page.records];
+        const gaps = [...state.gaps, ...page.gaps];
         const loading = !page.done && records.length < wanted && requests < MAX_REQUESTS;
-        state = { ...page, records, loading, scanned: state.scanned + page.scanned };
+        state = { ...page, records, gaps, loading, scanned: state.scanned + page.scanned };
       } catch (error) {
-        state = { ...state, loading: false, error: error as Error };
+        // The list already names the partitions that it waits for.
+        const isKnown =
+          state.unavailablePartitions.length > 0 &&
+          (error as RequestError).code === "LEADER_NOT_AVAILABLE";
+        state = { ...state, loading: false, error: isKnown ? undefined : (error as Error) };
       }
       if (signal.aborted) return;
       setProgress(state);

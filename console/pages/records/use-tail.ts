@@ -1,7 +1,7 @@
 /** The live tail. It keeps the newest records and renders at a fixed pace, whatever their rate. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { path, RequestError, request } from "../../lib/api.ts";
-import type { ErrorResponse, TailEvent, TopicRecord } from "../../lib/contract.ts";
+import type { ErrorResponse, Gap, TailEvent, TopicRecord } from "../../lib/contract.ts";
 import { readEvents } from "../../lib/event-stream.ts";
 import { visible } from "../../lib/resource.ts";
 import { queryString } from "../../lib/router.ts";
@@ -19,6 +19,7 @@ const SILENCE_MS = 40_000;
 export interface Tail {
   /** Newest first. */
   readonly records: readonly TopicRecord[];
+  readonly gaps: readonly Gap[];
   readonly received: number;
   readonly perSecond: number;
   readonly connected: boolean;
@@ -29,6 +30,7 @@ export interface Tail {
 interface Stream {
   /** Oldest first. */
   records: TopicRecord[];
+  gaps: readonly Gap[];
   received: number;
   connected: boolean;
   cursor?: string | undefined;
@@ -37,9 +39,10 @@ interface Stream {
 
 /** While `paused`, records are still counted, but the list stays as it is. */
 export function useTail(topic: string, selection: Selection, paused: boolean): Tail {
-  const stream = useRef<Stream>({ records: [], received: 0, connected: false }).current;
+  const stream = useRef<Stream>({ records: [], gaps: [], received: 0, connected: false }).current;
   const [tail, setTail] = useState<Tail>({
     records: [],
+    gaps: [],
     received: 0,
     perSecond: 0,
     connected: false,
@@ -56,7 +59,7 @@ export function useTail(topic: string, selection: Selection, paused: boolean): T
   useEffect(() => {
     const counts: number[] = [];
     const timer = setInterval(() => {
-      const { received, connected, error } = stream;
+      const { gaps, received, connected, error } = stream;
       if (received > 0 && counts.push(received) > RATE_WINDOW_MS / RENDER_EVERY_MS + 1)
         counts.shift();
       const perSecond =
@@ -65,7 +68,7 @@ export function useTail(topic: string, selection: Selection, paused: boolean): T
         const frozen = paused && old.records.length > 0;
         const same = frozen || old.records[0] === stream.records.at(-1);
         const records = same ? old.records : stream.records.toReversed();
-        return { records, received, perSecond, connected, error };
+        return { records, gaps, received, perSecond, connected, error };
       });
     }, RENDER_EVERY_MS);
     return () => clearInterval(timer);
@@ -110,7 +113,8 @@ async function readUntilClosed(
   try {
     expectBytes();
     const response = await request(
-      path`/topics/${topic}/records` + queryString({ ...scopeOf(selection), ...start }),
+      path`/topics/${topic}/records` +
+        queryString({ ...scopeOf(selection), ...start, allowGaps: "true" }),
       {
         headers: { accept: "text/event-stream", ...resume },
         signal: AbortSignal.any([signal, connection.signal]),
@@ -122,7 +126,8 @@ async function readUntilClosed(
         throw new RequestError(error.message, response.status, error.retriable, error.field);
       }
       if (event !== "records" || signal.aborted) continue;
-      const { records } = JSON.parse(data) as TailEvent;
+      const { gaps, records } = JSON.parse(data) as TailEvent;
+      stream.gaps = stream.gaps.concat(gaps).slice(-KEPT_COUNT);
       stream.records = newest(stream.records.concat(records));
       stream.received += records.length;
       stream.cursor = id ?? stream.cursor;

@@ -52,6 +52,11 @@ export async function verifyStep(
   step: VerifyStep,
 ): Promise<VerifiedStep> {
   let { next, unfinished } = parseCursor(step.cursor);
+  if (step.cursor !== "" && !step.point) {
+    // The newest point may be another one by now, whose first part would go unchecked.
+    const message = "point is missing; with a cursor, expected the point of the previous response";
+    throw new OttlaError("INVALID_REQUEST", message, { field: "point" });
+  }
   const point = await findPointId(bucket, step.point);
   const check = new ObjectCheck(bucket);
   if (step.cursor === "") {

@@ -34,6 +34,7 @@ test.each([1, 7, 1_000])(
       logs[partition]?.slice(from, Math.min(to, from + 3)) ?? [];
     const backlogs = logs.map(({ length: to }, partition) => ({
       topic: "dead",
+      topicId: "a",
       partition,
       number: partition,
       from: 0,
@@ -56,6 +57,23 @@ test.each([1, 7, 1_000])(
     expect([seen.length, new Set(seen).size]).toEqual([38, 38]);
   },
 );
+
+test("a cursor is refused once its partitions belong to another topic", async () => {
+  const log = [0, 1, 2].map((at) => letter(0, at, "g"));
+  const read: QueueClients["read"] = async ({ from, to }) => log.slice(from, to);
+  const page = (topicId: string, cursor?: string) => {
+    const range = { topic: "dead", partition: 0, from: 0, to: 3 };
+    const backlog = { ...range, topicId, number: 0, sent: new Set<number>() };
+    return letterPage({ read } as QueueClients, "g", [backlog], {
+      limit: 1,
+      cursor,
+      show: letterOf,
+    });
+  };
+  const cursor = (await page("a")).cursor ?? undefined;
+  expect((await page("a", cursor)).letters).toMatchObject([{ offset: 1 }]);
+  await expect(page("b", cursor)).rejects.toMatchObject({ field: "cursor" });
+});
 
 function adminOf(dead: readonly RawRecord[]) {
   let marks: unknown = [];

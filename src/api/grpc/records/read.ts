@@ -1,7 +1,6 @@
 /** The method Read. */
 
 import { encodeMessage } from "../../../adapters/grpc/messages.ts";
-import { OttlaError } from "../../../core/model/errors.ts";
 import { CODECS, type In, type Out } from "../../../gen/ottla.codecs.js";
 import type { Gateway } from "../../services/gateway/gateway.ts";
 import { type Cursor, decodeCursor, encodeCursor } from "../../services/gateway/read/cursor.ts";
@@ -14,7 +13,7 @@ import { type CallHandlers, oneRequest, type RecordsCall } from "./call.ts";
 import { RECORDS_LIMITS } from "./limits.ts";
 import { decoded, responseLists, within } from "./messages.ts";
 
-type Chunk = Pick<Page, "cursor" | "records">;
+type Chunk = Pick<Page, "cursor" | "gaps" | "records">;
 
 const PAGE_COUNT = 10_000;
 
@@ -30,11 +29,12 @@ export function serveRead(call: RecordsCall): CallHandlers {
       topic: given.topic,
       partitions: given.partitions.length > 0 ? given.partitions : undefined,
       start: startOf(given),
+      allowGaps: given.allowGaps,
       filter: given.filter.trim() || undefined,
       isolation: given.readUncommitted ? "read_uncommitted" : "read_committed",
     };
     for await (const chunk of (given.follow ? tailRecords : pagesToEnd)(gateway, request)) {
-      for (const response of responsesOf(chunk)) {
+      for (const response of responsesOf(given.topic, chunk)) {
         const encoded = encodeMessage(CODECS.ReadResponse, response);
         stream.write(encoded);
         await reader.client.waitFor(stream.drained());
@@ -48,17 +48,13 @@ async function* pagesToEnd(gateway: Gateway, request: ReadRequest): AsyncGenerat
   for (let { start } = request; ; ) {
     const page = await readPage(gateway, { ...request, start, order: "oldest", limit: PAGE_COUNT });
     yield page;
+    if (page.done) return;
     start = { type: "cursor", cursor: page.cursor };
-    if (!page.done) continue;
-    const [partition] = page.unavailablePartitions;
-    if (partition === undefined) return;
-    const message = `${request.topic}-${partition} has no leader, so the read is incomplete; continue with the last cursor`;
-    throw new OttlaError("LEADER_NOT_AVAILABLE", message);
   }
 }
 
 /** The cursor of each response stops before the records of the following ones. */
-function responsesOf({ cursor, records }: Chunk): readonly Out.ReadResponse[] {
+function responsesOf(topic: string, { cursor, gaps, records }: Chunk): readonly Out.ReadResponse[] {
   const positions = new Map(cursor.positions);
   const lastFirst = responseLists(records)
     .toReversed()
@@ -67,7 +63,8 @@ function responsesOf({ cursor, records }: Chunk): readonly Out.ReadResponse[] {
       for (const { offset, partition } of list.toReversed()) positions.set(partition, offset);
       return { records: list, cursor: text };
     });
-  return lastFirst.reverse();
+  const named = gaps.map((gap) => ({ topic, ...gap }));
+  return lastFirst.reverse().map((each, index) => ({ gaps: index === 0 ? named : [], ...each }));
 }
 
 function startOf({ cursor, follow, fromEnd, last, offset, timestamp }: In.ReadRequest): ReadStart {

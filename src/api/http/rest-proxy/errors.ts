@@ -39,6 +39,7 @@ function restCodeOf(error: OttlaError): number {
   if (error.code === "UNKNOWN_TOPIC_OR_PARTITION") {
     return error.field === "partition" ? REST_CODES.partitionNotFound : REST_CODES.topicNotFound;
   }
+  if (error.code === "OFFSET_OUT_OF_RANGE") return REST_CODES.offsetOutOfRange;
   const status = statusOf(error);
   return status < 500 ? status : kafkaErrorCode(error);
 }

@@ -522,6 +522,9 @@ export const RecordsQuery = z.strictObject({
   offset: whole(0, Number.MAX_SAFE_INTEGER).optional().describe("Start at this offset"),
   time: z.string().optional().describe("Start at this time: ISO-8601, or ms since the Unix epoch"),
   cursor: z.string().optional().describe("Continue after an earlier response"),
+  allowGaps: flag
+    .default(false)
+    .describe("If unread records were deleted, continue and list them in gaps instead of failing"),
   partition: z
     .string()
     .regex(/^\d{1,10}(,\d{1,10})*$/, "expected partition numbers such as 0 or 0,3")
@@ -563,13 +566,22 @@ export const TopicRecord = z.object({
 });
 export type TopicRecord = z.infer<typeof TopicRecord>;
 
+export const Gap = z.object({
+  partition: int,
+  fromOffset: int.describe("The first offset that is gone"),
+  toOffset: int.describe("The offset after the last one that is gone"),
+});
+export type Gap = z.infer<typeof Gap>;
+const gaps = z.array(Gap).describe("Deleted before they were read. Empty without allowGaps");
+
 /** `GET /api/v1/topics/{topic}/records` */
 export const RecordPage = z.object({
   records: z.array(TopicRecord),
   cursor: z.string().describe("Continues in the same order and partitions; repeat the filter"),
-  done: z.boolean().describe("No further record exists in this direction at present"),
+  done: z.boolean().describe("No partition has a further record in this direction at present"),
   scanned: int.describe("Records examined; a filter stops at its scan budget"),
-  unavailablePartitions: z.array(int).describe("Left out because they have no leader"),
+  unavailablePartitions: z.array(int).describe("Not read yet, because they have no leader"),
+  gaps,
 });
 export type RecordPage = z.infer<typeof RecordPage>;
 
@@ -577,7 +589,7 @@ export type RecordPage = z.infer<typeof RecordPage>;
  * The data of a live tail's `records` event, whose id is the cursor. The first event comes at once
  * and may be empty. A `failure` event holds an `ErrorResponse` and ends the stream.
  */
-export const TailEvent = z.object({ records: z.array(TopicRecord), scanned: int });
+export const TailEvent = z.object({ records: z.array(TopicRecord), scanned: int, gaps });
 export type TailEvent = z.infer<typeof TailEvent>;
 
 // ---------------------------------------------------------------- Groups

@@ -37,6 +37,8 @@ export const GATEWAY_LIMITS = {
   scanCount: 100_000,
   scanBytes: 64 * MIB,
   scanMs: 3_000,
+  /** How long a read searches backwards for the start of `last`. */
+  lastMs: 20_000,
   /** The CPU time that a filter may take for one chunk of records. */
   filterMs: 2_000,
   filterHeapMb: 256,

@@ -1,4 +1,5 @@
 /** Pages through dead letters, newest first. A cursor has the offset below which each partition goes on. */
+import { murmur2 } from "../../../core/base/murmur2.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
 import { type Backlog, isDead, pagesOf, type QueueClients } from "./letters.ts";
@@ -20,6 +21,8 @@ export interface LetterPage<Letter> {
 const PAGE_BYTES = 32 * 1024 * 1024;
 /** Other groups may share the topic, so a partition is searched in up to this many growing steps. */
 const STEPS_COUNT = 4;
+/** In a cursor, the entry with this number identifies the topics that the other entries refer to. */
+const TOPICS_ENTRY = 999_999_999;
 
 export async function letterPage<Letter extends QueueDeadLetter>(
   clients: QueueClients,
@@ -29,6 +32,10 @@ export async function letterPage<Letter extends QueueDeadLetter>(
 ): Promise<LetterPage<Letter>> {
   const { bytesOf, cursor, limit, show } = request;
   const ends = cursor === undefined ? undefined : parseCursor(cursor);
+  if (ends?.has(TOPICS_ENTRY) && ends.get(TOPICS_ENTRY) !== topicsHash(backlogs, ends)) {
+    const message = `the dead-letter topic of ${groupId} was changed or created again since the earlier page; start again without a cursor`;
+    throw new OttlaError("INVALID_ARGUMENT", message, { field: "cursor" });
+  }
   const next = new Map<number, number>();
   /** The next page begins with the letters that do not fit. */
   const trimmed = (all: Letter[]): Letter[] => {
@@ -65,7 +72,14 @@ export async function letterPage<Letter extends QueueDeadLetter>(
     if (to > backlog.from && !next.has(partition)) next.set(partition, to);
     letters = trimmed(merged(letters, own));
   }
-  return { letters, cursor: [...next].map((entry) => entry.join("-")).join(".") || null };
+  if (next.size === 0) return { letters, cursor: null };
+  next.set(TOPICS_ENTRY, topicsHash(backlogs, next));
+  return { letters, cursor: [...next].map((entry) => entry.join("-")).join(".") };
+}
+
+function topicsHash(backlogs: readonly Backlog[], ends: ReadonlyMap<number, number>): number {
+  const named = backlogs.filter(({ number }) => ends.has(number));
+  return murmur2(Buffer.from(named.map(({ topicId }) => topicId).join())) >>> 0;
 }
 
 /** Keeps each partition's order, because the letters' timestamps come from several clocks. */

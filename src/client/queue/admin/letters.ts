@@ -39,6 +39,7 @@ export interface QueueClients {
 export interface Backlog extends LetterRange {
   /** The partition's number in the ids of its letters. */
   readonly number: number;
+  readonly topicId: string;
   readonly sent: Set<number>;
 }
 
@@ -114,7 +115,7 @@ async function backlogsIn(
     const marked = marks.find(isOwn);
     const from = Math.min(to, Math.max(starts.find(isOwn)?.offset ?? 0, marked?.offset ?? 0));
     const sent = markedOffsets(marked?.metadata ?? "", from, to);
-    return { topic, partition, number: partition, from, to, sent };
+    return { topic, topicId: described.id, partition, number: partition, from, to, sent };
   });
 }
 

@@ -135,7 +135,7 @@ async function sendRecords(
   share: ReadShare,
 ): Promise<void> {
   const { caller, owner, signal } = exchange;
-  const { encoding, isolation } = query;
+  const { allowGaps, encoding, isolation } = query;
   const partitions = query.partition?.split(",").map(Number);
   const filter = query.filter?.trim() || undefined;
   const { names, ports } = exchange.context;
@@ -145,7 +145,18 @@ async function sendRecords(
       : undefined;
   const print: Print = async (records, rest) =>
     objectJson(recordsJson(records, encoding, await decoder?.decode(records)), rest);
-  const request = { caller, owner, share, signal, topic, partitions, filter, isolation, decoder };
+  const request = {
+    caller,
+    owner,
+    share,
+    signal,
+    topic,
+    partitions,
+    filter,
+    isolation,
+    decoder,
+    allowGaps,
+  };
   if (exchange.accepts("text/event-stream")) {
     const start = tailStart(query, exchange.request.headers["last-event-id"]);
     return await sendEvents(exchange, tailEvents(gateway, { ...request, start }, print));
@@ -179,8 +190,8 @@ async function* tailEvents(
   request: ReadRequest,
   print: Print,
 ): AsyncGenerator<ServerEvent> {
-  for await (const { cursor, records, scanned } of tailRecords(gateway, request)) {
-    const data = await print(records, JSON.stringify({ scanned }));
+  for await (const { cursor, gaps, records, scanned } of tailRecords(gateway, request)) {
+    const data = await print(records, JSON.stringify({ scanned, gaps }));
     yield { event: "records", id: encodeCursor(cursor), data };
   }
 }

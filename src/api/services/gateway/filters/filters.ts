@@ -1,13 +1,25 @@
 /** Runs record filters in a worker thread, so that an expensive expression cannot stall the broker. */
+import type { JobOwner } from "../../../../adapters/workers/job-queue.ts";
 import { JobThread } from "../../../../adapters/workers/job-thread.ts";
 import type { RawRecord } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { Ports } from "../../../../ports/ports.ts";
 import { GATEWAY_LIMITS } from "../limits.ts";
-import type { ReadRequest } from "../read/read-start.ts";
 import { bytesOf } from "../record-bytes.ts";
 import type { FilterInput } from "./filter-expression.ts";
 import type { FilterAnswer, FilterJob } from "./filter-thread.ts";
+
+interface FilterDecoder {
+  forFilter(filter: string, records: readonly RawRecord[]): Promise<readonly RawRecord[]>;
+}
+
+export interface FilterRequest {
+  readonly owner: JobOwner;
+  /** A CEL expression. */
+  readonly filter?: string | undefined;
+  /** Gives the filter the decoded keys and values. The read returns the stored ones. */
+  readonly decoder?: FilterDecoder | undefined;
+}
 
 /** One job. Copying it to the thread blocks the event loop. */
 const CHUNK_BYTES = 512 * 1024;
@@ -35,7 +47,7 @@ export class Filters {
    * INVALID_REQUEST for an invalid or too costly filter, also if there are no records.
    */
   async match(
-    { decoder, filter, owner }: Pick<ReadRequest, "decoder" | "filter" | "owner">,
+    { decoder, filter, owner }: FilterRequest,
     stored: readonly RawRecord[],
   ): Promise<readonly boolean[] | undefined> {
     if (filter === undefined) return undefined;

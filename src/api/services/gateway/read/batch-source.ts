@@ -21,6 +21,7 @@ export class BatchSource {
   #waiting = false;
   #arrived: { readonly batch: RawBatch } | { readonly error: unknown } | undefined;
   #wake: () => void = () => {};
+  #wasOvertaken = false;
 
   constructor(gateway: Gateway, options: SourceOptions) {
     const { isolation, share, signal } = options;
@@ -31,6 +32,9 @@ export class BatchSource {
     this.consumer = gateway.newConsumer(options, {
       ...FETCH_SIZES,
       isolationLevel: isolation,
+    });
+    this.consumer.on("gap", () => {
+      this.#wasOvertaken = true;
     });
     signal.addEventListener("abort", this.#stop, { once: true });
     share.signal.addEventListener("abort", this.#stop, { once: true });
@@ -70,6 +74,15 @@ export class BatchSource {
     if (arrived === undefined && !this.share.isBusy) this.share.dropBuffers();
     if (arrived !== undefined && "error" in arrived) throw arrived.error;
     return arrived?.batch;
+  }
+
+  /** Whether the consumer has passed deleted records since the last call. What it delivered then has a hole. */
+  async takeOvertaken(): Promise<boolean> {
+    // The consumer reports a gap one turn after it has moved its position.
+    await this.#timers.yield();
+    const wasOvertaken = this.#wasOvertaken;
+    this.#wasOvertaken = false;
+    return wasOvertaken;
   }
 
   async close(): Promise<void> {

@@ -1,13 +1,16 @@
 /** Turns the start of a read into an offset for each partition. */
-import type { Consumer, RawRecord } from "../../../../client/index.ts";
+import type { Consumer } from "../../../../client/index.ts";
 import type { TopicImage } from "../../../../core/metadata/image.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
+import type { FilterRequest } from "../filters/filters.ts";
+import type { Gateway } from "../gateway.ts";
 import { GATEWAY_LIMITS } from "../limits.ts";
 import { noSuchPartition } from "../no-such-partition.ts";
 import type { Cursor, Order } from "./cursor.ts";
+import { type Gap, gapsError } from "./gaps.ts";
 import type { SourceOptions } from "./source-options.ts";
 
-/** A start at an offset or a time includes the records there, in either order. */
+/** A start at an offset or a time includes the records there, in either order. Offset 0 is the oldest record. */
 export type ReadStart =
   | { readonly type: "beginning" | "end" }
   | { readonly type: "last"; readonly count: number }
@@ -15,19 +18,13 @@ export type ReadStart =
   | { readonly type: "time"; readonly timestampMs: number }
   | { readonly type: "cursor"; readonly cursor: Cursor };
 
-export interface FilterDecoder {
-  forFilter(filter: string, records: readonly RawRecord[]): Promise<readonly RawRecord[]>;
-}
-
-export interface ReadRequest extends SourceOptions {
+export interface ReadRequest extends SourceOptions, FilterRequest {
   readonly topic: string;
   /** Default: all. A cursor has its own. */
   readonly partitions?: readonly number[] | undefined;
   readonly start: ReadStart;
-  /** A CEL expression. */
-  readonly filter?: string | undefined;
-  /** Gives the filter the decoded keys and values. The read returns the stored ones. */
-  readonly decoder?: FilterDecoder | undefined;
+  /** Whether the client looks at `gaps`. Otherwise a gap fails the read. */
+  readonly allowGaps?: boolean | undefined;
 }
 
 export interface PartitionStart {
@@ -44,24 +41,33 @@ export interface ResolvedStart {
   readonly available: readonly PartitionStart[];
   /** Covers all partitions of the read. */
   readonly cursor: Cursor;
+  /** What lies between the start that was asked for and `cursor`. */
+  readonly gaps: readonly Gap[];
 }
 
-/** `last` starts at the end. Rejects with UNKNOWN_TOPIC_ID for a cursor of another topic. */
+/**
+ * `last` starts at the end. Rejects with UNKNOWN_TOPIC_ID for a cursor of another topic, and with
+ * OFFSET_OUT_OF_RANGE if a forward read would miss records.
+ */
 export async function resolveStart(
+  gateway: Gateway,
   consumer: Consumer,
-  topic: TopicImage,
-  request: Pick<ReadRequest, "partitions" | "start">,
+  request: ReadRequest,
   order: Order,
 ): Promise<ResolvedStart> {
-  const { start } = request;
+  const { caller, start } = request;
+  const topic = await gateway.topic(caller, request.topic);
   const earlier = start.type === "cursor" ? start.cursor : undefined;
-  if (earlier !== undefined && earlier.topicId !== topic.id) {
-    const message = `the cursor is of another topic, or topic ${topic.name} was deleted and created again; start a new read`;
-    throw new OttlaError("UNKNOWN_TOPIC_ID", message, { field: "cursor" });
-  }
+  if (earlier !== undefined) checkSameTopic(topic, earlier);
   const wholeTopic = earlier?.wholeTopic ?? request.partitions === undefined;
   const named = earlier?.positions.keys() ?? request.partitions ?? [];
   const numbers = checkedPartitions(topic, wholeTopic ? topic.partitions.keys() : named);
+  // A cursor may have partitions that this broker does not know yet. They count as leaderless.
+  const positions = new Map(earlier?.positions);
+  for (const partition of numbers) {
+    // A partition that was added since holds only records that are newer than the cursor.
+    if (!positions.has(partition)) positions.set(partition, earlier === undefined ? null : 0);
+  }
   const led = numbers
     .filter((partition) => (topic.partitions[partition]?.leader ?? -1) >= 0)
     .map((partition) => ({ topic: topic.name, partition }));
@@ -87,20 +93,49 @@ export async function resolveStart(
       case "time":
         return at(within(times[index]?.offset ?? end));
       case "cursor": {
-        const position = start.cursor.positions.get(partition);
-        // A partition that was added since holds only records that are newer than the cursor.
-        if (position === undefined) return at(logStart);
+        const position = positions.get(partition) ?? undefined;
         if (order === "newest") return at(within(position ?? end));
-        // A new leader's high watermark may lag, and moving back to it would repeat records.
+        // An open transaction can hold `end` below the position, and moving back would repeat records.
         return at(Math.max(logStart, position ?? 0));
       }
       default:
         return at(end);
     }
   });
-  const positions = new Map(numbers.map((each) => [each, earlier?.positions.get(each) ?? null]));
+  const given = start.type === "offset" && start.offset > 0 ? start.offset : undefined;
+  const gaps = available.flatMap(({ logStart, partition }): Gap[] => {
+    const fromOffset = given ?? positions.get(partition) ?? logStart;
+    const isGap = order === "oldest" && fromOffset < logStart;
+    return isGap ? [{ partition, fromOffset, toOffset: logStart }] : [];
+  });
+  if (gaps.length > 0 && request.allowGaps !== true) throw gapsError(topic.name, gaps, start.type);
+  await checkNotTruncated(gateway, request, available);
   for (const { partition, position } of available) positions.set(partition, position);
-  return { available, cursor: { topicId: topic.id, order, wholeTopic, positions } };
+  return { available, gaps, cursor: { topicId: topic.id, order, wholeTopic, positions } };
+}
+
+export function checkSameTopic(topic: TopicImage, { topicId }: Cursor): void {
+  if (topicId === topic.id) return;
+  const message = `the cursor is of another topic, or topic ${topic.name} was deleted and created again; start a new read`;
+  throw new OttlaError("UNKNOWN_TOPIC_ID", message, { field: "cursor" });
+}
+
+/** A position beyond the high watermark would pass the records that are written up to it. */
+async function checkNotTruncated(
+  gateway: Gateway,
+  { caller, signal, topic }: ReadRequest,
+  starts: readonly PartitionStart[],
+): Promise<void> {
+  const ahead = starts.filter(({ end, position }) => position > end);
+  if (ahead.length === 0) return;
+  const queries = ahead.map(({ partition }) => ({ topic, partition, offset: "end" as const }));
+  const ends = await gateway.withAdmin(caller, (admin) => admin.listOffsets(queries, { signal }));
+  for (const [index, { partition, position }] of ahead.entries()) {
+    const end = ends[index]?.offset ?? position;
+    if (position <= end) continue;
+    const message = `the cursor is at offset ${position} of ${topic}-${partition}, which ends at ${end}; try another broker, or start a new read if an unclean election has truncated the log`;
+    throw new OttlaError("OFFSET_OUT_OF_RANGE", message, { field: "cursor" });
+  }
 }
 
 /** Sorted, each once. Throws for a partition that does not exist, and for too many. */

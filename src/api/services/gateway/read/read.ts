@@ -11,8 +11,15 @@ import { GATEWAY_LIMITS } from "../limits.ts";
 import { bytesOf } from "../record-bytes.ts";
 import { BatchSource } from "./batch-source.ts";
 import type { Cursor, Order } from "./cursor.ts";
+import type { Gap } from "./gaps.ts";
 import { type Range, type RangeRead, readRanges } from "./ranges.ts";
-import { type PartitionStart, type ReadRequest, resolveStart } from "./read-start.ts";
+import {
+  checkSameTopic,
+  type PartitionStart,
+  type ReadRequest,
+  type ResolvedStart,
+  resolveStart,
+} from "./read-start.ts";
 
 export interface PageRequest extends ReadRequest {
   /** A cursor has its own. */
@@ -23,10 +30,20 @@ export interface PageRequest extends ReadRequest {
 export interface Page {
   readonly records: readonly RawRecord[];
   readonly cursor: Cursor;
-  /** Whether the available partitions have no further record in this order. */
+  /** Whether all partitions are known to have no further record in this order. */
   readonly done: boolean;
   readonly scanned: number;
   readonly unavailablePartitions: readonly number[];
+  /** They lie before the records. */
+  readonly gaps: readonly Gap[];
+}
+
+interface Scan {
+  readonly page: Page;
+  /** Where the page began. */
+  readonly first: Cursor;
+  /** Whether the partitions that have a leader are read to their end. */
+  readonly isExhausted: boolean;
 }
 
 /** What the partitions of one read load ahead, together. */
@@ -36,30 +53,67 @@ const WINDOW_COUNT = 5_000;
 const FIRST_BACKWARD_COUNT = 128;
 const WINDOW_GROWTH = 4;
 
+const OVERTAKEN_ATTEMPTS_COUNT = 3;
+
+/** Rejects with LEADER_NOT_AVAILABLE if a cursor has only leaderless partitions left to read. */
 export async function readPage(gateway: Gateway, request: PageRequest): Promise<Page> {
-  const topic = await gateway.topic(request.caller, request.topic);
+  const { start, topic } = request;
+  await gateway.topic(request.caller, topic);
   await gateway.filters.match(request, []);
-  request.share.delivered();
+  if (start.type === "last") return await readLast(gateway, request, start.count);
+  if (start.type !== "cursor") return (await scan(gateway, request)).page;
+  const { isExhausted, page } = await scan(gateway, { ...request, order: start.cursor.order });
+  const [partition] = page.unavailablePartitions;
+  if (partition === undefined || !isExhausted || page.scanned + page.gaps.length > 0) return page;
+  const message = `${topic}-${partition} has no leader, so the read is incomplete; continue with the last cursor`;
+  throw new OttlaError("LEADER_NOT_AVAILABLE", message);
+}
+
+/** Reads backwards. If one page does not hold the records, it finds their start and reads from there. */
+async function readLast(gateway: Gateway, request: PageRequest, count: number): Promise<Page> {
+  const { clock } = gateway.ports;
+  const deadlineMs = clock.monotonicMs() + GATEWAY_LIMITS.lastMs;
+  const backwards = { ...request, order: "newest", limit: Math.min(count, request.limit) } as const;
+  let step = await scan(gateway, backwards);
+  if (request.order === "newest") return step.page;
+  let leftCount = count - step.page.records.length;
+  if (leftCount === 0 || step.isExhausted) {
+    const { first, page } = step;
+    const done = page.unavailablePartitions.length === 0;
+    const cursor: Cursor = { ...first, order: "oldest" };
+    return { ...page, records: page.records.toReversed(), cursor, done };
+  }
+  while (leftCount > 0 && !step.isExhausted) {
+    if (clock.monotonicMs() >= deadlineMs) {
+      const message = `last is ${count}, and a search of ${GATEWAY_LIMITS.lastMs} ms found only ${count - leftCount} records; lower it, start at a time, or read pages with the newest first`;
+      throw new OttlaError("INVALID_REQUEST", message, { field: "last" });
+    }
+    const start = { type: "cursor", cursor: step.page.cursor } as const;
+    step = await scan(gateway, { ...backwards, start, limit: leftCount });
+    leftCount -= step.page.records.length;
+  }
+  const cursor: Cursor = { ...step.page.cursor, order: "oldest" };
+  return (await scan(gateway, { ...request, start: { type: "cursor", cursor } })).page;
+}
+
+async function scan(gateway: Gateway, request: PageRequest): Promise<Scan> {
+  const { caller, order, share, topic } = request;
   return await gateway.boundedRead(async (aside) => {
     const source = new BatchSource(gateway, request);
     const match: Match = (records) => aside(gateway.filters.match(request, records));
-    const read = async (each: PageRequest) => {
-      const { available, cursor } = await resolveStart(source.consumer, topic, each, each.order);
-      return {
-        first: cursor,
-        page: await new Merge(gateway, { source, match }, each, available).read(cursor),
-      };
-    };
     try {
-      const { start } = request;
-      if (start.type === "cursor")
-        return (await read({ ...request, order: start.cursor.order })).page;
-      if (start.type !== "last") return (await read(request)).page;
-      const limit = Math.min(start.count, request.limit);
-      const { first, page } = await read({ ...request, order: "newest", limit });
-      if (request.order === "newest") return page;
-      const cursor: Cursor = { ...first, order: "oldest" };
-      return { ...page, records: page.records.toReversed(), cursor, done: true };
+      // If records are deleted during a scan, the start of the next attempt shows the gap.
+      for (let attempt = 0; attempt < OVERTAKEN_ATTEMPTS_COUNT; attempt++) {
+        share.delivered();
+        const start = await resolveStart(gateway, source.consumer, request, order);
+        const scanned = await new Merge(gateway, { source, match }, request, start.available).read(
+          start,
+        );
+        checkSameTopic(await gateway.topic(caller, topic), start.cursor);
+        if (!(await source.takeOvertaken())) return scanned;
+      }
+      const message = `the records of ${topic} are deleted faster than they are read; try again, or lower limit`;
+      throw new OttlaError("REQUEST_TIMED_OUT", message);
     } finally {
       await source.close();
     }
@@ -163,7 +217,7 @@ class Merge {
     );
   }
 
-  async read(first: Cursor): Promise<Page> {
+  async read({ cursor: first, gaps }: ResolvedStart): Promise<Scan> {
     const { clock } = this.#gateway.ports;
     const { share } = this.#request;
     const { pageBytes, scanBytes, scanCount, scanMs } = GATEWAY_LIMITS;
@@ -201,9 +255,11 @@ class Merge {
       positions.set(partition, position);
       unavailable.delete(partition);
     }
-    const done = this.#windows.every((each) => each.entries.length === 0 && !each.needsLoad);
+    const isExhausted = this.#windows.every((each) => each.entries.length === 0 && !each.needsLoad);
+    const done = isExhausted && unavailable.size === 0;
     const cursor = { ...first, positions };
-    return { records, cursor, done, scanned, unavailablePartitions: [...unavailable] };
+    const page = { records, cursor, done, scanned, unavailablePartitions: [...unavailable], gaps };
+    return { page, first, isExhausted };
   }
 
   async #load(windows: readonly PartitionWindow[]): Promise<void> {

@@ -1,19 +1,27 @@
 /** Follows a topic through the gateway, independent of the client's protocol. */
-import type { RawRecord } from "../../../../client/index.ts";
-import type { TopicImage } from "../../../../core/metadata/image.ts";
+import type { Assignment, RawRecord } from "../../../../client/index.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { Gateway } from "../gateway.ts";
 import { bytesOf } from "../record-bytes.ts";
 import { BatchSource } from "./batch-source.ts";
 import type { Cursor } from "./cursor.ts";
+import type { Gap } from "./gaps.ts";
 import { readPage } from "./read.ts";
-import { checkedPartitions, type ReadRequest, resolveStart } from "./read-start.ts";
+import {
+  checkedPartitions,
+  checkSameTopic,
+  type ReadRequest,
+  type ReadStart,
+  resolveStart,
+} from "./read-start.ts";
 
 export interface TailChunk {
   readonly records: readonly RawRecord[];
   readonly scanned: number;
   /** Continues after these records. */
   readonly cursor: Cursor;
+  /** They lie before the records. */
+  readonly gaps: readonly Gap[];
 }
 
 /** How often an idle tail checks for new partitions and for the topic's deletion. */
@@ -23,7 +31,7 @@ const COALESCE_MS = 10;
 const CHUNK_BYTES = 256 * 1024;
 
 /**
- * Yields the first chunk as soon as the start is known, and then whenever records were scanned. It
+ * Yields the first chunk as soon as the start is known, and then whenever the cursor has moved. It
  * fetches only as fast as chunks are taken. Throws ABORTED when the signal aborts.
  */
 export async function* tailRecords(
@@ -37,45 +45,40 @@ export async function* tailRecords(
     throw new OttlaError("INVALID_REQUEST", message, { field: "cursor" });
   }
   const startedMs = gateway.ports.clock.wallMs();
-  let topic = await gateway.topic(caller, request.topic);
+  await gateway.topic(caller, request.topic);
   await gateway.filters.match(request, []);
   const source = new BatchSource(gateway, request);
   try {
-    const from = yield* firstChunk(gateway, source, topic, request);
-    const positions = new Map(from.positions);
-    // A partition that has no leader yet starts at the nearest position that needs no lookup.
-    const timestampMs = start.type === "time" ? start.timestampMs : startedMs;
-    const fallback =
-      start.type === "offset" ? start.offset : start.type === "beginning" ? 0 : { timestampMs };
+    let cursor = yield* firstChunk(gateway, source, request);
     const assign = () =>
       source.assign(
-        [...positions].map(([partition, offset]) => {
-          return { topic: topic.name, partition, offset: offset ?? fallback };
+        [...cursor.positions].map(([partition, offset]) => {
+          return { topic: request.topic, partition, offset: offset ?? lateStart(start, startedMs) };
         }),
       );
     assign();
     for (;;) {
-      const scanned = await nextRecords(gateway, source);
-      topic = await gateway.topic(caller, topic.name);
-      if (topic.id !== from.topicId) {
-        throw new OttlaError(
-          "UNKNOWN_TOPIC_ID",
-          `topic ${topic.name} was deleted and created again`,
-        );
+      const { positions, scanned } = await nextRecords(gateway, source, request.topic, cursor);
+      const topic = await gateway.topic(caller, request.topic);
+      checkSameTopic(topic, cursor);
+      if (await source.takeOvertaken()) {
+        const resumed = { ...request, start: { type: "cursor", cursor } } as const;
+        cursor = yield* firstChunk(gateway, source, resumed);
+        assign();
+        continue;
       }
-      if (scanned.length > 0) {
-        for (const { offset, partition } of scanned) positions.set(partition, offset + 1);
+      if (positions !== undefined) {
+        cursor = { ...cursor, positions };
         const matches = await gateway.filters.match(request, scanned);
         const records =
           matches === undefined ? scanned : scanned.filter((_, index) => matches[index]);
-        const cursor = { ...from, positions: new Map(positions) };
-        yield { records, scanned: scanned.length, cursor };
+        yield { records, scanned: scanned.length, cursor, gaps: [] };
         share.delivered();
       }
-      if (from.wholeTopic && topic.partitions.length > positions.size) {
-        for (const partition of checkedPartitions(topic, topic.partitions.keys())) {
-          if (!positions.has(partition)) positions.set(partition, 0);
-        }
+      if (cursor.wholeTopic && topic.partitions.length > cursor.positions.size) {
+        const all = checkedPartitions(topic, topic.partitions.keys());
+        const zeros = all.map((partition) => [partition, 0] as const);
+        cursor = { ...cursor, positions: new Map([...zeros, ...cursor.positions]) };
         assign();
       }
     }
@@ -84,37 +87,57 @@ export async function* tailRecords(
   }
 }
 
+/** Where a partition starts that had no leader when the read began. */
+function lateStart(start: ReadStart, startedMs: number): Assignment["offset"] {
+  if (start.type === "time") return { timestampMs: start.timestampMs };
+  if (start.type === "end" || start.type === "last") return { timestampMs: startedMs };
+  return start.type === "offset" && start.offset > 0 ? start.offset : "beginning";
+}
+
 /** Returns the cursor behind the chunk. */
 async function* firstChunk(
   gateway: Gateway,
   source: BatchSource,
-  topic: TopicImage,
   request: ReadRequest,
 ): AsyncGenerator<TailChunk, Cursor> {
   const { share, start } = request;
-  if (start.type === "last") {
-    const page = await readPage(gateway, { ...request, order: "oldest", limit: start.count });
-    yield page;
-    share.delivered();
-    return page.cursor;
-  }
-  const { cursor } = await resolveStart(source.consumer, topic, request, "oldest");
-  yield { records: [], scanned: 0, cursor };
-  return cursor;
+  const chunk =
+    start.type === "last"
+      ? await readPage(gateway, { ...request, order: "oldest", limit: start.count })
+      : {
+          records: [],
+          scanned: 0,
+          ...(await resolveStart(gateway, source.consumer, request, "oldest")),
+        };
+  yield chunk;
+  share.delivered();
+  return chunk.cursor;
 }
 
-async function nextRecords({ ports }: Gateway, source: BatchSource): Promise<readonly RawRecord[]> {
-  const records: RawRecord[] = [];
+/** `positions` lie behind the records, and are undefined if none has moved. */
+async function nextRecords({ ports }: Gateway, source: BatchSource, topic: string, from: Cursor) {
+  const scanned: RawRecord[] = [];
+  const positions = new Map(from.positions);
   let bytes = 0;
   let batch = await source.next(CHECK_MS);
   const deadlineMs = ports.clock.monotonicMs() + COALESCE_MS;
   while (batch !== undefined) {
     for (const record of batch.messages) {
-      records.push(record);
+      scanned.push(record);
+      positions.set(record.partition, record.offset + 1);
       bytes += bytesOf(record);
     }
     const leftMs = deadlineMs - ports.clock.monotonicMs();
-    batch = bytes < CHUNK_BYTES && leftMs > 0 ? await source.next(leftMs) : undefined;
+    if (bytes >= CHUNK_BYTES || leftMs <= 0) return { scanned, positions };
+    batch = await source.next(leftMs);
   }
-  return records;
+  // The cursor passes markers and aborted records, or their deletion would count as a gap.
+  let hasMoved = scanned.length > 0;
+  for (const [partition, known] of positions) {
+    const position = source.consumer.position({ topic, partition });
+    if (position === undefined || position <= (known ?? -1)) continue;
+    positions.set(partition, position);
+    hasMoved = true;
+  }
+  return { scanned, positions: hasMoved ? positions : undefined };
 }

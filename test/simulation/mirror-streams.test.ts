@@ -205,6 +205,33 @@ test.each(["failover", "promote"] as const)(
     }),
 );
 
+test.each(["its ledger", "no ledger"])(
+  "state is refused after a failover if the mirror has only its input's starts, and %s",
+  (copied) =>
+    onTwoSites(async ({ a, b, sleep, until }) => {
+      const { counts, hasFailed, start } = await application(a, b, "rare");
+      const first = start(a);
+      const link = mirror(a, b);
+      const copier = link.run();
+      await until(async () => {
+        const offsets = await b.admin.listGroupOffsets("app");
+        return offsets.filter(({ topic }) => topic === "rare").length === 2;
+      });
+      link.groups.follow = async () => ({ count: 0, warnings: [] });
+      if (copied === "no ledger") void failFetches(link, "app-streams.ledger");
+      await sleep(2_000);
+      await a.producer.send({ topic: "rare", partition: 0, key: "k", value: "1" });
+      await sleep(2_000);
+      await first.close();
+      await sleep(1_000);
+      copier.kill();
+      await mirror(a, b).failover();
+      start(b, "/other");
+      await until(hasFailed);
+      await expect(counts()).rejects.toThrow("has state but no committed offset for rare-0");
+    }),
+);
+
 test.each([false, true])(
   "a failover after a purge in a pause of the copier loses no input (new positions: %s)",
   (hasPositions) =>

@@ -8,6 +8,7 @@ import { toOttlaError } from "../../core/model/errors.ts";
 import { unpositionedSince } from "../../core/queue/failover-start.ts";
 import { slices } from "../../server/backup/restore/core/plan.ts";
 import { hasNotes } from "../../streams/runtime/core/commit-notes.ts";
+import { isStart } from "../../streams/runtime/core/starts.ts";
 
 const CALL = { timeoutMs: 10_000 };
 const UNCOMMITTED = { readCommitted: false };
@@ -28,7 +29,7 @@ export async function storeStartPositions(
       ({ offset }) => offset >= 0,
     );
     // A streams application keeps notes in its offsets, and would take an offset without them for a rewind.
-    if (offsets.some(({ metadata }) => hasNotes(metadata))) return [];
+    if (offsets.some((each) => hasNotes(each.metadata) || isStart(each))) return [];
     const known = new Set(offsets.map(({ partition, topic }) => `${topic}-${partition}`));
     const missing = [...new Set(offsets.map(({ topic }) => topic))].flatMap((topic) => {
       const mirror = mirrors.get(topic);

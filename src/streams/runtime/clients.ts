@@ -10,6 +10,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { CheckedClock } from "./checked-clock.ts";
 import type { CopiedTopic, LogEnd } from "./core/checkpoint.ts";
 import type { Committed } from "./core/continuity.ts";
+import { type TimedCommit, withoutStarts } from "./core/starts.ts";
 
 export const RETRY_MS = 250;
 /** How often topics are checked for new partitions. */
@@ -17,6 +18,11 @@ export const CHECK_INTERVAL_MS = 10_000;
 /** A topic that was created a moment ago may be unknown to the broker that answers. */
 const LOOKUP_ATTEMPTS = 8;
 const MIRRORS_TIMEOUT_MS = 30_000;
+
+interface OffsetsCall {
+  readonly requireStable: boolean;
+  readonly signal: AbortSignal;
+}
 
 export class Clients {
   readonly options: ClientOptions;
@@ -160,10 +166,11 @@ export class Clients {
     return start?.offset ?? 0;
   }
 
-  groupOffsets(
-    groupId: string,
-    options: { readonly requireStable: boolean; readonly signal: AbortSignal },
-  ): Promise<readonly Committed[]> {
+  async groupOffsets(groupId: string, options: OffsetsCall): Promise<readonly Committed[]> {
+    return withoutStarts(await this.offsetsAndStarts(groupId, options));
+  }
+
+  offsetsAndStarts(groupId: string, options: OffsetsCall): Promise<readonly TimedCommit[]> {
     return this.admin.listGroupOffsets(groupId, options).catch(unlessNoGroup);
   }
 

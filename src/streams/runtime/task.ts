@@ -24,6 +24,7 @@ import type {
 } from "../plan.ts";
 import { isStateless, timeNoteOf, withInputNotes } from "./core/commit-notes.ts";
 import type { Committed } from "./core/continuity.ts";
+import { startNote, withoutStarts } from "./core/starts.ts";
 import { UpstreamMarks } from "./core/upstream-marks.ts";
 import type { Settings } from "./options.ts";
 import type { RecordLimits } from "./record-limits.ts";
@@ -86,6 +87,12 @@ export class Task {
   readonly #untimed = new Map<string, readonly InputRecord[]>();
   /** Since when each input's first unprocessed record has been the same. A held result goes by its timestamp. */
   readonly #waits = new Map<string, { offset: number; sinceMs: number }>();
+  /** The inputs that have no offset in the group, and must commit their starts. */
+  readonly #unstarted = new Set<string>();
+  /** The starts that the last `fill` has found, if it has found no other work. */
+  #starts: readonly CommitOffsetMessage[] = [];
+  /** Whether the open transaction has more of this task than its starts. */
+  #hasBatch = false;
   /** Undefined while the task restores, and once it is closed. */
   #processor: Processor | undefined;
   #starting: Promise<void> = Promise.resolve();
@@ -206,6 +213,7 @@ export class Task {
   async #fill(runsAll: boolean): Promise<boolean> {
     const processor = this.#processor;
     if (processor === undefined) return false;
+    this.#starts = [];
     for (const input of this.inputs) {
       await this.#fillInput(input, processor);
       const { topic } = input;
@@ -222,7 +230,21 @@ export class Task {
       (this.#offsets.get(input.topic) ?? (this.hasUnqueued(input) ? Infinity : 0));
     if (processor.passTime()) this.#passedTime = "unshared";
     if (this.#passedTime && (!runsAll || this.committed.length < this.inputs.length)) return true;
-    return processor.hasWork || this.inputs.some(hasMoved);
+    if (processor.hasWork || this.inputs.some(hasMoved)) return true;
+    if (this.#unstarted.size === 0) return false;
+    this.#starts = this.#knownStarts();
+    return this.#starts.length > 0;
+  }
+
+  #knownStarts(): CommitOffsetMessage[] {
+    return this.inputs.flatMap((input) => {
+      const { partition, topic, topicId } = input;
+      const offset = this.#offsetOf(input);
+      if (offset === undefined || !this.#unstarted.has(topic)) return [];
+      return [
+        { topic, topicId, partition, offset, leaderEpoch: NONE, metadata: startNote(offset) },
+      ];
+    });
   }
 
   /**
@@ -258,6 +280,8 @@ export class Task {
   /** Runs one batch, if there is one. */
   async process(signal: AbortSignal): Promise<BatchResult | undefined> {
     const processor = this.#running();
+    if (this.#starts.length > 0 && !processor.hasWork) return void this.#takeStarts();
+    this.#hasBatch = true;
     const result = processor.hasWork
       ? await abortable(processor.process(signal), signal)
       : undefined;
@@ -266,6 +290,7 @@ export class Task {
     for (const input of this.inputs) {
       const offset = this.#offsetOf(input);
       if (offset === undefined) continue;
+      this.#unstarted.delete(input.topic);
       if (result?.processed || offset !== this.#offsets.get(input.topic)) this.#hasProgress = true;
       this.#offsets.set(input.topic, offset);
       this.#noted.set(input.topic, { offset, note: processor.inputs.note(input.topic, offset) });
@@ -273,18 +298,26 @@ export class Task {
     return result;
   }
 
+  #takeStarts(): void {
+    for (const { topic } of this.#starts) this.#unstarted.delete(topic);
+    this.commits = [...this.commits, ...this.#starts];
+    this.#starts = [];
+  }
+
   describeBatch(): string {
     return this.#processor?.describeBatch() ?? "its input";
   }
 
   async sendChanges(output: Output): Promise<void> {
+    if (!this.#hasBatch) return;
     await this.#storing;
     const changes = this.#running().takeChanges();
     this.#hasProgress ||= changes.length > 0;
     await this.#state.send(changes, output);
-    this.commits = this.#commits();
+    const commits = this.#commits();
+    this.commits = [...this.commits.filter(({ topic }) => !this.#offsets.has(topic)), ...commits];
     // Time passes in every task for each record of any task. The ledger can do without that.
-    if (this.#hasProgress) this.#parts.topics.recordCommits(this.commits, output);
+    if (this.#hasProgress) this.#parts.topics.recordCommits(commits, output);
   }
 
   /** The position is not committed, because it is after the records that wait in the queues. */
@@ -308,8 +341,11 @@ export class Task {
 
   onCommitted(): void {
     const processor = this.#processor;
-    if (processor === undefined) return;
-    this.committed = this.commits;
+    const { commits } = this;
+    this.commits = [];
+    if (processor === undefined || !this.#hasBatch) return;
+    this.#hasBatch = false;
+    this.committed = withoutStarts(commits);
     this.#hasProgress = false;
     this.#parts.feed.group.offsets.onCommitted(
       this.inputs.flatMap((state) => {
@@ -529,16 +565,21 @@ export class Task {
     this.#noted.clear();
     this.#waits.clear();
     this.#untimed.clear();
+    this.#unstarted.clear();
+    this.#starts = [];
+    this.commits = [];
+    this.#hasBatch = false;
     for (const [at, input] of this.inputs.entries()) {
-      const offset = committed[at]?.offset ?? NONE;
+      const { from, isNew, metadata, offset } = committed[at]!;
+      // A repartition topic has no retention, and `restoreTask` has checked its start.
+      if (isNew && !topics.isInternal(input.topic)) this.#unstarted.add(input.topic);
       if (offset >= 0) {
         this.#offsets.set(input.topic, offset);
-        const { metadata } = committed[at]!;
         // No ledger tells whether another input was rewound for the first stores, so their time starts anew.
         const startsAnew = this.#parts.topics.hasLedger && isStateless(metadata);
         this.#noted.set(input.topic, { offset, note: startsAnew ? "" : timeNoteOf(metadata) });
       }
-      feed.seek(input, offset < 0 ? "beginning" : offset);
+      feed.seek(input, from ?? "beginning");
     }
   }
 }

@@ -31,6 +31,7 @@ import {
   replayedInputs,
   storesOf,
 } from "./core/start-checks.ts";
+import { KnownPartitions, type TaskInput, withoutStarts } from "./core/starts.ts";
 import { internalTopics, taskCounts } from "./core/task-counts.ts";
 import { KeyPlacement } from "./key-placement.ts";
 import type { Settings } from "./options.ts";
@@ -51,6 +52,7 @@ const REPARTITION = {
 
 export class Topics {
   history: History;
+  known = new KnownPartitions(new Map(), []);
   readonly kept: KeptTopics;
   readonly #clients: Clients;
   readonly #plan: Plan;
@@ -84,6 +86,10 @@ export class Topics {
 
   get hasLedger(): boolean {
     return this.#internal.length > 0;
+  }
+
+  isInternal(topic: string): boolean {
+    return this.#internal.includes(topic);
   }
 
   originOf(store: string): StoreOrigin {
@@ -135,7 +141,8 @@ export class Topics {
     const { hasLedger } = this;
     // Another instance may be starting too. It writes topics, ledger and offsets in the opposite order.
     const ledgerTopic = await this.#findLedger(signal);
-    let offsets = await clients.groupOffsets(applicationId, { requireStable: false, signal });
+    const stored = await clients.offsetsAndStarts(applicationId, { requireStable: false, signal });
+    let offsets: readonly Committed[] = withoutStarts(stored);
     if (ledgerTopic !== undefined) await ledger.read(ledgerTopic, signal);
     const found = await Promise.all(
       [...new Set(names)].map((name) =>
@@ -146,6 +153,7 @@ export class Topics {
     );
     const existing = found.filter((topic) => topic !== undefined);
     const counts = countsOf(existing);
+    this.known = new KnownPartitions(counts, stored);
     const tasks = taskCounts(subtopologies, counts);
     const missing = [...tasks].flatMap(([subtopology, partitions]) =>
       internalTopics(subtopology)
@@ -217,8 +225,8 @@ export class Topics {
   });
 
   /** Throws unless the task can continue from these offsets. Returns them with their notes. */
-  checkTask(subtopology: Subtopology, committed: readonly Committed[]): Committed[] {
-    const inputs = committed.map((each) => withNotes(this.history, each));
+  checkTask(subtopology: Subtopology, committed: readonly TaskInput[]): TaskInput[] {
+    const inputs = committed.map((each) => ({ ...each, ...withNotes(this.history, each) }));
     checkTask(this.history, this.#plan, subtopology, inputs);
     return inputs;
   }

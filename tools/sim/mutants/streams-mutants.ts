@@ -141,9 +141,25 @@ export const STREAMS_MUTANTS: readonly Mutant[] = [
   {
     name: "streams-skips-expired-input",
     file: "src/streams/runtime/task.ts",
-    find: 'offset < 0 ? "beginning"',
-    replace: 'offset < 0 || input.failed ? "beginning"',
+    find: 'from ?? "beginning"',
+    replace: '(input.failed ? undefined : from) ?? "beginning"',
     scenario: "streams-expired-input",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-commits-no-start",
+    file: "src/streams/runtime/task.ts",
+    find: "return this.#starts.length > 0;",
+    replace: "return false;",
+    scenario: "streams-expired-first-input",
+    seeds: "cluster",
+  },
+  {
+    name: "streams-starts-an-added-partition-at-its-oldest-record",
+    file: "src/streams/runtime/core/starts.ts",
+    find: "isAdded ? 0 : undefined",
+    replace: "undefined",
+    scenario: "streams-expired-added-partition",
     seeds: "cluster",
   },
   {

@@ -9,6 +9,7 @@ import { type Clients, unlessNoGroup } from "../clients.ts";
 import { hasNotes } from "../core/commit-notes.ts";
 import { ledgerRows } from "../core/ledger-entries.ts";
 import { planReset } from "../core/reset-plan.ts";
+import { isStart } from "../core/starts.ts";
 import { Ledger } from "../state/ledger.ts";
 import {
   type ApplicationOptions,
@@ -60,7 +61,7 @@ async function reset(
   const instances = await countInstances(clients, applicationId, signal);
   if (instances && !dryRun) throw stillRunning(applicationId);
   // An instance that has lost its membership could still commit the offsets that it has sent.
-  const offsets = await clients.groupOffsets(applicationId, { requireStable: !dryRun, signal });
+  const offsets = await clients.offsetsAndStarts(applicationId, { requireStable: !dryRun, signal });
   const ledger = new Ledger(clients, applicationId);
   const found = await clients.find(ledger.name, signal);
   if (found !== undefined) await ledger.read(found, signal);
@@ -76,7 +77,7 @@ async function reset(
     named,
   });
   const hasTopics = found !== undefined || owned.length > 0;
-  const isKnown = hasTopics || offsets.some(({ metadata }) => hasNotes(metadata));
+  const isKnown = hasTopics || offsets.some((each) => hasNotes(each.metadata) || isStart(each));
   if (!isKnown && !(ifExists && offsets.length === 0)) throw unknown(applicationId, unclaimed);
   if (hasTopics) await checkDeletable(clients, [...owned, ledger.name], signal);
   if (isKnown && !dryRun) {

@@ -5,6 +5,7 @@ import type { GroupFeed } from "../../../client/consumer/partition-feed.ts";
 import type { Subtopology } from "../../plan.ts";
 import { hasNotes } from "../core/commit-notes.ts";
 import { type Committed, discontinuity, lastCommitOf, storeNotesOf } from "../core/continuity.ts";
+import { type TaskInput, taskInput } from "../core/starts.ts";
 import type { StateParts, TaskState } from "./task-state.ts";
 
 type Parts = StateParts & { readonly feed: GroupFeed };
@@ -21,19 +22,19 @@ export async function restoreTask(
   task: RestoredTask,
   state: TaskState,
   signal: AbortSignal,
-): Promise<readonly Committed[]> {
+): Promise<readonly TaskInput[]> {
   const { feed, topics } = parts;
   const { partition, subtopology } = task;
   if (partition >= topics.tasksOf(subtopology)) await topics.check(signal);
   const partitions = subtopology.sources.map(({ topic }) => ({ topic, partition }));
   const fetched = await abortable(feed.group.offsets.committed(partitions), signal);
   // A decoded message inherits its zeros, so a later spread would lose them.
-  const committed = fetched.map(({ metadata, offset, topic }) => ({
-    topic,
-    partition,
-    offset,
-    metadata,
-  }));
+  const committed = fetched.map(({ createdMs, metadata, offset, topic }) =>
+    taskInput(
+      { topic, partition, offset, metadata },
+      !topics.isInternal(topic) && topics.known.isAdded({ topic, partition }, createdMs ?? 0),
+    ),
+  );
   await abortable(topics.refresh(committed), signal);
   const inputs = topics.checkTask(subtopology, committed);
   await topics.kept.checkDropped(inputs, undefined, signal);

@@ -68,6 +68,51 @@ export const MISTAKE_SCENARIOS: readonly Scenario[] = [
   ),
 
   streamsScenario(
+    "expired-first-input",
+    "expired input stops the application, even in a partition that it has only seen empty",
+    async (stage) => {
+      await stage.create(2, "in");
+      const first = stage.start("one");
+      await stage.producer.send({ topic: "in", partition: 1, key: "d", value: "1" });
+      await stage.outputIs(1);
+      await stage.sleep(2_000);
+      await first.app.close();
+      for (const value of ["2", "4"])
+        await stage.producer.send({ topic: "in", partition: 0, key: "a", value });
+      await stage.admin.deleteRecords([{ topic: "in", partition: 0, beforeOffset: 1 }]);
+      await stage.stops(stage.start("one"), /input has expired.*in-0/);
+      await stage.admin.alterGroupOffsets("app", [{ topic: "in", partition: 0, offset: 1 }]);
+      stage.start("one");
+      await stage.outputIs(1, 4);
+    },
+  ),
+
+  streamsScenario(
+    "expired-added-partition",
+    "expired input stops the application, in a partition that was added while it was stopped",
+    async (stage) => {
+      await stage.create(1, "in");
+      const topology = new Topology();
+      topology.stream(numbers("in")).to(numbers("out"));
+      const first = stage.start("one", topology);
+      await stage.send("in", "a", 1);
+      await stage.outputIs(1);
+      await first.app.close();
+      await stage.admin.createPartitions({ topic: "in", partitions: 2 });
+      const added = { topic: "in", partition: 1 };
+      for (const value of ["2", "3"]) await stage.producer.send({ ...added, value });
+      await stage.admin.deleteRecords([{ ...added, beforeOffset: 1 }]);
+      // The commits of the first attempt must not hide the loss from the second.
+      await stage.producer.send({ topic: "in", partition: 0, value: "4" });
+      await stage.stops(stage.start("one", topology), /input has expired.*in-1/);
+      await stage.stops(stage.start("one", topology), /input has expired.*in-1/);
+      await stage.admin.alterGroupOffsets("app", [{ ...added, offset: 1 }]);
+      stage.start("one", topology);
+      await stage.outputIs(1, 4, 3);
+    },
+  ),
+
+  streamsScenario(
     "slow-step",
     "a step that outlasts every transaction stops the application",
     async (stage) => {

@@ -1,0 +1,59 @@
+/**
+ * Where a task starts in an input that has no offset. It commits that start, so that brokers hold the
+ * unread records and a later owner notices expired ones. A start says nothing about processed records,
+ * because a mirror may have it and lack the commits after it. All checks of state take it for no offset.
+ */
+import { NONE } from "../../../core/model/ids.ts";
+import type { Committed } from "./continuity.ts";
+import type { Input } from "./ledger-entries.ts";
+
+export interface TimedCommit extends Committed {
+  readonly commitTimestampMs: number;
+}
+
+/** It names its offset, so that an operator who moves the offset and keeps the metadata is obeyed. */
+export function startNote(offset: number): string {
+  return `streams/start ${offset}`;
+}
+
+export function isStart({ metadata, offset }: Pick<Committed, "metadata" | "offset">): boolean {
+  return metadata === startNote(offset);
+}
+
+export function withoutStarts(offsets: readonly Committed[]): Committed[] {
+  return offsets.filter((each) => !isStart(each));
+}
+
+/** The partitions that the application has known since it began to read their topics. */
+export class KnownPartitions {
+  readonly #counts: ReadonlyMap<string, number>;
+  readonly #oldestCommitMs = new Map<string, number>();
+
+  /** Both arguments are as of the instance's start, because its own commits are later than any added partition. */
+  constructor(counts: ReadonlyMap<string, number>, offsets: readonly TimedCommit[]) {
+    this.#counts = counts;
+    for (const { commitTimestampMs: atMs, topic } of offsets)
+      this.#oldestCommitMs.set(topic, Math.min(atMs, this.#oldestCommitMs.get(topic) ?? atMs));
+  }
+
+  /** Every record of an added partition is meant for the application. `createdMs` is 0 if unknown. */
+  isAdded({ partition, topic }: Input, createdMs: number): boolean {
+    return (
+      partition >= (this.#counts.get(topic) ?? Infinity) ||
+      createdMs > (this.#oldestCommitMs.get(topic) ?? Infinity)
+    );
+  }
+}
+
+export interface TaskInput extends Committed {
+  /** Where the task reads from. Undefined for the oldest record. */
+  readonly from: number | undefined;
+  /** Whether the group has neither an offset nor a start. */
+  readonly isNew: boolean;
+}
+
+export function taskInput(fetched: Committed, isAdded: boolean): TaskInput {
+  const isNew = fetched.offset < 0;
+  const from = isNew ? (isAdded ? 0 : undefined) : fetched.offset;
+  return { ...fetched, ...(isStart(fetched) && { offset: NONE, metadata: "" }), from, isNew };
+}

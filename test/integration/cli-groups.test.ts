@@ -311,6 +311,17 @@ describe("consume --group", () => {
     expect(stderr).toMatch(/^warning: offsets 2 to 4 of returns-0 were deleted[^\n]*\n$/);
   });
 
+  it("names deleted offsets in a partition that the group has only seen empty", async () => {
+    const topic = "quiet";
+    await admin.createTopics([{ name: topic, partitions: 1 }]);
+    await consume(topic, "--group", topic, "--exit-at-end");
+    await using producer = new Producer({ bootstrapServers: cluster.bootstrapServers });
+    for (const value of ["0", "1"]) await producer.send({ topic, value });
+    await admin.deleteRecords([{ topic, partition: 0, beforeOffset: 1 }]);
+    const { stderr } = await consume(topic, "--group", topic, "-n", "1");
+    expect(stderr).toContain("offsets 0 to 0 of quiet-0 were deleted");
+  });
+
   it("commits what it has printed, and no more", async () => {
     const words = ["returns", "--group", "counted", "--from", "beginning", "--max-messages", "7"];
     const first = await consume(...words);

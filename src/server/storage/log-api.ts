@@ -178,9 +178,11 @@ export interface PartitionLog {
    */
   locate?(from: Offset, limits: ReadLimits): readonly FileRange[] | undefined;
   /**
-   * The first offset of the oldest transaction whose marker is not below `highWatermark`, kept
-   * between the log start and `highWatermark`.
+   * The first offset of the oldest transaction whose marker is not below `highWatermark`, or else
+   * `highWatermark`. It is below the log start if a deletion has passed such a transaction.
    */
+  decidedEnd(highWatermark: Offset): Offset;
+  /** `decidedEnd` for clients: it is kept between the log start and `highWatermark`. */
   lastStableOffset(highWatermark: Offset): Offset;
   /** Removes everything at and above `offset`, durably. Nothing is appended meanwhile. */
   truncateTo(offset: Offset): Promise<void>;

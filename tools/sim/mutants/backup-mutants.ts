@@ -120,6 +120,14 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     seeds,
   },
   {
+    name: "upload-passes-a-deleted-open-transaction",
+    file: "src/server/tiering/upload/partition-uploader.ts",
+    find: "log.decidedEnd(highWatermark)",
+    replace: "log.lastStableOffset(highWatermark)",
+    scenario: "backup-of-a-deleted-open-transaction",
+    seeds,
+  },
+  {
     name: "point-lacks-a-deleted-topic",
     file: "src/server/backup/capture.ts",
     find: "captured.problems.push(problem);",

@@ -192,6 +192,10 @@ export class LevelPartitionLog implements PartitionLog {
     return this.#reads.locate(from, limits);
   }
 
+  decidedEnd(highWatermark: Offset): Offset {
+    return this.#state.decidedEnd(highWatermark);
+  }
+
   lastStableOffset(highWatermark: Offset): Offset {
     return this.#state.lastStableOffset(highWatermark);
   }

@@ -115,11 +115,14 @@ export class LogState {
     throw outOfRange(offset, this.logStartOffset, this.#logEndOffset);
   }
 
+  /** See `PartitionLog.decidedEnd`. */
+  decidedEnd(highWatermark: Offset): Offset {
+    return this.transactions.lastStableOffset(highWatermark, this.producers.firstUnstableOffset);
+  }
+
   /** See `PartitionLog.lastStableOffset`. */
   lastStableOffset(highWatermark: Offset): Offset {
-    const { firstUnstableOffset } = this.producers;
-    const stable = this.transactions.lastStableOffset(highWatermark, firstUnstableOffset);
-    return Math.min(highWatermark, Math.max(stable, this.logStartOffset));
+    return Math.min(highWatermark, Math.max(this.decidedEnd(highWatermark), this.logStartOffset));
   }
 
   /** Adds a batch to the active segment. Returns its time index entry, if it gets one. */

@@ -72,13 +72,13 @@ export class PartitionUploader {
 
   /** The bytes that should be in the store and are not, and for how long an upload has been due. */
   lag(): { readonly bytes: number; readonly ageMs: number } {
-    const { log, highWatermark } = this.leader;
+    const { log } = this.leader;
     const policy = this.#shared.policyOf(this.leader);
     const { kept, startOffset } = planUpload(this.commits.remote, log, policy);
     const from = kept?.endOffset ?? startOffset;
     const isDue =
       uploadsAhead(policy) &&
-      from < Math.min(log.lastStableOffset(highWatermark), log.compaction.heldFrom()) &&
+      from < this.#uploadableEnd() &&
       isUploadDue(log, from, this.#shared.objectBytes);
     const nowMs = this.#shared.ports.clock.monotonicMs();
     this.#dueSinceMs = isDue ? (this.#dueSinceMs ?? nowMs) : undefined;
@@ -235,7 +235,6 @@ export class PartitionUploader {
   }
 
   #plan(base: Base, cut: Offset | undefined, goal: Offset): Round {
-    const { log, highWatermark } = this.leader;
     const given = this.#shared.policyOf(this.leader);
     // A backup that has begun covers the topic, whatever its settings say now.
     const isCovered = cut !== undefined || this.#shared.backupAgeMs() !== undefined;
@@ -250,13 +249,18 @@ export class PartitionUploader {
       policy,
     );
     const from = plan.kept?.endOffset ?? plan.startOffset;
-    const upTo = Math.min(
-      log.lastStableOffset(highWatermark),
-      log.compaction.heldFrom(),
-      cut ?? highWatermark,
-    );
+    const upTo = Math.min(this.#uploadableEnd(), cut ?? Number.POSITIVE_INFINITY);
     const uploads = from < goal && (cut !== undefined || uploadsAhead(policy));
     return { ...base, ...plan, policy, cut, from, upTo: uploads ? upTo : from };
+  }
+
+  /**
+   * An object counts each of its transactions as committed unless it is aborted, so all must be decided.
+   * The last stable offset does not prove that for the deleted records that a backup's pin keeps.
+   */
+  #uploadableEnd(): Offset {
+    const { log, highWatermark } = this.leader;
+    return Math.min(log.decidedEnd(highWatermark), log.compaction.heldFrom());
   }
 
   #mayRepeat({ kept }: Round, error: unknown): boolean {

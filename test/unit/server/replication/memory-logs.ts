@@ -96,10 +96,12 @@ export class MemoryLog implements PartitionLog {
     return this.transactions.aborted;
   }
 
+  decidedEnd(highWatermark: Offset): Offset {
+    return this.transactions.lastStableOffset(highWatermark, this.producers.firstUnstableOffset);
+  }
+
   lastStableOffset(highWatermark: Offset): Offset {
-    const { firstUnstableOffset } = this.producers;
-    const stable = this.transactions.lastStableOffset(highWatermark, firstUnstableOffset);
-    return Math.min(highWatermark, Math.max(stable, this.logStartOffset));
+    return Math.min(highWatermark, Math.max(this.decidedEnd(highWatermark), this.logStartOffset));
   }
 
   append(batches: readonly Batch[]): void {

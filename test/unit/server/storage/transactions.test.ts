@@ -84,6 +84,7 @@ describe("the last stable offset", () => {
     await restart("power loss");
     expect([log.logStartOffset, log.lastStableOffset(9)]).toEqual([7, 7]);
     await append("a1");
+    expect([log.decidedEnd(9), log.decidedEnd(10)]).toEqual([0, 10]);
     expect(log.lastStableOffset(10)).toBe(10);
   });
 

@@ -1,10 +1,12 @@
 /** A backup's cut under transactions and failovers, and the life of restore points. */
 
+import { Admin } from "../../../../src/client/index.ts";
 import { backupsOf, type PointSummary } from "../../../../src/core/metadata/backups.ts";
 import { NONE } from "../../../../src/core/model/ids.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
 import { readMarker } from "../../../../src/core/record/markers.ts";
 import type { BackupUp } from "../../../../src/core/tier/backup-messages.ts";
+import { processOn } from "../../backups/restored-cluster.ts";
 import { KafkaCoordinator } from "../../clients/kafka/kafka-coordinator.ts";
 import type { Scenario } from "../scenario.ts";
 import { BackedUpTopic } from "../script/backed-up-topic.ts";
@@ -25,6 +27,8 @@ import {
   DEDICATED_COORDINATOR,
   moveLeader,
   PARTITION,
+  readWithKafka,
+  ScriptedTransactor,
   separateCoordinator,
   settle,
   TRANSACTIONAL,
@@ -378,6 +382,37 @@ const purging = scenario(
   },
 );
 
+const deletedOpenTransaction = scenario(
+  "backup-of-a-deleted-open-transaction",
+  "DeleteRecords passes an open transaction during a backup: the next leader does not commit it, and its abort hides it",
+  { ...TRANSACTIONAL, properties, overrides: PROMPT_RETENTION.overrides },
+  async (script) => {
+    const { options } = processOn(script.cluster, "operator");
+    const admin = new Admin(options);
+    const changes = Object.entries({ ...ONE_BATCH_SEGMENTS, "remote.storage.enable": "true" }).map(
+      ([key, value]) => ({ key, operation: "set" as const, value }),
+    );
+    const tiering = admin.alterConfigs([{ type: "topic", name: TOPIC, changes }]);
+    await settle(script, "the topic is tiered", tiering);
+    const producer = await ScriptedTransactor.start(script, "ledger", { flow: 1 });
+    // The deletion needs the controller, which the broker that delays the cut cannot reach.
+    await moveLeader(script, TOPIC, [3, 2, 4]);
+    await BackedUpTopic.create(script, "slow");
+    await producer.send("deleted");
+    await producer.send("aborted");
+    await slowCut(script, async () => {
+      const deletion = admin.deleteRecords([{ ...PARTITION, beforeOffset: 1 }]);
+      await settle(script, "the first record is deleted", deletion);
+    });
+    await moveLeader(script, TOPIC, [4, 2, 3]);
+    await producer.abort();
+    await producer.send("committed");
+    await producer.commit();
+    await untilMarked(script);
+    script.expectEqual("the abort hides its record", await readWithKafka(script, 1), ["committed"]);
+  },
+);
+
 const overtaken = scenario(
   "backup-overtaken-by-deletions",
   "a new leader lacks the deleted records that its predecessor kept, so the backup takes another cut",
@@ -455,6 +490,7 @@ export const BACKUP_SCENARIOS: readonly Scenario[] = [
   heldToTheEnd,
   postponed,
   purging,
+  deletedOpenTransaction,
   overtaken,
   deletedTopics,
   inheritedSettings,

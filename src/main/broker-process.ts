@@ -17,6 +17,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { PRIVATE_DIRECTORY_MODE, PRIVATE_FILE_MODE } from "../adapters/disk/private-files.ts";
 import { PACKAGE_ROOT } from "../adapters/system/package-root.ts";
 import { nodeExecutable } from "../adapters/system/runtime.ts";
 import { isErrorCode, OttlaError } from "../core/model/errors.ts";
@@ -97,9 +98,11 @@ export class BrokerProcess {
 
   /** Throws if the operating system cannot spawn the process. */
   static start(options: BrokerProcessOptions): BrokerProcess {
-    mkdirSync(options.directory, { recursive: true });
+    mkdirSync(options.directory, { recursive: true, mode: PRIVATE_DIRECTORY_MODE });
     const configFile = join(options.directory, "broker.properties");
-    writeFileSync(configFile, formatProperties(options.properties));
+    // Settings can hold secrets, and an existing file would keep its mode.
+    rmSync(configFile, { force: true });
+    writeFileSync(configFile, formatProperties(options.properties), { mode: PRIVATE_FILE_MODE });
     const logFile = join(options.directory, LOG_NAME);
     setLargeLogAside(logFile);
     const log = openSync(logFile, "a");

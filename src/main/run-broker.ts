@@ -46,6 +46,7 @@ import { caughtUpWithMachine } from "./machine/core/membership.ts";
 import type { SupervisorLink } from "./machine/supervisor-link.ts";
 import { resolveOwnBootstrapServer } from "./own-bootstrap-server.ts";
 import { checkMachine } from "./preflight.ts";
+import { makeDataPrivate } from "./private-data.ts";
 import { logConfigWarnings, type RunOptions, stopRequests } from "./run-options.ts";
 import { version } from "./version.ts";
 
@@ -93,6 +94,7 @@ export async function runBroker(config: BrokerConfig, options: RunBrokerOptions)
     checkPeerAuthentication(config, level ?? HIGHEST_METADATA_VERSION);
     warnOfAclBypass(logger, config);
     await refuseSharedPorts(config.listeners);
+    await makeDataPrivate(paths, logger);
     const running = await RunningBroker.start(
       ports,
       await resolveOwnBootstrapServer(config),

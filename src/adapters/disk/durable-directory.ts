@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { type ErrorCode, OttlaError } from "../../core/model/errors.ts";
 import { briefFiles } from "./brief-files.ts";
 import { open } from "./open-file.ts";
+import { makePrivateDirectory, PRIVATE_DIRECTORY_MODE } from "./private-files.ts";
 
 /**
  * Makes the entries of a directory durable: new files, renames, removals. Windows cannot sync a
@@ -26,13 +27,13 @@ export async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * Creates a directory and its missing parents. Each is durable in its parent once this resolves.
+ * Creates a private directory and its missing parents. Each is durable in its parent once this resolves.
  */
 export async function makeDurableDirectory(path: string): Promise<void> {
-  const first = await mkdir(path, { recursive: true }).catch(async (thrown: unknown) => {
+  const first = await makePrivateDirectory(path).catch(async (thrown: unknown) => {
     if (!isMissing(thrown)) throw thrown;
     // Node's recursive form reports a full disk as ENOENT. The plain form gives the real error.
-    await mkdir(path);
+    await mkdir(path, PRIVATE_DIRECTORY_MODE);
     return path;
   });
   if (first === undefined) return;

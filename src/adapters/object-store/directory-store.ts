@@ -3,6 +3,7 @@
  * temporary name, fsynced and renamed. The directory itself is never created: if a mount is missing,
  * backups must not go to the local disk instead.
  */
+
 import { randomUUID } from "node:crypto";
 import type { Dirent } from "node:fs";
 import { mkdir, open, readdir, rm, rmdir, stat, unlink } from "node:fs/promises";
@@ -18,6 +19,7 @@ import type {
 import { rename } from "../disk/busy-files.ts";
 import { isMissing, syncDirectory } from "../disk/durable-directory.ts";
 import { directoryOfUrl } from "../disk/file-url.ts";
+import { makePrivate, PRIVATE_DIRECTORY_MODE } from "../disk/private-files.ts";
 import { CallLimit } from "./call-limit.ts";
 import {
   checkFolder,
@@ -43,6 +45,7 @@ export class DirectoryStore implements ObjectStore {
   readonly #root: string;
   readonly #pageCount: number;
   readonly #calls = new CallLimit(CALLS_COUNT);
+  readonly #privateFolders = new Set<string>();
   #isSwept = false;
 
   constructor(url: string, pageCount: number = PAGE_COUNT) {
@@ -56,7 +59,12 @@ export class DirectoryStore implements ObjectStore {
     const path = this.#pathOf(key);
     const what = `write ${key}`;
     const { pieces, pace } = "pieces" in body ? body : { pieces: [body], pace: undefined };
-    const directory = await this.#call(what, 0, () => this.#uploading());
+    const directory = await this.#call(what, 0, async () => {
+      // This comes first, because it fails while the mount is missing.
+      const uploading = await this.#uploading();
+      for (const name of [UPLOADING, key.split("/", 1)[0]!]) await this.#makePrivate(name);
+      return uploading;
+    });
     const file = new TemporaryFile(join(directory, randomUUID()));
     try {
       for await (const piece of pieces) {
@@ -160,7 +168,11 @@ export class DirectoryStore implements ObjectStore {
         cause: thrown,
       });
     if (code === "EACCES" || code === "EPERM" || code === "EROFS") {
-      return wrong(`this user has no access (${message})`);
+      const advice =
+        code === "EACCES"
+          ? "; the brokers' user needs access, and a reader needs that user's group"
+          : "";
+      return wrong(`this user has no access (${message})${advice}`);
     }
     if (code === "ENOTDIR") return wrong(`a part of the path is not a directory (${message})`);
     if (code === "ENOENT")
@@ -191,6 +203,15 @@ export class DirectoryStore implements ObjectStore {
         if (!names?.includes(basename(path))) return undefined;
       }
     }
+  }
+
+  /** An earlier release or a copy may have left the folder open. A mount that refuses must not stop backups. */
+  async #makePrivate(name: string): Promise<void> {
+    if (this.#privateFolders.has(name)) return;
+    await makePrivate(join(this.#root, name)).then(
+      () => this.#privateFolders.add(name),
+      () => undefined,
+    );
   }
 
   async #uploading(): Promise<string> {
@@ -248,7 +269,7 @@ export class DirectoryStore implements ObjectStore {
 
 async function makeDirectory(path: string): Promise<void> {
   try {
-    await mkdir(path);
+    await mkdir(path, PRIVATE_DIRECTORY_MODE);
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code !== "EEXIST") throw thrown;
   }

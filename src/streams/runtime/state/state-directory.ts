@@ -5,8 +5,10 @@
  *   stores/<name>/   one LevelDB
  *   trash/           stores that are being deleted
  */
+
 import { basename, dirname, posix, resolve } from "node:path";
 import { nodeFiles } from "../../../adapters/disk/node-files.ts";
+import { makePrivate } from "../../../adapters/disk/private-files.ts";
 import { unmappedLevelStores } from "../../../adapters/leveldb/level-mappings.ts";
 import { text, utf8 } from "../../../core/base/bytes.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
@@ -22,6 +24,7 @@ interface Disk {
   readonly files: Files;
   readonly stores: KeyValueStores;
   readonly mayIgnoreCase?: boolean;
+  readonly makePrivate?: (path: string) => Promise<unknown>;
 }
 
 export class StateDirectory {
@@ -40,6 +43,7 @@ export class StateDirectory {
     this.#disk = disk ?? {
       files: nodeFiles,
       mayIgnoreCase: true,
+      makePrivate,
       // Mapped tables would also make the process's resident memory grow with its state.
       stores: unmappedLevelStores((reason) => clients.warn({ reason }, "LevelDB maps its tables")),
     };
@@ -60,6 +64,10 @@ export class StateDirectory {
       if (toOttlaError(cause).code !== "DIRECTORY_LOCKED") throw cause;
       const message = `${this.#path} is in use; expected a stateDir of its own for each instance`;
       throw new OttlaError("DIRECTORY_LOCKED", message, { cause, field: "stateDir" });
+    });
+    await this.#disk.makePrivate?.(this.#path).catch(({ message }: Error) => {
+      const fields = { directory: this.#path, reason: message };
+      this.#clients.warn(fields, "other users of this machine may be able to read the state");
     });
     await files.remove(`${this.#path}/trash`);
     for (const name of await files.list(`${this.#path}/stores`)) this.onClosed(name);

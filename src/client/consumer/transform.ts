@@ -3,9 +3,11 @@
  * output of some messages and the offsets after them. If it aborts, the consumer rewinds.
  */
 import { onAbort } from "../../adapters/system/on-abort.ts";
+import { toOttlaError } from "../../core/model/errors.ts";
 import type { Producer } from "../producer/producer.ts";
 import { invalid } from "./arguments.ts";
 import type { Message } from "./core/messages.ts";
+import type { PartitionState } from "./core/partition-state.ts";
 import { TransactionSize } from "./core/transaction-size.ts";
 import { TransformInputs } from "./core/transform-inputs.ts";
 import type { BatchLimits } from "./cursor.ts";
@@ -24,6 +26,11 @@ export interface TransformParts<Key, Value> extends LoopParts {
 }
 
 type Handler<Key, Value> = Intake<Item<Key, Value>>["handle"];
+
+/** How often an idle consumer looks for partitions whose start is not committed. */
+const STARTS_CHECK_MS = 200;
+/** The item of a transaction that commits only starts. */
+const STARTS = Symbol("starts");
 
 export class Transformer<Key, Value> {
   readonly #parts: TransformParts<Key, Value>;
@@ -81,24 +88,38 @@ export class Transformer<Key, Value> {
   #intake(
     handle: Handler<Key, Value>,
     limits: BatchLimits | undefined,
-    signal: AbortSignal,
-  ): Intake<Item<Key, Value>> {
+    end: AbortSignal,
+  ): Intake<Item<Key, Value> | typeof STARTS> {
     const { change, cluster, group, iterators, slow } = this.#parts;
-    const settings = { cursor: undefined, limits, signal, yieldsErrors: false };
+    const waiting = new AbortController();
+    const forget = onAbort(end, () => waiting.abort());
+    if (end.aborted) waiting.abort();
+    const settings = { cursor: undefined, limits, signal: waiting.signal, yieldsErrors: false };
     const { delivery, items } = iterators.open(settings);
     const inputs = new TransformInputs();
     let transaction: Output | undefined;
     let endingSinceMs: number | undefined;
+    let hasThrown = false;
+    const idleCheck = cluster.environment.timers.every(STARTS_CHECK_MS, () => {
+      if (transaction === undefined && this.#unstarted().length > 0) waiting.abort();
+    });
     return {
       next: async () => {
         if (this.#size.isReached(transaction?.recordsCount ?? 0)) return undefined;
-        const { done, value } = await items.next();
-        if (done === true) return undefined;
-        if (delivery.state !== undefined) inputs.add(delivery.state, delivery.from);
-        return value;
+        try {
+          const { done, value } = await items.next();
+          if (done === true) return undefined;
+          if (delivery.state !== undefined) inputs.add(delivery.state, delivery.from);
+          return value;
+        } catch (thrown) {
+          hasThrown = !waiting.signal.aborted || toOttlaError(thrown).code !== "ABORTED";
+          if (hasThrown || end.aborted) throw thrown;
+          return transaction === undefined ? STARTS : undefined;
+        }
       },
       handle: (item, output) => {
         transaction = output;
+        if (item === STARTS) return undefined;
         delivery.timeoutMs = output.timeoutMs;
         return handle(item, output);
       },
@@ -110,6 +131,9 @@ export class Transformer<Key, Value> {
       },
       beforeCommit: async () => {
         endingSinceMs = cluster.nowMs();
+        // A position may be past a record that could not be delivered.
+        if (hasThrown) return;
+        for (const state of this.#unstarted()) inputs.add(state, state.position as number);
       },
       partitions: () => inputs.ranges().map(({ state }) => state),
       commits: () => inputs.commits(),
@@ -119,6 +143,8 @@ export class Transformer<Key, Value> {
         if (isInDoubt) this.#inDoubt = inputs;
       },
       close: () => {
+        idleCheck.cancel();
+        forget();
         if (transaction !== undefined && endingSinceMs !== undefined) {
           const { recordsCount, timeoutMs } = transaction;
           this.#size.onEnded(recordsCount, cluster.nowMs() - endingSinceMs, timeoutMs);
@@ -126,6 +152,24 @@ export class Transformer<Key, Value> {
         return items.return?.();
       },
     };
+  }
+
+  /**
+   * The partitions without a committed offset. Their starts are committed even if they are empty, so that
+   * brokers hold their unread records, and the next owner reports those that have expired.
+   */
+  #unstarted(): PartitionState[] {
+    const { driver, group } = this.#parts;
+    return driver.core
+      .states()
+      .filter(
+        (state) =>
+          state.committed === undefined &&
+          state.position !== undefined &&
+          !state.held &&
+          !state.failed &&
+          group.core.owns(state),
+      );
   }
 
   /** The transaction has ended by now, so the group's offsets tell how. */

@@ -15,7 +15,7 @@ const lostRecord: Lesson = {
   path: "lost-record",
   name: "A lost record",
   title: "Lose a record with acks=1",
-  text: "With acks=1, the leader acknowledges a record without waiting for its followers. If the leader fails at that moment, the record is gone, although the producer was told that it is stored.",
+  text: "This topic has leader.acks.enable=true, which gives acks=1 Kafka's meaning: the leader acknowledges a record without waiting for its followers. If the leader fails at that moment, the record is gone, although the producer was told that it is stored.",
   prepare(stage) {
     stage.producers.acks = "1";
     return onePartition(stage);
@@ -44,7 +44,7 @@ const lostRecord: Lesson = {
     },
     READ_BACK,
   ],
-  why: "The new leader never saw the record, and gave its offset to the next one. When broker 1 returns, it drops its copy to match the leader. With acks=all, the producer would have kept waiting, and then retried on the new leader.",
+  why: "The new leader never saw the record, and gave its offset to the next one. When broker 1 returns, it drops its copy to match the leader. With acks=all, or without that setting, the producer would have kept waiting, and then retried on the new leader.",
 };
 
 const tooFewReplicas: Lesson = {

@@ -86,9 +86,8 @@ export class Stage {
     );
     // `Admin` would add all of its calls to the download.
     const client = new ClusterClient(this.#options);
-    const topics = [
-      newTopicMessage({ name: TOPIC, assignment, configs: { "min.insync.replicas": 2 } }),
-    ];
+    const configs = { "min.insync.replicas": 2, "leader.acks.enable": true };
+    const topics = [newTopicMessage({ name: TOPIC, assignment, configs })];
     const call = { timeoutMs: client.options.requestTimeoutMs, hedge: false };
     throwFirst((await client.find("CreateTopics", { topics, validateOnly: false }, call)).topics);
     client.close();

@@ -161,6 +161,7 @@ async function play(
     ...shared,
     kafkaServers,
     producersCount: PRODUCERS,
+    hasAcksOne: true,
     recordsPerSecond,
     valueBytes: VALUE_BYTES,
     prng: prng.fork("load"),

@@ -21,6 +21,8 @@ export interface LoadOptions {
   readonly bootstrapServers: readonly string[];
   /** Every third producer speaks Kafka's protocol to these; none does without them. */
   readonly kafkaServers?: readonly string[];
+  /** Whether every third producer uses acks=1, and so no idempotence. */
+  readonly hasAcksOne?: boolean;
   /** For the SDK's producers. */
   readonly security?: SecurityOptions;
   readonly history: HistoryWriter;
@@ -126,7 +128,8 @@ export class Load {
 
   async #live(index: number, process: string, lifeMs: number): Promise<void> {
     const { full, partitionsCount, producersCount, recordsPerSecond } = this.#options;
-    const producer = this.#producer(index, process);
+    const acks = this.#options.hasAcksOne && index % KAFKA_ONE_IN === 1 ? 1 : "all";
+    const producer = this.#producer(index, process, acks);
     const open = new Array<number>(partitionsCount).fill(0);
     const began = performance.now();
     let [due, made, turn] = [0, 0, 0];
@@ -141,7 +144,7 @@ export class Load {
           due = 0;
           break;
         }
-        this.#send(producer, { process, partition, value: `${process}/${made++}`, open });
+        this.#send(producer, { process, partition, value: `${process}/${made++}`, open, acks });
       }
       await sleep(TURN_MS);
     }
@@ -149,11 +152,11 @@ export class Load {
     await producer.close();
   }
 
-  #producer(index: number, clientId: string): ProducerClient {
+  #producer(index: number, clientId: string, acks: 1 | "all"): ProducerClient {
     const { bootstrapServers, kafkaServers, security } = this.#options;
     if (kafkaServers === undefined || index % KAFKA_ONE_IN !== KAFKA_ONE_IN - 1) {
       // A busy machine may take long to connect at all; what waits for it meanwhile is not lost.
-      return new Producer({ bootstrapServers, connectTimeoutMs: CONNECT_MS, ...security });
+      return new Producer({ bootstrapServers, acks, connectTimeoutMs: CONNECT_MS, ...security });
     }
     return new KafkaProducer({
       bootstrapServers: kafkaServers,
@@ -178,13 +181,14 @@ export class Load {
       readonly partition: number;
       readonly value: string;
       readonly open: number[];
+      readonly acks: 1 | "all";
     },
   ): void {
     const { history, topic, valueBytes } = this.#options;
-    const { open, partition, process: p, value } = send;
+    const { acks, open, partition, process: p, value } = send;
     const key = `${topic}-${partition}`;
     const invoke = { p, type: "invoke", f: "send", key, value } as const;
-    const of = history.write({ ...invoke, acks: "all", idempotent: true });
+    const of = history.write({ ...invoke, acks, idempotent: acks === "all" });
     this.sent++;
     this.open++;
     open[partition] = (open[partition] as number) + 1;

@@ -75,7 +75,7 @@ export function checkHistory(lines: Iterable<HistoryLine>, options: CheckOptions
   const allowed: AllowedCounts = {
     duplicates: 0,
     reorderedSends: 0,
-    lostWithWeakAcks: 0,
+    lostWithAcksZero: 0,
     staleReads: 0,
     writeCycles: 0,
   };

@@ -1,9 +1,8 @@
 /**
  * One key's log, merged from all clients' observations: the offsets known to hold a record,
- * ascending, with their values. An offset is known if it was read or acknowledged with acks=all. The
- * next leader may lack a record acknowledged with acks=1.
+ * ascending, with their values. An offset is known if it was read or acknowledged.
  */
-import { ACKS_ALL, type KeyTable, OK } from "./tables.ts";
+import { ACKNOWLEDGES, type KeyTable, OK } from "./tables.ts";
 
 export class KeyOrder {
   readonly table: KeyTable;
@@ -88,7 +87,9 @@ export class KeyOrder {
   }
 }
 
-/** Acknowledged with acks=all and an offset: it must stand there for good. */
+/** Acknowledged with an offset: it must stand there for good. */
 export function isCommitted({ sent }: KeyTable, id: number): boolean {
-  return sent.outcome[id] === OK && sent.acks[id] === ACKS_ALL && (sent.offset[id] as number) >= 0;
+  return (
+    sent.outcome[id] === OK && sent.acks[id] === ACKNOWLEDGES && (sent.offset[id] as number) >= 0
+  );
 }

@@ -24,7 +24,8 @@ import type { FetchedOffset, Transaction } from "./transaction-tables.ts";
 
 export { FAIL, INFO, NEVER_SENT, OK, OPEN, type Outcome };
 
-export const ACKS_ALL = 2;
+/** In `sent.acks`, for acks=1 and acks=all, which promise the same. */
+export const ACKNOWLEDGES = 1;
 
 /** From where a reader's next record is expected. */
 export const ANYWHERE = 0;
@@ -422,7 +423,7 @@ export class HistoryTables {
     }
     sent.outcome[id] = OPEN;
     sent.invokedAt[id] = line.i;
-    sent.acks[id] = line.acks === "all" ? ACKS_ALL : line.acks;
+    sent.acks[id] = line.acks === 0 ? 0 : ACKNOWLEDGES;
     sent.idempotent[id] = line.idempotent;
     sent.process[id] = processId;
     sent.recordKey[id] = line.recordKey;
@@ -580,7 +581,7 @@ export class HistoryTables {
     sent.completedAt[id] = i;
     if (offset === undefined) return;
     sent.offset[id] = offset;
-    if (invoke.acks === "all") key.learn(offset, i);
+    if (invoke.acks !== 0) key.learn(offset, i);
   }
 
   #assigned({ next }: Process, { i: assignedAt, keys, seek }: InvokeOf<"assign">): void {

@@ -40,6 +40,7 @@ const DEFAULTS: Settings = {
   "auto.create.topics.enable": "true",
   "default.replication.factor": "1",
   "min.insync.replicas": "1",
+  "leader.acks.enable": "true",
   "replica.lag.time.max.ms": "30000",
   "offsets.retention.minutes": "10080",
   "group.share.delivery.count.limit": "5",

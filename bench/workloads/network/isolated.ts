@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Network } from "../../../tools/network/hosts/network.ts";
 import { type Figure, merged } from "../../report.ts";
+import { acksOne } from "./acks-one.ts";
 import { distantClients } from "./distant-clients.ts";
 import { distantReplicas } from "./distant-replicas.ts";
 import type { NetworkWorkload } from "./network.ts";
@@ -15,6 +16,7 @@ const WORKLOADS: Readonly<Record<NetworkWorkload, (site: Site) => Promise<Figure
   "network-sdk": distantClients,
   "network-replication": distantReplicas,
   "network-thin": thinLink,
+  "network-acks": acksOne,
   "network-return": returningHost,
   "network-vanish": async (site) => vanishedHost(site, await startOttla(site)),
   "network-vanish-kafka": async (site) => vanishedHost(site, await startKafka(site)),

@@ -23,6 +23,7 @@ const INSTALLS = {
   "network-sdk": [kloadProgram],
   "network-replication": [kloadProgram, kafka],
   "network-thin": [],
+  "network-acks": [],
   "network-return": [],
   "network-vanish": [kafka, python],
   "network-vanish-kafka": [kafka, python],

@@ -39,7 +39,8 @@ function UpgradeDialog(): VNode {
   const check = useResource("upgrade", () => send<UpgradeResult>("POST", "/cluster/upgrade", {}), {
     everyMs: Infinity,
   });
-  const { dormantTieringTopics, metadataVersion, previousMetadataVersion } = check.value ?? {};
+  const { metadataVersion, previousMetadataVersion } = check.value ?? {};
+  const { dormantTieringTopics, topicsWithoutSpareReplica } = check.value ?? {};
   async function run(): Promise<string> {
     await send("POST", "/cluster/upgrade", { metadataVersion, execute: true });
     return `Raised metadata.version to ${metadataVersion}.`;
@@ -65,8 +66,38 @@ function UpgradeDialog(): VNode {
           )
         }
       </Loaded>
+      {topicsWithoutSpareReplica && <WithoutSpareReplica topics={topicsWithoutSpareReplica} />}
       {dormantTieringTopics && <DormantTopics topics={dormantTieringTopics} />}
     </ActionDialog>
+  );
+}
+
+function TopicList({ topics }: { topics: readonly string[] }): VNode {
+  return (
+    <ul>
+      {topics.map((topic) => (
+        <li key={topic}>
+          <a href={topicHref(topic, "settings")}>{topic}</a>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function WithoutSpareReplica({ topics }: { topics: readonly string[] }): VNode {
+  return (
+    <Notice tone="warn">
+      <p>
+        At this level, <code>acks=1</code> means <code>acks=all</code>. These topics need every
+        replica for that, so they refuse writes while one of their brokers restarts:
+      </p>
+      <TopicList topics={topics} />
+      <p>
+        Give each more replicas than its <code>min.insync.replicas</code>, or lower that setting. To
+        keep Kafka's <code>acks=1</code>, which can lose records, set{" "}
+        <code>leader.acks.enable=true</code> on the topic once the level is raised.
+      </p>
+    </Notice>
   );
 }
 
@@ -77,13 +108,7 @@ function DormantTopics({ topics }: { topics: readonly string[] }): VNode {
         These topics got <code>remote.storage.enable=true</code> while it had no effect. They are
         not tiered, and keep their local data:
       </p>
-      <ul>
-        {topics.map((topic) => (
-          <li key={topic}>
-            <a href={topicHref(topic, "settings")}>{topic}</a>
-          </li>
-        ))}
-      </ul>
+      <TopicList topics={topics} />
       <p>
         To tier one, check its <code>local.retention.ms</code> and{" "}
         <code>local.retention.bytes</code>. Then set <code>remote.storage.enable=true</code> again,

@@ -33,7 +33,7 @@ export const TOUR = {
     path: "acks",
     name: "Acks",
     title: "Compare acks",
-    text: "The producer's acks setting decides how long it waits. The record is replicated in the same way whatever the setting.",
+    text: "The producer's acks setting decides how long it waits. The record is replicated in the same way whatever the setting. Ottla treats acks=1 as acks=all, unless a topic has leader.acks.enable=true, as this one does.",
   },
   consumers: {
     path: "consumers",

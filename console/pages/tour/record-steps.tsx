@@ -25,8 +25,13 @@ export function TopicStep(props: StepProps): VNode {
   const { tour, frame } = props;
   const action = useAction();
   const replicationFactor = Math.min(REPLICAS_MAX, tour.brokers.length);
-  const topic = { name: tour.topic, partitions: PARTITIONS_COUNT, replicationFactor };
-  const options = { partitions: PARTITIONS_COUNT, "replication-factor": replicationFactor };
+  const configs = { "leader.acks.enable": "true" };
+  const topic = { name: tour.topic, partitions: PARTITIONS_COUNT, replicationFactor, configs };
+  const options = {
+    partitions: PARTITIONS_COUNT,
+    "replication-factor": replicationFactor,
+    config: "leader.acks.enable=true",
+  };
   return (
     <Step
       {...props}

@@ -42,12 +42,24 @@ Examples:
       admin.upgradeCluster({ metadataVersion: to, validateOnly: dryRun }),
     );
     if (options.output === "json") await writeJson({ ...result, dryRun });
-    else await writeLine(describe(result, options) + dormantTieringText(result));
+    else await writeLine(describe(result, options) + affectedTopicsText(result));
   });
 }
 
 /** Lines to append to the result of an upgrade; "" if no topic is concerned. */
-export function dormantTieringText({ dormantTieringTopics: topics }: ClusterUpgrade): string {
+export function affectedTopicsText(result: ClusterUpgrade): string {
+  return spareReplicaText(result) + dormantTieringText(result);
+}
+
+function spareReplicaText({ topicsWithoutSpareReplica: topics }: ClusterUpgrade): string {
+  if (topics === undefined) return "";
+  return `
+At this level, acks=1 means acks=all. These topics need every replica for that, so they refuse writes while one of their brokers restarts:
+${topics.map((topic) => `  ${topic}`).join("\n")}
+Give each more replicas than its min.insync.replicas, or lower that setting. To keep Kafka's acks=1, which can lose records, set leader.acks.enable=true on the topic once the level is raised.`;
+}
+
+function dormantTieringText({ dormantTieringTopics: topics }: ClusterUpgrade): string {
   if (topics === undefined) return "";
   return `
 These topics got remote.storage.enable=true while it had no effect. They are not tiered, and keep their local data:

@@ -8,7 +8,7 @@ import { securityFiles } from "../../main/security/layout.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import type { Resources } from "../../resources/core/model.ts";
 import { collect, integer } from "../arguments.ts";
-import { dormantTieringText } from "../cluster/cluster-upgrade.ts";
+import { affectedTopicsText } from "../cluster/cluster-upgrade.ts";
 import { paint } from "../colour.ts";
 import { type OutputOptions, withOutput } from "../common.ts";
 import { printable, writeJson, writeLine } from "../output.ts";
@@ -159,7 +159,7 @@ function describeEvent(event: DevEvent, options: Run, began: number): string {
       return `${event.topic}-${event.partition} ${now} (before: ${before}; leader epoch ${event.leaderEpoch})`;
     }
     case "upgraded":
-      return `metadata.version was raised from ${event.previousMetadataVersion} to ${event.metadataVersion}${dormantTieringText(event)}`;
+      return `metadata.version was raised from ${event.previousMetadataVersion} to ${event.metadataVersion}${affectedTopicsText(event)}`;
     case "applied":
       return event.changes.map(printable).join("\n") || "the resource files need no changes";
     case "ready":

@@ -552,9 +552,13 @@ export class Admin implements AsyncDisposable {
     const { metadataVersion: level, validateOnly = false, ...call } = parse.upgradeOptions(options);
     const request = { metadataVersion: level ?? 0, validateOnly };
     const reply = await this.#change("UpgradeCluster", request, call);
-    const { previousMetadataVersion, metadataVersion, dormantTieringTopics: topics } = reply;
-    const dormant = topics.length === 0 ? {} : { dormantTieringTopics: [...topics] };
-    return { previousMetadataVersion, metadataVersion, ...dormant };
+    const { dormantTieringTopics: dormant, topicsWithoutSpareReplica: tight } = reply;
+    return {
+      previousMetadataVersion: reply.previousMetadataVersion,
+      metadataVersion: reply.metadataVersion,
+      ...(dormant.length > 0 && { dormantTieringTopics: [...dormant] }),
+      ...(tight.length > 0 && { topicsWithoutSpareReplica: [...tight] }),
+    };
   }
 
   /**

@@ -221,6 +221,11 @@ export interface ClusterUpgrade {
    * is set again. At most 1,000; absent if there are none.
    */
   readonly dormantTieringTopics?: string[];
+  /**
+   * Topics whose `min.insync.replicas` needs every replica. From this upgrade on, they refuse `acks=1`
+   * too while one of their brokers is down. At most 1,000; absent if there are none.
+   */
+  readonly topicsWithoutSpareReplica?: string[];
 }
 
 export interface ConfigResource {

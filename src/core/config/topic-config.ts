@@ -47,6 +47,7 @@ export interface TopicConfig {
   readonly segmentMs: number;
   /** Set only if the topic is tiered; see `tieringOf`. */
   readonly tiering?: Tiering | undefined;
+  readonly leaderAcksEnable: boolean;
   readonly uncleanLeaderElectionEnable: boolean;
   /** Replicas throttled as leader or follower: `partition:broker`, or `*` for all (KIP-73). */
   readonly throttledReplicas: {

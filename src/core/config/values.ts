@@ -208,6 +208,7 @@ export function effectiveTopicConfig(sources: ConfigSources): TopicConfig {
     segmentBytes:
       internalSegmentBytes === null ? number("segment.bytes") : Number(internalSegmentBytes),
     segmentMs: number("segment.ms"),
+    leaderAcksEnable: configBoolean("topic", "leader.acks.enable", sources),
     uncleanLeaderElectionEnable: configBoolean("topic", "unclean.leader.election.enable", sources),
     throttledReplicas: {
       leader: splitList(text("leader.replication.throttled.replicas")),

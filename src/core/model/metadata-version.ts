@@ -97,6 +97,9 @@ export const QUEUE_STARTS_METADATA_VERSION = 14;
 /** A broker that supports this level tells others which records its queues and groups need. Nothing new is stored. */
 export const QUEUE_LISTS_METADATA_VERSION = 14;
 
+/** `acks=1` means `acks=all`, and `leader.acks.enable` in the metadata log. */
+export const ACKS_ONE_METADATA_VERSION = 14;
+
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];
 

@@ -9,9 +9,8 @@
  * - The high watermark never decreases within the epoch (P5). It advances only while the committed
  *   ISR has `min.insync.replicas` members, and never past the durable end of a maximal ISR member.
  * - A follower's progress is what it has fsynced in this epoch, never what it has only received.
- * - A follower joins the ISR once it has every record that all members have or that was acknowledged.
- *   Under steady writes a follower with a slower disk would never get there, so acknowledgements wait
- *   briefly for one that is close.
+ * - A follower joins the ISR once it has every record that all members have. Under steady writes a
+ *   follower with a slower disk would never get there, so acknowledgements wait briefly for one that is close.
  */
 
 import { assert } from "../base/assert.ts";
@@ -97,13 +96,7 @@ export class PartitionLeader {
   #logEndOffset: Offset;
   #durableEndOffset: Offset;
   #highWatermark: Offset;
-  /**
-   * The log end that all members have, and at least the epoch's start. Unlike the high watermark, it
-   * advances below `min.insync.replicas`.
-   */
   #membersEnd: Offset;
-  /** The end of the records that this leader has acknowledged with acks=1, or an earlier one may have. */
-  #acknowledgedEnd: Offset;
   #inFlight: readonly BrokerId[] | undefined;
   #leaving: readonly Leaving[] = [];
   /** Members of proposals whose responses were lost. They count until newer metadata arrives. */
@@ -134,7 +127,6 @@ export class PartitionLeader {
     this.#durableEndOffset = options.durableEndOffset;
     this.#highWatermark = options.highWatermark;
     this.#membersEnd = options.logEndOffset;
-    this.#acknowledgedEnd = options.logEndOffset;
     this.#updateMaximalIsr();
     this.#syncFollowers(options.nowMs);
     this.#maybeRaiseHighWatermark();
@@ -171,38 +163,11 @@ export class PartitionLeader {
   }
 
   /**
-   * Returns how far the acks=1 writes up to `endOffset` may be acknowledged, and records that as done.
-   * They wait for this leader's disk, for the followers that are about to join the ISR, and for those
-   * that may be elected in a planned change.
-   *
-   * A stand-in waits for a member that has just disconnected, because it may be the next leader already.
-   * It does not wait for one that has failed, because without a controller that one stays in the ISR.
-   * A shutdown has a time limit, so it waits for every replica in the ISR or ELR that `mayTakeOver`.
+   * The log end that all members have, and at least the epoch's start. Unlike the high watermark, it
+   * advances below `min.insync.replicas`.
    */
-  acknowledge(endOffset: Offset, mayTakeOver: (id: BrokerId) => boolean, nowMs: number): Offset {
-    const isStandIn = this.#isStandIn;
-    let offset = Math.min(endOffset, this.#durableEndOffset);
-    for (const [id, follower] of this.#followers) {
-      const isMember = this.#maximalIsr.includes(id);
-      const isAwaited = isMember
-        ? isStandIn && this.#faultOf(follower, nowMs) === undefined
-        : this.#joining.includes(id) || this.#isNext(follower, nowMs);
-      const isSuccessor = mayTakeOver(id) && (isMember || this.#state.elr.includes(id));
-      if (isAwaited || isSuccessor) offset = Math.min(offset, follower.durableEnd);
-    }
-    this.#acknowledgedEnd = Math.max(this.#acknowledgedEnd, offset);
-    return Math.max(this.#highWatermark, offset);
-  }
-
-  get #isMoving(): boolean {
-    return this.#state.adding.length + this.#state.removing.length > 0;
-  }
-
-  /** Whether a reassignment, its cancellation or a preferred election may replace this leader at any time. */
-  get #isStandIn(): boolean {
-    const preferred = this.#state.replicas[0] as BrokerId;
-    if (this.#isMoving) return true;
-    return preferred !== this.#self && this.#maximalIsr.includes(preferred);
+  get membersEnd(): Offset {
+    return this.#membersEnd;
   }
 
   *followers(): IterableIterator<{
@@ -367,7 +332,7 @@ export class PartitionLeader {
    * shutting down).
    *
    * A follower joins (P8) when its current incarnation has an open stream, it is durable up to
-   * `#membersEnd` and `#acknowledgedEnd`, and it has deleted the records that the leader has deleted.
+   * `membersEnd`, and it has deleted the records that the leader has deleted.
    * It must also have a directory: without one its storage has failed and its reports are stale.
    *
    * A follower leaves when its stream has been broken for `brokenStreamMs`, it has lost its tail, or
@@ -432,7 +397,6 @@ export class PartitionLeader {
       members.length === this.#state.isr.length &&
       members.every(({ brokerId }) => this.#state.isr.includes(brokerId));
     if (same && !this.#mustProposeAnyway()) return undefined;
-    if (this.#moveWaitsForMember(members)) return undefined;
     this.#inFlight = members.map(({ brokerId }) => brokerId);
     this.#updateMaximalIsr();
     this.#leaving = leaving;
@@ -477,16 +441,6 @@ export class PartitionLeader {
     const { adding, isr, removing, replicas } = this.#state;
     if (adding.length === 0 && removing.length === 0) return false;
     return replicas.every((id) => isr.includes(id) || removing.includes(id) || this.#slow.has(id));
-  }
-
-  /** The last follower to join ends a reassignment, and any member may then replace this leader. */
-  #moveWaitsForMember(members: readonly IsrMember[]): boolean {
-    if (!this.#isMoving) return false;
-    const { isr } = this.#state;
-    const ids = members.map(({ brokerId }) => brokerId);
-    const isBehind = (id: BrokerId): boolean =>
-      id !== this.#self && (this.#followers.get(id)?.durableEnd ?? -1) < this.#acknowledgedEnd;
-    return ids.some((id) => !isr.includes(id)) && ids.some(isBehind);
   }
 
   /** Whether a proposal is needed even though the ISR is unchanged. */
@@ -538,22 +492,12 @@ export class PartitionLeader {
     return nowMs - follower.caughtUpMs > this.#lagTimeMaxMs;
   }
 
-  #hasMembersEnd({ brokenSinceMs, durableEnd, lostTail }: Follower): boolean {
-    return brokenSinceMs === undefined && !lostTail && durableEnd >= this.#membersEnd;
-  }
-
-  /** It lacks at most the acks=1 records of `replica.lag.time.max.ms` to join. */
-  #isNext(follower: Follower, nowMs: number): boolean {
-    return (
-      follower.admissible && this.#hasMembersEnd(follower) && !this.#isLagging(follower, nowMs)
-    );
-  }
-
   #mayJoin(follower: Follower, brokerEpoch: BrokerEpoch): boolean {
     return (
-      this.#hasMembersEnd(follower) &&
+      follower.brokenSinceMs === undefined &&
+      !follower.lostTail &&
       follower.brokerEpoch === brokerEpoch &&
-      follower.durableEnd >= this.#acknowledgedEnd &&
+      follower.durableEnd >= this.#membersEnd &&
       follower.logStartOffset >= this.#logStartOffset
     );
   }

@@ -52,7 +52,9 @@ function rankOf(key: string, value: string): number {
     // Compaction keeps the last record of each key, and retention keeps none.
     return splitList(value).reduce((rank, policy) => rank - (policy === "delete" ? 2 : 1), 0);
   }
-  if (key === "unclean.leader.election.enable") return /true/i.test(value) ? 0 : 1;
+  if (key === "unclean.leader.election.enable" || key === "leader.acks.enable") {
+    return /true/i.test(value) ? 0 : 1;
+  }
   const number = Number(value) || 0;
   // -1 means unlimited, and a local retention of -2 keeps as much as the retention does.
   return number < 0 && key.includes("retention") ? Number.POSITIVE_INFINITY : number;

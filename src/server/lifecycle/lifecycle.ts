@@ -550,14 +550,6 @@ export class Lifecycle {
     };
   }
 
-  /** The followers get half of the time to fetch what this broker acknowledged with acks=1. */
-  async #moveLeaders(timeoutMs: number): Promise<boolean> {
-    const { clock } = this.#ports;
-    const startMs = clock.monotonicMs();
-    await this.replicas.drain(startMs + timeoutMs / 2);
-    return this.session.requestShutdown(startMs + timeoutMs - clock.monotonicMs());
-  }
-
   /** Without this voter, the ISR changes that let writes resume could wait for the slow one's disk. */
   #awaitStandIns(): Promise<void> {
     const { controlledShutdownMaxMs, nodeId } = this.config;
@@ -593,7 +585,7 @@ export class Lifecycle {
     await this.moves.close();
     let moved = false;
     if (controlled && config.controlledShutdownMaxMs > 0) {
-      moved = await this.#moveLeaders(config.controlledShutdownMaxMs);
+      moved = await session.requestShutdown(config.controlledShutdownMaxMs);
       this.#ports.logger.info(
         moved ? "leaders were moved away" : "stopping without a completed controlled shutdown",
       );

@@ -43,8 +43,6 @@ export interface LeaderReplicaOptions {
   readonly config: TopicConfig;
   readonly highWatermark: Offset;
   readonly lagTimeMaxMs: number;
-  /** Whether this broker is shutting down, and the other one could be elected. */
-  readonly mayTakeOver: (id: BrokerId) => boolean;
   /** Called when a follower outside the ISR may have caught up. */
   readonly onIsrDue: (replica: LeaderReplica) => void;
   /** Called when the log refuses an append because the disk is full. */
@@ -71,7 +69,6 @@ export class LeaderReplica implements ReadableReplica {
   readonly #core: PartitionLeader;
   readonly #waits: WriteWaits;
   readonly #cleaned: FollowersCleaned;
-  readonly #mayTakeOver: (id: BrokerId) => boolean;
   readonly #onIsrDue: (replica: LeaderReplica) => void;
   readonly #onDiskFull: () => void;
   readonly #onDeleted: () => void;
@@ -79,13 +76,12 @@ export class LeaderReplica implements ReadableReplica {
   /** This broker, and the followers that have fetched in this epoch. */
   readonly #matched: Set<BrokerId>;
   readonly #readers = new Set<LeaderListener>();
-  /** acks=all waits in `#replicated` for the high watermark, acks=1 in `#durable` for `#acknowledge`. */
+  /** These wait for the high watermark, for the end that all members have, and for the local disk. */
   readonly #replicated = new AckQueue();
+  readonly #inSync = new AckQueue();
   readonly #durable = new AckQueue();
   /** DeleteRecords requests, which wait for the low watermark. */
   readonly #deleting = new AckQueue();
-  /** The end of the last batch that may have had acks=1. Any batch of an earlier leader may. */
-  #acksOneEnd: Offset;
   #config: TopicConfig;
   #state: PartitionState;
   #expiry: { readonly timer: Timer; readonly atMs: number } | undefined;
@@ -108,11 +104,9 @@ export class LeaderReplica implements ReadableReplica {
     this.log = log;
     this.leaderEpoch = state.leaderEpoch;
     this.epochStartOffset = log.logEndOffset;
-    this.#acksOneEnd = log.logEndOffset;
     this.#config = config;
     this.#matched = new Set([options.self]);
     this.#state = state;
-    this.#mayTakeOver = options.mayTakeOver;
     this.#onIsrDue = options.onIsrDue;
     this.#onDiskFull = options.onDiskFull;
     this.#onDeleted = options.onDeleted;
@@ -170,7 +164,7 @@ export class LeaderReplica implements ReadableReplica {
   /** The numbers of produce and DeleteRecords requests that are waiting for a response. */
   get waiting(): { readonly producesCount: number; readonly deletesCount: number } {
     return {
-      producesCount: this.#replicated.size + this.#durable.size,
+      producesCount: this.#replicated.size + this.#inSync.size + this.#durable.size,
       deletesCount: this.#deleting.size,
     };
   }
@@ -214,35 +208,25 @@ export class LeaderReplica implements ReadableReplica {
     return baseOffset;
   }
 
-  /** Settles the waiter when the high watermark (`acks` -1) or `#acknowledge` (1) reaches its end. */
-  wait(acks: -1 | 1, given: AckWaiter): void {
+  /** Settles the waiter when the high watermark (`acks` -1) or the local disk (1) reaches its end. */
+  wait(acks: -1 | 1, waiter: AckWaiter): void {
+    if (acks === 1) this.#waitIn(this.#durable, this.log.durableEndOffset, waiter);
+    else this.#waitIn(this.#replicated, this.#core.highWatermark, waiter);
+  }
+
+  /** Settles the waiter when all in-sync replicas have its end, also below `min.insync.replicas`. */
+  waitForIsr(waiter: AckWaiter): void {
+    this.#waitIn(this.#inSync, this.#core.membersEnd, waiter);
+  }
+
+  #waitIn(queue: AckQueue, reached: Offset, given: AckWaiter): void {
     const waiter = this.tap?.watch(given) ?? given;
-    if (acks === 1) this.#acksOneEnd = Math.max(this.#acksOneEnd, waiter.endOffset);
-    const reached = acks === 1 ? this.#acknowledge() : this.#core.highWatermark;
     if (waiter.endOffset <= reached) {
       waiter.settle(undefined);
       return;
     }
-    (acks === 1 ? this.#durable : this.#replicated).push(waiter);
+    queue.push(waiter);
     this.#armExpiry(waiter.deadlineMs);
-  }
-
-  /** For a broker that is stopping. Resolves to whether the followers got its acks=1 batches in time. */
-  drain(deadlineMs: number): Promise<boolean> {
-    return new Promise((resolve) => {
-      const settle: AckWaiter["settle"] = (error) => resolve(error !== "REQUEST_TIMED_OUT");
-      this.wait(1, { endOffset: this.#acksOneEnd, deadlineMs, settle });
-    });
-  }
-
-  #acknowledge(): Offset {
-    const nowMs = this.#ports.clock.monotonicMs();
-    return this.#core.acknowledge(this.#acksOneEnd, this.#mayTakeOver, nowMs);
-  }
-
-  /** Time alone can raise the offset, so this is also called periodically. */
-  releaseAcksOne(): void {
-    if (this.#durable.size > 0) this.#durable.release(this.#acknowledge());
   }
 
   /** Called when the local durable end offset has advanced. */
@@ -250,8 +234,8 @@ export class LeaderReplica implements ReadableReplica {
     this.tap?.onReached("durable", this.log.durableEndOffset);
     this.diskMovedMs = this.#ports.clock.monotonicMs();
     this.#waits.onDurable(this.#state.leader, this.log.durableEndOffset, this.diskMovedMs);
-    if (this.#core.onOwnDurable(this.log.durableEndOffset)) this.#onHighWatermark();
-    this.releaseAcksOne();
+    this.#advance(this.#core.onOwnDurable(this.log.durableEndOffset));
+    if (this.#durable.size > 0) this.#durable.release(this.log.durableEndOffset);
   }
 
   onMetadata(state: PartitionState, config: TopicConfig): void {
@@ -267,12 +251,11 @@ export class LeaderReplica implements ReadableReplica {
     this.#dropOutdated(this.#state, state);
     if (!this.#closed) this.#onReplicas(this.#state.replicas, state.replicas);
     this.#state = state;
-    if (rose) this.#onHighWatermark();
+    this.#advance(rose);
     // A wait that began below min.insync.replicas may end sooner now.
     this.#joining?.cancel();
     this.#joining = undefined;
     if (!this.#closed) this.#armJoining();
-    this.releaseAcksOne();
     this.#onLowWatermark();
     for (const feed of this.#feeds.values()) feed.onLimitChanged();
   }
@@ -316,7 +299,7 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#feeds.get(id) !== feed) return;
     this.#feeds.delete(id);
     this.#waits.stop(id);
-    if (this.#core.onStreamBroken(id, this.#ports.clock.monotonicMs())) this.#onHighWatermark();
+    this.#advance(this.#core.onStreamBroken(id, this.#ports.clock.monotonicMs()));
   }
 
   onFollowerProgress(
@@ -330,8 +313,7 @@ export class LeaderReplica implements ReadableReplica {
     if (this.#cleaned.onReport(id, cleanedOffset)) this.#announceCleaned();
     const nowMs = this.#ports.clock.monotonicMs();
     this.#waits.onDurable(id, progress.durableEnd, nowMs);
-    if (this.#core.onProgress(id, progress, nowMs)) this.#onHighWatermark();
-    this.releaseAcksOne();
+    this.#advance(this.#core.onProgress(id, progress, nowMs));
     this.#onLowWatermark();
     if (this.#core.isr.includes(id)) return;
     this.#onIsrDue(this);
@@ -403,8 +385,7 @@ export class LeaderReplica implements ReadableReplica {
   }
 
   onProposalRefused(): void {
-    if (!this.#closed && this.#core.onProposalRefused()) this.#onHighWatermark();
-    this.releaseAcksOne();
+    if (!this.#closed) this.#advance(this.#core.onProposalRefused());
   }
 
   onProposalLost(): void {
@@ -466,12 +447,18 @@ export class LeaderReplica implements ReadableReplica {
     this.#expiry?.timer.cancel();
     this.#joining?.cancel();
     this.#replicated.failAll(error);
+    this.#inSync.failAll(error);
     this.#durable.failAll(error);
     this.#deleting.failAll(error);
     const listeners = [...this.#feeds.values(), ...this.#readers];
     this.#feeds.clear();
     this.#readers.clear();
     for (const listener of listeners) listener.onLeaderGone(error);
+  }
+
+  #advance(hasHighWatermarkRisen: boolean): void {
+    if (hasHighWatermarkRisen) this.#onHighWatermark();
+    if (this.#inSync.size > 0) this.#inSync.release(this.#core.membersEnd);
   }
 
   #onHighWatermark(): void {
@@ -490,8 +477,7 @@ export class LeaderReplica implements ReadableReplica {
     const delayMs = Math.max(0, atMs - this.#ports.clock.monotonicMs());
     this.#joining = this.#ports.timers.after(delayMs, () => {
       this.#joining = undefined;
-      if (this.#core.endJoining(this.#ports.clock.monotonicMs())) this.#onHighWatermark();
-      this.releaseAcksOne();
+      this.#advance(this.#core.endJoining(this.#ports.clock.monotonicMs()));
       this.#armJoining();
     });
   }
@@ -523,10 +509,12 @@ export class LeaderReplica implements ReadableReplica {
     const nowMs = this.#ports.clock.monotonicMs();
     const late = this.#core.underMinIsr ? "NOT_ENOUGH_REPLICAS_AFTER_APPEND" : "REQUEST_TIMED_OUT";
     this.#replicated.expire(nowMs, late);
+    this.#inSync.expire(nowMs, "REQUEST_TIMED_OUT");
     this.#durable.expire(nowMs, "REQUEST_TIMED_OUT");
     this.#deleting.expire(nowMs, "REQUEST_TIMED_OUT");
     const next = Math.min(
       this.#replicated.earliestDeadlineMs(),
+      this.#inSync.earliestDeadlineMs(),
       this.#durable.earliestDeadlineMs(),
       this.#deleting.earliestDeadlineMs(),
     );

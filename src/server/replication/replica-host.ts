@@ -51,7 +51,6 @@ export interface ReplicaOwner extends TierOwner {
   readonly self: BrokerId;
   readonly logs: Logs;
   readonly lagTimeMaxMs: number;
-  mayTakeOver(id: BrokerId): boolean;
   follow(replica: FollowerReplica): void;
   unfollow(replica: FollowerReplica): void;
   onFollowerDurable(replica: FollowerReplica): void;
@@ -533,7 +532,6 @@ export class ReplicaHost {
       config,
       highWatermark: this.#highWatermark,
       lagTimeMaxMs: this.#owner.lagTimeMaxMs,
-      mayTakeOver: (id) => this.#owner.mayTakeOver(id),
       onIsrDue: (replica) => this.#owner.onIsrDue(replica),
       onDiskFull: () => this.#onDiskFull(),
       onDeleted: () => this.#onLogStartRaised(),

@@ -102,7 +102,6 @@ export class ReplicaManager implements ReplicaOwner {
   readonly logs: Logs;
   readonly tier: RemoteTier;
   readonly lagTimeMaxMs: number;
-  #isStopping = false;
   readonly #ports: Ports;
   readonly #options: ReplicaManagerOptions;
   /** The replicas of partitions that have no leader. Heartbeats report them, without a scan of all. */
@@ -274,30 +273,6 @@ export class ReplicaManager implements ReplicaOwner {
     }
     this.#fetchers.onMetadata(image);
     if (this.#isRetentionPostponed && !isBackupRunning(image)) this.#startRetention();
-  }
-
-  mayTakeOver(id: BrokerId): boolean {
-    return this.#isStopping && this.#isrEpochOf(id) !== undefined;
-  }
-
-  /** Before a controlled shutdown, lets the followers fetch what only this broker has acknowledged. */
-  async drain(deadlineMs: number): Promise<void> {
-    this.#isStopping = true;
-    const seen = new Set<LeaderReplica>();
-    let partitionsCount = 0;
-    // The controller does not know of the shutdown yet, so it may elect this broker meanwhile.
-    for (;;) {
-      const leaders = [...this.hosts()].flatMap(({ leader }) => leader ?? []);
-      const fresh = leaders.filter((leader) => !seen.has(leader));
-      if (fresh.length === 0) break;
-      for (const leader of fresh) seen.add(leader);
-      const outcomes = await Promise.all(fresh.map((leader) => leader.drain(deadlineMs)));
-      partitionsCount += outcomes.filter((isDrained) => !isDrained).length;
-    }
-    if (partitionsCount === 0) return;
-    this.#ports.logger.warn("followers lag, so records with acks=1 may be lost in this shutdown", {
-      partitionsCount,
-    });
   }
 
   async close(): Promise<void> {
@@ -602,7 +577,6 @@ export class ReplicaManager implements ReplicaOwner {
     const checksAll = nowMs <= this.#checked.untilMs;
     for (const { leader, assignment } of this.hosts()) {
       if (leader === undefined || assignment.state.replicas.length === 1) continue;
-      leader.releaseAcksOne();
       if (checksAll || !leader.isComplete) this.#proposals.check(leader);
     }
   }

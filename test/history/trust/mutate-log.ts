@@ -1,6 +1,6 @@
 /** Ways in which a log, or who reads it, can go wrong; each breaks a valid history in one place. */
 import type { HistoryLine, InvokeOf } from "../../../tools/history/format.ts";
-import { ACKS_ALL, FAIL, FROM_OFFSET, FROM_START } from "../../../tools/history/tables.ts";
+import { ACKNOWLEDGES, FAIL, FROM_OFFSET, FROM_START } from "../../../tools/history/tables.ts";
 import {
   type Mutator,
   type PollLine,
@@ -44,7 +44,7 @@ const loseWithoutOffset: Mutator = (site) => {
       (each) =>
         site.isOk(each) &&
         each.offset === -1 &&
-        each.key.sent.acks[each.id] === ACKS_ALL &&
+        each.key.sent.acks[each.id] === ACKNOWLEDGES &&
         site.isRead(each) &&
         each.completedAt < site.final.of,
     ),
@@ -89,14 +89,14 @@ const forgetOne: Mutator = (site) => {
 const weakAckTaken: Mutator = (site) => {
   const weak = site.keptKeys
     .flatMap((key) => site.sent(key))
-    .filter((each) => site.isOk(each) && each.offset >= 0 && each.key.sent.acks[each.id] === 1)
+    .filter((each) => site.isOk(each) && each.key.sent.acks[each.id] === 0)
     .filter((each) => !site.isRead(each) && each.completedAt < site.final.of);
   const promoted = site.pick(weak);
   if (promoted === undefined) return undefined;
   const lines = withLine(
     site.lines,
     promoted.invokedAt,
-    (line) => ({ ...line, acks: "all" }) as HistoryLine,
+    (line) => ({ ...line, acks: 1 }) as HistoryLine,
   );
   return { lines, expected: ["lost-write", "unseen"] };
 };

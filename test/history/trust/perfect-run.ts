@@ -1,8 +1,8 @@
 /**
  * A valid history from a seed: clients on a log in memory that never errs. What makes real histories
  * hard to judge is all there: operations overlap, answers are lost while the effect stands or comes
- * later, retries without idempotence double a record, a leader acknowledges with acks=1 and is
- * replaced, clients crash and go on under another name, seek, prefetch, fall out of range as records
+ * later, retries without idempotence double a record, a record with acks=0 is lost,
+ * clients crash and go on under another name, seek, prefetch, fall out of range as records
  * are deleted. The checker must accuse none of it.
  */
 import { Prng } from "../../../src/core/base/prng.ts";
@@ -270,7 +270,7 @@ class PerfectRun {
         this.#writer.write({ p: process, type: "ok", f: "send", of, ...(told ? { offset } : {}) });
       }
     };
-    const lost = acks !== "all" && prng.chance(1, 4);
+    const lost = acks === 0 && prng.chance(1, 4);
     const append = (): void => {
       if (log.gone) return;
       offset = log.records.length;

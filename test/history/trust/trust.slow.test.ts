@@ -59,7 +59,7 @@ describe("the checker", () => {
       const verdict = checkHistory(perfectHistory({ seed, groups: seed % 2 === 0 }), {
         minOkPercent: 0,
       });
-      allowed += verdict.counts.duplicates + verdict.counts.lostWithWeakAcks;
+      allowed += verdict.counts.duplicates + verdict.counts.lostWithAcksZero;
       if (verdict.verdict !== "valid") accused.push({ seed, ...verdict });
     }
     expect(accused.slice(0, 3)).toEqual([]);

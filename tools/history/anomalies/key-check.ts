@@ -32,7 +32,7 @@ export interface AllowedCounts {
   /** Sends without idempotence that overtook one another. */
   reorderedSends: number;
   /** Acknowledged with acks 0 or 1, never read though the final read is complete. */
-  lostWithWeakAcks: number;
+  lostWithAcksZero: number;
   /** Below a promised log start, from a leader that may have been cut off. */
   staleReads: number;
   /** Sets of committed transactions whose records are ordered both ways (G0). */

@@ -11,7 +11,7 @@
  * end.
  */
 import { isCommitted } from "../key-order.ts";
-import { ACKS_ALL, type FinalRead, FROM_START, OK } from "../tables.ts";
+import { ACKNOWLEDGES, type FinalRead, FROM_START, OK } from "../tables.ts";
 import { type KeyCheck, nameOf } from "./key-check.ts";
 import { lineOfPosition } from "./values.ts";
 
@@ -68,8 +68,8 @@ function checkAcknowledged(check: KeyCheck, { final, removed, read, lastRead }: 
     const offset = sent.offset[value] as number;
     const early = completedAt < final.invokedAt;
     if (check.mayBeGone(value, offset)) continue;
-    if (sent.acks[value] !== ACKS_ALL) {
-      if (early && removed === 0) allowed.lostWithWeakAcks++;
+    if (sent.acks[value] !== ACKNOWLEDGES) {
+      if (early && removed === 0) allowed.lostWithAcksZero++;
     } else if (offset >= 0) {
       if (offset >= removed && (early || offset < end)) lost(check, value, lastRead);
     } else if (early && removed === 0) {

@@ -5,7 +5,7 @@
 import type { AnomalyName, Findings } from "../findings.ts";
 import { FAIL, OK } from "../outcome.ts";
 import type { DrainedLine, Job, Settlement } from "../queue-tables.ts";
-import { ACKS_ALL, type HistoryTables } from "../tables.ts";
+import { ACKNOWLEDGES, type HistoryTables } from "../tables.ts";
 
 export interface QueueCheck {
   readonly tables: HistoryTables;
@@ -96,7 +96,7 @@ function checkDrained({ tables, findings }: QueueCheck, { group, i, keys }: Drai
     if (sent === undefined) continue;
     for (const [id, offset] of sent.offset.entries()) {
       const completedAt = sent.completedAt[id] as number;
-      if (offset === -1 || sent.acks[id] !== ACKS_ALL || completedAt > i) continue;
+      if (offset === -1 || sent.acks[id] !== ACKNOWLEDGES || completedAt > i) continue;
       const job = tables.queues.find(group, key, offset);
       if (job !== undefined && (job.letters.length > 0 || mayHave(job, "accept"))) continue;
       findings.add("lost-job", () => ({

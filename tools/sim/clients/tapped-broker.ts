@@ -29,6 +29,7 @@ import {
   type Invariant,
   logStart,
   partitionByKey,
+  promisedAcks,
   type RunContext,
 } from "../observers/run-context.ts";
 import { WatermarksByProcess } from "../observers/watermarks-by-process.ts";
@@ -170,7 +171,7 @@ function produce(api: BrokerApi, tap: Tap, one: ProduceOne): Promise<ProduceResu
         recordsCount: head.recordsCount,
         // As it lies in the log: a topic that stamps LogAppendTime changes it.
         crc: own?.at(baseOffset)?.crc ?? readBatchHeader(one.batch).crc,
-        acks: one.acks,
+        acks: promisedAcks(image, one.topic, one.acks),
         minIsr: minIsrOf(image, one.topic, partition ?? { adding: [], replicas: [NONE] }),
       };
       tap.cluster.emit("onAcknowledged", acknowledged);

@@ -3,6 +3,7 @@
 import type { MirroredGroup } from "../../../src/core/group/mirrored.ts";
 import type { ControllerRequestName, ItemError } from "../../../src/core/metadata/commands.ts";
 import type { MetadataImage, PartitionImage } from "../../../src/core/metadata/image.ts";
+import { configResource } from "../../../src/core/metadata/image-configs.ts";
 import type { MetadataRecord } from "../../../src/core/metadata/records.ts";
 import type {
   LogIndex,
@@ -64,6 +65,7 @@ export interface Acknowledged {
   readonly baseOffset: Offset;
   readonly recordsCount: number;
   readonly crc: number;
+  /** See `promisedAcks`. */
   readonly acks: -1 | 1;
   /** Of the partition: min(min.insync.replicas, replicas). */
   readonly minIsr: number;
@@ -314,6 +316,16 @@ export function keyByName(
 ): string | undefined {
   const topicId = image.topicIds.get(topic);
   return topicId === undefined ? undefined : cachedPartitionKey(topicId, partition);
+}
+
+/** acks=1 promises as much as acks=all, unless the topic has opted out. */
+export function promisedAcks<Acks extends number>(
+  image: MetadataImage,
+  topic: string,
+  acks: Acks,
+): Acks | -1 {
+  const setting = image.configs.get(configResource("topic", topic))?.get("leader.acks.enable");
+  return acks === 1 && setting !== "true" ? -1 : acks;
 }
 
 /** Whether the topic has a `cleanup.policy` with `compact`. */

@@ -68,6 +68,7 @@ import { VOTER_CHANGES } from "./quorum/voter-changes.ts";
 import { voterReplacement } from "./quorum/voter-replacement.ts";
 import { wipedVoter } from "./quorum/wiped-voter.ts";
 import { wrongClockScenarios } from "./quorum/wrong-clock.ts";
+import { ACKS_ONE_SCENARIOS } from "./replication/acks-one.ts";
 import { divergentAfterPowerLoss } from "./replication/divergent-after-power-loss.ts";
 import { failedBesideLost } from "./replication/failed-beside-lost.ts";
 import { fallenLeader } from "./replication/fallen-leader.ts";
@@ -85,7 +86,6 @@ import { leaderWithoutFollowers } from "./replication/leader-without-followers.t
 import { MIRROR_COPIER_SCENARIOS } from "./replication/mirror-copier.ts";
 import { MIRROR_CUT_SCENARIOS } from "./replication/mirror-cuts.ts";
 import { MIRRORED_LOG_SCENARIOS } from "./replication/mirrored-log.ts";
-import { PLANNED_MOVE_SCENARIOS } from "./replication/planned-moves.ts";
 import { readBound } from "./replication/read-bound.ts";
 import { staleIsrProposal } from "./replication/stale-isr-proposal.ts";
 import { wipedEligibleReplica } from "./replication/wiped-eligible-replica.ts";
@@ -131,7 +131,7 @@ export const SCENARIOS: readonly Scenario[] = [
   fallenLeader,
   isolatedLeader,
   leaderWithoutFollowers,
-  ...PLANNED_MOVE_SCENARIOS,
+  ...ACKS_ONE_SCENARIOS,
   writeFlood,
   fullUplink,
   isrChangeUnderWay,

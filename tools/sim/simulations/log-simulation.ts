@@ -101,6 +101,7 @@ class LogRun implements Play {
       retentionMs: -1,
       segmentBytes: prng.pick([600, 5_000, 1024 * 1024]),
       segmentMs: 604_800_000,
+      leaderAcksEnable: false,
       uncleanLeaderElectionEnable: false,
       throttledReplicas: { leader: [], follower: [] },
     };

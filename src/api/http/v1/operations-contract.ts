@@ -120,6 +120,10 @@ export const UpgradeResult = z.object({
     .array(z.string())
     .optional()
     .describe("Topics whose remote.storage.enable=true has no effect until it is set again"),
+  topicsWithoutSpareReplica: z
+    .array(z.string())
+    .optional()
+    .describe("Topics that from this upgrade on refuse acks=1 while one of their brokers is down"),
   executed: z.boolean(),
 });
 export type UpgradeResult = z.infer<typeof UpgradeResult>;

@@ -4,6 +4,7 @@
  */
 
 import {
+  ACKS_ONE_METADATA_VERSION,
   DEAD_LETTERS_METADATA_VERSION,
   HOLD_EXCLUSIONS_METADATA_VERSION,
   KAFKA_4_4_METADATA_VERSION,
@@ -55,5 +56,6 @@ export function levelOfKey(key: string): number {
   if (key.startsWith("auto.repair.")) return PLACEMENT_METADATA_VERSION;
   if (key === EXCLUDED_GROUPS) return HOLD_EXCLUSIONS_METADATA_VERSION;
   if (isLetterKey(key)) return DEAD_LETTERS_METADATA_VERSION;
+  if (key === "leader.acks.enable") return ACKS_ONE_METADATA_VERSION;
   return KAFKA_4_4_KEYS.has(key) ? KAFKA_4_4_METADATA_VERSION : 0;
 }

@@ -14,6 +14,7 @@ fetch.max.bytes | int | 57671680 | 1024.. | read-only | yes | Maximum bytes that
 fetch.purgatory.purge.interval.requests | int | 1000 | * | read-only | no | Number of completed fetch requests between purges.
 follower.fetch.last.tiered.offset.enable | boolean | false | * | cluster-wide | yes | Whether a new follower starts at the last tiered offset.
 follower.replication.throttled.rate | long | 9223372036854775807 | 0.. | cluster-wide | yes | Combined fetch limit, in bytes per second, for the replicas in follower.replication.throttled.replicas.
+leader.acks.enable | boolean | false | * | cluster-wide | yes | Whether the leader alone acknowledges acks=1, as in Kafka. Any change of leader can then lose acknowledged records. Otherwise acks=1 means acks=all.
 leader.replication.throttled.rate | long | 9223372036854775807 | 0.. | cluster-wide | yes | Combined send limit, in bytes per second, for the replicas in leader.replication.throttled.replicas.
 log.cleaner.backoff.ms | long | 15000 | 0.. | cluster-wide | yes | How long an idle log cleaner sleeps.
 log.cleaner.dedupe.buffer.size | long | 134217728 | * | cluster-wide | yes | Memory for the log cleaner's key map.

@@ -20,6 +20,7 @@ internal.dead.letter.group | string | ~ | * |  | yes | Set by the controller on 
 internal.dead.letter.sources | string | ~ | * |  | yes | Set by the controller on a default dead-letter topic: the topics whose jobs it holds, or * if they are unknown.
 internal.remote.storage.dormant | boolean | false | * |  | yes | Set by the controller if remote.storage.enable=true was stored while it had no effect. It is not described.
 internal.segment.bytes | int | ~ | * |  | yes | Segment size without a lower bound, for tests; overrides segment.bytes.
+leader.acks.enable | boolean | false | * | leader.acks.enable | yes | Whether the leader alone acknowledges acks=1, as in Kafka. Any change of leader can then lose acknowledged records. Otherwise acks=1 means acks=all.
 leader.replication.throttled.replicas | list |  | * |  | yes | Replicas whose serving is throttled, as partition:broker or *.
 local.retention.bytes | long | -2 | -2.. | log.local.retention.bytes | yes | Bytes of a tiered partition that stay on the brokers' disks; -2 means retention.bytes.
 local.retention.ms | long | -2 | -2.. | log.local.retention.ms | yes | How long records of a tiered partition stay on the brokers' disks; -2 means retention.ms.

@@ -28,8 +28,9 @@ export type UpgradeCluster = is.Of<typeof UPGRADE_CLUSTER>;
 export interface UpgradeClusterResult {
   readonly previousMetadataVersion: number;
   readonly metadataVersion: number;
-  /** Added by the broker that was asked, if there are any. */
+  /** The broker that was asked adds these two, if there are any. */
   readonly dormantTieringTopics?: string[];
+  readonly topicsWithoutSpareReplica?: string[];
 }
 
 export function decideUpgradeCluster(

@@ -8,10 +8,12 @@ import { decideUpgradeCluster } from "../../../core/metadata/decide/upgrade-clus
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import {
+  ACKS_ONE_METADATA_VERSION,
   HIGHEST_METADATA_VERSION,
   PEER_AUTHENTICATION_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
 } from "../../../core/model/metadata-version.ts";
+import { topicsWithoutSpareReplica } from "../../../core/replica/acks-one.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { MetadataBarrier } from "../metadata-barrier.ts";
 
@@ -51,9 +53,17 @@ export async function upgradeCluster(
   }
   const { records, reply } = decideUpgradeCluster(image(), request);
   const result = records.length === 0 ? reply : await askController(request, remainingMs());
-  if (result.metadataVersion < REMOTE_STORAGE_METADATA_VERSION) return result;
-  const dormantTieringTopics = dormantTopics(image()).slice(0, NAMED_TOPICS_COUNT);
-  return dormantTieringTopics.length === 0 ? result : { ...result, dormantTieringTopics };
+  const { metadataVersion: level, previousMetadataVersion: previous } = result;
+  const dormant = level < REMOTE_STORAGE_METADATA_VERSION ? [] : dormantTopics(image());
+  const tight =
+    previous < ACKS_ONE_METADATA_VERSION
+      ? topicsWithoutSpareReplica(image(), config.properties, level)
+      : [];
+  return {
+    ...result,
+    ...(dormant.length > 0 && { dormantTieringTopics: dormant.slice(0, NAMED_TOPICS_COUNT) }),
+    ...(tight.length > 0 && { topicsWithoutSpareReplica: tight.slice(0, NAMED_TOPICS_COUNT) }),
+  };
 }
 
 /** If every broker had this problem, their registrations alone would show no level to upgrade to. */

@@ -12,7 +12,7 @@ export class PendingBatch implements AckWaiter {
   readonly startedMs: number;
   readonly deadlineMs: number;
   readonly result: Promise<ProduceResult>;
-  /** As it is to be appended. Recompression changes its bytes, and `admit` may change its `acks`. */
+  /** As it is to be appended. Recompression changes its bytes, and `acks` may turn from 1 into -1. */
   one: ProduceOne;
   /** These three are set when the batch is in the log. */
   baseOffset: Offset = NONE;

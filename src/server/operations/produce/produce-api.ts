@@ -22,6 +22,8 @@ export interface ProduceOne {
   /** One RecordBatch v2; the broker keeps and patches these bytes. */
   readonly batch: Uint8Array;
   readonly acks: -1 | 0 | 1;
+  /** Set by the leader when it has turned `acks` from 1 into -1. */
+  readonly wasAcksOne?: boolean;
   /** How long to wait for the ISR, in ms. */
   readonly timeoutMs: number;
   /**

@@ -19,6 +19,7 @@ import {
 import { type TopicRules, topicRules } from "../../../core/record/record-rules.ts";
 import { RecordsRefused } from "../../../core/record/record-scan.ts";
 import { type ProduceRules, validateBatchHeader } from "../../../core/record/validate.ts";
+import { isAcksOneAll, LEADER_ACKS_ENABLE } from "../../../core/replica/acks-one.ts";
 import type { DuplicateBatch } from "../../../core/replica/producer-states.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { AckWaiter } from "../../replication/ack-queue.ts";
@@ -151,6 +152,10 @@ export class ProduceService {
     this.#traffic.of(one.topic).produceRequests++;
     const reservation = new Reservation(this.#inFlight, one);
     const pending = new PendingBatch(leader, one, reservation, startedMs, this.#onSettled);
+    const level = this.#partitions.metadataVersion;
+    if (one.acks === 1 && isAcksOneAll(leader.config.leaderAcksEnable, level)) {
+      pending.one = { ...one, acks: -1, wasAcksOne: true };
+    }
     try {
       this.#receive(pending);
     } catch (thrown) {
@@ -381,12 +386,14 @@ export class ProduceService {
   }
 
   #awaitAck(pending: PendingBatch, baseOffset: Offset, lastOffset: Offset): void {
+    const { leader } = pending;
     const { acks } = pending.one;
     pending.baseOffset = baseOffset;
     pending.endOffset = lastOffset + 1;
     pending.reservation.waitFor("acknowledgement");
     if (acks === 0) pending.settle(undefined);
-    else pending.leader.wait(acks, pending);
+    else if (acks === 1 && !leader.config.leaderAcksEnable) leader.waitForIsr(pending);
+    else leader.wait(acks, pending);
   }
 
   readonly #onSettled = (pending: PendingBatch, error: ErrorCode | undefined): void => {
@@ -536,9 +543,10 @@ function repeatedBatch(
 }
 
 function notEnoughReplicas({ isr, config }: LeaderReplica, one: ProduceOne): OttlaError {
+  const hint = one.wasAcksOne ? `; acks=1 needs them too, unless ${LEADER_ACKS_ENABLE}=true` : "";
   return new OttlaError(
     "NOT_ENOUGH_REPLICAS",
-    `${one.topic}-${one.partition} has ${isr.length} in-sync replicas, min.insync.replicas is ${config.minInsyncReplicas}`,
+    `${one.topic}-${one.partition} has ${isr.length} in-sync replicas, min.insync.replicas is ${config.minInsyncReplicas}${hint}`,
     { field: "min.insync.replicas" },
   );
 }

@@ -58,6 +58,7 @@ describe("effectiveTopicConfig", () => {
     const config = effectiveTopicConfig({ properties: none });
     expect(config).toEqual({
       cleanupPolicy: ["delete"],
+      leaderAcksEnable: false,
       deleteRetentionMs: 86_400_000,
       flushMessages: 1,
       flushMs: Number.MAX_SAFE_INTEGER,

@@ -402,93 +402,35 @@ it("waits long for a joining follower only while the ISR is too small to commit"
   expect(leader.joiningUntilMs).toBe(6_200);
 });
 
-describe("a follower that returns under acks=1 writes", () => {
-  const report = (leader: PartitionLeader, id: number, durableEnd: number, nowMs: number) =>
+describe("below min.insync.replicas", () => {
+  const report = (leader, id, durableEnd, nowMs) =>
     leader.onProgress(id, { durableEnd, logStartOffset: 0 }, nowMs);
-  const proposed = (leader: PartitionLeader, nowMs: number) =>
+  const proposed = (leader, nowMs) =>
     leader.proposeIsr(nowMs, allEligible)?.map(({ brokerId }) => brokerId);
-  function write(leader: PartitionLeader, end: number, nowMs: number): number {
+  function write(leader, end, nowMs) {
     leader.onAppend(end, nowMs);
     leader.onOwnDurable(end);
-    return leader.acknowledge(end, () => false, nowMs);
+    return leader.membersEnd;
   }
-  function behindLaggingMember(): PartitionLeader {
-    const leader = leaderOf({ state: stateOf({ isr: [1, 3] }) });
+
+  it("the members' end advances with the slowest member, and the high watermark stays", () => {
+    const leader = leaderOf({ state: stateOf({ isr: [1, 3] }), minIsr: 3 });
+    const { highWatermark } = leader;
     connect(leader, 3, 100);
-    expect(write(leader, 200, 0)).toBe(200);
-    leader.onStreamStarted(2, { brokerEpoch: 20, fetchOffset: 50 }, 0);
-    expect(proposed(leader, 0)).toBeUndefined();
-    return leader;
-  }
-
-  it("delays none of them while it is behind the members", () => {
-    const leader = behindLaggingMember();
-    report(leader, 2, 99, 1_000);
-    expect(write(leader, 300, 1_000)).toBe(300);
+    expect(write(leader, 200, 0)).toBe(100);
+    report(leader, 3, 150, 1_000);
+    expect([leader.membersEnd, leader.highWatermark]).toEqual([150, highWatermark]);
   });
 
-  it("needs them although a member lags, and later ones wait until it has joined", () => {
-    const leader = behindLaggingMember();
-    report(leader, 2, 150, 1_000);
-    expect(proposed(leader, 1_000)).toBeUndefined();
-    expect(write(leader, 300, 1_000)).toBeLessThanOrEqual(200);
-    report(leader, 2, 200, 2_000);
-    expect(proposed(leader, 2_000)).toEqual([1, 2, 3]);
-    expect(leader.acknowledge(300, () => false, 2_000)).toBe(300);
-  });
-
-  it("delays them no longer once the members have passed it", () => {
-    const leader = behindLaggingMember();
-    report(leader, 2, 150, 1_000);
-    write(leader, 300, 1_000);
-    report(leader, 3, 151, 2_000);
-    expect(leader.acknowledge(300, () => false, 2_000)).toBe(300);
-  });
-
-  it("delays them for replica.lag.time.max.ms at most", () => {
-    const leader = behindLaggingMember();
-    report(leader, 2, 150, 1_000);
-    write(leader, 300, 1_000);
-    expect(leader.acknowledge(300, () => false, LAG_MS)).toBeLessThanOrEqual(200);
-    expect(leader.acknowledge(300, () => false, LAG_MS + 1)).toBe(300);
-  });
-
-  it("is waited for from its last catch-up on, when the leader is alone", () => {
+  it("a follower joins only with the members' end, which waits for its last catch-up", () => {
     const leader = leaderOf({ state: stateOf({ isr: [1] }) });
     leader.onStreamStarted(3, { brokerEpoch: 30, fetchOffset: 0 }, 0);
     proposed(leader, 0);
     expect(write(leader, 200, 0)).toBe(200);
     report(leader, 3, 100, 5_000);
-    expect(write(leader, 300, 5_000)).toBeLessThanOrEqual(200);
+    expect(proposed(leader, 5_000)).toBeUndefined();
+    expect(write(leader, 300, 5_000)).toBe(200);
     report(leader, 3, 200, 9_000);
     expect(proposed(leader, 9_000)).toEqual([1, 3]);
-  });
-});
-
-describe("a join during a reassignment", () => {
-  it("waits for the members if the leader stays, and acks=1 lets them catch up", () => {
-    const directories = ["four", "five", "three", "one", "two"];
-    const state = stateOf({ replicas: [4, 5, 3, 1, 2], directories, adding: [4, 5] });
-    const leader = leaderOf({ state });
-    for (const id of [2, 3]) connect(leader, id, 95);
-    connect(leader, 4, 100);
-    expect(leader.proposeIsr(0, allEligible)).toBeUndefined();
-    expect(leader.acknowledge(100, () => false, 0)).toBe(95);
-    for (const id of [2, 3]) leader.onProgress(id, { durableEnd: 100, logStartOffset: 0 }, 0);
-    expect(leader.proposeIsr(0, allEligible)).toHaveLength(4);
-  });
-
-  it.each([
-    { what: "a member that lacks the last leader's records", minIsr: 2, nowMs: 0 },
-    { what: "lagging members that the ISR needs", minIsr: 3, nowMs: 2 * LAG_MS },
-  ])("waits for $what", ({ minIsr, nowMs }) => {
-    const directories = ["two", "three", "four", "one"];
-    const state = stateOf({ replicas: [2, 3, 4, 1], directories, adding: [4], removing: [1] });
-    const leader = leaderOf({ state, minIsr });
-    for (const id of [2, 3]) connect(leader, id, 95);
-    connect(leader, 4, 100, nowMs);
-    expect(leader.proposeIsr(nowMs, allEligible)).toBeUndefined();
-    for (const id of [2, 3]) leader.onProgress(id, { durableEnd: 100, logStartOffset: 0 }, nowMs);
-    expect(leader.proposeIsr(nowMs, allEligible)).toHaveLength(4);
   });
 });

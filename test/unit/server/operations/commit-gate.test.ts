@@ -16,7 +16,7 @@ let fixture: BrokerFixture;
 let large: Uint8Array;
 
 beforeEach(async () => {
-  fixture = await BrokerFixture.start(image([partition(), WITHOUT_2]));
+  fixture = await BrokerFixture.start(image([partition(), WITHOUT_2]), { leaderAcksEnable: true });
   large ??= fixture.batch("x".repeat(OVERLOAD.window.firstBytes / FULL));
   fixture.cluster.log(2).autoSync = false;
 });
@@ -112,7 +112,7 @@ test("a later client does not wait for an earlier one's backlog", async () => {
   expect((await second.answers()).at(-1)).toBeLessThan(Number((await first.answers()).at(-1)));
 });
 
-test("only acks=all waits for a follower that has stopped, and times out unwritten", async () => {
+test("a leader's own acks pass a follower that has stopped, while acks=all times out unwritten", async () => {
   const all = new Client().send(FULL + 1, { timeoutMs: 4_000 });
   await appendedCount();
   expect(await new Client().send(3, { acks: 1 }).answers()).toEqual([5, 6, 7]);

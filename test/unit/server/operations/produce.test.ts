@@ -32,7 +32,32 @@ describe("acknowledgements", () => {
     expect(result).toMatchObject({ error: undefined, baseOffset: 0, logAppendTimeMs: -1 });
   });
 
-  test("acks=1 waits for the leader's own disk alone, acks=0 for nothing", async () => {
+  test.each([13, 14])("acks=1 waits for the ISR at level %i", async (metadataVersion) => {
+    fixture = await BrokerFixture.start(image([partition()], { metadataVersion }));
+    fixture.cluster.log(2).autoSync = false;
+    let result: unknown;
+    void fixture.producers.produce(fixture.one(fixture.batch("a"), { acks: 1 })).then((settled) => {
+      result = settled;
+    });
+    await fixture.cluster.run(100);
+    expect(result).toBeUndefined();
+    fixture.cluster.log(2).sync();
+    await fixture.cluster.until(() => result !== undefined);
+    expect(result).toMatchObject({ error: undefined, baseOffset: 0 });
+  });
+
+  test.each([
+    { metadataVersion: 13, leaderAcksEnable: false, expected: "ok" },
+    { metadataVersion: 14, leaderAcksEnable: false, expected: "NOT_ENOUGH_REPLICAS" },
+    { metadataVersion: 14, leaderAcksEnable: true, expected: "ok" },
+  ])("acks=1 below min.insync.replicas: %o", async ({ metadataVersion, expected, ...config }) => {
+    const alone = image([partition({ isr: [1] })], { metadataVersion });
+    fixture = await BrokerFixture.start(alone, config);
+    expect(code(await fixture.produce(fixture.batch("a"), { acks: 1 }))).toBe(expected);
+  });
+
+  test("with leader.acks.enable, acks=1 waits for the leader's disk alone, acks=0 for nothing", async () => {
+    fixture = await BrokerFixture.start(image([partition()]), { leaderAcksEnable: true });
     for (const id of [1, 2, 3]) fixture.cluster.log(id).autoSync = false;
     expect(await fixture.produce(fixture.batch("a"), { acks: 0 })).toMatchObject({ baseOffset: 0 });
     let result: unknown;

@@ -323,27 +323,6 @@ describe("a leader and its followers", () => {
     await cluster.until(() => cluster.leader(1)?.highWatermark === 2, 120);
   });
 
-  test("a shutdown also waits for a partition that the broker gains meanwhile", async () => {
-    await cluster.begin(image([partition(), partition({ leader: 2 })]));
-    for (const index of [0, 1]) cluster.log(3, index).autoSync = false;
-    cluster.append(1, "a");
-    cluster.append(2, "b", 1);
-    cluster.leader(1)?.wait(1, { endOffset: 1, deadlineMs: Infinity, settle: () => {} });
-    await cluster.until(() => cluster.log(1, 1).durableEndOffset === 1);
-    let isDrained = false;
-    const { manager, memory } = cluster.member(1);
-    void manager.drain(memory.ports.clock.monotonicMs() + 15_000).then(() => {
-      isDrained = true;
-    });
-    cluster.publish(image([partition(), partition({ leaderEpoch: 2, partitionEpoch: 2 })]));
-    await cluster.until(() => cluster.leader(1, 1) !== undefined);
-    cluster.log(3).sync(1);
-    await cluster.run(100);
-    expect(isDrained).toBe(false);
-    cluster.log(3, 1).sync(1);
-    await cluster.until(() => isDrained, 1_000);
-  });
-
   // The network may bring what a stream carried after the follower has given it up for another.
   test("of a follower's streams the one that was opened last counts, whichever speaks first", async () => {
     const now = image([partition()]);

@@ -1,6 +1,6 @@
 /**
  * P16: an acknowledgement names the batch's offset in the leader's log.
- * P17: even with acks=1, the batch is on the leader's disk, and fsynced in the strict profile.
+ * P17: even with `leader.acks.enable`, the batch is on the leader's disk, and fsynced in the strict profile.
  * Sources: KIP-98; design goal 1 in ARCHITECTURE.md.
  */
 import { isStrict } from "../../../../src/core/metadata/image-configs.ts";

@@ -17,6 +17,7 @@ import {
   type Invariant,
   type ProduceCall,
   partitionByKey,
+  promisedAcks,
   type RunContext,
   topicOfKey,
 } from "../../observers/run-context.ts";
@@ -60,7 +61,9 @@ export function refusedNotAppended(context: RunContext): Invariant {
   }
 
   function isJudged(call: ProduceCall): boolean {
-    return call.one.acks === -1 && firstAndShort.has(call);
+    return (
+      promisedAcks(call.image, call.one.topic, call.one.acks) === -1 && firstAndShort.has(call)
+    );
   }
 
   /** After the call, up to a partition epoch, the ISR was large enough, or was not. */

@@ -1,12 +1,12 @@
 /** KIP-279, KAFKA-6361. */
-import { DEDICATED_CONTROLLER, scenario } from "../script/script.ts";
+import { DEDICATED_CONTROLLER, LEADER_ACKS, scenario } from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];
 
 export const fastFailover = scenario(
   "fast-failover",
   "two leaders in a row write what nobody else has; the third is asked about epochs it never knew",
-  DEDICATED_CONTROLLER,
+  { ...DEDICATED_CONTROLLER, configs: LEADER_ACKS },
   async (script) => {
     await script.produce("m1");
     // Everybody has written down that m1 is committed.

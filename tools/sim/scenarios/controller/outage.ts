@@ -3,7 +3,13 @@ import { type BrokerId, NONE } from "../../../../src/core/model/ids.ts";
 import { loseTail } from "../../faults/damage.ts";
 import { loseJournaled } from "../../faults/journal-damage.ts";
 import type { Scenario } from "../scenario.ts";
-import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
+import {
+  DEDICATED_CONTROLLER,
+  LEADER_ACKS,
+  type Script,
+  scenario,
+  TOPIC,
+} from "../script/script.ts";
 
 const JOURNAL = { overrides: { journalMaxBytes: 2 ** 26 } };
 const RECORDS = ["m1", "m2", "m3"];
@@ -114,7 +120,7 @@ const withLostDisk = scenario(
 const ofMostVoters = scenario(
   "outage-of-most-voters",
   "without a majority of voters a leader serves on, but acks=all waits once a member of its ISR is down",
-  { brokers: 5, replicas: [3, 4, 5] },
+  { brokers: 5, replicas: [3, 4, 5], configs: LEADER_ACKS },
   async (script) => {
     script.kill(1, 2);
     await script.wait(60_000);

@@ -3,7 +3,13 @@ import { type BrokerId, NONE } from "../../../../src/core/model/ids.ts";
 import { distanceOf } from "../../../../src/simulation/world/network/sim-links.ts";
 import { beginLasting } from "../../faults/lasting-faults.ts";
 import type { Scenario } from "../scenario.ts";
-import { DEDICATED_CONTROLLER, type Script, scenario, TOPIC } from "../script/script.ts";
+import {
+  DEDICATED_CONTROLLER,
+  LEADER_ACKS,
+  type Script,
+  scenario,
+  TOPIC,
+} from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];
 const BALANCING = { autoLeaderRebalanceEnable: true, leaderImbalanceCheckIntervalMs: 1_000 };
@@ -62,7 +68,7 @@ const slowLeader = scenario(
 const laggingMember = scenario(
   "set-aside-follower-replaces-a-lagging-one",
   "the only in-sync follower lags behind acks=1 writes: the one that is set aside takes its place",
-  DEDICATED_CONTROLLER,
+  { ...DEDICATED_CONTROLLER, configs: LEADER_ACKS },
   async (script) => {
     const heal = beginLasting(script.cluster, { kind: "slow-disk", on: C, syncMs: 150 });
     await expectSetAside(script, C);

@@ -1,12 +1,12 @@
 /** KAFKA-15583. */
-import { DEDICATED_CONTROLLER, scenario } from "../script/script.ts";
+import { DEDICATED_CONTROLLER, LEADER_ACKS, scenario } from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];
 
 export const highWatermarkBelowMinIsr = scenario(
   "high-watermark-below-min-isr",
   "below min.insync.replicas the high watermark stands still, and a leader from the ELR retracts nothing",
-  DEDICATED_CONTROLLER,
+  { ...DEDICATED_CONTROLLER, configs: LEADER_ACKS },
   async (script) => {
     await script.produce("m1");
     script.kill(B, C);

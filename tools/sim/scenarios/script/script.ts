@@ -60,6 +60,8 @@ export interface ScriptShape {
  */
 export const DEDICATED_CONTROLLER = { brokers: 4, voters: 1, replicas: [2, 3, 4] } as const;
 export const TOPIC = "orders";
+/** With these settings, a leader acknowledges acks=1 alone, and such records may be lost. */
+export const LEADER_ACKS = { "leader.acks.enable": "true" } as const;
 
 const EXPLAINED_BY_DISK = /storage|disk|database|log|replica|segment|directory|write|flush|open/i;
 const FORM_MS = 30_000;

@@ -23,7 +23,7 @@ import type { FetchStreamControl } from "../../../../src/server/operations/fetch
 import { crc32c } from "../../../../src/simulation/world/sim-codecs.ts";
 import { WALL_EPOCH_MS } from "../../../../src/simulation/world/sim-timers.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import { partitionByKey } from "../../observers/run-context.ts";
+import { partitionByKey, promisedAcks } from "../../observers/run-context.ts";
 
 export interface Sent {
   readonly value: string;
@@ -143,13 +143,15 @@ export class ScriptedClients {
     if (sent.outcome !== "acknowledged") sent.outcome = "waiting";
     const { topic } = this.#options;
     const { acks, timeoutMs } = sent;
+    const promised = promisedAcks(this.#cluster.newestImage(), topic, acks);
     const batch = sent.bytes.slice();
     const done = this.call(
       to,
       `produce "${sent.value}"`,
       (api) => api.produce({ topic, partition: 0, batch, acks, timeoutMs }),
       ({ error, baseOffset }) => {
-        if (error === undefined && acks !== 0) this.#onAcknowledged(sent, to, acks, baseOffset);
+        if (error !== undefined || promised === 0) return;
+        this.#onAcknowledged(sent, to, promised, baseOffset);
       },
     );
     done.onSettled = ({ value, error }) => {
@@ -164,7 +166,7 @@ export class ScriptedClients {
           this.#cluster.fail("I3 a retry is answered with the same offsets", detail);
         }
         sent.offset = value.baseOffset;
-        if (acks === -1 && !this.acknowledged.includes(sent.value)) {
+        if (promised === -1 && !this.acknowledged.includes(sent.value)) {
           this.acknowledged.push(sent.value);
         }
         sent.outcome = "acknowledged";

@@ -1,5 +1,5 @@
 /** KAFKA-9835's neighbour: retention must not take what is not committed. */
-import { DEDICATED_CONTROLLER, scenario, TOPIC } from "../script/script.ts";
+import { DEDICATED_CONTROLLER, LEADER_ACKS, scenario, TOPIC } from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];
 const LARGE = "x".repeat(400_000);
@@ -9,7 +9,7 @@ export const retentionBelowHighWatermark = scenario(
   "records expire while followers are away: nothing at or above the high watermark is deleted",
   {
     ...DEDICATED_CONTROLLER,
-    configs: { "retention.ms": "2000", "segment.bytes": "1048576" },
+    configs: { ...LEADER_ACKS, "retention.ms": "2000", "segment.bytes": "1048576" },
     overrides: { retentionCheckIntervalMs: 1_000 },
   },
   async (script) => {

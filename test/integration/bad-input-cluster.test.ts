@@ -10,7 +10,7 @@ import { RawClient, rawBatch } from "../../tools/support/raw-client.ts";
 import { jsonLines, ottla, spawnCommand } from "../support/cli.ts";
 
 describe("too few brokers", () => {
-  it("refuses acks=all below min.insync.replicas, takes acks=1, and recovers by itself", async () => {
+  it("refuses writes below min.insync.replicas, except with leader.acks.enable, and recovers by itself", async () => {
     await using cluster = await startCluster({ brokers: 5, voters: 3 });
     const { bootstrapServers } = cluster;
     await using admin = new Admin({ bootstrapServers });
@@ -31,8 +31,11 @@ describe("too few brokers", () => {
       const refused = await raw.produce({ topic: "guarded", batch });
       expect(refused.error?.code).toBe("NOT_ENOUGH_REPLICAS");
       expect(refused.error?.message).toContain("min.insync.replicas");
-      const taken = await raw.produce({ topic: "guarded", batch, acks: 1 });
-      expect(taken.error).toBeNull();
+      const write = async () => (await raw.produce({ topic: "guarded", batch, acks: 1 })).error;
+      expect((await write())?.message).toContain("unless leader.acks.enable=true");
+      const changes = { "leader.acks.enable": true };
+      await admin.alterConfigs([{ type: "topic", name: "guarded", changes }]);
+      await eventually("the leader answers alone", async () => (await write()) === null);
     } finally {
       raw.close();
     }

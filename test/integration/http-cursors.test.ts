@@ -178,9 +178,8 @@ test("a read is not done while a partition has no leader, and then gets its reco
   await write(topic, 1, 3);
   await cluster.stopBroker(3);
   await eventually(async () => expect((await read(topic)).unavailablePartitions).toEqual([1]));
-  for (const query of ["last=9", "order=newest"]) {
-    expect(await read(topic, query)).toMatchObject({ done: false });
-  }
+  const [last, newest] = [await read(topic, "last=9"), await read(topic, "order=newest")];
+  expect([last.done, newest.done]).toEqual([false, false]);
   const { cursor, done, records } = await read(topic);
   expect([records.length, done]).toEqual([2, false]);
   expect(await api(`GET ${pathOf(topic)}?cursor=${cursor}`)).toMatchObject({
@@ -192,4 +191,7 @@ test("a read is not done while a partition has no leader, and then gets its reco
   await eventually(() => expect(offsetsOf(tail)).toEqual([0, 1, 2]));
   const rest = await read(topic, `cursor=${cursor}`);
   expect([offsetsOf(rest), rest.done]).toEqual([[0, 1, 2], true]);
+  expect(offsetsOf(await read(topic, `cursor=${newest.cursor}`))).toEqual([2, 1, 0]);
+  const { json } = await api(`GET ${pathOf(topic)}?cursor=${last.cursor}`);
+  expect(json.error.message).toContain("offline-1 had no leader when the read began");
 });

@@ -14,16 +14,21 @@ export interface Cursor {
    * below it. It is null if the partition has had no leader since the read began.
    */
   readonly positions: ReadonlyMap<number, number | null>;
+  /** The read began within the log, so where a partition without a position starts is unknown. */
+  readonly lacksStarts: boolean;
 }
 
-const SHAPE = /^1([on])([ws])\.([\w-]{1,64})((?:\.(?:[\da-z]{1,6}_)?[\da-z]{0,11})+)$/;
+const SHAPE = /^1([on])([wsWS])\.([\w-]{1,64})((?:\.(?:[\da-z]{1,6}_)?[\da-z]{0,11})+)$/;
 
 /**
- * `1`, the order, the scope, the topic id, and the offsets in base 36. A partition's number is
- * written only if it does not follow the previous one. No character needs escaping in a URL.
+ * `1`, the order, the scope (a capital if starts are lacking), the topic id, and the offsets in base 36. A
+ * partition's number is written only if it does not follow the previous one. No character needs escaping in a URL.
  */
-export function encodeCursor({ order, positions, topicId, wholeTopic }: Cursor): string {
-  let text = `1${order[0]}${wholeTopic ? "w" : "s"}.${topicId}`;
+export function encodeCursor(cursor: Cursor): string {
+  const { order, positions, topicId, wholeTopic } = cursor;
+  const scope = wholeTopic ? "w" : "s";
+  const isLacking = cursor.lacksStarts && [...positions.values()].includes(null);
+  let text = `1${order[0]}${isLacking ? scope.toUpperCase() : scope}.${topicId}`;
   let expected = 0;
   for (const [partition, offset] of positions) {
     const number = partition === expected ? "" : `${partition.toString(36)}_`;
@@ -50,7 +55,8 @@ export function decodeCursor(text: string): Cursor {
   return {
     topicId,
     order: order === "o" ? "oldest" : "newest",
-    wholeTopic: scope === "w",
+    wholeTopic: scope === "w" || scope === "W",
+    lacksStarts: scope === "W" || scope === "S",
     positions,
   };
 }

@@ -71,6 +71,12 @@ export async function resolveStart(
   const led = numbers
     .filter((partition) => (topic.partitions[partition]?.leader ?? -1) >= 0)
     .map((partition) => ({ topic: topic.name, partition }));
+  const lacksStarts = earlier?.lacksStarts ?? !isAtEdge(start, order);
+  const unplaced = led.find(({ partition }) => positions.get(partition) === null);
+  if (earlier?.lacksStarts && unplaced !== undefined) {
+    const message = `${topic.name}-${unplaced.partition} had no leader when the read began, so the cursor has no start for it; start a new read`;
+    throw new OttlaError("INVALID_REQUEST", message, { field: "cursor" });
+  }
   const inclusive = order === "newest" ? 1 : 0;
   const timestampMs = start.type === "time" ? start.timestampMs + inclusive : undefined;
   const [starts, ends, times] = await Promise.all([
@@ -111,7 +117,14 @@ export async function resolveStart(
   if (gaps.length > 0 && request.allowGaps !== true) throw gapsError(topic.name, gaps, start.type);
   await checkNotTruncated(gateway, request, available);
   for (const { partition, position } of available) positions.set(partition, position);
-  return { available, gaps, cursor: { topicId: topic.id, order, wholeTopic, positions } };
+  const cursor = { topicId: topic.id, order, wholeTopic, positions, lacksStarts };
+  return { available, gaps, cursor };
+}
+
+/** Whether the read covers the whole log, so that a partition can join it later. */
+function isAtEdge(start: ReadStart, order: Order): boolean {
+  if (order === "newest") return start.type === "end" || start.type === "last";
+  return start.type === "beginning" || (start.type === "offset" && start.offset === 0);
 }
 
 export function checkSameTopic(topic: TopicImage, { topicId }: Cursor): void {

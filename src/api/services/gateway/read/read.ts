@@ -80,7 +80,7 @@ async function readLast(gateway: Gateway, request: PageRequest, count: number): 
   if (leftCount === 0 || step.isExhausted) {
     const { first, page } = step;
     const done = page.unavailablePartitions.length === 0;
-    const cursor: Cursor = { ...first, order: "oldest" };
+    const cursor: Cursor = { ...first, order: "oldest", lacksStarts: true };
     return { ...page, records: page.records.toReversed(), cursor, done };
   }
   while (leftCount > 0 && !step.isExhausted) {
@@ -92,7 +92,7 @@ async function readLast(gateway: Gateway, request: PageRequest, count: number): 
     step = await scan(gateway, { ...backwards, start, limit: leftCount });
     leftCount -= step.page.records.length;
   }
-  const cursor: Cursor = { ...step.page.cursor, order: "oldest" };
+  const cursor: Cursor = { ...step.page.cursor, order: "oldest", lacksStarts: true };
   return (await scan(gateway, { ...request, start: { type: "cursor", cursor } })).page;
 }
 

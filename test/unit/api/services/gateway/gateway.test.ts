@@ -95,12 +95,17 @@ test("a cursor survives its text form, which needs no escaping", () => {
     topicId: fc.constant("-Ab_9"),
     order: fc.constantFrom("oldest" as const, "newest" as const),
     wholeTopic: fc.boolean(),
+    lacksStarts: fc.boolean(),
     positions: fc
       .array(fc.tuple(fc.nat(12), offset), { minLength: 1 })
       .map((each) => new Map(each)),
   });
   const property = fc.property(cursors, (cursor) => {
-    expect(decodeCursor(encodeURIComponent(encodeCursor(cursor)))).toEqual(cursor);
+    const lacksStarts = cursor.lacksStarts && [...cursor.positions.values()].includes(null);
+    expect(decodeCursor(encodeURIComponent(encodeCursor(cursor)))).toEqual({
+      ...cursor,
+      lacksStarts,
+    });
   });
   fc.assert(property, { seed: 1 });
 });

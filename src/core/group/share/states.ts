@@ -169,12 +169,13 @@ export class ShareStates {
   }
 
   /**
-   * A join assigns the topics that exist, so a subscribed topic that no member was assigned is newer
-   * than its subscribers. It starts at offset 0, or `latest` would skip its first records.
+   * A join assigns the topics that exist, so a subscribed topic that no member was assigned is newer than
+   * the queue. So is a remembered topic without state. It starts at offset 0, or `latest` would skip its jobs.
    */
   startNewTopics(group: ShareGroup, now: Now, records: ProposedRecord[]): void {
     const members = [...group.members.values()];
-    for (const topic of [...new Set(members.map(({ topics }) => topics))].flat()) {
+    const subscriptions = new Set(members.map(({ topics }) => topics));
+    for (const topic of [group.topics, ...subscriptions].flat()) {
       const known = this.#topics.byName(topic);
       if (known === undefined || known.isRestored || group.states.has(known.id)) continue;
       if (members.some(({ target }) => target.has(known.id))) continue;

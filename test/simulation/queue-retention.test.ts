@@ -198,6 +198,40 @@ test("the dead letters of a consumer stay too, even without a group", async () =
   });
 });
 
+test.each([
+  ["behind another record", {}],
+  ["in a topic that a queue names too", { deadLetterTopic: "dead" }],
+])("a consumer's dead letter stays %s", async (_, options) => {
+  await withTopic({}, async (sim) => {
+    await new Admin(sim.clientOptions).createTopics([{ name: "dead", partitions: 1 }]);
+    await new Producer(sim.clientOptions).send({ topic: "dead", value: "probe" });
+    await add(sim, "bad");
+    await work(sim, 1, options);
+    const consumer = new Consumer(sim.clientOptions);
+    await consumer.assign([{ topic: "jobs", partition: 0 }]);
+    const eachMessage = () => Promise.reject(new Error("invalid"));
+    void consumer.run({ eachMessage, deadLetter: { topic: "dead" } });
+    await sim.runFor(10_000);
+    await consumer.close();
+    await new QueueAdmin(sim.clientOptions).redrive("mail");
+    await pass(sim, 400);
+    expect((await stored(sim, "dead")).at(-1)).toBe("bad");
+  });
+});
+
+test("a stopped queue with latest runs the jobs of a topic that is created again", async () => {
+  await withTopic({}, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    await add(sim, "done");
+    await work(sim, 1);
+    await admin.alterGroupConfigs("mail", { "share.auto.offset.reset": "latest" });
+    await admin.deleteTopics(["jobs"]);
+    await admin.createTopics([{ name: "jobs", partitions: 2 }]);
+    await add(sim, "a", "b");
+    expect(new Set(await work(sim, 2))).toEqual(new Set(["a", "b"]));
+  });
+});
+
 test("a stopped queue holds a topic that is created again, until its offsets are deleted", async () => {
   await withTopic({}, async (sim) => {
     const admin = new Admin(sim.clientOptions);

@@ -61,6 +61,43 @@ test("a broker that cannot reach the coordinator does not trust its answer from 
   await withStoppedGroup({}, run, {}, { brokers: 3, properties });
 });
 
+test("old records that arrive with their group, as in a restore, are not judged by an earlier answer", async () => {
+  await withStoppedGroup({}, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    await admin.createTopics([{ name: "restored", partitions: 1 }]);
+    const timestamp = Date.now() - 8 * DAY_MS;
+    await new Producer(sim.clientOptions).send({ topic: "restored", value: "unread", timestamp });
+    await admin.alterGroupOffsets("audit", [{ topic: "restored", partition: 0, offset: 0 }]);
+    await sim.runFor(920_000);
+    expect(await sim.records("restored")).toHaveLength(1);
+  });
+});
+
+test.each(["classic", "consumer"])(
+  "a %s group that has committed nothing holds its topic, until its offsets are deleted",
+  async (groupProtocol) => {
+    await withStoppedGroup({}, async (sim) => {
+      const admin = new Admin(sim.clientOptions);
+      await admin.createTopics([{ name: "quiet", partitions: 1 }]);
+      const options = { groupId: "audit", groupProtocol, enableAutoCommit: false };
+      const consumer = new Consumer({ ...sim.clientOptions, ...options });
+      await consumer.subscribe({ topics: ["quiet"] });
+      void consumer.run({ eachMessage: async () => undefined });
+      await sim.runFor(10_000);
+      await consumer.close();
+      await new Producer(sim.clientOptions).send({ topic: "quiet", value: "unread" });
+      await sim.stopBroker(1);
+      await sim.startBroker(1);
+      await storedAfter(sim, 30);
+      await sim.runFor(320_000);
+      expect(await sim.records("quiet")).toHaveLength(1);
+      await admin.deleteGroupOffsets("audit", [{ topic: "quiet", partition: 0 }]);
+      await sim.runFor(640_000);
+      expect(await sim.records("quiet")).toEqual([]);
+    });
+  },
+);
+
 test("records that the group has read expire as usual", async () => {
   await withStoppedGroup({}, async (sim) => expect(await storedAfter(sim, 8)).toEqual([]));
 });

@@ -46,7 +46,7 @@ import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
 import { type PlacedPosition, refusedVerdicts } from "./mirrored.ts";
-import { type GroupBeginning, UNKNOWN_BEGINNING } from "./offsets/beginning.ts";
+import { type GroupBeginning, rememberedTopics, UNKNOWN_BEGINNING } from "./offsets/beginning.ts";
 import {
   BARE_DORMANT_AFTER_MS,
   beyondLimit,
@@ -159,8 +159,10 @@ export class GroupShard implements StateMachine {
         this.proposals.answerAfter(afterSequence, { token, call: "kind", result, refuse }),
       typeOf: (groupId) => this.typeOf(groupId),
       notify: (groupId) => this.#rebalancing.add(groupId),
-      rebalanced: () => {
+      rebalanced: (groupId) => {
         this.#rebalancedCount++;
+        const consumer = this.#consumers?.get(groupId);
+        if (consumer?.members.size) this.#remember(groupId, consumer.subscribedTopics());
       },
     });
     this.#kinds.push(kind);
@@ -518,6 +520,9 @@ export class GroupShard implements StateMachine {
       this.#answer(after, "delete-offsets", token, REFUSED["delete-offsets"](error));
       return;
     }
+    const named = new Set(request.partitions.map(({ topic }) => topic));
+    const stays = (topic: string): boolean => !named.has(topic) || group.isSubscribedTo(topic);
+    this.#remember(group.id, this.beginningOf(group.id).topics?.filter(stays));
     const { partitions, sequence } = this.#offsets.delete(group, request);
     this.#answer(sequence, "delete-offsets", token, { error: undefined, partitions });
   }
@@ -734,7 +739,20 @@ export class GroupShard implements StateMachine {
     group.proposedSequence = this.proposals.propose([{ key: encodeBeginningKey(group.id), value }]);
   }
 
+  /** Stores the group's topics with its beginning, if they have changed. */
+  #remember(groupId: string, subscribed: Iterable<string> | undefined): void {
+    if (subscribed === undefined || this.#config.lastCreatedMs?.() === undefined) return;
+    const topics = rememberedTopics(subscribed);
+    const beginning = this.beginningOf(groupId);
+    if (topics.join() === (beginning.topics ?? []).join()) return;
+    const group = this.#groups.get(groupId) ?? this.#groups.create(groupId);
+    group.beginning = { ...beginning, topics };
+    group.isBeginningRecorded = false;
+    this.#proposeBeginning(group);
+  }
+
   #proposeGroup(group: Group): void {
+    if (group.members.size > 0) this.#remember(group.id, group.subscribedTopics);
     this.#proposeBeginning(group);
     const key = encodeGroupKey(group.id);
     const value = encodeGroupValue(group.toValue());

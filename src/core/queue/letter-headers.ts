@@ -7,7 +7,7 @@ interface Header {
 }
 
 const QUEUE_ORIGIN = "__dlq.errors.topic";
-const ORIGIN_HEADERS: readonly string[] = [QUEUE_ORIGIN, "ottla.dlq.topic"];
+const CONSUMER_ORIGIN = "ottla.dlq.topic";
 
 /** The topic of the job in a queue's letter. */
 export function jobTopicOf(headers: readonly Header[]): string | undefined {
@@ -15,9 +15,16 @@ export function jobTopicOf(headers: readonly Header[]): string | undefined {
   return value ? text(value) : undefined;
 }
 
-/** A letter that was written back to its own topic with its headers is an ordinary record again. */
-export function isLetterIn(topic: string, headers: readonly Header[]): boolean {
-  return headers.some(
-    ({ key, value }) => ORIGIN_HEADERS.includes(key) && value !== null && text(value) !== topic,
-  );
+/**
+ * Who wrote a record of `topic` as a dead letter. "consumer" includes streams applications. A letter that
+ * was written back to its own topic with its headers is an ordinary record again.
+ */
+export function letterKindIn(
+  topic: string,
+  headers: readonly Header[],
+): "queue" | "consumer" | undefined {
+  const has = (origin: string): boolean =>
+    headers.some(({ key, value }) => key === origin && value !== null && text(value) !== topic);
+  if (has(QUEUE_ORIGIN)) return "queue";
+  return has(CONSUMER_ORIGIN) ? "consumer" : undefined;
 }

@@ -137,7 +137,7 @@ export class Group implements Timed {
   proposedSequence = 0;
   /** Whether the log has, or will have, a record of it beside its offsets. */
   isRecorded = false;
-  /** Undefined if the group was restored or copied, or began below `metadata.version` 14. */
+  /** Undefined until a rebalance if the group was restored or copied, or began below `metadata.version` 14. */
   beginning: GroupBeginning | undefined;
   /** The beginning is written just before the group's first other record. */
   isBeginningRecorded = false;

@@ -119,11 +119,14 @@ export function encodeBeginningKey(groupId: string): Uint8Array {
   return beginKey(BEGINNING_KEY, groupId).toBytes();
 }
 
-export function encodeBeginningValue({ beganMs, lastCreatedMs }: GroupBeginning): Uint8Array {
+export function encodeBeginningValue(beginning: GroupBeginning): Uint8Array {
+  const { beganMs, lastCreatedMs, topics } = beginning;
   const writer = scratch.reset();
-  writer.int16(0);
+  writer.int16(topics === undefined ? 0 : 1);
   writer.int64(beganMs);
   writer.int64(lastCreatedMs);
+  if (topics !== undefined) writer.count(topics.length);
+  for (const topic of topics ?? []) writer.string(topic);
   return writer.toBytes();
 }
 
@@ -131,8 +134,10 @@ export function encodeBeginningValue({ beganMs, lastCreatedMs }: GroupBeginning)
 export function decodeBeginningValue(bytes: Uint8Array): GroupBeginning {
   return guarded("a group's beginning", () => {
     const reader = new WireReader(bytes);
-    versionOf(reader, "a group's beginning", 0);
-    return { beganMs: reader.int64(), lastCreatedMs: reader.int64() };
+    const version = versionOf(reader, "a group's beginning", 1);
+    const times = { beganMs: reader.int64(), lastCreatedMs: reader.int64() };
+    if (version === 0) return times;
+    return { ...times, topics: Array.from({ length: reader.count() }, () => reader.string()) };
   });
 }
 

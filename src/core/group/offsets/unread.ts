@@ -4,6 +4,7 @@
  * bounded, and a group that stays away loses it.
  */
 import type { Offset, PartitionIndex, TopicId } from "../../model/ids.ts";
+import type { GroupBeginning } from "./beginning.ts";
 import type { OffsetOwner } from "./offset-manager.ts";
 
 const DAY_MS = 86_400_000;
@@ -24,11 +25,12 @@ export interface HeldTopic {
 export function unreadStarts(
   groups: Iterable<OffsetOwner>,
   topicFor: (topic: string, groupId: string) => HeldTopic | undefined,
+  beginningOf: (groupId: string) => GroupBeginning,
   wallMs: number,
 ): UnreadStarts {
   const starts: UnreadStarts = {};
   for (const group of groups) {
-    for (const name of recentTopics(group, wallMs)) {
+    for (const name of recentTopics(group, beginningOf(group.id), wallMs)) {
       const topic = topicFor(name, group.id);
       if (topic === undefined) continue;
       const lowest = starts[topic.id];
@@ -40,10 +42,16 @@ export function unreadStarts(
   return starts;
 }
 
-/** The topics that the group subscribes to, or last read within `AWAY_MS`. */
-function recentTopics(group: OffsetOwner, wallMs: number): ReadonlySet<string> {
-  const topics = new Set(group.members.size > 0 ? group.subscribedTopics : []);
+/** The topics that the group subscribes to, or subscribed to or read within `AWAY_MS`. */
+function recentTopics(
+  group: OffsetOwner,
+  { topics: remembered }: GroupBeginning,
+  wallMs: number,
+): ReadonlySet<string> {
   const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : 0;
+  const isAway = group.state === "Empty" && wallMs - emptySinceMs >= AWAY_MS;
+  const subscribed = group.members.size > 0 ? group.subscribedTopics : undefined;
+  const topics = new Set(subscribed ?? (isAway ? [] : remembered));
   for (const [topic, , { value }] of group.offsets.entries()) {
     const usedMs = Math.max(value?.commitTimestampMs ?? 0, emptySinceMs);
     if (wallMs - usedMs < AWAY_MS) topics.add(topic);

@@ -1,6 +1,6 @@
 /** Tells a restore or a promotion whether the default retention will spare a log for its dead letters. */
 import { OttlaError } from "../../../core/model/errors.ts";
-import { isLetterIn } from "../../../core/queue/letter-headers.ts";
+import { letterKindIn } from "../../../core/queue/letter-headers.ts";
 import { type Batch, isControl } from "../../../core/record/batch.ts";
 import { decodeRecords } from "../../../core/record/records.ts";
 import { type Codecs, openBatch } from "../../../ports/codecs.ts";
@@ -15,7 +15,7 @@ export async function startsWithLetter(
   if (batch === undefined) return false;
   try {
     const [record] = decodeRecords(batch.header, await openBatch(batch, codecs));
-    return isLetterIn(topic, record?.headers ?? []);
+    return letterKindIn(topic, record?.headers ?? []) !== undefined;
   } catch (thrown) {
     if (thrown instanceof OttlaError) return false;
     throw thrown;

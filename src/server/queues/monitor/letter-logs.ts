@@ -1,24 +1,35 @@
 /**
- * Finds the logs whose oldest record is a dead letter, which the default retention then keeps. The
+ * Finds the logs with dead letters that no queue accounts for, which the default retention then keeps. The
  * records are the only evidence, so this also holds after a restore, in a mirror, and for any writer.
  */
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { isLetterIn } from "../../../core/queue/letter-headers.ts";
-import { isControl } from "../../../core/record/batch.ts";
+import { letterKindIn } from "../../../core/queue/letter-headers.ts";
+import { isControl, lastOffset } from "../../../core/record/batch.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { ReadableReplica } from "../../replication/readable-replica.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { PartitionLog, ReplicaName } from "../../storage/log-api.ts";
 import { firstHeaders } from "../../storage/open-batch.ts";
 
-const READ_BYTES = 4_096;
+const READ_BYTES = 256 * 1024;
+/** A log with this much of other records before its first letter is no dead-letter topic. */
+const OTHER_BYTES = 16 * 1024 * 1024;
+
+/** It is repeated when the log start moves. */
+interface Search {
+  readonly start: Offset;
+  /** A queue names the topic, and its marks account for queues' letters. */
+  readonly isOfQueue: boolean;
+  end: Offset;
+  otherBytes: number;
+  isFound: boolean;
+}
 
 export class LetterLogs {
   readonly #ports: Ports;
   readonly #replicas: Pick<ReplicaManager, "get">;
-  /** What the record at `offset` is. */
-  readonly #oldest = new WeakMap<PartitionLog, { offset: Offset; isLetter: boolean }>();
+  readonly #searches = new WeakMap<PartitionLog, Search>();
   /** Only the logs that retention has asked about are read. */
   #wanted = new Set<ReplicaName>();
 
@@ -27,13 +38,18 @@ export class LetterLogs {
     this.#replicas = replicas;
   }
 
-  /** Undefined until `read` has seen the log's oldest record. */
-  startsWithLetter(name: ReplicaName): boolean | undefined {
+  /** Undefined until `read` has found a letter, has come to `endOffset`, or has given up. */
+  hasLetter(name: ReplicaName, endOffset: Offset, isOfQueue: boolean): boolean | undefined {
     const replica = this.#replicaOf(name);
-    const known = replica && this.#oldest.get(replica.log);
-    if (known !== undefined && known.offset === replica?.whole.logStartOffset)
-      return known.isLetter;
-    if (replica !== undefined) this.#wanted.add(replica.name);
+    if (replica === undefined) return undefined;
+    const start = replica.whole.logStartOffset;
+    let search = this.#searches.get(replica.log);
+    if (search?.start !== start || search.isOfQueue !== isOfQueue) {
+      search = { start, isOfQueue, end: start, otherBytes: 0, isFound: false };
+      this.#searches.set(replica.log, search);
+    }
+    if (isOver(search) || endOffset <= search.end) return search.isFound;
+    this.#wanted.add(replica.name);
     return undefined;
   }
 
@@ -42,35 +58,46 @@ export class LetterLogs {
     this.#wanted = new Set();
     for (const name of wanted) {
       const replica = this.#replicaOf(name);
-      if (replica === undefined) continue;
-      const offset = replica.whole.logStartOffset;
-      if (offset >= replica.highWatermark) continue;
+      const search = replica && this.#searches.get(replica.log);
+      if (replica === undefined || search === undefined) continue;
       try {
-        this.#oldest.set(replica.log, { offset, isLetter: await this.#isLetter(replica, offset) });
+        await this.#continue(replica, search);
       } catch (thrown) {
         if (!(thrown instanceof OttlaError)) throw thrown;
         // A damaged record must not stop retention. After any other failure, retention asks again.
-        if (thrown.code === "CORRUPT_MESSAGE")
-          this.#oldest.set(replica.log, { offset, isLetter: false });
+        if (thrown.code === "CORRUPT_MESSAGE") search.otherBytes = OTHER_BYTES;
       }
     }
   }
 
-  /** Transaction markers and empty batches before the first record do not count. */
-  async #isLetter(
-    { highWatermark, log, name, whole }: ReadableReplica,
-    start: Offset,
-  ): Promise<boolean> {
+  /** Letters are written in batches of their own. A tiered log is downloaded only if it has no local record. */
+  async #continue(replica: ReadableReplica, search: Search): Promise<void> {
+    const { highWatermark, log, name, whole } = replica;
     const isLocal = log.logStartOffset < highWatermark;
-    const from = isLocal ? Math.max(start, log.logStartOffset) : start;
-    const part = isLocal ? log : await whole.download(start);
-    const batches = await part.read(from, { maxBytes: READ_BYTES, upTo: highWatermark });
-    const batch = batches.find(({ header }) => !isControl(header) && header.recordsCount > 0);
-    return batch !== undefined && isLetterIn(name.topic, await firstHeaders(this.#ports, batch));
+    const part = isLocal ? log : await whole.download(search.start);
+    let from = isLocal ? Math.max(search.end, log.logStartOffset) : search.start;
+    while (from < highWatermark && !isOver(search)) {
+      const batches = await part.read(from, { maxBytes: READ_BYTES, upTo: highWatermark });
+      for (const batch of batches) {
+        const { header } = batch;
+        from = lastOffset(header) + 1;
+        if (isControl(header) || header.recordsCount === 0) continue;
+        const kind = letterKindIn(name.topic, await firstHeaders(this.#ports, batch));
+        if (kind === undefined) search.otherBytes += header.sizeBytes;
+        else if (kind === "consumer" || !search.isOfQueue) search.isFound = true;
+      }
+      if (batches.length === 0 || !isLocal) break;
+      await this.#ports.timers.yield();
+    }
+    search.end = highWatermark;
   }
 
   #replicaOf({ partition, topicId }: ReplicaName): ReadableReplica | undefined {
     const host = this.#replicas.get(topicId, partition);
     return host?.leader ?? host?.follower;
   }
+}
+
+function isOver({ isFound, otherBytes }: Search): boolean {
+  return isFound || otherBytes >= OTHER_BYTES;
 }

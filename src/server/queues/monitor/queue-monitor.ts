@@ -140,8 +140,10 @@ export class QueueMonitor {
       const topic = mayHold(image, name, groupId) ? topicByName(image, name) : undefined;
       return topic && { id: topic.id, partitionsCount: topic.partitions.length };
     };
-    const owners = groups.shardAt(partition)?.offsetOwners();
-    return owners ? unreadStarts(owners, topicFor, this.#ports.clock.wallMs()) : null;
+    const shard = groups.shardAt(partition);
+    if (shard === undefined) return null;
+    const nowMs = this.#ports.clock.wallMs();
+    return unreadStarts(shard.offsetOwners(), topicFor, (id) => shard.beginningOf(id), nowMs);
   }
 
   /** Undefined unless this broker coordinates such a queue, and all brokers can be asked about it. */

@@ -69,7 +69,7 @@ export class RetentionHolds {
     this.#letterLogs = new LetterLogs(ports, lifecycle.replicas);
     this.held = new HeldTopics(ports, lifecycle, links, (replica) => [
       ...this.#holdsOn(replica).filter(({ isUnlimited }) => isUnlimited),
-      ...(this.#hasOtherLetters(replica) === true ? [OTHER_LETTERS] : []),
+      ...(this.#hasOtherLetters(replica, 0) === true ? [OTHER_LETTERS] : []),
     ]);
   }
 
@@ -77,15 +77,19 @@ export class RetentionHolds {
   holdMs(replica: ReplicaName, endOffset: Offset, { against, isDiskFull }: HoldMoment): number {
     const { image } = this.#lifecycle.loader;
     if (internalTopic(replica.topic, image.metadataVersion) !== undefined) return 0;
-    let longestMs = awaitsQueues(mirrorOf(image, replica.topicId)) ? Infinity : 0;
+    const awaitsCopy = awaitsQueues(mirrorOf(image, replica.topicId));
+    let longestMs = awaitsCopy ? Infinity : 0;
     for (const hold of this.#holdsOn(replica)) {
       if (!needs(hold, replica.partition, endOffset)) continue;
       if (hold.isUnlimited && against !== "compaction") return Infinity;
       longestMs = Math.max(longestMs, hold.holdMs);
     }
-    if (against !== "compaction" && this.#hasOtherLetters(replica) !== false) return Infinity;
-    if (against !== "compaction" && this.#isUnread(replica, endOffset))
-      longestMs = Math.max(longestMs, UNREAD_HOLD_MS);
+    if (against !== "compaction") {
+      // Both are asked before either decides, so that the next check has both answers.
+      const isUnread = !awaitsCopy && this.#isUnread(replica, endOffset);
+      if (this.#hasOtherLetters(replica, endOffset) !== false) return Infinity;
+      if (isUnread) longestMs = Math.max(longestMs, UNREAD_HOLD_MS);
+    }
     return longestMs > 0 && (isDiskFull || this.held.isLow(replica)) ? 0 : longestMs;
   }
 
@@ -117,16 +121,16 @@ export class RetentionHolds {
     this.#timer?.cancel();
   }
 
-  /** Whether the log has dead letters that no queue's marks account for. Undefined until it has been read. */
-  #hasOtherLetters(replica: ReplicaName): boolean | undefined {
+  /** Whether the log has dead letters that no queue's marks account for. Undefined until it is read up to `endOffset`. */
+  #hasOtherLetters(replica: ReplicaName, endOffset: Offset): boolean | undefined {
     const { config, loader } = this.#lifecycle;
     const { image } = loader;
     const applies =
       this.#image !== undefined &&
-      !this.#letterTopicIds.has(replica.topicId) &&
       internalTopic(replica.topic, image.metadataVersion) === undefined &&
       hasDefaultRetention(image, replica.topic, config);
-    return applies && this.#letterLogs.startsWithLetter(replica);
+    const isOfQueue = this.#letterTopicIds.has(replica.topicId);
+    return applies && this.#letterLogs.hasLetter(replica, endOffset, isOfQueue);
   }
 
   #isUnread(replica: ReplicaName, endOffset: Offset): boolean {

@@ -1,7 +1,8 @@
 /** Learns from the coordinators which records consumer groups have not read: see `unreadStarts`. */
 import type { UnreadStarts } from "../../../core/group/offsets/unread.ts";
-import type { BrokerId, Offset, PartitionIndex, TopicPartition } from "../../../core/model/ids.ts";
+import type { BrokerId, Offset, PartitionIndex } from "../../../core/model/ids.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import type { ReplicaName } from "../../storage/log-api.ts";
 import type { QueueLinks } from "./queue-links.ts";
 
 /** An answer lacks the groups that began after it, so it counts only this long after the next was due. */
@@ -13,6 +14,9 @@ export class UnreadHolds {
   readonly #intervalMs: number;
   /** By partition of `__consumer_offsets`. */
   readonly #answers = new Map<PartitionIndex, { starts: UnreadStarts; atMs: number }>();
+  /** When retention first asked about each replica, and about any new one. */
+  readonly #askedMs = new WeakMap<ReplicaName, number>();
+  #lastAskedMs = Number.NEGATIVE_INFINITY;
 
   /** An answer costs a scan of all groups, so each coordinator is asked only once in `intervalMs`. */
   constructor(clock: Clock, links: QueueLinks, intervalMs: number) {
@@ -21,13 +25,19 @@ export class UnreadHolds {
     this.#intervalMs = intervalMs;
   }
 
-  /** Whether a group may need a record below `endOffset`. It may, unless every coordinator has denied it. */
-  needs(
-    { partition, topicId }: TopicPartition,
-    endOffset: Offset,
-    coordinatorsCount: number,
-  ): boolean {
-    const oldestMs = this.#clock.monotonicMs() - this.#intervalMs - OVERDUE_MS;
+  /**
+   * Whether a group may need a record below `endOffset`. It may, unless every coordinator has denied it
+   * since retention first asked. Restores and mirrors bring old records together with their groups.
+   */
+  needs(replica: ReplicaName, endOffset: Offset, coordinatorsCount: number): boolean {
+    const { partition, topicId } = replica;
+    const nowMs = this.#clock.monotonicMs();
+    if (!this.#askedMs.has(replica)) {
+      this.#askedMs.set(replica, nowMs);
+      this.#lastAskedMs = nowMs;
+    }
+    const askedMs = this.#askedMs.get(replica) ?? nowMs;
+    const oldestMs = Math.max(askedMs, nowMs - this.#intervalMs - OVERDUE_MS);
     for (let at = 0; at < coordinatorsCount; at++) {
       const answer = this.#answers.get(at);
       if (answer === undefined || answer.atMs < oldestMs) return true;
@@ -42,8 +52,9 @@ export class UnreadHolds {
     const failed = new Set<BrokerId>();
     for (const [partition, brokerId] of coordinators.entries()) {
       const atMs = this.#clock.monotonicMs();
-      const ageMs = atMs - (this.#answers.get(partition)?.atMs ?? -Infinity);
-      if (ageMs < this.#intervalMs || failed.has(brokerId)) continue;
+      const answeredMs = this.#answers.get(partition)?.atMs ?? -Infinity;
+      const isFresh = answeredMs >= this.#lastAskedMs && atMs - answeredMs < this.#intervalMs;
+      if (isFresh || failed.has(brokerId)) continue;
       const starts = (await this.#links.ask("unread", [partition], () => brokerId)).get(partition);
       if (starts) this.#answers.set(partition, { starts, atMs });
       else failed.add(brokerId);

@@ -169,10 +169,12 @@ export class LogRetention {
     const mayExpireBySize =
       retentionBytes >= 0 && this.#isWorth(first, moment.logBytes - retentionBytes, "expired");
     if (retentionMs < 0 && !mayExpireBySize) return;
+    // Asking for the hold can cost a read, so a log without expired records does not.
+    const holdAt = (end: Offset): number => (end > state.logStartOffset ? hold(end) : 0);
     const known = this.#expired;
     const isCurrent =
       known?.scan.segment === first &&
-      known.holdMs >= hold(known.end) &&
+      known.holdMs >= holdAt(known.end) &&
       known.config.retentionMs === retentionMs &&
       known.config.retentionBytes === retentionBytes;
     const scan = isCurrent ? known.scan : new PrefixScan(this.#parts, first);
@@ -182,7 +184,7 @@ export class LogRetention {
         lastOffset(header) < state.logStartOffset ||
         isBatchExpired(header, prefixBytes, config, moment),
     );
-    this.#expired = { scan, config, end, holdMs: hold(end) };
+    this.#expired = { scan, config, end, holdMs: holdAt(end) };
     if (first.isGone || this.#isTruncating() || end <= state.logStartOffset) return;
     // An earlier pass may have scanned further than this one may delete.
     if (end > highWatermark) return;

@@ -81,8 +81,8 @@ export function isBatchExpired(
   { nowMs, logBytes, hold = NO_HOLD }: RetentionMoment,
 ): boolean {
   const { maxTimestamp } = header;
-  const keptMs = retentionMs + hold(lastOffset(header) + 1);
-  const isOld = retentionMs >= 0 && maxTimestamp >= 0 && maxTimestamp < nowMs - keptMs;
+  const overdueMs = retentionMs >= 0 && maxTimestamp >= 0 ? nowMs - retentionMs - maxTimestamp : 0;
+  const isOld = overdueMs > 0 && overdueMs > hold(lastOffset(header) + 1);
   return isOld || (retentionBytes >= 0 && logBytes - prefixBytes >= retentionBytes);
 }
 

@@ -13,7 +13,7 @@ import { EMPTY_IMAGE, type TopicImage } from "../../../../src/core/metadata/imag
 import { configResource } from "../../../../src/core/metadata/image-configs.ts";
 import { hasSpare, isLow, isNearlyFull } from "../../../../src/core/queue/disk-space.ts";
 import { describeHolds, JobHolds, needs, UNANSWERED_MS } from "../../../../src/core/queue/holds.ts";
-import { isLetterIn } from "../../../../src/core/queue/letter-headers.ts";
+import { letterKindIn } from "../../../../src/core/queue/letter-headers.ts";
 import { LockAges } from "../../../../src/core/queue/lock-ages.ts";
 import { LossLedger, noLosses } from "../../../../src/core/queue/loss-ledger.ts";
 import { holdsRedriveMarks } from "../../../../src/core/queue/redrive-marks.ts";
@@ -97,13 +97,13 @@ test("consumer groups hold records only while a fifth of the disk is free", () =
 });
 
 test("a record is a dead letter if a header names another topic as its origin", () => {
-  const isLetter = (key: string, origin: string) =>
-    isLetterIn("dead", [{ key, value: utf8(origin) }]);
-  expect([isLetter("ottla.dlq.topic", "a"), isLetter("__dlq.errors.topic", "a")]).toEqual([
-    true,
-    true,
+  const kind = (key: string, origin: string) =>
+    letterKindIn("dead", [{ key, value: utf8(origin) }]);
+  expect([kind("ottla.dlq.topic", "a"), kind("__dlq.errors.topic", "a")]).toEqual([
+    "consumer",
+    "queue",
   ]);
-  expect([isLetter("ottla.dlq.topic", "dead"), isLetter("topic", "a")]).toEqual([false, false]);
+  expect([kind("ottla.dlq.topic", "dead"), kind("topic", "a")]).toEqual([undefined, undefined]);
 });
 
 test("a topic excludes groups by id or prefix, and an id cannot stand for others", () => {

@@ -161,6 +161,13 @@ export const QUEUE_OPERATION_TEST_MUTANTS: readonly TestMutant[] = [
     test: "test/simulation/unread-records.test.ts",
   },
   {
+    name: "answer-from-before-a-restore-frees-its-records",
+    file: "src/server/queues/monitor/unread-holds.ts",
+    find: "Math.max(askedMs, ",
+    replace: "Math.max(-Infinity, ",
+    test: "test/simulation/unread-records.test.ts",
+  },
+  {
     name: "abandoned-group-holds-records-for-good",
     file: "src/core/group/offsets/unread.ts",
     find: "wallMs - usedMs < AWAY_MS",
@@ -170,7 +177,7 @@ export const QUEUE_OPERATION_TEST_MUTANTS: readonly TestMutant[] = [
   {
     name: "unnamed-topic-loses-its-letters",
     file: "src/server/queues/monitor/retention-holds.ts",
-    find: "this.#hasOtherLetters(replica) !== false",
+    find: "this.#hasOtherLetters(replica, endOffset) !== false",
     replace: "this.#hasOtherLetters(replica) === true",
     test: "test/simulation/queue-retention.test.ts",
   },

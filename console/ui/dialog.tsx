@@ -1,10 +1,13 @@
 /** Modal dialogs. The `dialog` parameter of the URL names the one that is open. */
+
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { RequestError } from "../lib/api.ts";
 import { refreshAll } from "../lib/resource.ts";
 import { address, setParams } from "../lib/router.ts";
 import { Button } from "./button.tsx";
 import { Command } from "./code.tsx";
+import { Checkbox } from "./fields.tsx";
 import { Notice } from "./status.tsx";
 import { toast } from "./toasts.tsx";
 
@@ -53,14 +56,17 @@ export function ActionDialog(
     danger?: boolean;
     disabled?: boolean;
     command: string | undefined;
-    /** Resolves to the confirmation to show. */
-    run: () => Promise<string>;
+    /** Resolves to the message to show. `confirm` is true once the user has accepted the loss that the broker named. */
+    run: (confirm: boolean) => Promise<string>;
     /** Replaces closing the dialog after success. */
     onDone?: () => void;
   },
 ): VNode {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<string>();
+  const [loss, setLoss] = useState<{ command: string | undefined; isAccepted: boolean }>();
+  // The command line has the form's values, so an edit withdraws the confirmation.
+  const asked = loss?.command === props.command ? loss : undefined;
   const form = useRef<HTMLFormElement>(null);
   // In a long form the error would appear below the visible part.
   useLayoutEffect(() => {
@@ -72,10 +78,12 @@ export function ActionDialog(
     setBusy(true);
     setError(undefined);
     try {
-      toast(await props.run());
+      toast(await props.run(asked?.isAccepted === true));
       if (address.value.href === opened) (props.onDone ?? closeDialog)();
     } catch (thrown) {
       setError((thrown as Error).message);
+      const isAsking = (thrown as RequestError).code === "CONFIRMATION_REQUIRED";
+      setLoss(isAsking ? { command: props.command, isAccepted: false } : undefined);
     }
     setBusy(false);
     refreshAll();
@@ -96,14 +104,23 @@ export function ActionDialog(
               {error}
             </Notice>
           )}
-          {props.command !== undefined && <Command line={props.command} />}
+          {asked && (
+            <Checkbox
+              label="Make this change anyway"
+              value={asked.isAccepted}
+              onChange={(isAccepted) => setLoss({ ...asked, isAccepted })}
+            />
+          )}
+          {props.command !== undefined && (
+            <Command line={props.command + (asked?.isAccepted ? " --confirm" : "")} />
+          )}
         </div>
         <div class="dialog-footer">
           <Button label="Cancel" onClick={props.onClose ?? closeDialog} />
           <Button
             submit
             label={props.action}
-            kind={props.danger ? "danger" : "primary"}
+            kind={props.danger || asked ? "danger" : "primary"}
             disabled={busy || props.disabled === true}
           />
         </div>

@@ -22,6 +22,7 @@ export {
   type ConfigChange,
   type ConfigEntry,
   type ConfigResource,
+  type ConfirmOptions,
   type CreatedTopic,
   type CreateTopicsOptions,
   type DeletedRecords,

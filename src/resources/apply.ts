@@ -20,7 +20,7 @@ import { limitWarnings, type Refusal, refusalsOf } from "./validate.ts";
 
 export interface Comparison extends Plan {
   /** Asks the cluster whether it would accept the steps. */
-  refusals(steps: readonly Step[]): Promise<Refusal[]>;
+  refusals(steps: readonly Step[], allowed: readonly Consent[]): Promise<Refusal[]>;
   /** Runs the steps and clears the marks of `adopted`, unless a step lacks its consent or would be refused. Then it throws `Mistakes`. */
   apply(
     steps: readonly Step[],
@@ -36,8 +36,8 @@ export async function compare(
 ): Promise<Comparison> {
   const subjects = new Subjects(target, wanted.subjects);
   const current = await readCurrent(target, subjects, wanted);
-  const refusals: Comparison["refusals"] = (steps) =>
-    refusalsOf(steps, wanted, current, { target, subjects, validateOnly: true });
+  const refusals: Comparison["refusals"] = (steps, allowed) =>
+    refusalsOf(steps, wanted, current, { target, subjects, allowed, validateOnly: true });
   const plan = planOf(wanted, current, policy);
   return {
     ...plan,
@@ -50,12 +50,12 @@ export async function compare(
     ],
     refusals,
     async apply(steps, allowed, onDone) {
-      const refused = await refusals(steps);
+      const refused = await refusals(steps, allowed);
       const messages = [...refused.map(({ message }) => message), ...unconfirmed(steps, allowed)];
       refuseIfAny(refused[0]?.code ?? "INVALID_REQUEST", messages);
       // This comes first, because a step may take the caller's right to do it.
       await adopt(target, plan.adopted);
-      await run(steps, { target, subjects, validateOnly: false }, onDone);
+      await run(steps, { target, subjects, allowed, validateOnly: false }, onDone);
     },
   };
 }

@@ -1,7 +1,7 @@
 /** The requests that carry out steps, or only validate them. */
 import type { Admin } from "../client/admin/admin.ts";
 import type { ConfigChange } from "../client/admin/types.ts";
-import type { Action, Actions, Step, User } from "./core/model.ts";
+import type { Action, Actions, Consent, Step, User } from "./core/model.ts";
 import { requireMatching } from "./existing-topics.ts";
 import { readPassword } from "./files/sources.ts";
 import { requireRight } from "./rights.ts";
@@ -12,6 +12,7 @@ export interface Context {
   readonly target: Target;
   readonly subjects: Subjects;
   readonly validateOnly: boolean;
+  readonly allowed: readonly Consent[];
 }
 
 interface Request<Item> {
@@ -93,13 +94,13 @@ const REQUESTS: { readonly [One in Action]: Request<Actions[One]> } = {
     const existing = items.filter(({ name }) => !created.some((topic) => topic.name === name));
     if (existing.length > 0) await requireMatching(target, existing);
   }),
-  "add-partitions": one((change, admin, { validateOnly }) =>
-    admin.createPartitions(change, { validateOnly }),
+  "add-partitions": one((change, admin, { allowed, validateOnly }) =>
+    admin.createPartitions(change, { validateOnly, confirm: allowed.includes("more-partitions") }),
   ),
   "configure-group": one(({ changes, name }, admin, { validateOnly }) =>
     admin.alterGroupConfigs(name, changes, { validateOnly }),
   ),
-  "configure-topic": many((items, admin, { validateOnly }) => {
+  "configure-topic": many((items, admin, { allowed, validateOnly }) => {
     const change = ([key, value]: [string, string | null]): ConfigChange =>
       value === null ? { key, operation: "delete" } : { key, operation: "set", value };
     return admin.alterConfigs(
@@ -108,7 +109,7 @@ const REQUESTS: { readonly [One in Action]: Request<Actions[One]> } = {
         name,
         changes: Object.entries(changes).map(change),
       })),
-      { validateOnly },
+      { validateOnly, confirm: allowed.includes("shorten") },
     );
   }),
 };

@@ -14,7 +14,7 @@ const VIOLATION = "POLICY_VIOLATION";
 export interface Refusal {
   readonly code: ErrorCode;
   readonly message: string;
-  /** The step may be valid, but the caller lacks a right or a password file. */
+  /** The step may be valid, but the caller lacks a right, a password file or a consent. */
   readonly isOfCaller: boolean;
 }
 
@@ -51,6 +51,11 @@ export async function refusalsOf(
       rest = rest.slice(found.index + 1);
       if (code === VIOLATION && entry.id.startsWith("topic ") && tested?.covers(step, field))
         continue;
+      if (code === "CONFIRMATION_REQUIRED") {
+        const flag = action === "add-partitions" ? "--allow-more-partitions" : "--allow-shorten";
+        const reason = `${message.replace(`${entry.id}: `, "")}; confirm it with ${flag}`;
+        return [{ code: "INVALID_REQUEST", isOfCaller: true, message: about(entry, reason) }];
+      }
       const path = field.includes(".") ? ["configs", field] : [field];
       const isOfCaller =
         isDenied(found.error) || action === "create-user" || action === "set-password";

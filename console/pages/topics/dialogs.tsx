@@ -84,8 +84,9 @@ export function EmptyTopic(props: { topic: Topic; onEmptied: () => void }): VNod
 
 export function AddPartitions({ topic: { name, partitions } }: { topic: Topic }): VNode {
   const [total, setTotal] = useState(String(partitions + 1));
-  async function run(): Promise<string> {
+  async function run(confirm: boolean): Promise<string> {
     await send("POST", path`/topics/${name}/partitions`, {
+      confirm,
       partitions: Number(total),
     } satisfies NewPartitions);
     return `${name} has ${count(Number(total), "partition")}.`;
@@ -117,8 +118,8 @@ export function EditSetting({ topic, setting }: { topic: string; setting: Settin
   const { key } = setting;
   const [value, setValue] = useState(setting.value);
   const [reset, setReset] = useState(false);
-  async function run(): Promise<string> {
-    const change: SettingsChange = { configs: { [key]: reset ? null : value } };
+  async function run(confirm: boolean): Promise<string> {
+    const change: SettingsChange = { configs: { [key]: reset ? null : value }, confirm };
     await send("PATCH", path`/topics/${topic}/configs`, change);
     return reset ? `Restored the default of ${key}.` : `Changed ${key}.`;
   }

@@ -21,6 +21,7 @@ const HIGH_WATERMARK_FIELD = 2;
 const LOG_START_FIELD = 3;
 const BATCHES_FIELD = 4;
 const ALL_CLEANED_FIELD = 5;
+const APPEND_TIMES_FIELD = 6;
 const FOUR_TAGS_BYTES = 4;
 /** Smaller batches are copied, because a separate piece costs more. */
 const PIECE_BYTES = 8 * 1024;
@@ -83,13 +84,18 @@ class OutgoingFrame implements OutgoingMessage {
     target[from] = bytesTag(FRAME_FIELD);
     let at = writeUint(target, from + 1, this.#frameSize);
     for (const [index, partition] of this.#partitions.entries()) {
-      const { batches, allCleanedOffset } = partition;
+      const { batches, allCleanedOffset, appendTimes } = partition;
       target[at] = bytesTag(PARTITIONS_FIELD);
       at = writeHead(target, writeUint(target, at + 1, this.#sizes[index] as number), partition);
       for (const part of partsOf(batches)) {
         if (omits(part, at)) continue;
         target.set(part, at);
         at += part.length;
+      }
+      if (appendTimes !== undefined) {
+        target[at] = bytesTag(APPEND_TIMES_FIELD);
+        at = writeUint(target, at + 1, 8 * appendTimes.length);
+        for (const number of appendTimes) at = target.writeDoubleLE(number, at);
       }
       if (allCleanedOffset === undefined) continue;
       target[at] = varintTag(ALL_CLEANED_FIELD);
@@ -109,13 +115,16 @@ function partitionSize({
   logStartOffset,
   batches,
   allCleanedOffset,
+  appendTimes,
 }: FetchedPartition): number {
+  const timesBytes = 8 * (appendTimes?.length ?? 0);
   return (
     FOUR_TAGS_BYTES +
     uintSize(handle) +
     varlongSize(highWatermark) +
     varlongSize(logStartOffset) +
     (allCleanedOffset === undefined ? 0 : 1 + varlongSize(allCleanedOffset)) +
+    (appendTimes === undefined ? 0 : 1 + uintSize(timesBytes) + timesBytes) +
     uintSize(batches.length) +
     batches.length
   );

@@ -30,6 +30,7 @@ interface DescribeOptions extends Options {
 
 interface AlterOptions extends Options, Record<ConfigChange["operation"], readonly string[]> {
   readonly dryRun: boolean;
+  readonly confirm: boolean;
 }
 
 export function registerConfig(program: Command): void {
@@ -55,6 +56,7 @@ Examples:
     .option("--append <key=value>", "add a value to a list; repeatable", collect, [])
     .option("--subtract <key=value>", "remove a value from a list; repeatable", collect, [])
     .option("--dry-run", "validate the changes without applying them", false)
+    .option("--confirm", "make the changes although they delete stored records", false)
     .addHelpText(
       "after",
       `
@@ -141,10 +143,10 @@ async function apply(
   admin: Admin,
   resource: Resource,
   changes: readonly ConfigChange[],
-  validateOnly: boolean,
+  { confirm, dryRun: validateOnly }: AlterOptions,
 ): Promise<void> {
   if (resource.type !== "group") {
-    await admin.alterConfigs([{ ...resource, changes }], { validateOnly });
+    await admin.alterConfigs([{ ...resource, changes }], { confirm, validateOnly });
     if (resource.type === "topic") await warnOfOtherLimit(admin, resource.name, changes);
     return;
   }
@@ -172,7 +174,7 @@ async function alter(options: AlterOptions): Promise<void> {
     );
   }
   const { dryRun } = options;
-  await withAdmin(options, (admin) => apply(admin, resource, changes, dryRun));
+  await withAdmin(options, (admin) => apply(admin, resource, changes, options));
   warnOfValues(resource.type, changes);
   if (options.output === "json") {
     const { name: resourceName, type: resourceType } = resource;

@@ -69,8 +69,8 @@ export function promotionCompanionsOf(
   options: PromoteFlags,
 ): PromotionCompanion[] {
   const { matches = () => true, names } = options.groups ?? {};
-  const { force, moveGroups, movedGroups } = options;
-  const choices = { names, hasMoved: movedGroups?.matches, moving: moveGroups, force };
+  const { confirm, force, moveGroups, movedGroups } = options;
+  const choices = { names, hasMoved: movedGroups?.matches, moving: moveGroups, force, confirm };
   return [
     groupMove(context, cluster, matches, choices),
     ...besideGroups(context, cluster, options),

@@ -61,9 +61,10 @@ Examples:
     .addOption(
       new Option(
         "--consistent",
-        "follow an Ottla source's cuts, so that a failover is exact",
+        "follow the source's cuts, so that a failover is exact (default for an Ottla source)",
       ).conflicts("schemaRegistry"),
     )
+    .option("--no-consistent", "follow no cuts, and accept torn transactions after a failover")
     .option("--dry-run", "show sizes and differences, and change nothing", false);
   action(run, async () => (await import("./run.ts")).runCopier);
 
@@ -112,6 +113,7 @@ Examples:
       namePattern,
     )
     .option("--dry-run", "check everything while the applications run, and change nothing", false)
+    .option("--confirm", "promote although retention then deletes records", false)
     .option("--force", "promote although groups would skip or repeat records", false);
   action(promote, async () => (await import("./promote.ts")).runPromote);
 
@@ -129,6 +131,7 @@ Example:
       "continue from the cut, or keep all records (default: the cut, if there is one)",
     ).choices(["cut", "latest"]),
   );
+  failover.option("--confirm", "fail over although retention then deletes records", false);
   failover.option(
     "--dry-run",
     "show what is not copied and what retention will then delete, and change nothing",

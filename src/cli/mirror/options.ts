@@ -39,6 +39,7 @@ export interface MirrorOptions extends ClusterOptions, OutputOptions {
   readonly dryRun: boolean;
   readonly quietMs: number;
   readonly force: boolean;
+  readonly confirm: boolean;
 }
 
 /** A repeated option adds to the earlier pattern. A plain name matches only itself, even with dots. */

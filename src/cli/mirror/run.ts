@@ -2,7 +2,7 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import { onStopSignals } from "../../main/stop-signals.ts";
 import type { MirrorContext } from "../../mirror/context.ts";
-import { withCuts } from "../../mirror/cuts/companions.ts";
+import { followsCutsByDefault, withCuts } from "../../mirror/cuts/companions.ts";
 import { CutCopier } from "../../mirror/cuts/cut-copier.ts";
 import { type MirrorPlan, planMirror, type RunProgress, runMirror } from "../../mirror/run.ts";
 import { count, formatTable, note, styledIf, writeJson, writeLine } from "../output.ts";
@@ -19,7 +19,9 @@ export async function runCopier(options: MirrorOptions): Promise<void> {
   await withClusters(options, async (context, cluster) => {
     const plain = companionsOf(context, cluster, options);
     const cuts = new CutCopier(context, copying, options.groups?.matches ?? (() => true));
-    const companions = options.consistent ? withCuts(context, cuts, plain) : plain;
+    const wanted = options.consistent ?? (options.registries === undefined ? undefined : false);
+    const isConsistent = wanted ?? (await followsCutsByDefault(context, cuts, copying, warn));
+    const companions = isConsistent ? withCuts(context, cuts, plain) : plain;
     const plan = await planMirror(context, copying, companions);
     await writePlan(context, plan, options);
     warn(plan.warnings);

@@ -2,10 +2,11 @@
 
 import { setTimeout } from "node:timers/promises";
 import { type DescribedMirror, isMirror } from "../../core/metadata/mirrors.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { demote, failover, selectedMirrors, uncopiedOfSources } from "../../mirror/failover.ts";
 import { missingPositions, ownPositions } from "../../mirror/groups/group-checks.ts";
-import { checkRetention, ownReader } from "../../mirror/groups/retention-check.ts";
+import { checkRetention, ownReader, unchecked } from "../../mirror/groups/retention-check.ts";
 import { count, formatTable, writeJson, writeLine } from "../output.ts";
 import { warn, withTarget } from "./connect.ts";
 import { groupSender, ownGroups, storedGroups } from "./groups.ts";
@@ -20,7 +21,7 @@ import { formatUncopied } from "./uncopied.ts";
 const RETENTION_CHECK_MS = 5_000;
 
 export async function runFailover(options: MirrorOptions): Promise<void> {
-  const selected = await warnOfRetention(options);
+  const selected = await confirmRetention(options);
   if (options.dryRun) {
     await withTarget(options, async ({ target }, cluster) => {
       const here = await target.ask("describe-mirrors", {});
@@ -89,7 +90,7 @@ export async function runFailover(options: MirrorOptions): Promise<void> {
 }
 
 /** Retention applies again from the switch, so this must come before it. Returns the mirrors. */
-async function warnOfRetention(options: MirrorOptions): Promise<readonly DescribedMirror[]> {
+async function confirmRetention(options: MirrorOptions): Promise<readonly DescribedMirror[]> {
   return await withTarget(options, async (context, cluster) => {
     const mirrors = await context.target
       .ask("describe-mirrors", {})
@@ -102,17 +103,18 @@ async function warnOfRetention(options: MirrorOptions): Promise<readonly Describ
       );
     const names = new Set(mirrors.map(({ name }) => name));
     const check = checkRetention(context, logs, names, readers);
-    const unchecked = (why: string) => [
-      `the records that retention will delete were not checked: ${why}`,
-    ];
-    warn(
-      await Promise.race([
-        check.catch(({ message }) => unchecked(message)),
-        setTimeout(RETENTION_CHECK_MS, unchecked("the cluster did not answer in time"), {
-          ref: false,
-        }),
-      ]),
-    );
+    const { expiring, gone } = await Promise.race([
+      check.catch(({ message }) => unchecked(message)),
+      setTimeout(RETENTION_CHECK_MS, unchecked("the cluster did not answer in time"), {
+        ref: false,
+      }),
+    ]);
+    if (expiring.length > 0 && !options.confirm && !options.dryRun)
+      throw new OttlaError(
+        "CONFIRMATION_REQUIRED",
+        ["nothing was switched:", ...expiring].join("\n  "),
+      );
+    warn([...gone, ...expiring]);
     return mirrors;
   });
 }

@@ -94,7 +94,7 @@ async function apply(files: readonly string[], options: Options, command: Comman
   refuseIfAny("INVALID_REQUEST", conflicts);
   if (options.dryRun) {
     // A pull request is often checked with a login that may only read, and without the passwords.
-    const refusals = await plan.refusals(steps);
+    const refusals = await plan.refusals(steps, consentsOf(options));
     for (const { isOfCaller, message } of refusals) if (isOfCaller) note(`warning: ${message}`);
     refuseIfAny(
       "INVALID_REQUEST",

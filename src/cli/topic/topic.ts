@@ -224,6 +224,7 @@ Examples:
 interface AlterOptions extends Options {
   readonly config: readonly string[];
   readonly deleteConfig: readonly string[];
+  readonly confirm: boolean;
 }
 
 function registerAlter(topic: Command): void {
@@ -231,6 +232,7 @@ function registerAlter(topic: Command): void {
     .argument("<name>")
     .option("-c, --config <key=value>", "set a topic setting; repeatable", collect, [])
     .option("--delete-config <key>", "reset a setting to its default; repeatable", collect, [])
+    .option("--confirm", "make the change although it deletes stored records", false)
     .addHelpText(
       "after",
       `
@@ -251,7 +253,7 @@ Examples:
         throw new UsageError("there is nothing to change; give --config or --delete-config");
       }
       await withAdmin(options, async (admin) => {
-        await admin.alterConfigs([{ type: "topic", name, changes }]);
+        await admin.alterConfigs([{ type: "topic", name, changes }], { confirm: options.confirm });
         warnOfValues("topic", changes);
         await warnOfOtherLimit(admin, name, changes);
       });
@@ -282,6 +284,7 @@ Examples:
 }
 
 interface AddPartitionsOptions extends Options {
+  readonly confirm: boolean;
   readonly partitions: number;
   readonly replicaAssignment?: readonly (readonly number[])[];
 }
@@ -295,6 +298,7 @@ function registerAddPartitions(topic: Command): void {
       "the brokers of each new partition",
       replicaAssignment,
     )
+    .option("--confirm", "add them although the topic is compacted and has records", false)
     .addHelpText(
       "after",
       `
@@ -304,20 +308,16 @@ Examples:
   $ ottla topic add-partitions orders --partitions 12`,
     )
     .action(async (name: string, options: AddPartitionsOptions) => {
-      const { partitions, replicaAssignment: assignment } = options;
-      await withAdmin(options, (admin) =>
-        admin.createPartitions({
-          topic: name,
-          partitions,
-          ...(assignment === undefined ? {} : { assignment }),
-        }),
-      );
+      const { confirm, partitions, replicaAssignment: assignment } = options;
+      const change = { topic: name, partitions, ...(assignment && { assignment }) };
+      await withAdmin(options, (admin) => admin.createPartitions(change, { confirm }));
       if (options.output === "json") await writeJson({ name, partitions });
       else await writeLine(`topic ${name} has ${count(partitions, "partition")}`);
     });
 }
 
 interface DeleteOptions extends Options {
+  readonly internal: boolean;
   readonly ifExists: boolean;
 }
 
@@ -325,6 +325,11 @@ function registerDelete(topic: Command): void {
   command(topic, "delete", "delete topics and all their records")
     .argument("<names...>")
     .option("--if-exists", "succeed if the topic does not exist", false)
+    .option(
+      "--internal",
+      "allow the topics with offsets, transactions, schedules and schemas",
+      false,
+    )
     .addHelpText(
       "after",
       `
@@ -337,7 +342,7 @@ Examples:
         for (const name of names) {
           let deleted = true;
           try {
-            await admin.deleteTopics([name]);
+            await admin.deleteTopics([name], { internal: options.internal });
           } catch (thrown) {
             const unknown = toOttlaError(thrown).code === "UNKNOWN_TOPIC_OR_PARTITION";
             if (!unknown || !options.ifExists) throw thrown;

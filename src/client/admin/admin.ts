@@ -123,6 +123,7 @@ import type {
   ConfigAlteration,
   ConfigEntry,
   ConfigResource,
+  ConfirmOptions,
   CreatedTopic,
   CreateTopicsOptions,
   DeletedRecords,
@@ -217,10 +218,10 @@ export class Admin implements AsyncDisposable {
    */
   async deleteTopics(names: readonly string[], options: DeleteTopicsOptions = {}): Promise<void> {
     const topics = parse.names(names, "names");
-    const { ifExists = false, ...call } = parse.deleteTopicsOptions(options);
+    const { ifExists = false, internal = false, ...call } = parse.deleteTopicsOptions(options);
     const results = await this.#run(call, (whole) =>
       retryThrottled(this.#cluster, topics, whole, (some, attempt) =>
-        this.#cluster.find("DeleteTopics", { topics: some }, attempt),
+        this.#cluster.find("DeleteTopics", { topics: some, internal }, attempt),
       ),
     );
     throwFirst(results, ifExists ? "UNKNOWN_TOPIC_OR_PARTITION" : undefined);
@@ -274,13 +275,17 @@ export class Admin implements AsyncDisposable {
     await this.alterConfigs([exclusionOf(name, id, holds)], options);
   }
 
-  /** Adds partitions to a topic. `partitions` is the new total and must exceed the current one. */
-  async createPartitions(change: NewPartitions, options: ChangeOptions = {}): Promise<void> {
+  /**
+   * Adds partitions to a topic. `partitions` is the new total and must exceed the current one. A compacted
+   * topic that has records needs `confirm`.
+   */
+  async createPartitions(change: NewPartitions, options: ConfirmOptions = {}): Promise<void> {
     const { assignment = [], partitions, topic } = parse.newPartitions(change, "change");
-    const { validateOnly = false, ...call } = parse.changeOptions(options);
+    const { confirm = false, validateOnly = false, ...call } = parse.confirmOptions(options);
     const request = {
       topic,
       partitions,
+      confirm,
       assignment: assignment.map((replicas) => ({ replicas })),
       validateOnly,
     };
@@ -304,14 +309,14 @@ export class Admin implements AsyncDisposable {
     return describedConfigs(response);
   }
 
-  /** Changes only the named settings (KIP-339). */
+  /** Changes only the named settings (KIP-339). A change that would delete stored records needs `confirm`. */
   async alterConfigs(
     alterations: readonly ConfigAlteration[],
-    options: ChangeOptions = {},
+    options: ConfirmOptions = {},
   ): Promise<void> {
     const wanted = parse.configAlterations(alterations, "alterations");
-    const { validateOnly = false, ...call } = parse.changeOptions(options);
-    const request = { resources: wanted.map(alterationMessage), validateOnly };
+    const { confirm = false, validateOnly = false, ...call } = parse.confirmOptions(options);
+    const request = { resources: wanted.map(alterationMessage), validateOnly, confirm };
     const response = await this.#change("IncrementalAlterConfigs", request, call);
     for (const { error, resource } of response.resources) throwItem(error, resource?.name ?? "");
   }
@@ -340,7 +345,7 @@ export class Admin implements AsyncDisposable {
     const operations = groupOperations(parseGroupConfigs(configs, "configs"));
     const { validateOnly = false, ...call } = parse.changeOptions(options);
     const resource = { type: CONFIG_RESOURCE_TYPE.group, name };
-    const request = { resources: [{ resource, operations }], validateOnly };
+    const request = { resources: [{ resource, operations }], validateOnly, confirm: true };
     const response = await this.#change("IncrementalAlterConfigs", request, call);
     for (const { error } of response.resources) throwItem(error, name);
   }

@@ -28,6 +28,7 @@ import type {
   ConfigAlteration,
   ConfigChange,
   ConfigResource,
+  ConfirmOptions,
   CreateTopicsOptions,
   DeleteGroupsOptions,
   DeleteTopicsOptions,
@@ -70,12 +71,17 @@ const assignment = optional(arrayOf(arrayOf(int32)));
 
 export const callOptions = options("this Admin method", CALL);
 export const changeOptions = options("this Admin method", CHANGE);
+export const confirmOptions = options<ConfirmOptions>("this Admin method", {
+  ...CHANGE,
+  confirm: optional(boolean),
+});
 export const createTopicsOptions = options<CreateTopicsOptions>("createTopics()", {
   ...CHANGE,
   ifNotExists: optional(boolean),
 });
 export const deleteTopicsOptions = options<DeleteTopicsOptions>("deleteTopics()", {
   ...CALL,
+  internal: optional(boolean),
   ifExists: optional(boolean),
 });
 export const deleteGroupsOptions = options<DeleteGroupsOptions>("deleteGroups()", {

@@ -67,7 +67,7 @@ async function removeSettings(
     return operations.length === 0 ? [] : [{ resource: { type, name }, operations }];
   });
   if (resources.length === 0) return [];
-  const request = { resources, validateOnly: false };
+  const request = { resources, validateOnly: false, confirm: true };
   const altered = await cluster.find("IncrementalAlterConfigs", request, {
     ...options(),
     hedge: false,

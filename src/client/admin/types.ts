@@ -18,6 +18,11 @@ export interface ChangeOptions extends CallOptions {
   readonly validateOnly?: boolean | undefined;
 }
 
+export interface ConfirmOptions extends ChangeOptions {
+  /** Accepts the loss that a CONFIRMATION_REQUIRED error names. Default false. */
+  readonly confirm?: boolean | undefined;
+}
+
 export interface CreateTopicsOptions extends ChangeOptions {
   /**
    * Skips topics that exist, whatever their partitions and settings, and leaves them out of the
@@ -34,6 +39,8 @@ export interface DeleteGroupsOptions extends CallOptions {
 export interface DeleteTopicsOptions extends CallOptions {
   /** Skips topics that do not exist. Default false. */
   readonly ifExists?: boolean | undefined;
+  /** Allows the internal topics and `_schemas`, in which the brokers keep their state. Default false. */
+  readonly internal?: boolean | undefined;
 }
 
 export interface ListGroupsOptions extends CallOptions {

@@ -37,7 +37,7 @@ export async function storeGroupSettings(
   }
   if (changes.length > 0) {
     const operations = changes.map(([key, value]) => ({ key, value, operation: SET_OPERATION }));
-    const request = { resources: [{ resource, operations }], validateOnly: false };
+    const request = { resources: [{ resource, operations }], validateOnly: false, confirm: true };
     const { resources } = await cluster.find("IncrementalAlterConfigs", request, options);
     throwIf(resources[0]?.error ?? null, `the settings of group ${groupId}: `);
   }

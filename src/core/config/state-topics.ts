@@ -5,17 +5,10 @@
  */
 import { isInternalTopic, SCHEDULED_TOPIC } from "../model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../model/schemas-topic.ts";
-import type { TopicConfig } from "./topic-config.ts";
 import type { ConfigSources } from "./values.ts";
 
-export function stateTopicRules(
-  name: string,
-  metadataVersion: number,
-): Pick<TopicConfig, "isStateTopic" | "keepsTombstonesForReplicas"> {
-  if (isInternalTopic(name, metadataVersion)) {
-    return { isStateTopic: true, keepsTombstonesForReplicas: true };
-  }
-  return name === SCHEMAS_TOPIC ? { isStateTopic: true } : {};
+export function isStateTopic(name: string, metadataVersion: number): boolean {
+  return name === SCHEMAS_TOPIC || isInternalTopic(name, metadataVersion);
 }
 
 const COORDINATOR_DEFAULTS = [

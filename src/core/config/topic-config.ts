@@ -21,8 +21,6 @@ export interface TopicConfig {
   readonly deleteRetentionMs: number;
   /** Brokers replay the topic to rebuild their state; see `state-topics.ts`. */
   readonly isStateTopic?: boolean;
-  /** A tombstone stays until every replica has cleaned past it. The internal topics have this. */
-  readonly keepsTombstonesForReplicas?: boolean;
   /** 1 (Ottla's default) fsyncs before acknowledging. Any other value acknowledges before the fsync. */
   readonly flushMessages: number;
   readonly flushMs: number;

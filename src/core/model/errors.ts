@@ -736,6 +736,12 @@ export const ERRORS = {
     "DATA_LOSS",
     "Put the object back from a copy of the bucket, or choose a restore point that `ottla backup verify` accepts.",
   ),
+  CONFIRMATION_REQUIRED: row(
+    -1,
+    false,
+    "FAILED_PRECONDITION",
+    "Nothing was changed. To accept that, repeat it with `--confirm`, or with `confirm: true` in a request.",
+  ),
   RESTORE_REFUSED: row(
     -1,
     false,

@@ -1,5 +1,7 @@
 /** The messages of the `queues` channel. They travel as JSON, from `metadata.version` 11. */
+
 import type { UnreadStarts } from "../group/offsets/unread.ts";
+import type { Stored } from "../metadata/confirmations.ts";
 import type { BrokerId, Offset, PartitionIndex, TopicId, TopicPartition } from "../model/ids.ts";
 import type { JobLosses, SharePartitionId } from "../model/share-state.ts";
 
@@ -54,6 +56,10 @@ export interface TopicStarts {
   readonly extraMs?: number;
 }
 
+export interface MeasuredPartition extends TopicPartition {
+  readonly olderThanMs?: number | undefined;
+}
+
 /** Each call has a list of items. Its reply has an answer for each, or null from the wrong broker. */
 export interface QueueCalls {
   /** From a coordinator to a leader. */
@@ -66,6 +72,8 @@ export interface QueueCalls {
   readonly queues: { readonly item: PartitionIndex; readonly answer: readonly string[] };
   /** From any broker to the leader of these partitions of `__consumer_offsets`. */
   readonly unread: { readonly item: PartitionIndex; readonly answer: UnreadStarts };
+  /** From a broker that checks a change to the leaders of the partitions that it affects. */
+  readonly stored: { readonly item: MeasuredPartition; readonly answer: Stored };
   /** From a leader to the brokers of its replicas: whether the replica's disk is nearly full. */
   readonly nearlyFull: {
     readonly item: TopicPartition & { readonly brokerId: BrokerId };

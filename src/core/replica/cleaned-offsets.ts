@@ -1,6 +1,6 @@
 /**
  * How far the replicas of a compacted partition have cleaned their logs. Below its cleaned offset a
- * replica has no transactional batches, so it needs no markers there. A marker may go only below the
+ * replica has no transactional batches, and no deleted keys, so it needs no markers or tombstones there. These go only below the
  * cleaned offsets of all replicas, in sync or not.
  */
 import type { BrokerId, Offset } from "../model/ids.ts";

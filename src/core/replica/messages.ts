@@ -3,6 +3,7 @@
  * follower chooses a new `handle` each time it starts fetching a partition. Late messages for an
  * earlier start carry an old handle and are dropped.
  */
+
 import type { ByteParts } from "../base/bytes.ts";
 import type { ErrorCode } from "../model/errors.ts";
 import type {
@@ -14,6 +15,7 @@ import type {
   PartitionIndex,
   TopicId,
 } from "../model/ids.ts";
+import type { AppendTimes } from "./append-times.ts";
 import type { ProducerState } from "./producer-states.ts";
 
 export interface FetchStart {
@@ -71,6 +73,8 @@ export interface FetchedPartition {
   readonly batches: Uint8Array | ByteParts;
   /** The smallest cleaned offset of all replicas. Absent means 0. */
   readonly allCleanedOffset?: Offset | undefined;
+  /** Sent first, and whenever they have changed. */
+  readonly appendTimes?: AppendTimes | undefined;
 }
 
 /** Ends the handle. The follower adjusts its log if needed and starts a new fetch. */

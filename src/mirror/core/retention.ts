@@ -33,13 +33,20 @@ export function retentionOf(settings: Readonly<Record<string, string>>): Retenti
   return deletes && Math.min(ms, bytes) < Infinity ? { ms, bytes } : undefined;
 }
 
+export interface RetentionFindings {
+  /** What the mirror lacks already. */
+  readonly gone: string[];
+  /** What retention deletes, or may delete, after the promotion. That needs a confirmation. */
+  readonly expiring: string[];
+}
+
 /** One sentence for each way in which the reader can lose records of the topic. */
 export function retentionWarnings(
   topic: string,
   { bytes, ms }: Retention,
   logs: readonly RetainedLog[],
   { expiredEnds, name, offsets }: Reader,
-): string[] {
+): RetentionFindings {
   let [goneCount, oldCount, oversizedCount, excessBytes] = [0, 0, 0, 0];
   for (const [partition, { endOffset, sizeBytes, sourceStart, startOffset }] of logs.entries()) {
     const offset = offsets[partition] ?? 0;
@@ -54,13 +61,13 @@ export function retentionWarnings(
   // Changing one limit gives the mirror its own retention, and the other limit would apply at once.
   const lifted = `${ms < Infinity ? " --config retention.ms=-1" : ""}${bytes < Infinity ? " --config retention.bytes=-1" : ""}`;
   const advice = `To keep them, run \`ottla topic alter ${topic}${lifted}\` here now, and set the limit again once they are read`;
-  const warnings: string[] = [];
+  const [gone, expiring]: [string[], string[]] = [[], []];
   if (goneCount > 0)
-    warnings.push(
+    gone.push(
       `retention or --start-at has left the mirror without ${count(goneCount, "offset")} that ${name} has not read; read them on the source`,
     );
   if (oldCount > 0)
-    warnings.push(
+    expiring.push(
       `after the promotion, retention.ms=${ms} deletes up to ${count(oldCount, "offset")} that ${name} has not read. ${advice}`,
     );
   if (excessBytes > 0) {
@@ -68,9 +75,10 @@ export function retentionWarnings(
       oversizedCount > 0
         ? `with about ${count(oversizedCount, "offset")} that ${name} has not read`
         : `which takes records from ${name} only if its backlog in a partition exceeds that limit`;
-    warnings.push(
+    expiring.push(
       `after the promotion, retention.bytes=${bytes} deletes up to ${excessBytes} bytes, ${effect}. ${advice}`,
     );
   }
-  return warnings.map((text) => `topic ${topic}: ${text}`);
+  const named = (text: string): string => `topic ${topic}: ${text}`;
+  return { gone: gone.map(named), expiring: expiring.map(named) };
 }

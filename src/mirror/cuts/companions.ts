@@ -1,13 +1,39 @@
 /** Fits cuts into the loops of `ottla mirror run`. */
+
 import { isMirror } from "../../core/metadata/mirrors.ts";
+import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { Companion, CompanionResult, MirrorContext } from "../context.ts";
+import { isSelected, type Selection } from "../core/options.ts";
 import { named } from "../groups/core/positions.ts";
+import { sourceMarks } from "../source/ottla-source.ts";
 import type { Survey } from "../survey.ts";
 import type { CutCopier } from "./cut-copier.ts";
 
 export const CUT_NOUN = "cut";
 /** Leader changes and cleanings make single attempts fail. */
 const QUIET_FAILURES_MS = 10_000;
+
+/**
+ * A copy of an Ottla cluster follows cuts. If a right or a level is missing, a new copy is refused. One that
+ * has run without cuts goes on, because a standby that falls behind loses more.
+ */
+export async function followsCutsByDefault(
+  { source, target }: MirrorContext,
+  cuts: CutCopier,
+  selection: Selection,
+  warn: (texts: readonly string[]) => void,
+): Promise<boolean> {
+  if ((await sourceMarks(source)) === undefined) return false;
+  const refusal = await cuts.check().then(() => undefined, toOttlaError);
+  if (refusal === undefined || refusal.retriable) return true;
+  const message = `without cuts, a failover can tear transactions: ${refusal.message}. Fix that, or add --no-consistent`;
+  const { mirrors } = await target.ask("describe-mirrors", {});
+  const own = mirrors.filter((one) => isMirror(one) && isSelected(selection, one.name));
+  if (own.some(({ followsCuts }) => followsCuts)) return true;
+  if (own.length === 0) throw new OttlaError("MIRROR_REFUSED", message);
+  warn([message]);
+  return false;
+}
 
 export function withCuts(
   { ports: { clock } }: MirrorContext,
@@ -61,7 +87,7 @@ function behindCuts(cuts: CutCopier, groups: Companion): Companion {
   };
 }
 
-/** For a copier without `--consistent`. An old cut would hold back compaction and retention for ever. */
+/** For a copier without cuts. An old cut would hold back compaction and retention for ever. */
 export async function endCuts(
   { target }: MirrorContext,
   { sourceClusterId, topics }: Survey,
@@ -77,6 +103,6 @@ export async function endCuts(
     topicIds: mirrors.map(({ topicId }) => topicId),
   });
   return [
-    `a failover of ${named(mirrors.map(({ name }) => name))} will not continue from a cut, because this copier runs without --consistent`,
+    `a failover of ${named(mirrors.map(({ name }) => name))} will not continue from a cut, because this copier follows none`,
   ];
 }

@@ -1,4 +1,4 @@
-/** `ottla mirror run --consistent`: has the source take cuts, and stores each once the mirrors have it whole. */
+/** Has the source take cuts, and stores each once the mirrors have it whole. */
 import { assert } from "../../core/base/assert.ts";
 import type { SourceCut, TopicCut } from "../../core/metadata/mirror-cuts.ts";
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";

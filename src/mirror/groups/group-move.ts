@@ -24,6 +24,7 @@ import {
   ownReader,
   type ReadingGroup,
   type TargetLogs,
+  unchecked,
 } from "./retention-check.ts";
 import { retrying } from "./retrying.ts";
 import { readGroups, readSettings, type SourceGroup } from "./source-groups.ts";
@@ -43,6 +44,8 @@ export interface MoveChoices extends GroupChoices {
   /** From `--move-groups`. */
   readonly moving?: Selection | undefined;
   readonly force?: boolean;
+  /** Accepts that retention deletes records after the promotion. */
+  readonly confirm?: boolean;
 }
 
 type Step = "rehearse" | "finish";
@@ -173,13 +176,13 @@ export class GroupMove implements PromotionCompanion {
     ]);
     if (retained.size > 0) {
       const readers = () => this.#readers(reading);
-      warnings.push(
-        ...(await checkRetention(this.#context, this.#target.logs, retained, readers).catch(
-          (thrown) => [
-            `the records that retention will delete were not checked: ${toOttlaError(thrown).message}`,
-          ],
-        )),
+      const check = checkRetention(this.#context, this.#target.logs, retained, readers);
+      const { expiring, gone } = await check.catch((thrown) =>
+        unchecked(toOttlaError(thrown).message),
       );
+      warnings.push(...gone, ...(this.#choices.confirm ? expiring : []));
+      const obstacles = expiring.map((text) => `${text}. To go on anyway, add --confirm`);
+      if (!this.#choices.confirm) results.push({ count: 0, warnings: [], obstacles });
     }
     return {
       count: results.reduce((sum, { count }) => sum + count, 0),

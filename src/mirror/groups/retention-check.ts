@@ -15,6 +15,7 @@ import { SHARED_TOPICS } from "../core/options.ts";
 import {
   type RetainedLog,
   type Retention,
+  type RetentionFindings,
   retentionOf,
   retentionWarnings,
 } from "../core/retention.ts";
@@ -65,15 +66,23 @@ type Context = Pick<MirrorContext, "ports" | "target"> & Partial<MirrorContext>;
 
 const UNLIMITED: Retention = { ms: Infinity, bytes: Infinity };
 
-/** Returns warnings. It calls `readers` only if a topic has something to lose. */
+/** Records that could not be checked count as expiring. */
+export function unchecked(reason: string): RetentionFindings {
+  return {
+    gone: [],
+    expiring: [`the records that retention will delete were not checked: ${reason}`],
+  };
+}
+
+/** It calls `readers` only if a topic has something to lose. */
 export async function checkRetention(
   context: Context,
   target: TargetLogs,
   topics: ReadonlySet<string>,
   readers: () => Promise<readonly ReadingGroup[]>,
-): Promise<string[]> {
+): Promise<RetentionFindings> {
   const { mirrors, nowMs } = await context.target.ask("describe-mirrors", {});
-  const warnings: string[] = [];
+  const { expiring, gone }: RetentionFindings = { gone: [], expiring: [] };
   const partitions: Pick<Log, "topic" | "partition" | "retention">[] = [];
   const exclusions = new Map<string, string | undefined>();
   const unset = new Map<string, TargetTopic>();
@@ -81,7 +90,7 @@ export async function checkRetention(
     const { name: topic, partitionsCount } = mirror;
     if (!topics.has(topic) || SHARED_TOPICS.has(topic)) continue;
     const settings = await settingsOf(target, mirror).catch(({ message }: Error) => {
-      warnings.push(`topic ${topic}: its own retention was not checked: ${message}`);
+      expiring.push(`topic ${topic}: its own retention was not checked: ${message}`);
       return {} as Readonly<Record<string, string>>;
     });
     exclusions.set(topic, settings[EXCLUDED_GROUPS]);
@@ -118,14 +127,16 @@ export async function checkRetention(
       const defaultMs = group.isQueue ? Infinity : UNREAD_HOLD_MS;
       const ownMs = unset.has(topic) ? defaultMs : group.holdMs;
       const holdMs = isExcluded(exclusions.get(topic), group.groupId ?? "") ? 0 : ownMs;
-      warnings.push(...(await lossesOf(target, logs, { ...group, holdMs }, nowMs)));
+      const found = await lossesOf(target, logs, { ...group, holdMs }, nowMs);
+      gone.push(...found.gone);
+      expiring.push(...found.expiring);
     }
   }
   if (unread.length > 0)
-    warnings.push(
+    expiring.push(
       `after the promotion, retention deletes the oldest records of ${unread.join(", ")}, where no group has a position; if an application still needs them, raise retention.ms and retention.bytes here now`,
     );
-  return warnings;
+  return { gone, expiring };
 }
 
 /** A group or a queue of the target. */
@@ -196,20 +207,18 @@ async function lossesOf(
   logs: readonly Log[],
   { holdMs, name, positions }: ReadingGroup,
   nowMs: number,
-): Promise<string[]> {
+): Promise<RetentionFindings> {
   const { retention, topic } = logs[0]!;
   const committed = logs.map(() => 0);
   for (const one of positions)
     if (one.topic === topic) committed[one.partition] = Math.max(0, one.offset);
-  const judge = (offsets: readonly Offset[], expiredEnds: readonly Offset[]): string[] =>
+  const judge = (offsets: readonly Offset[], expiredEnds: readonly Offset[]): RetentionFindings =>
     retentionWarnings(topic, retention, logs, { name, offsets, expiredEnds });
-  if (
-    judge(
-      committed,
-      logs.map(({ expiredEnd }) => expiredEnd),
-    ).length === 0
-  )
-    return [];
+  const atMost = judge(
+    committed,
+    logs.map(({ expiredEnd }) => expiredEnd),
+  );
+  if (atMost.gone.length + atMost.expiring.length === 0) return atMost;
   // A group that has read every record may still stand before a transaction's marker.
   const next = await target.offsets(
     logs.map(({ partition }) => ({

@@ -8,7 +8,9 @@ import type { MirroredGroup, MirroredGroupResult } from "../../core/group/mirror
 import { isBackupRunning } from "../../core/metadata/backups.ts";
 import type {
   AdminRequestName,
+  AlterConfigs,
   ControllerRequests,
+  CreatePartitions,
   QuorumDescription,
   UpgradeCluster,
   UpgradeClusterResult,
@@ -602,6 +604,10 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
     if (length > LIMITS.controllerCallBytes) {
       const message = `the request has ${length} bytes for the controller; the limit is ${LIMITS.controllerCallBytes}, so split the request`;
       throw new OttlaError("LIMIT_EXCEEDED", message);
+    }
+    if ("isUnconfirmed" in request && request.isUnconfirmed) {
+      await this.confirmMetadata();
+      await this.#queues.confirmations.check(request as AlterConfigs | CreatePartitions);
     }
     return this.#askController(name, request, timeoutMs, quota);
   }

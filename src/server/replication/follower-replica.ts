@@ -37,8 +37,6 @@ export interface FollowerReplicaOptions {
   readonly isBeingAdded: () => boolean;
   readonly wasMirrored: () => boolean;
   readonly deleteRetentionMs: () => number;
-  /** See `TopicConfig.keepsTombstonesForReplicas`. */
-  readonly needsEveryTombstone: () => boolean;
   readonly onChangeNeeded: (change: LogChange) => void;
   /** Called when the log start offset must be raised to match the leader's. */
   readonly onLogStartDue: (offset: Offset) => void;
@@ -195,6 +193,7 @@ export class FollowerReplica implements ReadableReplica {
     }
     log.producers.catchesUpTo = fetched.highWatermark;
     try {
+      if (fetched.appendTimes?.length) log.setAppendTimes(fetched.appendTimes);
       if (batches.length > 0) log.append(batches);
     } catch (thrown) {
       if (toOttlaError(thrown).code === "DISK_FULL") this.#options.onDiskFull();
@@ -251,7 +250,7 @@ export class FollowerReplica implements ReadableReplica {
    * the partition was moved off it and back still has its old log, and the leader may have removed the
    * marker of a transaction that is open there. A replica that gets compacted batches is not in sync,
    * so it can discard its log. Only a mirror's batches may be compacted before they are committed.
-   * In a topic that keeps tombstones for its replicas, any old record may have lost its tombstone too.
+   * Any old record may have lost its tombstone too.
    *
    * After a restart the metadata shows the reassignment. After a network partition the first batches
    * may arrive before the metadata, so a long silence counts too.
@@ -268,8 +267,7 @@ export class FollowerReplica implements ReadableReplica {
       offset < this.#endAtAbsence || (offset < this.#firstLogEnd && isBeingAdded());
     const hasCompactedBelow = (end: Offset): boolean =>
       batches.some(({ header }) => isCompacted(header) && header.baseOffset < end);
-    const hasOldKeys = this.#options.needsEveryTombstone() && isOld(log.logStartOffset);
-    if (hasOldKeys && hasCompactedBelow(committedEnd)) return true;
+    if (isOld(log.logStartOffset) && hasCompactedBelow(committedEnd)) return true;
     const openOffset = log.producers.firstUnstableOffset;
     if (openOffset === undefined) return false;
     const cleanableEnd = this.#options.wasMirrored() ? committedEnd : Number.POSITIVE_INFINITY;

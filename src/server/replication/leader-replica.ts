@@ -12,6 +12,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import type { Wait } from "../../core/model/set-aside.ts";
 import { type Batch, placeBatch } from "../../core/record/batch.ts";
+import { withAppend } from "../../core/replica/append-times.ts";
 import { FollowersCleaned, SHORTEST_ABSENCE_MS } from "../../core/replica/cleaned-offsets.ts";
 import {
   type FollowerProgress,
@@ -186,11 +187,21 @@ export class LeaderReplica implements ReadableReplica {
 
   /** Assigns the batch its offsets and leader epoch, appends it and returns its base offset. */
   append(batch: Batch): Offset {
-    const place = { baseOffset: this.log.logEndOffset, leaderEpoch: this.leaderEpoch };
-    return this.appendPlaced([placeBatch(batch, place)]);
+    const { log, whole } = this;
+    const placed = placeBatch(batch, {
+      baseOffset: log.logEndOffset,
+      leaderEpoch: this.leaderEpoch,
+    });
+    const times = withAppend(log.appendTimes, placed.header, {
+      nowMs: this.#ports.clock.wallMs(),
+      retentionMs: this.config.retentionMs,
+      logStartOffset: whole.logStartOffset,
+    });
+    if (times !== log.appendTimes) log.setAppendTimes(times);
+    return this.appendPlaced([placed]);
   }
 
-  /** Appends all the batches or none. Only a restore or a mirror passes older epochs. */
+  /** Appends all the batches or none. Only a restore or a mirror passes older epochs, and its records keep their age. */
   appendPlaced(batches: readonly Batch[]): Offset {
     assert(!this.#closed, "a replica appends only while it leads");
     const baseOffset = this.log.logEndOffset;

@@ -5,6 +5,7 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerId, Offset } from "../../core/model/ids.ts";
 import { type Batch, isCompacted, lastOffset } from "../../core/record/batch.ts";
 import { restOfBatch } from "../../core/record/dense-batches.ts";
+import { type AppendTimes, NO_APPEND_TIMES } from "../../core/replica/append-times.ts";
 import type { FetchedPartition, FetchRefusal, FetchStart } from "../../core/replica/messages.ts";
 import type { Ports } from "../../ports/ports.ts";
 import { lastRecordOffset } from "../storage/open-batch.ts";
@@ -41,6 +42,7 @@ export class PartitionFeed implements FollowerListener {
   #sentHighWatermark: Offset = -1;
   #sentAllCleaned: Offset = 0;
   #sentLogStart: Offset = -1;
+  #sentAppendTimes: AppendTimes = NO_APPEND_TIMES;
   #reading = false;
   /** The last read went to disk, so the next one waits for a disk read slot. */
   #onDisk = false;
@@ -159,6 +161,8 @@ export class PartitionFeed implements FollowerListener {
     this.#sentHighWatermark = highWatermark;
     this.#sentLogStart = logStartOffset;
     this.#sentAllCleaned = allCleanedOffset;
+    const appendTimes = log.appendTimes === this.#sentAppendTimes ? undefined : log.appendTimes;
+    this.#sentAppendTimes = log.appendTimes;
     return {
       fetched: {
         handle: this.handle,
@@ -166,6 +170,7 @@ export class PartitionFeed implements FollowerListener {
         logStartOffset,
         batches: bytesOf(batches),
         allCleanedOffset: allCleanedOffset || undefined,
+        appendTimes,
       },
       next,
     };

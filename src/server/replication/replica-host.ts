@@ -596,7 +596,6 @@ export class ReplicaHost {
       isBeingAdded: () => this.#assignment.state.adding.includes(this.#owner.self),
       wasMirrored: () => this.#owner.topicOf(this.name)?.mirror !== undefined,
       deleteRetentionMs: () => this.#assignment.config.deleteRetentionMs,
-      needsEveryTombstone: () => this.#assignment.config.keepsTombstonesForReplicas === true,
       onChangeNeeded: (change) => this.#changeLog(follower, change),
       onLogStartDue: (offset) => this.#raiseLogStart(offset),
       onDiskFull: () => this.#onDiskFull(),

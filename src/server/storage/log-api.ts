@@ -23,6 +23,7 @@ import type {
 } from "../../core/model/ids.ts";
 import type { JobHold } from "../../core/queue/holds.ts";
 import type { Batch } from "../../core/record/batch.ts";
+import type { AppendTimes } from "../../core/replica/append-times.ts";
 import type { CleanedOffsets } from "../../core/replica/cleaned-offsets.ts";
 import type { LeaderEpochs } from "../../core/replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../../core/replica/producer-states.ts";
@@ -164,6 +165,9 @@ export interface PartitionLog {
    * LIMITS.appendQueueBytes would be queued. No batch is appended if it throws.
    */
   append(batches: readonly Batch[]): void;
+  readonly appendTimes: AppendTimes;
+  /** The times are durable before any batch that is appended later. */
+  setAppendTimes(times: AppendTimes): void;
   /**
    * Reads whole batches below `upTo`, starting with the one that holds `from`: about `maxBytes`,
    * but at least one batch. The result is empty if `from >= upTo`, and synchronous if the tail

@@ -189,7 +189,11 @@ async function deleteTopics(
   const topics = checkCount("topics", request.topics).map((name) => ({
     name: checkName("topics", name),
   }));
-  const reply = await broker.controller("delete-topics", { topics }, timeoutMs);
+  const reply = await broker.controller(
+    "delete-topics",
+    { topics, internal: request.internal },
+    timeoutMs,
+  );
   return {
     topics: reply.topics.map(({ name, error }) => ({ name, error: errorMessage(error) })),
   };
@@ -206,6 +210,7 @@ async function createPartitions(
       partitionsCount: request.partitions,
       assignment: assignment(request.assignment),
       validateOnly: request.validateOnly,
+      isUnconfirmed: !request.confirm,
     },
     timeoutMs,
   );
@@ -308,7 +313,7 @@ async function alterConfigs(
   });
   const reply = await broker.controller(
     "alter-configs",
-    { resources, validateOnly: request.validateOnly },
+    { resources, validateOnly: request.validateOnly, isUnconfirmed: !request.confirm },
     timeoutMs,
   );
   return {

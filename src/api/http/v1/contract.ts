@@ -212,6 +212,7 @@ const settingValue = z.union([z.string(), z.number(), z.boolean()]);
 export const SettingsChange = z.strictObject({
   configs: z.record(z.string(), settingValue.nullable()).describe("Null restores the default"),
   validateOnly: z.boolean().optional(),
+  confirm: z.boolean().optional().describe("Accepts the loss that CONFIRMATION_REQUIRED names"),
 });
 export type SettingsChange = z.infer<typeof SettingsChange>;
 
@@ -335,6 +336,7 @@ export type PartitionPage = z.infer<typeof PartitionPage>;
 export const NewPartitions = z.strictObject({
   partitions: int32.min(1).describe("The new total"),
   validateOnly: z.boolean().optional(),
+  confirm: z.boolean().optional().describe("Accepts the loss that CONFIRMATION_REQUIRED names"),
 });
 export type NewPartitions = z.infer<typeof NewPartitions>;
 

@@ -24,6 +24,7 @@ export function registerRestore(cluster: Command): void {
       "restore the rest if objects are lost, and list the missing offsets",
       false,
     )
+    .option("--confirm", "restore although retention then deletes records", false)
     .option("--dry-run", "check the point and the cluster, and change nothing", false)
     .option("--cancel", "delete the topics of an unfinished restore", false)
     .addHelpText(

@@ -1,6 +1,8 @@
 /** Runs `ottla cluster restore` and prints its plan, progress and result. */
+
 import { openObjectStore } from "../../../adapters/object-store/open-object-store.ts";
 import { ClusterClient } from "../../../client/cluster/cluster-client.ts";
+import { OttlaError } from "../../../core/model/errors.ts";
 import type { Finding } from "../../../server/backup/restore/core/findings.ts";
 import {
   cancelRestore,
@@ -24,6 +26,7 @@ export interface RestoreCommandOptions
   readonly config?: readonly string[];
   readonly dryRun: boolean;
   readonly cancel: boolean;
+  readonly confirm: boolean;
 }
 
 const PROGRESS_MS = 2_000;
@@ -61,6 +64,11 @@ async function restore(context: RestoreContext, options: RestoreCommandOptions):
   });
   if (output === "table") await writeLine(formatPlan(plan));
   for (const text of plan.notes) note(`warning: ${text}`);
+  const isUnconfirmed = plan.expiring.length > 0 && !options.confirm;
+  if (isUnconfirmed && !dryRun) {
+    const message = `retention would delete ${count(offsetsIn(plan.expiring), "offset")} of the restored topics; the warnings say how to keep them`;
+    throw new OttlaError("CONFIRMATION_REQUIRED", message);
+  }
   const { clock } = context.ports;
   const startMs = clock.monotonicMs();
   const seconds = (): number => (clock.monotonicMs() - startMs) / 1_000;
@@ -86,16 +94,17 @@ async function restore(context: RestoreContext, options: RestoreCommandOptions):
   }
   await writeFindings("MISSING OFFSETS", result.missing);
   await writeFindings("ABORTED WITHIN", result.aborted);
-  const lostCount = result.missing.reduce(
-    (sum, one) => sum + one.lastOffset - one.firstOffset + 1,
-    0,
-  );
+  const lostCount = offsetsIn(result.missing);
   const without = lostCount === 0 ? "" : ` without ${count(lostCount, "offset")}`;
   await writeLine(
     dryRun
-      ? `dry run: the restore can start${without}, and nothing was changed`
+      ? `dry run: the restore can start${without}${isUnconfirmed ? " with --confirm" : ""}, and nothing was changed`
       : `restored ${count(plan.topics.length, "topic")}${without} in ${seconds().toFixed(1)} s`,
   );
+}
+
+function offsetsIn(findings: readonly Finding[]): number {
+  return findings.reduce((sum, one) => sum + one.lastOffset - one.firstOffset + 1, 0);
 }
 
 async function writeFindings(heading: string, findings: readonly Finding[]): Promise<void> {

@@ -68,7 +68,7 @@ export function targetSettings(
           operations,
         }));
         await retrying(async (options) => {
-          const request = { resources, validateOnly: false };
+          const request = { resources, validateOnly: false, confirm: true };
           const reply = await cluster.find("IncrementalAlterConfigs", request, {
             ...options,
             hedge: false,

@@ -33,6 +33,7 @@ import { withoutSecrets } from "../secret-configs.ts";
 import * as is from "../shapes.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "./decision.ts";
 import { checkGroupChanges, checkGroupResource } from "./group-settings.ts";
+import { checkOmitted, checkStateTopic } from "./topics/kept-records.ts";
 import { isFixedSetting } from "./topics/letter-topics.ts";
 import { LimitCheck } from "./topics/limit-check.ts";
 import { checkTiering } from "./topics/tiering-checks.ts";
@@ -62,6 +63,8 @@ export const ALTER_CONFIGS = is.object({
     LIMITS.partitionsPerClusterCount,
   ),
   validateOnly: is.boolean,
+  /** For the broker that forwards the request: see `confirmations.ts`. Default false. */
+  isUnconfirmed: is.optional(is.boolean),
 });
 export type AlterConfigs = is.Of<typeof ALTER_CONFIGS>;
 
@@ -76,6 +79,17 @@ export function decideAlterConfigs(
   request: AlterConfigs,
   context: Context,
 ): Decision<{ readonly resources: readonly AlterConfigResult[] }> {
+  const { asked, changes, resources } = configChanges(image, request, context);
+  if (request.validateOnly) return { records: [], reply: { resources } };
+  return { ...withConsequences(image, changes, asked, context), reply: { resources } };
+}
+
+/** The changes of the resources that are not refused. */
+export function configChanges(
+  image: MetadataImage,
+  request: AlterConfigs,
+  context: Context,
+): { changes: ConfigRecord[]; asked: ChangedKey[]; resources: AlterConfigResult[] } {
   if (request.resources.length > LIMITS.topicsPerRequestCount) {
     throw new OttlaError(
       "LIMIT_EXCEEDED",
@@ -95,6 +109,7 @@ export function decideAlterConfigs(
       seen.add(id);
       checkResource(image, resource);
       const own = changesOf(image, resource, context);
+      if (resource.replace) checkOmitted(image, resource, own, context.properties);
       limits.configure(own, context.properties);
       changes.push(...own);
       const { name, operations } = resource;
@@ -102,8 +117,7 @@ export function decideAlterConfigs(
     });
     return { resource: resource.resource, name: resource.name, error };
   });
-  if (request.validateOnly) return { records: [], reply: { resources } };
-  return { ...withConsequences(image, changes, asked, context), reply: { resources } };
+  return { changes, asked, resources };
 }
 
 function checkResource(image: MetadataImage, { resource, name }: Resource): void {
@@ -162,6 +176,7 @@ function changesOf(
       const message = `${key} of topic ${name} cannot be changed, because it protects dead letters`;
       throw new OttlaError("INVALID_CONFIG", message, { field: key });
     }
+    if (resource === "topic" && context.isCopy !== true) checkStateTopic(image, name, key, value);
     changes.push({ type: "config", resource, name, key, value });
   }
   if (resource === "group") checkGroupChanges(image, name, changes, context.properties);

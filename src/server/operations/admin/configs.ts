@@ -6,7 +6,7 @@ import { DEAD_LETTER_TOPIC } from "../../../core/config/group-config.ts";
 import { levelOfKey } from "../../../core/config/keys/levels.ts";
 import { describeOpenKeys } from "../../../core/config/open-keys.ts";
 import { allowsTiering } from "../../../core/config/remote/remote-config.ts";
-import { stateTopicRules, withCoordinatorDefaults } from "../../../core/config/state-topics.ts";
+import { isStateTopic, withCoordinatorDefaults } from "../../../core/config/state-topics.ts";
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import {
   type ConfigSources,
@@ -74,7 +74,7 @@ export class Configs {
 
   #resolve(image: MetadataImage, name: string): TopicConfig {
     const config = effectiveTopicConfig(this.#topicSources(image, name));
-    return { ...config, ...stateTopicRules(name, image.metadataVersion) };
+    return { ...config, isStateTopic: isStateTopic(name, image.metadataVersion) };
   }
 
   /** Deleting a topic without overrides leaves `image.configs` as it is, and so the cache. */

@@ -22,6 +22,7 @@ const SINCE: Partial<Record<Name, number>> = {
   queues: QUEUE_LISTS_METADATA_VERSION,
   unread: QUEUE_LISTS_METADATA_VERSION,
   nearlyFull: QUEUE_LISTS_METADATA_VERSION,
+  stored: QUEUE_LISTS_METADATA_VERSION,
 };
 
 export class QueueLinks {

@@ -6,6 +6,7 @@ import type { GroupCoordinator } from "../../coordinator/groups/group-coordinato
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 import type { Topics } from "../../operations/topics.ts";
 import type { ShareService } from "../share/share-service.ts";
+import { Confirmations } from "./confirmations.ts";
 import { DeadLetterTopics } from "./dead-letter-topics.ts";
 import { LetterCounts } from "./letter-counts.ts";
 import { OldStarts } from "./old-starts.ts";
@@ -25,6 +26,7 @@ export interface QueueOperationsOptions {
 export class QueueOperations {
   readonly monitor: QueueMonitor;
   readonly holds: RetentionHolds;
+  readonly confirmations: Confirmations;
   readonly #links: QueueLinks;
   readonly #oldStarts: OldStarts;
 
@@ -46,6 +48,7 @@ export class QueueOperations {
         queues: async (partition) => this.monitor.queuesOf(partition),
         unread: async (partition) => this.monitor.unreadOf(partition),
         nearlyFull: async (replica) => this.holds.held.isNearlyFull(replica),
+        stored: (partition) => this.confirmations.measure(partition),
       },
     });
     const deadLetterTopics = new DeadLetterTopics(ports, topics);
@@ -63,6 +66,7 @@ export class QueueOperations {
     });
     this.#links = links;
     this.holds = holds;
+    this.confirmations = new Confirmations(ports.clock, lifecycle, links);
     lifecycle.onQueuesStream = (stream) => links.accept(stream);
     logs.jobHoldMs = (replica, endOffset, moment) => holds.holdMs(replica, endOffset, moment);
     holds.onMetadata();

@@ -7,6 +7,7 @@
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { JobHold } from "../../../core/queue/holds.ts";
+import { type AppendTimes, agesFrom } from "../../../core/replica/append-times.ts";
 import type { Segment } from "../segments/segment.ts";
 
 /** Replaying this much takes a few milliseconds, which is less than a cleaning costs. */
@@ -23,6 +24,7 @@ export interface CleanableView {
   /** Where the last cleaning ended. Undefined if the log was never cleaned. */
   readonly cleanedOffset: Offset | undefined;
   readonly hold?: JobHold;
+  readonly appendTimes?: AppendTimes;
   /** The size of the tombstones and markers in the clean part that a cleaning would remove now. */
   readonly expiredBytes: number;
 }
@@ -50,7 +52,8 @@ export function cleanableOf(view: CleanableView, nowMs: number): Cleanable {
     if (!segment.sealed || segment.endOffset > lastStableOffset) break;
     if (segment.endOffset > firstDirtyOffset) {
       const { minCompactionLagMs } = config;
-      if (minCompactionLagMs > 0 && segment.maxTimestamp > nowMs - minCompactionLagMs) break;
+      const fromMs = agesFrom(view.appendTimes ?? [], segment.endOffset, segment.maxTimestamp);
+      if (minCompactionLagMs > 0 && fromMs > nowMs - minCompactionLagMs) break;
       if (isHeld(segment, view, nowMs)) break;
       dirty.push(segment);
       dirtyBytes += segment.sizeBytes;

@@ -149,14 +149,14 @@ export class CompactionPass {
   async run(): Promise<CleaningReport> {
     const { firstDirtyOffset, segments, dirty } = this.#cleanable;
     const { clock } = this.#log.context.ports;
-    const { deleteRetentionMs, keepsTombstonesForReplicas } = this.#log.config;
+    const { deleteRetentionMs } = this.#log.config;
     await this.#map();
     let completed = (dirty.length === 0 || this.#mappedEnd > firstDirtyOffset) && !this.#isOver;
     const rules: CleaningRules = {
       mappedEnd: this.#mappedEnd,
       nowMs: clock.wallMs(),
       deleteRetentionMs,
-      tombstonesKeptFrom: keepsTombstonesForReplicas ? this.#log.allCleanedOffset : undefined,
+      tombstonesKeptFrom: this.#log.allCleanedOffset,
     };
     const affected = segments.filter(({ baseOffset }) => baseOffset < this.#mappedEnd);
     for (let at = 0; completed && at < affected.length; ) {

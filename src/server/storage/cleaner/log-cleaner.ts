@@ -276,7 +276,7 @@ export class LogCleaner {
     const { key, log } = entry;
     if (!this.#hasSpace(entry)) return false;
     // A pass removes tombstones by the clock, unless they wait only for the replicas.
-    const needsClock = !log.config.keepsTombstonesForReplicas || log.config.deleteRetentionMs > 0;
+    const needsClock = !log.config.isStateTopic || log.config.deleteRetentionMs > 0;
     if (this.#ports.clock.isUnconfirmed && needsClock) return false;
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs < (this.#notBeforeMs.get(key) ?? nowMs)) return false;

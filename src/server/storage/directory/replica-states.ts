@@ -3,7 +3,7 @@
  * batches. The values are small and often rewritten, and are never trusted where they are ahead of
  * the log. Every value has its own CRC.
  *
- *   s/<topicId>-<partition>/head             log start, clean flag, truncation intent
+ *   s/<topicId>-<partition>/head             log start, clean flag, truncation intent, append times
  *   s/<topicId>-<partition>/hw               saved high watermark
  *   s/<topicId>-<partition>/segment/<base>   summary of a sealed segment
  *   s/<topicId>-<partition>/swap             intent to replace segments with a cleaned one
@@ -17,6 +17,7 @@ import { text, utf8 } from "../../../core/base/bytes.ts";
 import { SmallBuffers } from "../../../core/base/small-buffers.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
 import type { BrokerEpoch, Offset } from "../../../core/model/ids.ts";
+import type { AppendTimes } from "../../../core/replica/append-times.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
 import type { AbortedTransaction } from "../../../core/replica/transaction-index.ts";
 import type { Crc32c } from "../../../ports/codecs.ts";
@@ -80,6 +81,8 @@ export interface ReplicaHead {
    * power loss can then cost the last write, but cannot damage a batch or leave a hole.
    */
   readonly syncsEveryWrite?: boolean | undefined;
+  /** Stored before the batches that they describe. */
+  readonly appendTimes?: AppendTimes | undefined;
 }
 
 /** The intent to swap in a cleaned segment that is complete on disk. See `swap.ts`. */

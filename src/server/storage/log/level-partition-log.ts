@@ -11,6 +11,7 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
 import type { JobHold } from "../../../core/queue/holds.ts";
 import { type Batch, type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
+import type { AppendTimes } from "../../../core/replica/append-times.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import type { ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
 import type { AbortedIndex } from "../../../core/replica/transaction-index.ts";
@@ -168,6 +169,15 @@ export class LevelPartitionLog implements PartitionLog {
     this.#writer.append(batches);
   }
 
+  get appendTimes(): AppendTimes {
+    return this.#state.appendTimes;
+  }
+
+  setAppendTimes(times: AppendTimes): void {
+    this.#health.assertUsable();
+    this.#writer.setAppendTimes(times);
+  }
+
   read(from: Offset, limits: ReadLimits): readonly Batch[] | Promise<readonly Batch[]> {
     this.#health.assertUsable();
     const state = this.#state;
@@ -255,8 +265,9 @@ export class LevelPartitionLog implements PartitionLog {
   }
 
   expiredSegments(nowMs: number): readonly Segment[] {
-    const { config, layout } = this.#state;
-    return layout.segments.slice(0, expiredCount(layout.segments, config, { nowMs, logBytes: 0 }));
+    const { appendTimes, config, layout } = this.#state;
+    const moment = { nowMs, logBytes: 0, appendTimes };
+    return layout.segments.slice(0, expiredCount(layout.segments, config, moment));
   }
 
   get jobHold(): JobHold {

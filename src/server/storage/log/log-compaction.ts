@@ -48,6 +48,7 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
     const view = {
       expiredBytes: state.config.isStateTopic ? this.#expiredBytes(nowMs) : 0,
       hold: state.jobHold,
+      appendTimes: state.appendTimes,
       config: state.config,
       segments: state.layout.segments,
       logStartOffset: state.logStartOffset,

@@ -4,7 +4,7 @@ import { AssertionError } from "../../../core/base/assert.ts";
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
+import { NO_HOLD } from "../../../core/queue/holds.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
 import type { ReplicaHead, StateChange } from "../directory/replica-states.ts";
 import type { RetentionLimits } from "../log-api.ts";
@@ -17,6 +17,7 @@ import {
   isBatchExpired,
   isHeldByFuture,
   isWorthTrimming,
+  type RetentionMoment,
 } from "./retention-policy.ts";
 import { PrefixScan, trimSegment } from "./segment-trimmer.ts";
 import type { LogParts, LogWriter } from "./write/log-writer.ts";
@@ -72,11 +73,14 @@ export class LogRetention {
     const config = (): TopicConfig => (limits ? { ...state.config, ...limits } : state.config);
     const isLocal = limits !== undefined;
     const hold = isLocal ? NO_HOLD : state.jobHold;
+    const moment = (logBytes: number): RetentionMoment => {
+      return { nowMs, logBytes, isLocal, hold, appendTimes: state.appendTimes };
+    };
     const isUnneeded =
       deletes &&
       active.endOffset <= committedEnd &&
       (active.endOffset <= state.logStartOffset ||
-        expiredCount([active], config(), { nowMs, logBytes: 0, isLocal, hold }) === 1);
+        expiredCount([active], config(), moment(0)) === 1);
     const isHeld = deletes && isLocal && isHeldByFuture(active, limits.retentionMs, nowMs);
     if (isUnneeded || isHeld) await this.#roll(active);
     else if (writer.rollIfDue(nowMs, false)) await writer.flush();
@@ -90,15 +94,15 @@ export class LogRetention {
           segment.sealed && segment.endOffset <= Math.max(highWatermark, state.logStartOffset),
       );
       // After a restart, only the next segment tells when a segment had its last append.
-      const moment = { nowMs, logBytes: layout.sizeBytes, isLocal, hold };
-      const count = Math.min(droppable.length, expiredCount(layout.segments, config(), moment));
+      const expired = expiredCount(layout.segments, config(), moment(layout.sizeBytes));
+      const count = Math.min(droppable.length, expired);
       // A segment that was active or kept when the log start passed it is dropped here.
       const start = Math.max(state.logStartOffset, droppable[count - 1]?.endOffset ?? 0);
       const [first] = droppable;
       if (first !== undefined && first.endOffset <= start) await this.#dropBelow(start);
     });
     await this.#trim(async (first) => {
-      await this.#expireWithin(first, config(), nowMs, highWatermark, hold);
+      await this.#expireWithin(first, config(), highWatermark, moment(layout.sizeBytes));
       await this.#freeDeleted(first, highWatermark);
     });
   }
@@ -158,14 +162,13 @@ export class LogRetention {
   async #expireWithin(
     first: Segment,
     config: TopicConfig,
-    nowMs: number,
     highWatermark: Offset,
-    hold: JobHold,
+    moment: RetentionMoment,
   ): Promise<void> {
     const { state } = this.#parts;
     const configured = state.config;
     const { retentionMs, retentionBytes } = config;
-    const moment = { nowMs, logBytes: state.layout.sizeBytes, hold };
+    const { hold = NO_HOLD } = moment;
     const mayExpireBySize =
       retentionBytes >= 0 && this.#isWorth(first, moment.logBytes - retentionBytes, "expired");
     if (retentionMs < 0 && !mayExpireBySize) return;

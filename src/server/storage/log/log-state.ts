@@ -8,6 +8,7 @@ import type { Offset } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
 import type { Batch } from "../../../core/record/batch.ts";
+import { type AppendTimes, NO_APPEND_TIMES } from "../../../core/replica/append-times.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import type { ProducerStates } from "../../../core/replica/producer-states.ts";
 import type { TransactionIndex } from "../../../core/replica/transaction-index.ts";
@@ -40,6 +41,8 @@ export class LogState {
   config: TopicConfig;
   /** The log start and the clean flag. Code that replaces the head also commits it. */
   head: ReplicaHead;
+  /** They may be ahead of those in the head. */
+  appendTimes: AppendTimes;
   /** See `PartitionLog.jobHold`. */
   jobHold: JobHold = NO_HOLD;
   /** See `PartitionLog.keepFrom`. */
@@ -68,6 +71,7 @@ export class LogState {
     this.cache.writtenUpTo(loaded.logEndOffset);
     this.config = config;
     this.head = loaded.head;
+    this.appendTimes = loaded.head.appendTimes ?? NO_APPEND_TIMES;
     this.#checkpoints = this.#scheduleOf(loaded);
     this.#logEndOffset = loaded.logEndOffset;
     this.#savedHighWatermark = loaded.highWatermark;

@@ -1,6 +1,7 @@
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { type JobHold, NO_HOLD } from "../../../core/queue/holds.ts";
 import { type BatchHeader, lastOffset } from "../../../core/record/batch.ts";
+import { type AppendTimes, agesFrom, NO_APPEND_TIMES } from "../../../core/replica/append-times.ts";
 import type { Segment } from "../segments/segment.ts";
 
 const TRIM_BYTES_MIN = 1024 * 1024;
@@ -13,6 +14,7 @@ export interface RetentionMoment {
   readonly isLocal?: boolean;
   /** It extends `retention.ms` only, because `retention.bytes` protects the disk. */
   readonly hold?: JobHold;
+  readonly appendTimes?: AppendTimes;
 }
 
 /**
@@ -23,8 +25,15 @@ export interface RetentionMoment {
 export function expiredCount(
   segments: readonly Segment[],
   config: TopicConfig,
-  { nowMs, logBytes, isLocal = false, hold = NO_HOLD }: RetentionMoment,
+  moment: RetentionMoment,
 ): number {
+  const {
+    nowMs,
+    logBytes,
+    isLocal = false,
+    hold = NO_HOLD,
+    appendTimes = NO_APPEND_TIMES,
+  } = moment;
   const { retentionMs, retentionBytes, segmentMs } = config;
   let byTime = 0;
   if (retentionMs >= 0) {
@@ -40,6 +49,7 @@ export function expiredCount(
         // So do uploaded records with a future timestamp, as in Kafka (KAFKA-20609).
         maxTimestamp = maxTimestamp < 0 ? appendedMs : Math.min(maxTimestamp, appendedMs);
       }
+      maxTimestamp = agesFrom(appendTimes, segment.endOffset, maxTimestamp);
       // Asking for the hold can cost a read, so a young segment does not.
       const expiredMs = nowMs - retentionMs;
       if (maxTimestamp >= expiredMs || maxTimestamp >= expiredMs - hold(segment.endOffset)) break;
@@ -78,11 +88,12 @@ export function isBatchExpired(
   header: BatchHeader,
   prefixBytes: number,
   { retentionMs, retentionBytes }: TopicConfig,
-  { nowMs, logBytes, hold = NO_HOLD }: RetentionMoment,
+  { nowMs, logBytes, hold = NO_HOLD, appendTimes = NO_APPEND_TIMES }: RetentionMoment,
 ): boolean {
-  const { maxTimestamp } = header;
-  const overdueMs = retentionMs >= 0 && maxTimestamp >= 0 ? nowMs - retentionMs - maxTimestamp : 0;
-  const isOld = overdueMs > 0 && overdueMs > hold(lastOffset(header) + 1);
+  const endOffset = lastOffset(header) + 1;
+  const fromMs = agesFrom(appendTimes, endOffset, header.maxTimestamp);
+  const overdueMs = retentionMs >= 0 && header.maxTimestamp >= 0 ? nowMs - retentionMs - fromMs : 0;
+  const isOld = overdueMs > 0 && overdueMs > hold(endOffset);
   return isOld || (retentionBytes >= 0 && logBytes - prefixBytes >= retentionBytes);
 }
 

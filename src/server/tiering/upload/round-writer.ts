@@ -1,8 +1,10 @@
 /** One round of uploads: it drops expired objects, stores a few new ones, writes the manifest and commits it. */
+
 import type { StoredRemoteLog } from "../../../core/metadata/remote-logs.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { Marker } from "../../../core/record/markers.ts";
+import { agesFrom } from "../../../core/replica/append-times.ts";
 import type { ProducerState } from "../../../core/replica/producer-states.ts";
 import { runningBackupOf } from "../../../core/tier/backup-cut.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
@@ -115,7 +117,8 @@ export class RoundWriter {
     const nowMs = ports.clock.isUnconfirmed
       ? 0
       : ports.clock.wallMs() - log.jobHold(object.endOffset);
-    return isExpired(object, config, { nowMs, logBytes });
+    const maxTimestamp = agesFrom(log.appendTimes, object.endOffset, object.maxTimestamp);
+    return isExpired({ ...object, maxTimestamp }, config, { nowMs, logBytes });
   }
 
   async rewrite(round: Round, uploads: boolean, repaired?: Manifest): Promise<void> {

@@ -50,7 +50,7 @@ test("each replica learns the smallest cleaned offset, also of replicas that are
 
 test("a replica that needs every tombstone discards its log once, and never while in sync", async () => {
   const cluster = await ReplicaCluster.start();
-  cluster.config = { ...cluster.config, deleteRetentionMs: 0, keepsTombstonesForReplicas: true };
+  cluster.config = { ...cluster.config, deleteRetentionMs: 0 };
   await cluster.begin(image([partition()]));
   cluster.append(1, "a");
   await cluster.run(31_000);

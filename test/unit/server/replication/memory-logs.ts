@@ -47,6 +47,10 @@ export class MemoryLog implements PartitionLog {
     stop: (): Promise<void> => Promise.resolve(),
   };
   readonly jobHold = (): number => 0;
+  appendTimes: readonly number[] = [];
+  readonly setAppendTimes = (times: readonly number[]): void => {
+    this.appendTimes = times;
+  };
   readonly expiredSegments = () => [];
   readonly keepFrom = (): void => undefined;
   readonly keptStartOffset = 0;

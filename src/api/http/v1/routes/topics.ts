@@ -163,10 +163,10 @@ export const TOPIC_ROUTES: readonly Route[] = [
     name: "createPartitions",
     summary: "Add partitions. Keys then map to other partitions than before",
     body: NewPartitions,
-    handle: async ({ body: { partitions, validateOnly }, exchange, gateway, params }) => {
+    handle: async ({ body: { confirm, partitions, validateOnly }, exchange, gateway, params }) => {
       const { name: topic } = await gateway.topic(exchange.caller, params.topic);
       await gateway.withLocalAdmin(exchange.caller, (admin) =>
-        admin.createPartitions({ topic, partitions }, { validateOnly }),
+        admin.createPartitions({ topic, partitions }, { confirm, validateOnly }),
       );
       if (validateOnly) return;
       await applied(
@@ -195,7 +195,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
     summary: "Change the named settings of a topic",
     body: SettingsChange,
     response: Settings,
-    handle: async ({ body: { configs, validateOnly }, exchange, gateway, params }) => {
+    handle: async ({ body: { configs, confirm, validateOnly }, exchange, gateway, params }) => {
       const { name } = await gateway.topic(exchange.caller, params.topic);
       const resource = { type: "topic", name } as const;
       const entries = Object.entries(configs);
@@ -209,7 +209,7 @@ export const TOPIC_ROUTES: readonly Route[] = [
         return entries.every(([key, value]) => own?.get(key)?.trim() === value?.toString().trim());
       };
       return gateway.withLocalAdmin(exchange.caller, async (admin) => {
-        await admin.alterConfigs([{ ...resource, changes }], { validateOnly });
+        await admin.alterConfigs([{ ...resource, changes }], { confirm, validateOnly });
         if (!validateOnly) await applied(exchange, isApplied);
         return settingsOf(admin, resource);
       });

@@ -27,6 +27,8 @@ export const CREATE_PARTITIONS = is.object({
   /** Replicas of the new partitions; empty: the controller places them. */
   assignment: is.partitions(is.brokerIds),
   validateOnly: is.boolean,
+  /** For the broker that forwards the request: see `confirmations.ts`. Default false. */
+  isUnconfirmed: is.optional(is.boolean),
 });
 export type CreatePartitions = is.Of<typeof CREATE_PARTITIONS>;
 

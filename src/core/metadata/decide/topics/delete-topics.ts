@@ -7,6 +7,7 @@ import type { ItemError } from "../../item-error.ts";
 import type { MetadataRecord } from "../../records.ts";
 import * as is from "../../shapes.ts";
 import { type DecideContext, type Decision, itemErrorOf } from "../decision.ts";
+import { checkDeletable } from "./kept-records.ts";
 import { LimitCheck } from "./limit-check.ts";
 
 export const DELETE_TOPICS = is.object({
@@ -15,6 +16,8 @@ export const DELETE_TOPICS = is.object({
     is.object({ name: is.optional(is.name), topicId: is.optional(is.id) }),
     LIMITS.partitionsPerClusterCount,
   ),
+  /** Allows the internal topics and `_schemas`. Default false. */
+  internal: is.optional(is.boolean),
 });
 export type DeleteTopics = is.Of<typeof DELETE_TOPICS>;
 
@@ -49,6 +52,7 @@ export function decideDeleteTopics(
       if (gone.has(topic.id)) {
         throw new OttlaError("DUPLICATE_RESOURCE", `topic ${topic.name} is listed more than once`);
       }
+      if (request.internal !== true) checkDeletable(image, topic.name);
       limits.delete(topic.name);
       context.charge?.(topic.partitions.length);
       gone.add(topic.id);

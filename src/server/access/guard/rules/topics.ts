@@ -163,7 +163,8 @@ function deleteRefusal(
   );
 }
 
-export const deleteTopics: AdminRule<"delete-topics"> = async (call, { topics }, send) => {
+export const deleteTopics: AdminRule<"delete-topics"> = async (call, asked, send) => {
+  const { topics } = asked;
   const nameOf = (topicId = ""): string => call.broker.image().topics.get(topicId)?.name ?? "";
   const results = await perItem(
     topics,
@@ -172,7 +173,7 @@ export const deleteTopics: AdminRule<"delete-topics"> = async (call, { topics },
       const resources = allowed.map(
         ({ name, topicId }) => `topic ${name ?? (nameOf(topicId) || topicId)}`,
       );
-      const deleted = send({ topics: allowed }).then((reply) => reply.topics);
+      const deleted = send({ ...asked, topics: allowed }).then((reply) => reply.topics);
       return audited(call, { request: "DeleteTopics", resources, errors: errorsOf }, deleted);
     },
     ({ name, topicId = "" }, error) => {

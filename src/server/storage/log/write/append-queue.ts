@@ -17,6 +17,7 @@ export type QueuedWork =
       /** The largest timestamp up to this batch, if the batch gets a time index entry. */
       readonly timeIndex: number | undefined;
     }
+  | { readonly type: "append-times" }
   | { readonly type: "checkpoint"; readonly checkpoint: Checkpoint }
   | { readonly type: "seal"; readonly segment: Segment; readonly checkpoint: Checkpoint };
 

@@ -12,6 +12,7 @@
  * (see `exclusively`). Batches that are appended during an operation go into the next write.
  * Only writes to the journal may overlap another operation, which is `#storeInBackground`.
  */
+
 import { AssertionError, assert } from "../../../../core/base/assert.ts";
 import { OttlaError } from "../../../../core/model/errors.ts";
 import type { Offset } from "../../../../core/model/ids.ts";
@@ -20,6 +21,7 @@ import {
   TRANSACTIONS_METADATA_VERSION,
 } from "../../../../core/model/metadata-version.ts";
 import { type Batch, isTransactional, lastOffset } from "../../../../core/record/batch.ts";
+import type { AppendTimes } from "../../../../core/replica/append-times.ts";
 import { rollAfterMs } from "../../cleaner/cleanable.ts";
 import type { ReplicaHead } from "../../directory/replica-states.ts";
 import { type BatchToStore, writeOf } from "../../segments/entries.ts";
@@ -129,6 +131,14 @@ export class LogWriter {
     this.#wake();
   }
 
+  /** See `PartitionLog.setAppendTimes`. */
+  setAppendTimes(times: AppendTimes): void {
+    if (times.join() === this.#state.appendTimes.join()) return;
+    this.#state.appendTimes = times;
+    this.#queue.push({ type: "append-times" });
+    this.#wake();
+  }
+
   /** Rolls a non-empty active segment if it is old enough or `force` is set. True if it rolled. */
   rollIfDue(nowMs: number, force: boolean): boolean {
     const { isEmpty, createdMs } = this.#state.layout.active;
@@ -183,6 +193,12 @@ export class LogWriter {
       const { states } = this.#context.directory;
       this.#health.inBackground(states.commit(this.#state.storing(next.checkpoint)));
       return;
+    }
+    if (next.type === "append-times") {
+      this.#queue.shift();
+      const { directory, key } = this.#context;
+      this.#state.head = { ...this.#state.head, appendTimes: this.#state.appendTimes };
+      return directory.states.commit([{ type: "head", replica: key, head: this.#state.head }]);
     }
     if (next.type === "seal") {
       this.#queue.shift();

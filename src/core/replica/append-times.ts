@@ -1,0 +1,70 @@
+/**
+ * When a partition's late records were appended, so that a backfill does not expire on arrival. A record ages
+ * from its timestamp or from its append, whichever is later. The leader sends these times to its followers.
+ */
+import type { Offset } from "../model/ids.ts";
+import type { BatchHeader } from "../record/batch.ts";
+
+/**
+ * Pairs of an offset and a time, both ascending. The records from that offset on age from that time, or later.
+ * A pair that outlives a truncation is harmless, because the records that follow are appended later.
+ */
+export type AppendTimes = readonly number[];
+
+export const NO_APPEND_TIMES: AppendTimes = [];
+
+const PAIRS_COUNT = 128;
+
+/** Each change costs every replica a sync, so times are only as exact as this. */
+function precisionMs(retentionMs: number): number {
+  return retentionMs < 0 ? 60_000 : Math.min(60_000, Math.max(1_000, retentionMs / 100));
+}
+
+/** The time from which the records below `endOffset` age, if `maxTimestamp` is the newest of them. */
+export function agesFrom(times: AppendTimes, endOffset: Offset, maxTimestamp: number): number {
+  const at = lastPairBelow(times, endOffset);
+  return at < 0 ? maxTimestamp : Math.max(maxTimestamp, times[at + 1]!);
+}
+
+/** The first late record that was appended at or after `timeMs`. Infinity if there is none. */
+export function appendedSince(times: AppendTimes, timeMs: number): Offset {
+  for (let at = 0; at < times.length; at += 2) if (times[at + 1]! >= timeMs) return times[at]!;
+  return Number.POSITIVE_INFINITY;
+}
+
+export interface AppendMoment {
+  readonly nowMs: number;
+  readonly retentionMs: number;
+  /** Includes tiered records. */
+  readonly logStartOffset: Offset;
+}
+
+/** Returns `times` itself unless the batch is late and needs a new pair. */
+export function withAppend(
+  times: AppendTimes,
+  { baseOffset, maxTimestamp }: BatchHeader,
+  { logStartOffset, nowMs, retentionMs }: AppendMoment,
+): AppendTimes {
+  const slackMs = precisionMs(retentionMs);
+  if (maxTimestamp >= nowMs - slackMs || agesFrom(times, baseOffset + 1, -1) >= nowMs) return times;
+  const first = Math.max(0, lastPairBelow(times, logStartOffset + 1));
+  const kept = times.slice(first, lastPairBelow(times, baseOffset) + 2);
+  kept.push(baseOffset, Math.ceil(nowMs + slackMs));
+  if (kept.length > 2 * PAIRS_COUNT) kept.splice(closestPair(kept) + 1, 2);
+  return kept;
+}
+
+/** Returns -2 if there is none. */
+function lastPairBelow(times: AppendTimes, offset: Offset): number {
+  let at = times.length - 2;
+  while (at >= 0 && times[at]! >= offset) at -= 2;
+  return at;
+}
+
+/** The pair whose records gain the least time if they take that of the next pair. */
+function closestPair(times: AppendTimes): number {
+  const spanMs = (at: number): number => times[at + 3]! - times[at - 1]!;
+  let closest = 2;
+  for (let at = 4; at < times.length - 2; at += 2) if (spanMs(at) < spanMs(closest)) closest = at;
+  return closest;
+}

@@ -1480,10 +1480,10 @@ tests:
               summary: "Scheduled records for reminders are overdue"
               description: "The oldest has been due for more than a minute."
               runbook: "docs/runbook.md#ottlaschedulesoverdue"
-  - name: "schedules: scheduled records were dropped: refused"
+  - name: "schedules: scheduled records were dropped: deleted"
     interval: 1m
     input_series:
-      - series: 'ottla_scheduled_dropped_total{reason="refused",instance="broker-1:9292",cluster="ottla"}'
+      - series: 'ottla_scheduled_dropped_total{reason="deleted",instance="broker-1:9292",cluster="ottla"}'
         values: '0x4 3x6'
     alert_rule_test:
       - eval_time: 3m
@@ -1495,10 +1495,10 @@ tests:
           - exp_labels:
               severity: warning
               cluster: ottla
-              reason: refused
+              reason: deleted
             exp_annotations:
-              summary: "Scheduled records were dropped: refused"
-              description: "Their topic was deleted, or its settings no longer allow them."
+              summary: "Scheduled records were dropped: deleted"
+              description: "Their topic was deleted."
               runbook: "docs/runbook.md#ottlaschedulesdropped"
   - name: "mirrors: one stays stale across a controller failover, and then catches up"
     interval: 1m

@@ -35,6 +35,7 @@ const BY_GRPC_STATUS: Partial<Record<GrpcStatus, number>> = {
 const BY_CODE: Partial<Record<ErrorCode, number>> = {
   MESSAGE_TOO_LARGE: 413,
   RECORD_LIST_TOO_LARGE: 413,
+  DEDUPLICATION_CONFLICT: 422,
   // The gateway's clients close only when the broker shuts down.
   CLOSED: 503,
   DISK_FULL: 507,

@@ -322,7 +322,7 @@ interface DeleteOptions extends Options {
 }
 
 function registerDelete(topic: Command): void {
-  command(topic, "delete", "delete topics and all their records")
+  command(topic, "delete", "delete topics and all their records, including scheduled ones")
     .argument("<names...>")
     .option("--if-exists", "succeed if the topic does not exist", false)
     .option(

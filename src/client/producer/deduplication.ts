@@ -27,19 +27,20 @@ export class DeduplicatedSends {
 
   /** Throws INVALID_ARGUMENT. */
   headers(record: RecordInput<unknown, unknown>): RecordHeader[] {
-    const { id, ttlMs } = checked(record.deduplication);
+    const { fingerprint, id, ttlMs } = checked(record.deduplication);
     const conflict = this.#conflictOf(record);
     if (conflict !== undefined) {
       const message = `deduplication cannot be combined with ${conflict}`;
       throw new OttlaError("INVALID_ARGUMENT", message, { field: "deduplication" });
     }
     this.#tokenPrefix ??= base64Url(this.#options.randomBytes(9));
+    const token = this.#tokenPrefix + (this.#count++).toString(36);
     return [
       { key: DEDUPLICATION_HEADERS.deduplicationId, value: utf8(id) },
       { key: DEDUPLICATION_HEADERS.ttlMs, value: utf8(String(Math.ceil(ttlMs))) },
       {
         key: DEDUPLICATION_HEADERS.token,
-        value: utf8(this.#tokenPrefix + (this.#count++).toString(36)),
+        value: utf8(fingerprint === undefined ? token : `${token}\n${fingerprint}`),
       },
     ];
   }
@@ -61,17 +62,20 @@ export class DeduplicatedSends {
 function checked(given: unknown): Deduplication {
   if (!isObject(given)) throw invalidArgument("deduplication", given, "{ id, ttlMs }");
   for (const [key, value] of Object.entries(given)) {
-    if (key === "id" || key === "ttlMs" || value === undefined || value === false) continue;
+    if (["id", "ttlMs", "fingerprint"].includes(key) || value === undefined || value === false)
+      continue;
     const field = `deduplication.${key.slice(0, 100)}`;
     const advice = /^(?:extend|replace)$/.test(key)
       ? "to keep the last record of an id, use scheduleId with delayMs"
       : "use id and ttlMs";
     throw new OttlaError("INVALID_ARGUMENT", `${field} is not an option; ${advice}`, { field });
   }
-  const { id, ttlMs } = given as unknown as Deduplication;
+  const { fingerprint, id, ttlMs } = given as unknown as Deduplication;
   const problem = deduplicationIdProblem(typeof id === "string" ? id : "");
   if (problem !== undefined) throw invalidArgument("deduplication.id", id, problem);
-  const mostMs = DEDUPLICATION_LIMITS.ttlMs;
-  if (typeof ttlMs === "number" && ttlMs >= 1 && ttlMs <= mostMs) return { id, ttlMs };
+  const { fingerprintCharacters: most, ttlMs: mostMs } = DEDUPLICATION_LIMITS;
+  if (fingerprint !== undefined && (typeof fingerprint !== "string" || fingerprint.length > most))
+    throw invalidArgument("deduplication.fingerprint", fingerprint, `at most ${most} characters`);
+  if (typeof ttlMs === "number" && ttlMs >= 1 && ttlMs <= mostMs) return { id, ttlMs, fingerprint };
   throw invalidArgument("deduplication.ttlMs", ttlMs, `a number of 1 to ${mostMs}`);
 }

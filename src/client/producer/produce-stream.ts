@@ -112,8 +112,9 @@ export class BatchStream<Attachment> {
 
 function outcomeOf(result: ProducePartitionResultMessage): ProduceOutcome {
   const { baseOffset, logAppendTimeMs } = result;
-  const { duplicates, error } = result;
-  if (error === null) return { error: undefined, baseOffset, logAppendTimeMs, duplicates };
+  const { conflicts, duplicates, error } = result;
+  if (error === null)
+    return { error: undefined, baseOffset, logAppendTimeMs, duplicates, conflicts };
   const code = isErrorCode(error.code) ? error.code : "UNKNOWN_SERVER_ERROR";
   const hadNoLog = result.logStartOffset === -1;
   const { field, message } = error;

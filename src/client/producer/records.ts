@@ -41,6 +41,8 @@ export interface Deduplication {
   readonly id: string;
   /** Counts from the arrival of the stored record. A duplicate does not extend it. */
   readonly ttlMs: number;
+  /** Up to 32 characters that stand for the content, such as a hash. See `RecordMetadata.conflict`. */
+  readonly fingerprint?: string | undefined;
 }
 
 /** A record without its topic. */

@@ -21,6 +21,8 @@ export interface RecordMetadata {
   readonly timestamp: number;
   /** True if the record was not stored, because it repeats a `deduplication` id, or a delivered `scheduleId` and `deliverAt`. */
   readonly duplicate?: boolean;
+  /** Set for a duplicate if it and the stored record have different `deduplication.fingerprint` values. */
+  readonly conflict?: true;
 }
 
 /** What waits for a batch. The batch holds the outcome. */
@@ -59,7 +61,9 @@ function metadataOf(batch: Batch, index: number, timestamp: number): RecordMetad
   const { partition, topic } = batch.queue;
   const offset = batch.offsetOf(index);
   const place = { topic, partition, offset, timestamp: batch.timestampOf(index, timestamp) };
-  return topic === SCHEDULED_TOPIC ? { duplicate: batch.isDuplicate(index), ...place } : place;
+  if (topic !== SCHEDULED_TOPIC) return place;
+  if (batch.lists("conflicts", index)) return { duplicate: true, conflict: true, ...place };
+  return { duplicate: batch.lists("duplicates", index), ...place };
 }
 
 /** Resolves with the metadata of the record that was last appended to the batch. */

@@ -10,7 +10,7 @@ export const DEDUPLICATION_PREFIX = "ottla.deduplication.";
 export const DEDUPLICATION_HEADERS = {
   deduplicationId: "ottla.deduplication.id",
   ttlMs: "ottla.deduplication.ttl.ms",
-  /** Unique to one send, so that its own retry is not reported as a duplicate. */
+  /** Unique to one send, so that its own retry is not reported as a duplicate. A fingerprint follows a line feed. */
   token: "ottla.deduplication.token",
 } as const;
 
@@ -18,9 +18,13 @@ export const DEDUPLICATION_HEADERS = {
 export const DEDUPLICATED_HEADER = "ottla.deduplicated.id";
 
 export const DEDUPLICATION_LIMITS: Readonly<
-  Record<"idBytes" | "tokenCharacters" | "ttlMs" | "requestKeyCharacters", number>
+  Record<
+    "idBytes" | "fingerprintCharacters" | "tokenCharacters" | "ttlMs" | "requestKeyCharacters",
+    number
+  >
 > = {
   idBytes: 1_024,
+  fingerprintCharacters: 32,
   tokenCharacters: 64,
   ttlMs: SCHEDULE_LIMITS.aheadMs,
   requestKeyCharacters: 255,

@@ -742,6 +742,12 @@ export const ERRORS = {
     "FAILED_PRECONDITION",
     "Nothing was changed. To accept that, repeat it with `--confirm`, or with `confirm: true` in a request.",
   ),
+  DEDUPLICATION_CONFLICT: row(
+    -1,
+    false,
+    "ALREADY_EXISTS",
+    "Use a new `Idempotency-Key` for each request, and the same body for its retries.",
+  ),
   RESTORE_REFUSED: row(
     -1,
     false,

@@ -277,7 +277,7 @@ export const COUNTERS = {
     labels: [],
   },
   ottla_scheduled_dropped_total: {
-    help: "Scheduled records that were not delivered, because their topic was `deleted`, or its changed settings `refused` them.",
+    help: "Scheduled records that were not delivered, because their topic was `deleted`.",
     labels: ["reason"],
   },
 } as const satisfies Record<string, MetricRow>;
@@ -874,7 +874,7 @@ export const GAUGES = {
     labels: ["topic"],
   },
   ottla_scheduled_stopped_records: {
-    help: "Scheduled records for a topic whose delivery is blocked. The reason is `unauthorized`, `throttled` or `unavailable`.",
+    help: "Scheduled records for a topic whose delivery is blocked. The reason is `unauthorized`, `throttled`, `refused` or `unavailable`.",
     labels: ["topic", "reason"],
   },
   ottla_scheduled_overdue_seconds: {

@@ -49,6 +49,7 @@ export class BatchDecision {
   readonly holders = new Map<string, Holder>();
   /** Indexes of records. */
   readonly duplicates: number[] = [];
+  readonly conflicts: number[] = [];
   readonly awaited = new AwaitedDeliveries();
   readonly #options: DecisionOptions;
   readonly #timings: Map<string, Timing | undefined>;
@@ -89,7 +90,8 @@ export class BatchDecision {
       const name = holderKey(lane, reservation.id);
       const holder = this.holders.get(name) ?? holders.get(name);
       const verdict = verdictOf(reservation, holder, now.earliestMs);
-      if (verdict === "duplicate") this.duplicates.push(index);
+      if (verdict === "duplicate" || verdict === "conflict") this.duplicates.push(index);
+      if (verdict === "conflict") this.conflicts.push(index);
       if (holder !== undefined && verdict !== "original") {
         this.awaited.add(holder.lane, holder.due);
         return placeholder(key, verdict);

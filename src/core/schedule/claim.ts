@@ -20,8 +20,6 @@ import { keptAfterClaim } from "./reservations.ts";
 import { sharedLane } from "./routing.ts";
 
 export interface ClaimOptions {
-  readonly topic: string;
-  readonly config: Pick<TopicConfig, "cleanupPolicy" | "maxMessageBytes">;
   readonly nowMs: number;
   readonly metadataVersion: number;
   readonly calendar: { next(cron: string, timeZone: string, afterMs: number): number | undefined };
@@ -33,8 +31,16 @@ export interface ClaimDraft {
   /** The records of the target's batch, and their due times. */
   readonly body: Uint8Array;
   readonly dueTimes: readonly number[];
-  /** One for each record that the target's settings no longer allow. */
-  readonly refusals: readonly OttlaError[];
+}
+
+/** Why the target's settings no longer allow the record. */
+export function refusalOfPending(
+  { content, key }: PendingRecord,
+  topic: string,
+  config: Pick<TopicConfig, "cleanupPolicy" | "maxMessageBytes">,
+): OttlaError | undefined {
+  const sizeBytes = deliveredBytes(content, idOfKey(key));
+  return targetRefusal(topic, config, { hasKey: decodeContent(content).key !== null, sizeBytes });
 }
 
 export function draftClaim(records: readonly PendingRecord[], options: ClaimOptions): ClaimDraft {
@@ -43,23 +49,15 @@ export function draftClaim(records: readonly PendingRecord[], options: ClaimOpti
   );
   const changes: Change[] = [];
   const dueTimes: number[] = [];
-  const refusals: OttlaError[] = [];
   for (const record of records) {
     assert(record.dueMs <= options.nowMs, "no record is claimed before it is due");
-    const id = idOfKey(record.key);
-    const content = decodeContent(record.content);
-    const size = { hasKey: content.key !== null, sizeBytes: deliveredBytes(record.content, id) };
-    const refused = targetRefusal(options.topic, options.config, size);
-    if (refused === undefined) {
-      appendDelivery(builder, content, id, record.dueMs);
-      dueTimes.push(record.dueMs);
-    } else refusals.push(refused);
+    appendDelivery(builder, decodeContent(record.content), idOfKey(record.key), record.dueMs);
+    dueTimes.push(record.dueMs);
     changes.push([record.key, nextOccurrence(record, options)]);
-    if (refused !== undefined) continue;
     changes.push(...keptAfterClaim(record.key, record.timing));
     changes.push(...receiptsOfClaim(record.key, record.timing, options.nowMs));
   }
-  return { changes, body: builder.section(), dueTimes, refusals };
+  return { changes, body: builder.section(), dueTimes };
 }
 
 /** Counted from now, so times that were missed during an outage fire once. */

@@ -27,8 +27,8 @@ export interface HolderStep {
   readonly holder?: Holder;
 }
 
-/** `retry`: the holder is an earlier attempt of the same send. */
-export type Verdict = "original" | "duplicate" | "retry";
+/** `retry`: the holder is an earlier attempt of the same send. `conflict`: a duplicate with another fingerprint. */
+export type Verdict = "original" | "duplicate" | "conflict" | "retry";
 
 export const holderKey = (lane: string, id: string): string =>
   `u${lane.slice(0, lane.indexOf(" "))} ${id}`;
@@ -42,7 +42,9 @@ export function holderOf(lane: string, { due, serial, token, untilMs }: Reservat
 export function verdictOf(wanted: Reservation, holder: Holder | undefined, nowMs: number): Verdict {
   if (holder === undefined) return "original";
   if (holder.token !== undefined && holder.token === wanted.token) return "retry";
-  return holder.untilMs > nowMs ? "duplicate" : "original";
+  if (holder.untilMs <= nowMs) return "original";
+  const [own, stored] = [wanted, holder].map(({ token }) => token?.match(/\n.*/s)?.[0]);
+  return own !== undefined && stored !== undefined && own !== stored ? "conflict" : "duplicate";
 }
 
 /**
@@ -50,11 +52,13 @@ export function verdictOf(wanted: Reservation, holder: Holder | undefined, nowMs
  * duplicate's has a key of its own, which compaction keeps for the answer to a retried batch.
  */
 export function placeholder(key: string, verdict: Exclude<Verdict, "original">): Change {
-  return [verdict === "duplicate" ? `v${idOfKey(key)}` : "v", null];
+  if (verdict === "retry") return ["v", null];
+  return [`${verdict === "conflict" ? "v " : "v"}${idOfKey(key)}`, null];
 }
 
 export const isPlaceholderKey = (key: string): boolean => key.startsWith("v");
 export const isDuplicateKey = (key: string): boolean => isPlaceholderKey(key) && key.length > 1;
+export const isConflictKey = (key: string): boolean => key.startsWith("v ");
 
 /**
  * Returns the holders that the steps change. A record may outlast its reservation, as with a long

@@ -1,6 +1,6 @@
 /**
  * Decides which lane a pending record belongs in. A due record whose owner must wait is *parked*: it
- * moves to a lane of that owner's own, so that the shared lane goes on.
+ * moves to a lane of that owner's own, so that the shared lane goes on. So is one that its target refuses.
  */
 import { partitionOfKey } from "../base/murmur2.ts";
 import type { PartitionIndex } from "../model/ids.ts";
@@ -18,12 +18,20 @@ export interface RouteOptions {
   /** With the ids that the topics have in this cluster. */
   readonly target: LaneTarget;
   readonly partitionsCount: number;
+  readonly isRefused?: (record: PendingRecord) => boolean;
   /** Asked once for each owner. Default: no record is parked. */
   readonly mustPark?: ((owner: Owner, parkingLane: string) => boolean) | undefined;
 }
 
 /** No topic's name or id has a brace. */
 const OWNER_START = " {";
+
+/** The lane of refused records is named like that of an owner, which release 0.6.0 can read. */
+const REFUSED = ' {"principal":"","host":""}';
+
+export function isRefusedLane(lane: string): boolean {
+  return lane.endsWith(REFUSED);
+}
 
 /** Undefined for a shared lane. */
 export function parkedOwner(lane: string): Owner | undefined {
@@ -47,12 +55,14 @@ export function partitionByKey(
 /** A move is one write of the record's key, so no failure can lose or copy the record. */
 export function route(
   records: readonly PendingRecord[],
-  { mustPark, partitionsCount, target }: RouteOptions,
+  { isRefused, mustPark, partitionsCount, target }: RouteOptions,
 ): { readonly staying: readonly PendingRecord[]; readonly moves: readonly Change[] } {
   const parking = new Map<string, string | undefined>();
   const otherLane = (record: PendingRecord): string | undefined => {
     const partition = partitionByKey(record, partitionsCount) ?? target.partition;
     if (partition !== target.partition) return laneName({ ...target, partition });
+    if (isRefused?.(record)) return laneName(target) + REFUSED;
+    if (isRefused !== undefined && isRefusedLane(record.timing.lane)) return laneName(target);
     const { owner } = record.timing;
     if (owner === undefined || mustPark === undefined) return undefined;
     const name = JSON.stringify(owner);

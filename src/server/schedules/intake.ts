@@ -9,7 +9,7 @@ import { BatchDecision, lookupsOf } from "../../core/schedule/batch-decision.ts"
 import { isReceiptKey } from "../../core/schedule/receipts.ts";
 import { RecentWrites } from "../../core/schedule/recent-writes.ts";
 import { type Timing, unpack } from "../../core/schedule/records.ts";
-import { isDuplicateKey } from "../../core/schedule/reservations.ts";
+import { isConflictKey, isDuplicateKey } from "../../core/schedule/reservations.ts";
 import { openBatch } from "../../ports/codecs.ts";
 import type { Ports } from "../../ports/ports.ts";
 import type { Admitted, ProduceOne, ProduceResult } from "../operations/produce/produce-api.ts";
@@ -31,6 +31,7 @@ interface Write {
   /** The ids that lanes must skip until the result. */
   keys: readonly string[];
   duplicates: readonly number[];
+  conflicts: readonly number[];
   awaited: AwaitedDeliveries;
   state: "waiting" | "appended" | "timed out";
 }
@@ -64,6 +65,7 @@ export class Intake {
       arrivedMs: clock.monotonicMs(),
       keys: [],
       duplicates: [],
+      conflicts: [],
       awaited: new AwaitedDeliveries(),
       state: "waiting",
     };
@@ -99,7 +101,7 @@ export class Intake {
       );
       if (reason !== undefined) return timedOut(one, `stored, but not yet in its topic: ${reason}`);
     }
-    return { duplicates: write.duplicates, ...result };
+    return { duplicates: write.duplicates, conflicts: write.conflicts, ...result };
   }
 
   /** If a record without a delay were acknowledged earlier, the client's next record could overtake it. */
@@ -156,6 +158,7 @@ export class Intake {
     const rewritten = await admission.rewrite(batch, decision.changes(candidates));
     checkAwaited(write);
     write.duplicates = decision.duplicates;
+    write.conflicts = decision.conflicts;
     // A transaction's records are delivered only after its commit.
     if (!isTransactional(batch.header)) write.awaited = decision.awaited;
     return {
@@ -187,9 +190,10 @@ export class Intake {
       const timing = value && unpack<Timing>(value).head;
       if (timing) write.awaited.add(timing.lane, timing.reservation?.due);
     }
-    write.duplicates = records
-      .filter(({ key }) => key !== null && (isDuplicateKey(text(key)) || isReceiptKey(text(key))))
-      .map(({ offset }) => offset - baseOffset);
+    const indexesOf = (matches: (key: string) => boolean): number[] =>
+      records.flatMap(({ key, offset }) => (key && matches(text(key)) ? offset - baseOffset : []));
+    write.duplicates = indexesOf((key) => isDuplicateKey(key) || isReceiptKey(key));
+    write.conflicts = indexesOf(isConflictKey);
   }
 }
 

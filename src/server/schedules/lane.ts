@@ -18,7 +18,7 @@ import {
 } from "../../core/model/ids.ts";
 import type { DuePlace, ScheduleStop } from "../../core/model/schedules.ts";
 import type { BrokerBatch } from "../../core/replica/share-messages.ts";
-import { draftClaim } from "../../core/schedule/claim.ts";
+import { draftClaim, refusalOfPending } from "../../core/schedule/claim.ts";
 import { DueRecords, type PendingRecord, type Taken } from "../../core/schedule/due-records.ts";
 import { LAST_PLACE } from "../../core/schedule/index-draft.ts";
 import {
@@ -42,7 +42,12 @@ import {
   type Packed,
   pack,
 } from "../../core/schedule/records.ts";
-import { parkedOwner, type RouteOptions, route } from "../../core/schedule/routing.ts";
+import {
+  isRefusedLane,
+  parkedOwner,
+  type RouteOptions,
+  route,
+} from "../../core/schedule/routing.ts";
 import type { TimeBounds } from "../../core/schedule/steady-clock.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Ports } from "../../ports/ports.ts";
@@ -93,7 +98,7 @@ export class Lane {
   /** The target's id in this cluster. Undefined until a lane from another cluster is bound. */
   #topicId: TopicId | undefined;
   readonly #state: LaneState;
-  /** Only a parking lane has one. */
+  /** Only an owner's parking lane has one. */
   readonly #gate: OwnerGate | undefined;
   readonly #progress: Condition;
   #timer: Timer | undefined;
@@ -106,7 +111,8 @@ export class Lane {
     this.name = name;
     this.target = laneTarget(name);
     const owner = parkedOwner(name);
-    this.#gate = owner && new OwnerGate(host.broker.access, owner, this.target.topic);
+    const hasOwner = owner !== undefined && !isRefusedLane(name);
+    this.#gate = hasOwner ? new OwnerGate(host.broker.access, owner, this.target.topic) : undefined;
     this.#state = new LaneState({
       home: host.leader.name.topicId,
       isPromoted: mirrorOf(host.broker.image(), host.leader.name.topicId) !== undefined,
@@ -127,9 +133,8 @@ export class Lane {
     const message = underMinIsr
       ? `${name.topic}-${name.partition} has too few in-sync replicas`
       : this.#state.failure;
-    return (
-      this.#blocker() ?? (message === undefined ? undefined : { reason: "unavailable", message })
-    );
+    const reason = isRefusedLane(this.name) && !underMinIsr ? "refused" : "unavailable";
+    return this.#blocker() ?? (message === undefined ? undefined : { reason, message });
   }
 
   onAdded(place: DuePlace): void {
@@ -328,32 +333,31 @@ export class Lane {
     const { calendar } = this.#ports;
     const { metadataVersion } = this.#host.broker.image();
     const { moves, staying } = this.#admit(records);
-    const options = {
-      topic: this.target.topic,
-      config: this.#config(),
-      nowMs,
-      metadataVersion,
-      calendar,
-    };
-    const { body, changes, dueTimes, refusals } = draftClaim(staying, options);
+    const { body, changes, dueTimes } = draftClaim(staying, { nowMs, metadataVersion, calendar });
     const [dueMs] = dueTimes;
     const claim =
       dueMs === undefined
         ? undefined
         : { head: this.#state.newClaim(dueTimes.length, dueMs), body };
     const endOffset = this.#append([...moves, ...changes], claim);
-    if (refusals[0] !== undefined) this.#onDropped("refused", refusals.length, refusals[0].message);
     return { claim, dueTimes, endOffset };
   }
 
-  /** Applies the owners' rights and quotas. A shared lane parks what must wait, and a parking lane throws. */
+  /** Applies the target's settings, and the owners' rights and quotas. A shared lane parks what must wait, and a parking lane throws. */
   #admit(records: readonly PendingRecord[]) {
+    const config = this.#config();
+    const isRefused = (record: PendingRecord): boolean => {
+      const refusal = refusalOfPending(record, this.target.topic, config);
+      if (refusal !== undefined && isRefusedLane(this.name)) throw refusal;
+      return refusal !== undefined;
+    };
     if (this.#gate === undefined) {
-      const routed = this.#route(records, (owner, lane) => this.#mustPark(owner, lane));
+      const mustPark = (owner: Owner, lane: string): boolean => this.#mustPark(owner, lane);
+      const routed = this.#route(records, { isRefused, mustPark });
       chargeRuns(this.#host.broker.access, routed.staying);
       return routed;
     }
-    const routed = this.#route(records);
+    const routed = this.#route(records, { isRefused });
     const stop = this.#gate.pass(routed.staying, this.#ports.clock.monotonicMs());
     if (stop !== undefined) throw errorOf(stop);
     return routed;
@@ -366,12 +370,12 @@ export class Lane {
     return access.charge(owner, 0) > 0 || this.#host.lane(parkingLane)?.state.isEmpty === false;
   }
 
-  #route(records: readonly PendingRecord[], mustPark?: RouteOptions["mustPark"]) {
+  #route(records: readonly PendingRecord[], rules?: Pick<RouteOptions, "isRefused" | "mustPark">) {
     const ids = { topicId: this.#topicId as TopicId, home: this.#host.leader.name.topicId };
     return route(records, {
       target: { ...this.target, ...ids },
       partitionsCount: this.#partitionsCount(),
-      mustPark,
+      ...rules,
     });
   }
 
@@ -445,16 +449,17 @@ export class Lane {
       const end = host.append(keys.map((each) => [each, null]));
       this.#state.onClaimCleared();
       const count = records.length + (unsent?.head.recordsCount ?? 0);
-      if (count > 0) this.#onDropped("deleted", count, "the topic was deleted");
+      if (count > 0) this.#onDropped(count);
       return end;
     });
     await host.indexed(endOffset);
     return "ended";
   }
 
-  #onDropped(reason: "deleted" | "refused", recordsCount: number, cause: string): void {
+  #onDropped(recordsCount: number): void {
     const { partition, topic } = this.target;
-    this.#ports.meter.count("ottla_scheduled_dropped_total", { reason }, recordsCount);
+    this.#ports.meter.count("ottla_scheduled_dropped_total", { reason: "deleted" }, recordsCount);
+    const cause = "the topic was deleted";
     this.#ports.logger.warn("dropped scheduled records", { topic, partition, recordsCount, cause });
   }
 

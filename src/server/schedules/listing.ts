@@ -1,4 +1,5 @@
 /** Lists the pending records of one partition of `__scheduled`, with what stops each. */
+
 import { topicByName } from "../../core/metadata/image.ts";
 import {
   compareDue,
@@ -7,17 +8,15 @@ import {
   type ScheduleStop,
   type StoppedSchedules,
 } from "../../core/model/schedules.ts";
+import { refusalOfPending } from "../../core/schedule/claim.ts";
 import type { PendingRecord } from "../../core/schedule/due-records.ts";
 import { FIRST_PLACE } from "../../core/schedule/index-draft.ts";
 import { denial } from "../../core/schedule/owners.ts";
 import {
-  decodeContent,
-  deliveredBytes,
   idOfKey,
   laneTarget,
   recordKey,
 } from "../../core/schedule/records.ts";
-import { targetRefusal } from "../../core/schedule/request.ts";
 import { partitionByKey } from "../../core/schedule/routing.ts";
 import type { LaneHost } from "./lane.ts";
 import type { ListSchedules, ScheduleList } from "./schedule-api.ts";
@@ -79,11 +78,7 @@ function describe(
   const { partition, topic } = laneTarget(timing.lane);
   const id = idOfKey(key);
   const target = topicByName(broker.image(), topic);
-  const size = {
-    hasKey: decodeContent(content).key !== null,
-    sizeBytes: deliveredBytes(content, id),
-  };
-  const refused = target && targetRefusal(topic, broker.topicConfig(topic), size);
+  const refused = target && refusalOfPending(record, topic, broker.topicConfig(topic));
   const ownStop =
     denial(broker.access, owner, topic) ??
     (refused && { reason: "refused" as const, message: refused.message });

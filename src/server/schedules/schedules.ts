@@ -115,9 +115,7 @@ export class Schedules implements ScheduleApi {
       this.#timer = this.#ports.timers.every(TICK_MS, () => this.#tick());
       this.#clean(() => this.#removeStrays());
       // An alert cannot see the increase of a counter that starts above 0.
-      for (const reason of ["deleted", "refused"]) {
-        this.#ports.meter.count("ottla_scheduled_dropped_total", { reason }, 0);
-      }
+      this.#ports.meter.count("ottla_scheduled_dropped_total", { reason: "deleted" }, 0);
     }
     for (const partition of topic.partitions.keys()) {
       const host = hostOf(partition);

@@ -124,9 +124,9 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "coordinator-tombstones-wait-for-no-replica",
-    file: "src/core/config/state-topics.ts",
-    find: "keepsTombstonesForReplicas: true",
-    replace: "keepsTombstonesForReplicas: false",
+    file: "src/server/storage/cleaner/compaction-pass.ts",
+    find: "tombstonesKeptFrom: this.#log.allCleanedOffset",
+    replace: "tombstonesKeptFrom: undefined",
     scenario: "groups-deleted-while-a-replica-is-moved",
     seeds: "cluster",
   },

@@ -657,5 +657,5 @@ groups:
           severity: warning
         annotations:
           summary: "Scheduled records were dropped: {{ $labels.reason }}"
-          description: Their topic was deleted, or its settings no longer allow them.
+          description: Their topic was deleted.
           runbook: docs/runbook.md#ottlaschedulesdropped

@@ -161,6 +161,7 @@ class ProduceStream implements ProduceSender {
       logAppendTimeMs,
       logStartOffset,
       duplicates: result.duplicates,
+      conflicts: result.conflicts,
       leader: hintMessage(result.leader, this.#broker),
       ...about,
     };

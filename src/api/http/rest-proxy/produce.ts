@@ -11,7 +11,7 @@ import type { Exchange } from "../exchange.ts";
 import { bodyText, checkJson, validated } from "../json-body.ts";
 import { requireQuota } from "../quota.ts";
 import { compact } from "../v1/json-compact.ts";
-import { ignoreIdempotencyKey } from "../v1/records/idempotency-key.ts";
+import { refuseIdempotencyKey } from "../v1/records/idempotency-key.ts";
 import { parseEnvelope } from "../v1/records/record-envelope.ts";
 import { bytesOf, collectRecords, type RecordSteps, tooMany } from "../v1/records/record-input.ts";
 import { kafkaErrorCode, REST_CODES, RestError } from "./errors.ts";
@@ -44,7 +44,7 @@ export async function produce(
   requireQuota(exchange, "producer_byte_rate");
   const text = await bodyText(exchange, [JSON_FORMAT, BINARY_FORMAT]);
   // The response must have offsets in the topic, which a deduplicated record gets only later.
-  ignoreIdempotencyKey(exchange, topic, "only /api/v1/topics/{topic}/records deduplicates");
+  refuseIdempotencyKey(exchange, "the REST Proxy API, unlike /api/v1/topics/{topic}/records");
   await runInTurns(exchange, checkJson(text));
   const steps = recordsOf(exchange, text, partition);
   const records = await collectRecords(exchange, steps).catch((thrown: unknown) => {

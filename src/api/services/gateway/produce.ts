@@ -60,21 +60,22 @@ export async function produceRecords(
     const record = { topic, key, value, headers, timestamp, partition };
     return producer
       .send(isScheduled ? { deduplication, ...record, ...schedule } : record)
-      .catch(toOttlaError);
+      .then(unlessConflict, toOttlaError);
   };
   const { turns } = gateway.ports;
   return await gateway.withProducer(caller, acks, async (producer) => {
     const sends: (Result | Promise<Result>)[] = [];
     const couldOvertake = overtakingCheck(records);
     let settledCount = 0;
-    let timeout: Result | undefined;
+    let failure: Result | undefined;
     for (const record of records) {
-      if (timeout === undefined && couldOvertake(record)) {
-        // A record that timed out may still arrive, so the rest is not sent.
-        timeout = (await Promise.all(sends.slice(settledCount))).find(isTimeout);
+      // The first record tells whether the key is that of another request.
+      const needsFirst = sends.length === 1 && record.deduplication?.fingerprint !== undefined;
+      if (failure === undefined && (couldOvertake(record) || needsFirst)) {
+        failure = (await Promise.all(sends.slice(settledCount))).find(endsRequest);
         settledCount = sends.length;
       }
-      sends.push(timeout ?? send(producer, record, sends.length));
+      sends.push(failure ?? send(producer, record, sends.length));
       if (turns.isSpent) await turns.next("large");
     }
     onQueued?.();
@@ -82,8 +83,16 @@ export async function produceRecords(
   });
 }
 
-function isTimeout(result: Result): boolean {
-  return result instanceof OttlaError && result.code === "DELIVERY_TIMED_OUT";
+function unlessConflict(sent: RecordMetadata): Result {
+  if (sent.conflict !== true) return sent;
+  const message = "an earlier request with other records had this Idempotency-Key";
+  return new OttlaError("DEDUPLICATION_CONFLICT", message);
+}
+
+/** A record that timed out may still arrive, so the rest is not sent. */
+function endsRequest(result: Result): boolean {
+  const code = result instanceof OttlaError ? result.code : undefined;
+  return code === "DELIVERY_TIMED_OUT" || code === "DEDUPLICATION_CONFLICT";
 }
 
 /**

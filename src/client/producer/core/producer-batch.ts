@@ -78,6 +78,8 @@ export class ProducerBatch<Attachment = unknown> {
   written: Written | undefined;
   /** The indexes of the records that were not stored because of their deduplication id. */
   duplicates: ReadonlySet<number> | undefined;
+  /** The duplicates that have another fingerprint than the stored record. */
+  conflicts: ReadonlySet<number> | undefined;
   error: OttlaError | undefined;
   /** Set once it was refused as too large and split. */
   parts: readonly Part<Attachment>[] | undefined;
@@ -126,9 +128,9 @@ export class ProducerBatch<Attachment = unknown> {
     return stamped >= 0 ? stamped : own;
   }
 
-  isDuplicate(index: number): boolean {
+  lists(list: "duplicates" | "conflicts", index: number): boolean {
     const part = this.#partOf(index);
-    return part?.batch.isDuplicate(index - part.fromIndex) ?? this.duplicates?.has(index) === true;
+    return part?.batch.lists(list, index - part.fromIndex) ?? this[list]?.has(index) === true;
   }
 
   /** Writes header and CRC with the present identity and sequence. */

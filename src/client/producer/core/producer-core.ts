@@ -91,6 +91,7 @@ export interface ProduceOutcome {
   readonly baseOffset: Offset;
   readonly logAppendTimeMs: number;
   readonly duplicates?: readonly number[] | undefined;
+  readonly conflicts?: readonly number[] | undefined;
   /** The broker refused the batch without having a leader's log to append it to. */
   readonly hadNoLog?: boolean;
 }
@@ -436,6 +437,7 @@ export class ProducerCore<Attachment> {
       this.#limits.onAcknowledged(batch.sentTo, batch.bytes?.length ?? 0);
       const { baseOffset, logAppendTimeMs } = outcome;
       if (outcome.duplicates?.length) batch.duplicates = new Set(outcome.duplicates);
+      if (outcome.conflicts?.length) batch.conflicts = new Set(outcome.conflicts);
       this.#settle(batch, { baseOffset, logAppendTimeMs });
       return;
     }

@@ -78,6 +78,8 @@ export interface ProduceResult {
   readonly leader: LeaderHint | undefined;
   /** The indexes of the records that were not stored because of their deduplication id. */
   readonly duplicates?: readonly number[];
+  /** The duplicates that have another fingerprint than the stored record. */
+  readonly conflicts?: readonly number[];
   /** The records that caused the batch to be refused (KIP-467). */
   readonly recordErrors?: readonly { readonly batchIndex: number; readonly message: string }[];
 }

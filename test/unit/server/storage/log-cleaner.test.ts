@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { utf8, writeInt32 } from "../../../../src/core/base/bytes.ts";
-import { stateTopicRules } from "../../../../src/core/config/state-topics.ts";
 import type { TopicConfig } from "../../../../src/core/config/topic-config.ts";
 import {
   BATCH_HEADER_BYTES,
@@ -98,7 +97,7 @@ function usableBytes(): number {
 
 describe("a state topic", () => {
   const STATE = {
-    ...stateTopicRules("__consumer_offsets", 1),
+    isStateTopic: true,
     deleteRetentionMs: 0,
     minCleanableDirtyRatio: 0.5,
     segmentBytes: 100 * 1024 * 1024,

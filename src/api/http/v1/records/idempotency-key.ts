@@ -1,20 +1,17 @@
 /**
- * The header `Idempotency-Key`, which gives each record of a request a deduplication id. HTTP clients
- * and gateways add it by themselves, so the header alone never makes a request fail.
+ * The header `Idempotency-Key`, which gives each record of a request a deduplication id, and the request's
+ * fingerprint. A request that cannot be deduplicated is refused, because its client would retry it.
  */
 import { createHash } from "node:crypto";
 import type { z } from "zod";
-import { effectiveTopicConfig } from "../../../../core/config/values.ts";
-import { topicSources } from "../../../../core/metadata/image-configs.ts";
 import {
   DEFAULT_REQUEST_TTL_MS,
   idInRequest,
   requestKeyProblem,
 } from "../../../../core/model/deduplication.ts";
-import { JOBS_METADATA_VERSION } from "../../../../core/model/metadata-version.ts";
-import { SCHEDULE_LIMITS } from "../../../../core/model/schedules.ts";
+import { OttlaError } from "../../../../core/model/errors.ts";
 import { invalid } from "../../errors.ts";
-import type { ApiContext, Exchange } from "../../exchange.ts";
+import type { Exchange } from "../../exchange.ts";
 import type { ProduceQuery } from "../contract.ts";
 import { countsAsInternal } from "../internal.ts";
 import type { InputRecord } from "./record-input.ts";
@@ -27,49 +24,29 @@ interface Write {
 
 export const IDEMPOTENCY_KEY = "Idempotency-Key";
 
-/** At least what a batch and the scheduler's headers add to a record, apart from its id. */
-const OVERHEAD_BYTES = 192;
-const HEADER_OVERHEAD_BYTES = 8;
-const WARN_EVERY_MS = 60_000;
-const warnedMs = new WeakMap<ApiContext, number>();
-
-/** Returns the records as they are if the request has no such header, or cannot be deduplicated. */
+/** Call it before a schema encodes the records, because the subject may have a new version at the retry. */
 export function withIdempotencyKey(exchange: Exchange, write: Write): readonly InputRecord[] {
-  const { query, records, topic } = write;
+  const { query, records } = write;
   const key = keyOf(exchange);
-  const obstacle =
-    key === ""
-      ? `the header ${IDEMPOTENCY_KEY} is missing or empty`
-      : obstacleOf(exchange, write, key);
-  if (obstacle === undefined) {
-    const ttlMs = query.deduplicationTtlMs ?? DEFAULT_REQUEST_TTL_MS;
-    return records.map((record, index) => ({
-      ...record,
-      deduplication: record.deduplication ?? { id: idInRequest(key, index), ttlMs },
-    }));
+  if (key === "") {
+    if (query.deduplicationTtlMs === undefined) return records;
+    const reason = `the header ${IDEMPOTENCY_KEY} is missing or empty`;
+    throw invalid("deduplicationTtlMs", query.deduplicationTtlMs, reason);
   }
-  // This parameter shows that the application itself relies on deduplication.
-  if (query.deduplicationTtlMs !== undefined)
-    throw invalid("deduplicationTtlMs", query.deduplicationTtlMs, obstacle);
-  ignoreIdempotencyKey(exchange, topic, obstacle);
-  return records;
+  refuseIdempotencyKey(exchange, obstacleOf(exchange, write));
+  const ttlMs = query.deduplicationTtlMs ?? DEFAULT_REQUEST_TTL_MS;
+  const fingerprint = fingerprintOf(write);
+  return records.map((record, index) => ({
+    ...record,
+    deduplication: record.deduplication ?? { id: idInRequest(key, index), ttlMs, fingerprint },
+  }));
 }
 
-/** Tells the client and the operator, if the request has the header. */
-export function ignoreIdempotencyKey(
-  { context, request, response }: Exchange,
-  topic: string,
-  reason: string,
-): void {
-  if (request.headers["idempotency-key"] === undefined) return;
-  response.setHeader("idempotency-key-ignored", reason);
-  const { clock, logger } = context.ports;
-  if (clock.monotonicMs() < (warnedMs.get(context) ?? -Infinity) + WARN_EVERY_MS) return;
-  warnedMs.set(context, clock.monotonicMs());
-  logger.warn("a request's Idempotency-Key was ignored, so a retry stores its records again", {
-    topic,
-    reason,
-  });
+/** Throws if there is an obstacle and the request has a key. */
+export function refuseIdempotencyKey(exchange: Exchange, obstacle: string | undefined): void {
+  if (obstacle === undefined || keyOf(exchange) === "") return;
+  const message = `the header ${IDEMPOTENCY_KEY} cannot be used with ${obstacle}; leave one of them out`;
+  throw new OttlaError("INVALID_REQUEST", message, { field: IDEMPOTENCY_KEY });
 }
 
 /** A key that cannot be an id, such as a very long one, is replaced by its hash. */
@@ -81,35 +58,25 @@ function keyOf({ request }: Exchange): string {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-function obstacleOf(
-  { broker, context }: Exchange,
-  { query, records, topic }: Write,
-  key: string,
-): string | undefined {
-  const image = broker.image();
-  if (image.metadataVersion < JOBS_METADATA_VERSION)
-    return `deduplication needs metadata.version ${JOBS_METADATA_VERSION}`;
-  const conflict = (what: string): string => `deduplication is not available with ${what}`;
-  if (countsAsInternal(topic, image.metadataVersion)) return conflict("an internal topic");
-  if (query.acks === "0") return conflict("acks=0");
-  if (query.scheduleId !== undefined) return conflict("scheduleId");
-  const { maxMessageBytes } = effectiveTopicConfig(
-    topicSources(image, topic, context.config.properties),
-  );
-  const mostBytes =
-    Math.min(maxMessageBytes, SCHEDULE_LIMITS.recordBytes) - OVERHEAD_BYTES - sizeOf(key);
-  for (const { headers = [], key: recordKey, timestamp, value } of records) {
-    if (timestamp !== undefined) return conflict("a record's timestamp");
-    let sizeBytes = sizeOf(recordKey) + sizeOf(value);
-    for (const header of headers) {
-      if (header.key.startsWith("ottla.schedule.")) return conflict("ottla.schedule headers");
-      sizeBytes += HEADER_OVERHEAD_BYTES + sizeOf(header.key) + sizeOf(header.value);
-    }
-    if (sizeBytes > mostBytes) return conflict("a record near max.message.bytes or over 4 MiB");
+function obstacleOf({ broker }: Exchange, { query, records, topic }: Write): string | undefined {
+  if (countsAsInternal(topic, broker.image().metadataVersion)) return "an internal topic";
+  if (query.acks === "0") return "acks=0";
+  if (query.scheduleId !== undefined) return "scheduleId";
+  for (const { headers = [], timestamp } of records) {
+    if (timestamp !== undefined) return "a record's timestamp";
+    if (headers.some(({ key }) => key.startsWith("ottla.schedule.")))
+      return "ottla.schedule headers";
   }
   return undefined;
 }
 
-function sizeOf(field: InputRecord["value"]): number {
-  return Buffer.byteLength(field ?? "");
+function fingerprintOf({ query: { delayMs, deliverAt }, records }: Write): string {
+  const hash = createHash("sha256").update(JSON.stringify([delayMs, deliverAt]));
+  for (const { headers = [], key, partition, value } of records) {
+    const fields = [key, value, ...headers.flatMap((header) => [header.key, header.value])];
+    const sizes = fields.map((field) => (field === null ? null : Buffer.byteLength(field)));
+    hash.update(JSON.stringify([partition, sizes]));
+    for (const field of fields) hash.update(field ?? "");
+  }
+  return hash.digest().toString("base64url", 0, 12);
 }

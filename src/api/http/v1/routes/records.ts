@@ -57,7 +57,7 @@ export const RECORD_ROUTES: readonly Route[] = [
     query: ProduceQuery,
     headers: {
       [IDEMPOTENCY_KEY]:
-        "A repeated request with this key stores no record twice, unless the response has the header Idempotency-Key-Ignored",
+        "A repeated request with this key stores no record twice. Another request with the same key gets 422",
     },
     accepts: { [JSON_TYPE]: z.union([NewRecord, z.array(NewRecord)]), [NDJSON_TYPE]: NewRecord },
     response: ProduceResponse,
@@ -65,8 +65,8 @@ export const RECORD_ROUTES: readonly Route[] = [
       requireQuota(exchange, "producer_byte_rate");
       const jsonParts = PARTS.filter((part) => query[`${part}Subject`] !== undefined);
       let records = await recordsIn(exchange, jsonParts);
-      for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
       records = withIdempotencyKey(exchange, { topic, query, records });
+      for (const part of PARTS) records = await encodeRecords(exchange, query, part, records);
       const schedule = scheduleOf(query, records.length);
       const request = { caller: exchange.caller, topic, records, schedule, acks: ACKS[query.acks] };
       const sent = await produceRecords(gateway, request);

@@ -227,7 +227,7 @@ test("the command and HTTP create, list and cancel", async () => {
   ).toBe(400);
 });
 
-test("Idempotency-Key fails no request, and the response says when it is ignored", async () => {
+test("a request with an Idempotency-Key is deduplicated or refused, and never taken for another", async () => {
   await topicOf("keyed", 1, { "max.message.bytes": "1000" });
   const post = async (path: string, body: object, key = "k", type = "application/json") => {
     const response = await fetch(cluster.httpUrl + path, {
@@ -235,26 +235,31 @@ test("Idempotency-Key fails no request, and the response says when it is ignored
       headers: { "content-type": type, "idempotency-key": key },
       body: JSON.stringify(body),
     });
-    return `${response.status} ${response.headers.get("idempotency-key-ignored")} ${await response.text()}`;
+    return `${response.status} ${await response.text()}`;
   };
   const [path, record] = ["/api/v1/topics/keyed/records", { value: "v" }];
-  expect(await post(path, { ...record, timestamp: 5 })).toMatch(
-    /^200 .*'s timestamp.*"timestamp":5/,
-  );
-  expect(await post(`${path}?acks=0`, record)).toMatch(/^200 .*acks=0/);
-  expect(await post(`${path}?delayMs=0&scheduleId=s`, record)).toMatch(/^200 .*with scheduleId/);
-  expect(await post(path, record, "")).toMatch(/^200 .*empty/);
-  expect(await post(path, { value: "x".repeat(807) })).toMatch(/^200 null.*"duplicate":false/);
-  expect(await post(path, { value: "x".repeat(900) })).toMatch(/^200 .*max.message.bytes/);
-  expect(
-    await post("/topics/keyed", { records: [record] }, "k", "application/vnd.kafka.json.v2+json"),
-  ).toMatch(/^200 only .*"error":null/);
-  expect(await post(`${path}?acks=0&deduplicationTtlMs=5`, record)).toMatch(/^400 null.*acks=0/);
+  expect(await post(path, { ...record, timestamp: 5 })).toMatch(/^400 .*'s timestamp/);
+  expect(await post(`${path}?acks=0`, record)).toMatch(/^400 .*acks=0/);
+  expect(await post(`${path}?delayMs=0&scheduleId=s`, record)).toMatch(/^400 .*with scheduleId/);
+  expect(await post(path, { value: "x".repeat(900) })).toMatch(/^413 .*max.message.bytes/);
+  const proxied = [
+    "/topics/keyed",
+    { records: [record] },
+    "k",
+    "application/vnd.kafka.json.v2+json",
+  ];
+  expect(await post(...proxied)).toMatch(/^400 .*REST Proxy/);
+  expect(await post(path, record, "")).toMatch(/^200 .*"topic":"keyed"/);
   const own = { ...record, deduplication: { id: "own", ttlMs: 1 } };
-  expect(await post(path, own)).toMatch(/^200 null.*"duplicate":false/);
+  expect(await post(path, own)).toMatch(/^200 .*"duplicate":false/);
   const long = "k".repeat(2_000);
-  expect(await post(path, record, long)).toMatch(/^200 null.*"duplicate":false/);
-  expect(await post(path, { value: "other" }, long)).toMatch(/^200 null.*"duplicate":true/);
+  expect(await post(path, record, long)).toMatch(/^200 .*"duplicate":false/);
+  expect(await post(path, record, long)).toMatch(/^200 .*"duplicate":true/);
+  for (const other of [{ value: "other" }, { ...record, key: "" }, [record, record]])
+    expect(await post(path, other, long)).toMatch(/^422 .*DEDUPLICATION_CONFLICT/);
+  expect(await post(`${path}?delayMs=5`, record, long)).toMatch(/^422/);
+  const [end] = await admin.listOffsets([{ topic: "keyed", partition: 0, offset: "end" }]);
+  expect(end.offset).toBe(3);
 });
 
 test("a killed broker repeats and loses nothing", async () => {

@@ -118,8 +118,8 @@ function VotersDialog({ cluster }: { cluster: ClusterState }): VNode {
     { everyMs: Infinity },
   );
   const plan = check.error === undefined ? check.value : undefined;
-  async function run(): Promise<string> {
-    const body = { voterIds: chosen, expectedIds: plan?.from, execute: true };
+  async function run(confirm: boolean): Promise<string> {
+    const body = { voterIds: chosen, expectedIds: plan?.from, execute: true, confirm };
     await send("POST", "/cluster/voters", body);
     return `The voters are changing to ${chosen.join(", ")}.`;
   }

@@ -196,7 +196,7 @@ mirror:
   # A Secret with the key client.properties, and the stores that it names. Only the copier mounts it, at
   # /etc/ottla/source.
   sourceSecret: ""
-  # Further options of the command, such as [--consistent, --schemas, --schedules, --rate-limit=10MB].
+  # Further options of the command, such as [--schemas, --schedules, --rate-limit=10MB].
   extraArgs: []
   resources:
     requests: { cpu: 100m, memory: 256Mi }

@@ -13,6 +13,7 @@ import { nodeId } from "./node-choice.ts";
 
 interface Options extends JobOptions {
   readonly execute: boolean;
+  readonly confirm: boolean;
   readonly wait: boolean;
 }
 
@@ -38,6 +39,7 @@ Examples:
       text.split(",").map((part) => nodeId(part.trim())),
     )
     .option("--execute", "carry out the plan; without it, only print the plan", false)
+    .option("--confirm", "add voters although a node lists only itself as a voter", false)
     .option("--no-wait", "exit without waiting for the new voters")
     .action((ids: readonly number[] | undefined, options: Options, command: Command) => {
       if (ids === undefined && options.execute) command.error("error: --execute needs the ids");
@@ -66,8 +68,8 @@ async function show(admin: Admin, { output }: Options): Promise<void> {
 }
 
 async function change(admin: Admin, ids: readonly number[], options: Options): Promise<void> {
-  const { execute, output } = options;
-  const plan = await admin.changeVoters(ids, { validateOnly: !execute });
+  const { confirm, execute, output } = options;
+  const plan = await admin.changeVoters(ids, { confirm, validateOnly: !execute });
   const isSame = plan.from.join() === plan.to.join();
   if (output === "json") await writeJson({ plan, executed: execute });
   else await writeLine(isSame ? `Voters: ${plan.to.join()} (no change)` : formatVoters(plan));

@@ -413,11 +413,17 @@ export class Admin implements AsyncDisposable {
     options: ChangeVotersOptions = {},
   ): Promise<VotersChange> {
     const ids = voters.voterIds(voterIds, "voterIds");
-    const { expectedIds = [], validateOnly = false, ...call } = voters.changeOptions(options);
+    const {
+      confirm = false,
+      expectedIds = [],
+      validateOnly = false,
+      ...call
+    } = voters.changeOptions(options);
     const request = {
       voterIds: ids,
       expectedIds,
       validateOnly,
+      confirm,
       leavingIds: [],
       leavingMachine: "",
     };

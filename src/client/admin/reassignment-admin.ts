@@ -102,6 +102,7 @@ export async function planRemoval(
     leavingIds: isMachine ? [] : [subject],
     leavingMachine: isMachine ? subject : "",
     validateOnly: true,
+    confirm: false,
   };
   const votes = await cluster.find("ChangeVoters", request, { ...call, hedge: true });
   const { from, leavingIds: brokerIds, to } = votes;

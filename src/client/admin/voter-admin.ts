@@ -11,6 +11,8 @@ export interface ChangeVotersOptions extends CallOptions {
   readonly validateOnly?: boolean | undefined;
   /** Reject unless these are the current voters, such as the `from` of an earlier check. */
   readonly expectedIds?: readonly BrokerId[] | undefined;
+  /** Accepts the risk that a CONFIRMATION_REQUIRED error names. Default false. */
+  readonly confirm?: boolean | undefined;
 }
 
 export interface VotersChange {
@@ -56,4 +58,5 @@ export const changeOptions = options<ChangeVotersOptions>("changeVoters()", {
   ...CALL,
   validateOnly: optional(boolean),
   expectedIds: optional(voterIds),
+  confirm: optional(boolean),
 });

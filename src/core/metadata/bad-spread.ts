@@ -54,8 +54,11 @@ export function hasTooFewVoters(image: MetadataImage, voterIds: readonly BrokerI
 }
 
 /** The nodes that list only themselves as voters, and so need no other node to found a second cluster. */
-export function loneFounders({ brokers, voters }: MetadataImage): readonly BrokerId[] {
+export function loneFounders(
+  { brokers, voters }: MetadataImage,
+  voterIds: readonly BrokerId[] = voters?.ids ?? [],
+): readonly BrokerId[] {
   return [...brokers.values()]
     .filter(({ id, profile }) => profile?.listedVoters.join() === `${id}`)
-    .flatMap(({ id }) => (voters?.ids.some((other) => other !== id) ? id : []));
+    .flatMap(({ id }) => (voterIds.some((other) => other !== id) ? id : []));
 }

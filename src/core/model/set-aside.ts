@@ -63,3 +63,14 @@ export function usualWaitMs(
   for (const [other, waitMs] of waits) if (other !== id) others.push(waitMs);
   return others.sort((left, right) => left - right)[others.length >> 1];
 }
+
+/** The slow brokers that may leave this ISR. One stays if the others would all be in another rack. */
+export function dispensable(
+  slow: ReadonlySet<BrokerId>,
+  isr: readonly BrokerId[],
+  rackOf: (id: BrokerId) => string | null | undefined,
+): ReadonlySet<BrokerId> {
+  if (slow.size === 0) return slow;
+  const racks = new Set(isr.filter((id) => !slow.has(id)).map((id) => rackOf(id) || ""));
+  return racks.size !== 1 ? slow : new Set([...slow].filter((id) => racks.has(rackOf(id) || "")));
+}

@@ -605,7 +605,7 @@ export class Broker extends declaring<Forwarded>() implements ListenerApi, Broke
       const message = `the request has ${length} bytes for the controller; the limit is ${LIMITS.controllerCallBytes}, so split the request`;
       throw new OttlaError("LIMIT_EXCEEDED", message);
     }
-    if ("isUnconfirmed" in request && request.isUnconfirmed) {
+    if (name !== "change-voters" && "isUnconfirmed" in request && request.isUnconfirmed) {
       await this.confirmMetadata();
       await this.#queues.confirmations.check(request as AlterConfigs | CreatePartitions);
     }

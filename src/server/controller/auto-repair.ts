@@ -2,6 +2,7 @@
  * Gathers the facts for `decideRepair`, and carries out its decisions. Every voter notes when brokers
  * stop and start, so that a controller failover does not restart the delay.
  */
+
 import type { BrokerConfig } from "../../core/config/broker-config.ts";
 import { configNumber } from "../../core/config/values.ts";
 import { decideRepair } from "../../core/metadata/decide/repair/decide-repair.ts";
@@ -10,6 +11,7 @@ import type {
   RepairFacts,
   RepairWait,
 } from "../../core/metadata/decide/repair/facts.ts";
+import { decideGrowOwnTopics } from "../../core/metadata/decide/repair/grow-own-topics.ts";
 import { isGone } from "../../core/metadata/decide/repair/outage.ts";
 import { partitionsCountIn } from "../../core/metadata/decide/topics/assignment.ts";
 import { decideRepairVoters } from "../../core/metadata/decide/voters/repair-voters.ts";
@@ -95,6 +97,12 @@ export class AutoRepair {
       nowMs + PAUSE_MS * Math.max(1, partitionsCountIn(image) / PARTITIONS_PER_PAUSE);
     this.#forgetReports(isActive(image.reassignmentJob), nowMs);
     const { afterMs, unchangedMs } = this.#delays(image);
+    const growth = decideGrowOwnTopics(image, config.properties, unchangedMs);
+    if (growth.length > 0) {
+      logger.info("adding replicas to the brokers' own topics, because the cluster has grown");
+      changes.start(active, "add replicas", growth);
+      return;
+    }
     if (afterMs < 0 && image.reassignmentJob?.kind !== "repair") {
       this.reset();
       return;

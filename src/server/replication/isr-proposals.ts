@@ -20,8 +20,8 @@ export interface IsrProposalsOptions {
   readonly brokerEpoch: () => BrokerEpoch;
   /** Returns the broker's current epoch, or undefined if it is not eligible for an ISR. */
   readonly epochOf: (id: BrokerId) => BrokerEpoch | undefined;
-  /** The brokers that are set aside as slow. */
-  readonly slow: () => ReadonlySet<BrokerId>;
+  /** The brokers that are set aside as slow, and that this ISR can do without. */
+  readonly slow: (isr: readonly BrokerId[]) => ReadonlySet<BrokerId>;
   readonly roundTripMs: ((id: BrokerId) => number) | undefined;
   readonly send: (
     request: AlterPartition,
@@ -79,7 +79,7 @@ export class IsrProposals {
       this.#due.delete(replica);
       if (replica.closed || nowMs < replica.isrNotBeforeMs) continue;
       const { epochOf, roundTripMs, slow } = this.#options;
-      const newIsr = replica.proposeIsr(epochOf, slow(), roundTripMs);
+      const newIsr = replica.proposeIsr(epochOf, slow(replica.isr), roundTripMs);
       if (newIsr === undefined) continue;
       const { topicId, partition } = replica.name;
       replicas.set(partitionKey(topicId, partition), replica);

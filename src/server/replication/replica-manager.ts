@@ -26,6 +26,7 @@ import {
   type TopicPartition,
 } from "../../core/model/ids.ts";
 import type { SetAsideBroker, Wait } from "../../core/model/set-aside.ts";
+import { dispensable } from "../../core/model/set-aside.ts";
 import type { ReplicationDown, ReplicationUp } from "../../core/replica/messages.ts";
 import { ProducerHistory } from "../../core/replica/producer-history.ts";
 import { runningBackupOf } from "../../core/tier/backup-cut.ts";
@@ -159,7 +160,7 @@ export class ReplicaManager implements ReplicaOwner {
       self,
       brokerEpoch,
       epochOf: (id) => this.#isrEpochOf(id),
-      slow: () => this.#slow,
+      slow: (isr) => dispensable(this.#slow, isr, (id) => this.#image?.brokers.get(id)?.rack),
       roundTripMs: options.roundTripMs,
       send: (body) => request("alter-partition", body),
       onFenced: (leader) => this.get(leader.name.topicId, leader.name.partition)?.resign(leader),

@@ -19,6 +19,7 @@ async function changeVoters(
     leaving: choiceOf(given("leaving_ids", request.leavingIds), request.leavingMachine),
     expectedIds: given("expected_ids", request.expectedIds),
     validateOnly: request.validateOnly,
+    isUnconfirmed: !request.confirm,
   };
   return await broker.controller("change-voters", asked, timeoutMs);
 }

@@ -96,6 +96,7 @@ export const VotersRequest = z.strictObject({
   execute,
   voterIds: z.array(id).min(1).describe("The node.id of every voter"),
   expectedIds: z.array(id).min(1).optional().describe("Refuse unless these are the current voters"),
+  confirm: z.boolean().optional().describe("Accepts the risk that CONFIRMATION_REQUIRED names"),
 });
 
 export const VotersResult = Voters.extend({ warnings: z.array(z.string()), executed: z.boolean() });

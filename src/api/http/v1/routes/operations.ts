@@ -80,9 +80,9 @@ export const OPERATION_ROUTES: readonly Route[] = [
     summary: "Check new voters for the controller quorum, or set them",
     body: VotersRequest,
     response: VotersResult,
-    handle: async ({ body: { execute, expectedIds, voterIds }, exchange, gateway }) => {
+    handle: async ({ body: { confirm, execute, expectedIds, voterIds }, exchange, gateway }) => {
       const result = await gateway.withAdmin(exchange.caller, (admin) =>
-        admin.changeVoters(voterIds, { expectedIds, validateOnly: !execute }),
+        admin.changeVoters(voterIds, { confirm, expectedIds, validateOnly: !execute }),
       );
       return { ...result, executed: execute };
     },

@@ -5,6 +5,7 @@
 
 import { validateConfigValue } from "../../../config/definitions.ts";
 import { requireStorable } from "../../../config/keys/levels.ts";
+import { isStateTopic } from "../../../config/state-topics.ts";
 import { configNumber, resolveConfig } from "../../../config/values.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import { type LeaderEpoch, NONE, type TopicId } from "../../../model/ids.ts";
@@ -324,7 +325,8 @@ function configRecords(
   { name, configs }: NewTopic,
   { properties }: DecideContext,
 ): readonly ConfigRecord[] {
-  const changes = Object.entries(configs).map(
+  const own = isStateTopic(name, image.metadataVersion) ? { "cleanup.policy": "compact" } : {};
+  const changes = Object.entries({ ...own, ...configs }).map(
     ([key, value]): ConfigRecord => ({ type: "config", resource: "topic", name, key, value }),
   );
   return checkTiering(image, { name, changes, confirms: false, properties });

@@ -4,7 +4,7 @@ import { OttlaError } from "../../../model/errors.ts";
 import { type BrokerId, sortedIds } from "../../../model/ids.ts";
 import { majorityCount } from "../../../model/majority.ts";
 import { VOTERS_METADATA_VERSION } from "../../../model/metadata-version.ts";
-import { badlySpreadVoters } from "../../bad-spread.ts";
+import { badlySpreadVoters, loneFounders } from "../../bad-spread.ts";
 import type { MetadataImage } from "../../image.ts";
 import { chosenNodes } from "../../machines.ts";
 import type { MetadataRecord } from "../../records.ts";
@@ -24,11 +24,13 @@ export const CHANGE_VOTERS = is.object({
   /** The request is refused unless these are the current voters. */
   expectedIds: is.optional(is.brokerIds),
   validateOnly: is.boolean,
+  /** Refuses to add voters beside a node that lists only itself. Default false. */
+  isUnconfirmed: is.optional(is.boolean),
 });
 
 export function decideChangeVoters(
   image: MetadataImage,
-  { expectedIds, leaving, validateOnly, voterIds }: is.Of<typeof CHANGE_VOTERS>,
+  { expectedIds, isUnconfirmed, leaving, validateOnly, voterIds }: is.Of<typeof CHANGE_VOTERS>,
   context: Pick<DecideContext, "quorum">,
 ): Decision<VotersChange> {
   const quorum = context.quorum();
@@ -44,6 +46,11 @@ export function decideChangeVoters(
   }
   const leavingIds = leaving ? chosenNodes(image, leaving) : [];
   const to = withSuccessors(image, sortedIds(voterIds ?? from), leavingIds);
+  const founder = loneFounders(image, to).find((id) => !loneFounders(image, from).includes(id));
+  if (founder !== undefined && isUnconfirmed && !validateOnly) {
+    const message = `controller.quorum.voters of node ${founder} lists only itself, so it would found a second cluster if it ever started first with an empty disk; add the other voters to that list`;
+    throw new OttlaError("CONFIRMATION_REQUIRED", message, { field: "confirm" });
+  }
   return {
     records: validateOnly ? [] : voterRecords(image, quorum, to),
     reply: { from, to, leavingIds, warnings: warningsOf(image, to, leavingIds) },

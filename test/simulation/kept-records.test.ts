@@ -1,0 +1,149 @@
+/** Records go only when someone means it, on virtual time. */
+import { expect, test } from "vitest";
+import { Admin, Producer } from "../../src/client/index.ts";
+import { type Simulation, simulate } from "../../src/simulation/index.ts";
+
+const DAY_MS = 86_400_000;
+const topic = "orders";
+
+function withTopic(configs: object, run: (sim: Simulation) => Promise<void>) {
+  const properties = { "log.retention.check.interval.ms": 1_000, "log.cleaner.backoff.ms": 500 };
+  const topics = [{ name: topic, partitions: 1, configs }];
+  return simulate(
+    { brokers: 3, topics, properties, checkDeterminism: false, maxVirtualMs: 2_000_000 },
+    run,
+  );
+}
+
+async function add(sim: Simulation, value: string | null, more = {}): Promise<void> {
+  await using producer = new Producer(sim.clientOptions);
+  await producer.send({ topic, value, ...more });
+}
+
+async function storedAfter(sim: Simulation, days: number): Promise<string[]> {
+  await sim.skip(days * DAY_MS);
+  await sim.runFor(20_000);
+  return (await sim.records(topic)).map(({ value }) => String(value));
+}
+
+function alter(sim: Simulation, key: string, value: unknown, options = {}) {
+  const changes = [{ key, operation: "set", value: `${value}` }] as const;
+  return new Admin(sim.clientOptions).alterConfigs(
+    [{ type: "topic", name: topic, changes }],
+    options,
+  );
+}
+
+test("a backfill ages from its append, also after a power loss of all brokers", async () => {
+  await withTopic({}, async (sim) => {
+    await add(sim, "old", { timestamp: Date.now() - 400 * DAY_MS });
+    for (const id of sim.brokerIds) await sim.killBroker(id, { powerLoss: true });
+    await Promise.all(sim.brokerIds.map((id) => sim.startBroker(id)));
+    await sim.runFor(20_000);
+    expect(await storedAfter(sim, 6.9)).toEqual(["old"]);
+    expect(await storedAfter(sim, 0.2)).toEqual([]);
+  });
+});
+
+test("replicas that copy a backfill days later give it the same age", async () => {
+  await withTopic({}, async (sim) => {
+    await add(sim, "old", { timestamp: Date.now() - 400 * DAY_MS });
+    await storedAfter(sim, 4);
+    for (const id of sim.brokerIds) {
+      await sim.wipeBroker(id);
+      await sim.heal();
+    }
+    expect(await storedAfter(sim, 2.9)).toEqual(["old"]);
+    expect(await storedAfter(sim, 0.2)).toEqual([]);
+  });
+});
+
+test("a shorter retention needs a confirmation if it deletes records within an hour", async () => {
+  await withTopic({}, async (sim) => {
+    await add(sim, "first");
+    await storedAfter(sim, 3);
+    await add(sim, "backfill", { timestamp: 1_000 });
+    await alter(sim, "retention.ms", 4 * DAY_MS);
+    await expect(alter(sim, "retention.ms", 3 * DAY_MS + 1_800_000)).rejects.toMatchObject({
+      code: "CONFIRMATION_REQUIRED",
+      message: "topic orders: the change deletes 1 of its 2 records within an hour",
+    });
+    expect(await storedAfter(sim, 0.5)).toEqual(["first", "backfill"]);
+    await alter(sim, "retention.ms", 7, { confirm: true });
+    expect(await storedAfter(sim, 0.1)).toEqual([]);
+  });
+});
+
+test("a partition without a leader may have records", async () => {
+  await withTopic({}, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    await admin.deleteTopics([topic]);
+    await admin.createTopics([{ name: topic, assignment: [[3]] }]);
+    await sim.stopBroker(3);
+    await expect(alter(sim, "retention.ms", 7)).rejects.toThrow(
+      "1 partition could not be measured",
+    );
+  });
+});
+
+test("a deleted key does not return with a replica that was away", async () => {
+  const configs = {
+    "cleanup.policy": "compact",
+    "segment.ms": 1_000,
+    "min.cleanable.dirty.ratio": 0,
+  };
+  await withTopic(configs, async (sim) => {
+    await add(sim, "secret", { key: "deleted" });
+    const away = sim.brokerIds.find((id) => id !== sim.leaderOf(topic))!;
+    await sim.stopBroker(away);
+    await add(sim, null, { key: "deleted" });
+    const clean = async (): Promise<string[]> => {
+      for (let day = 0; day < 4; day++) {
+        await add(sim, "other", { key: "other" });
+        await storedAfter(sim, 1.1);
+      }
+      return await storedAfter(sim, 0);
+    };
+    expect(await clean()).toEqual(["null", "other"]);
+    await sim.startBroker(away);
+    await sim.heal();
+    await clean();
+    while (sim.leaderOf(topic) !== away) {
+      const replicas = [away, ...sim.brokerIds.filter((id) => id !== away)];
+      const admin = new Admin(sim.clientOptions);
+      await admin.alterPartitionReassignments([{ topic, partition: 0, replicas }]);
+      await admin.electLeaders({ type: "preferred" });
+      await sim.runFor(1_000);
+    }
+    expect(await storedAfter(sim, 0)).toEqual(["other"]);
+  });
+});
+
+test("a scheduled record that its topic refuses waits, and holds up no other", async () => {
+  await withTopic({}, async (sim) => {
+    await add(sim, "x".repeat(2_000), { delayMs: 60_000 });
+    await add(sim, "small", { delayMs: 61_000 });
+    await alter(sim, "max.message.bytes", 1_000);
+    expect(await storedAfter(sim, 30)).toEqual(["small"]);
+    const { stopped } = await new Admin(sim.clientOptions).listSchedules({ topic });
+    expect(stopped).toMatchObject([{ reason: "refused", count: 1 }]);
+    await alter(sim, "max.message.bytes", 10_000);
+    expect(await storedAfter(sim, 0)).toEqual(["small", "x".repeat(2_000)]);
+  });
+});
+
+test("the brokers' own topics get the replicas that a smaller cluster could not give them", async () => {
+  await withTopic({}, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    const small = { partitions: 2, replicationFactor: 1, configs: { "cleanup.policy": "compact" } };
+    const names = ["__consumer_offsets", "_schemas", "table"];
+    await admin.createTopics(names.map((name) => ({ name, ...small })));
+    await sim.runFor(20_000);
+    const topics = await admin.describeTopics(names);
+    expect(topics.map(({ partitions }) => partitions.map(({ isr }) => isr.length))).toEqual([
+      [3, 3],
+      [3, 3],
+      [1, 1],
+    ]);
+  });
+});

@@ -25,7 +25,7 @@ export async function firstStep(
   const own = (await target.listTopics()).find((topic) => topic.name === name);
   if (own === undefined) return { action: "create" };
   const ends = await target.endOffsets(name);
-  const deletion = `delete it with \`ottla topic delete ${name}\``;
+  const deletion = `delete it with \`ottla topic delete ${name} --internal\``;
   if (ends.some((end) => end > 0)) {
     const noun = name === SCHEDULED_TOPIC ? "schedule" : "schema";
     return refused(

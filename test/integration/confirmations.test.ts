@@ -1,5 +1,5 @@
 /** Every entrance gets the broker's answer to a change that would delete records. */
-import { ConfigResourceTypes, Kafka, logLevel } from "kafkajs";
+import { ConfigResourceTypes, Kafka, type Admin as KafkaAdmin, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
@@ -8,7 +8,7 @@ import { callApi } from "../support/http-api.ts";
 
 let cluster: Cluster;
 let admin: Admin;
-let kafka;
+let kafka: KafkaAdmin;
 
 beforeAll(async () => {
   cluster = await startCluster({ properties: { "offsets.topic.num.partitions": 1 } });

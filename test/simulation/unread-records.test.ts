@@ -98,6 +98,26 @@ test.each(["classic", "consumer"])(
   },
 );
 
+test.each(["classic", "consumer"])(
+  "a quiet topic is held for 37 days after a %s group has left it",
+  async (groupProtocol) => {
+    const run = async (sim: Simulation): Promise<void> => {
+      await new Admin(sim.clientOptions).createTopics([{ name: "other" }]);
+      await storedAfter(sim, 30);
+      const consumer = new Consumer({ ...sim.clientOptions, groupId: "billing", groupProtocol });
+      await consumer.subscribe({ topics: ["other"] });
+      void consumer.run({ eachMessage: async () => undefined });
+      await sim.runFor(10_000);
+      await add(sim, "unread");
+      expect(await storedAfter(sim, 30)).toEqual(["unread"]);
+      await add(sim, "too late");
+      await storedAfter(sim, 8);
+      expect(await storedAfter(sim, 0)).toEqual([]);
+    };
+    await withStoppedGroup({}, run, { groupProtocol });
+  },
+);
+
 test("records that the group has read expire as usual", async () => {
   await withStoppedGroup({}, async (sim) => expect(await storedAfter(sim, 8)).toEqual([]));
 });

@@ -1,5 +1,7 @@
 /** Runs `ottla mirror rewind`. */
+
 import { EXIT } from "../../main/exit-codes.ts";
+import { SHARED_TOPICS } from "../../mirror/core/options.ts";
 import { rewind } from "../../mirror/cuts/rewind.ts";
 import { count, formatTable, note, styledIf, writeJson, writeLine } from "../output.ts";
 import { withClusters } from "./connect.ts";
@@ -42,7 +44,7 @@ export async function runRewind(given: MirrorOptions): Promise<void> {
   const names = left.filter(({ result }) => result === "needs-copy").map(({ name }) => name);
   if (names.length > 0)
     note(
-      `The records that the source lacks are saved. For a new copy, run this on the old primary: \`ottla topic delete ${names.join(" ")}\``,
+      `The records that the source lacks are saved. For a new copy, run this on the old primary: \`ottla topic delete ${names.join(" ")}${names.some((name) => SHARED_TOPICS.has(name)) ? " --internal" : ""}\``,
     );
   process.exitCode = EXIT.RECORDS_FAILED;
 }

@@ -62,6 +62,7 @@ export function deadLetterOf(
     partition: raw.partition,
     offset: raw.offset,
     timestamp: raw.timestamp,
+    target: topic,
     group,
     attempts,
     "error.name": errorName(error)?.slice(0, ERROR_CHARACTERS),

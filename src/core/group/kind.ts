@@ -42,7 +42,7 @@ export interface KindContext {
   /** Calls the group's watchers, so that members heartbeat at once. */
   notify(groupId: string): void;
   /** Counts a new target assignment as a completed rebalance. */
-  rebalanced(groupId: string): void;
+  rebalanced(groupId: string, wallMs: number): void;
 }
 
 export interface GroupSummary {

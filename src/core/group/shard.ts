@@ -46,7 +46,11 @@ import { deadGroup, noGroup, wrongType } from "./errors.ts";
 import { GroupTable } from "./group-table.ts";
 import type { GroupKind, KindContext } from "./kind.ts";
 import { type PlacedPosition, refusedVerdicts } from "./mirrored.ts";
-import { type GroupBeginning, rememberedTopics, UNKNOWN_BEGINNING } from "./offsets/beginning.ts";
+import {
+  type GroupBeginning,
+  type RememberedTopic,
+  UNKNOWN_BEGINNING,
+} from "./offsets/beginning.ts";
 import {
   BARE_DORMANT_AFTER_MS,
   beyondLimit,
@@ -61,6 +65,7 @@ import {
   proposeOffsetRecords,
 } from "./offsets/offset-manager.ts";
 import { latestValue, OffsetTable } from "./offsets/offset-table.ts";
+import { rememberedTopics } from "./offsets/unread.ts";
 import {
   BARRIER,
   encodeBeginningKey,
@@ -159,10 +164,10 @@ export class GroupShard implements StateMachine {
         this.proposals.answerAfter(afterSequence, { token, call: "kind", result, refuse }),
       typeOf: (groupId) => this.typeOf(groupId),
       notify: (groupId) => this.#rebalancing.add(groupId),
-      rebalanced: (groupId) => {
+      rebalanced: (groupId, wallMs) => {
         this.#rebalancedCount++;
         const consumer = this.#consumers?.get(groupId);
-        if (consumer?.members.size) this.#remember(groupId, consumer.subscribedTopics());
+        if (consumer?.members.size) this.#noteTopics(groupId, consumer.subscribedTopics(), wallMs);
       },
     });
     this.#kinds.push(kind);
@@ -521,7 +526,8 @@ export class GroupShard implements StateMachine {
       return;
     }
     const named = new Set(request.partitions.map(({ topic }) => topic));
-    const stays = (topic: string): boolean => !named.has(topic) || group.isSubscribedTo(topic);
+    const stays = ([topic]: RememberedTopic): boolean =>
+      !named.has(topic) || group.isSubscribedTo(topic);
     this.#remember(group.id, this.beginningOf(group.id).topics?.filter(stays));
     const { partitions, sequence } = this.#offsets.delete(group, request);
     this.#answer(sequence, "delete-offsets", token, { error: undefined, partitions });
@@ -739,10 +745,20 @@ export class GroupShard implements StateMachine {
     group.proposedSequence = this.proposals.propose([{ key: encodeBeginningKey(group.id), value }]);
   }
 
+  /** A group that was restored, copied or upgraded has only its offsets to tell its earlier topics. */
+  #noteTopics(groupId: string, subscribed: Iterable<string> | undefined, wallMs: number): void {
+    if (subscribed === undefined) return;
+    const committed = (): RememberedTopic[] => {
+      const offsets = [...(this.#groups.get(groupId)?.offsets.entries() ?? [])];
+      return [...new Set(offsets.map(([topic]) => topic))].map((topic) => [topic, 0]);
+    };
+    const before = this.beginningOf(groupId).topics ?? committed();
+    this.#remember(groupId, rememberedTopics(before, subscribed, wallMs));
+  }
+
   /** Stores the group's topics with its beginning, if they have changed. */
-  #remember(groupId: string, subscribed: Iterable<string> | undefined): void {
-    if (subscribed === undefined || this.#config.lastCreatedMs?.() === undefined) return;
-    const topics = rememberedTopics(subscribed);
+  #remember(groupId: string, topics: readonly RememberedTopic[] | undefined): void {
+    if (topics === undefined || this.#config.lastCreatedMs?.() === undefined) return;
     const beginning = this.beginningOf(groupId);
     if (topics.join() === (beginning.topics ?? []).join()) return;
     const group = this.#groups.get(groupId) ?? this.#groups.create(groupId);
@@ -752,7 +768,8 @@ export class GroupShard implements StateMachine {
   }
 
   #proposeGroup(group: Group): void {
-    if (group.members.size > 0) this.#remember(group.id, group.subscribedTopics);
+    if (group.members.size > 0)
+      this.#noteTopics(group.id, group.subscribedTopics, group.stateTimestampMs);
     this.#proposeBeginning(group);
     const key = encodeGroupKey(group.id);
     const value = encodeGroupValue(group.toValue());

@@ -336,7 +336,7 @@ onTwoSites(
       expect.stringMatching(/never got offsets.*ottla schedule list/),
       expect.stringMatching(/never got offsets.*ottla consume/),
     ]);
-    await a.admin.deleteTopics(ALL.names);
+    await a.admin.deleteTopics(ALL.names, { internal: true });
     await a.copy();
     await demote(b.context, ALL);
     await a.promote();

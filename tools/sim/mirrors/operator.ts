@@ -62,7 +62,11 @@ async function deleteForNewCopy(
   admin: Admin,
   topics: readonly { readonly name: string }[],
 ): Promise<void> {
-  if (topics.length > 0) await admin.deleteTopics(topics.map(({ name }) => name));
+  if (topics.length > 0)
+    await admin.deleteTopics(
+      topics.map(({ name }) => name),
+      { internal: true },
+    );
 }
 
 async function repeat<Result>(

@@ -141,7 +141,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   {
     name: "returning-replica-keeps-deleted-keys",
     file: "src/server/replication/follower-replica.ts",
-    find: "if (hasOldKeys && hasCompactedBelow(committedEnd)) return true;",
+    find: "if (isOld(log.logStartOffset) && hasCompactedBelow(committedEnd)) return true;",
     replace: "",
     scenario: "groups-deleted-while-a-replica-is-moved",
     seeds: "cluster",

@@ -230,7 +230,7 @@ export class ConsumerMembership {
     }
     if (group.targetEpoch !== targetEpoch) {
       group.changedAtMs = this.now.monotonicMs;
-      this.#context.rebalanced(group.id);
+      this.#context.rebalanced(group.id, this.now.wallMs);
       this.#notify(group);
     }
     if (group.epoch > group.targetEpoch) this.#scheduleAssignment(group);

@@ -126,7 +126,10 @@ export function encodeBeginningValue(beginning: GroupBeginning): Uint8Array {
   writer.int64(beganMs);
   writer.int64(lastCreatedMs);
   if (topics !== undefined) writer.count(topics.length);
-  for (const topic of topics ?? []) writer.string(topic);
+  for (const [topic, leftMs] of topics ?? []) {
+    writer.string(topic);
+    writer.int64(leftMs);
+  }
   return writer.toBytes();
 }
 
@@ -137,7 +140,8 @@ export function decodeBeginningValue(bytes: Uint8Array): GroupBeginning {
     const version = versionOf(reader, "a group's beginning", 1);
     const times = { beganMs: reader.int64(), lastCreatedMs: reader.int64() };
     if (version === 0) return times;
-    return { ...times, topics: Array.from({ length: reader.count() }, () => reader.string()) };
+    const topic = () => [reader.string(), reader.int64()] as const;
+    return { ...times, topics: Array.from({ length: reader.count() }, topic) };
   });
 }
 

@@ -2,25 +2,17 @@
  * Where a group starts in a partition in which it has no offset. A partition that was created after
  * the group began has only records that are new to the group, so it is read from its start.
  */
-import { compareText } from "../../base/text.ts";
 import type { PartitionIndex } from "../../model/ids.ts";
-import { LIMITS } from "../../model/limits.ts";
+
+/** `leftMs` is when a rebalance ended the group's subscription to the topic, or 0 if none has. */
+export type RememberedTopic = readonly [topic: string, leftMs: number];
 
 export interface GroupBeginning {
   /** When the first member joined or the first offset was committed, in ms since 1970. */
   readonly beganMs: number;
   /** The creation time of the cluster's newest partition at that moment. */
   readonly lastCreatedMs: number;
-  /** The topics of its last rebalance. Offsets do not name those in which nothing was committed yet. */
-  readonly topics?: readonly string[];
-}
-
-const REMEMBERED_TOPICS_COUNT = 1_000;
-
-/** Members can subscribe to any text, so the names are checked, and their number is limited. */
-export function rememberedTopics(subscribed: Iterable<string>): string[] {
-  const names = [...subscribed].filter(({ length }) => length <= LIMITS.topicNameCharacters);
-  return names.sort(compareText).slice(0, REMEMBERED_TOPICS_COUNT);
+  readonly topics?: readonly RememberedTopic[];
 }
 
 /** A group without a stored beginning is older than every partition that has a creation time. */

@@ -3,8 +3,10 @@
  * that stops for a month then skips nothing. Many groups are used once and abandoned, so this hold is
  * bounded, and a group that stays away loses it.
  */
+import { compareText } from "../../base/text.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../model/ids.ts";
-import type { GroupBeginning } from "./beginning.ts";
+import { LIMITS } from "../../model/limits.ts";
+import type { GroupBeginning, RememberedTopic } from "./beginning.ts";
 import type { OffsetOwner } from "./offset-manager.ts";
 
 const DAY_MS = 86_400_000;
@@ -12,6 +14,7 @@ const DAY_MS = 86_400_000;
 export const UNREAD_HOLD_MS = 30 * DAY_MS;
 /** The default retention plus the hold: a record that was written as the group stopped has then expired. */
 const AWAY_MS = 7 * DAY_MS + UNREAD_HOLD_MS;
+const REMEMBERED_TOPICS_COUNT = 1_000;
 
 /** By topic and partition, the lowest offset that a group will read. */
 export type UnreadStarts = Record<TopicId, Offset[]>;
@@ -42,21 +45,36 @@ export function unreadStarts(
   return starts;
 }
 
-/** The topics that the group subscribes to, or subscribed to or read within `AWAY_MS`. */
+/** A group holds a topic until `AWAY_MS` after it last subscribed to it or committed in it. */
 function recentTopics(
   group: OffsetOwner,
   { topics: remembered }: GroupBeginning,
   wallMs: number,
 ): ReadonlySet<string> {
-  const emptySinceMs = group.state === "Empty" ? group.stateTimestampMs : 0;
-  const isAway = group.state === "Empty" && wallMs - emptySinceMs >= AWAY_MS;
-  const subscribed = group.members.size > 0 ? group.subscribedTopics : undefined;
-  const topics = new Set(subscribed ?? (isAway ? [] : remembered));
+  const topics = new Set(group.members.size > 0 ? group.subscribedTopics : []);
+  const stoppedMs = group.state === "Empty" ? group.stateTimestampMs : wallMs;
+  for (const [topic, leftMs] of remembered ?? [])
+    if (wallMs - (leftMs || stoppedMs) < AWAY_MS) topics.add(topic);
   for (const [topic, , { value }] of group.offsets.entries()) {
-    const usedMs = Math.max(value?.commitTimestampMs ?? 0, emptySinceMs);
+    const usedMs = Math.max(value?.commitTimestampMs ?? 0, remembered ? 0 : stoppedMs);
     if (wallMs - usedMs < AWAY_MS) topics.add(topic);
   }
   return topics;
+}
+
+/** The topics after a rebalance. Members can subscribe to any text, so names and their number are limited. */
+export function rememberedTopics(
+  before: readonly RememberedTopic[],
+  subscribed: Iterable<string>,
+  wallMs: number,
+): RememberedTopic[] {
+  const names = new Set([...subscribed].sort(compareText));
+  const left = before
+    .filter(([topic, leftMs]) => !names.has(topic) && wallMs - (leftMs || wallMs) < AWAY_MS)
+    .map(([topic, leftMs]): RememberedTopic => [topic, leftMs || Math.floor(wallMs)]);
+  return [...[...names].map((topic): RememberedTopic => [topic, 0]), ...left]
+    .filter(([topic]) => topic.length <= LIMITS.topicNameCharacters)
+    .slice(0, REMEMBERED_TOPICS_COUNT);
 }
 
 /** Without a commit, the group may read the whole partition. */

@@ -71,7 +71,7 @@ export class DeadLetters {
     const topic = await store.prepareLetters(groupId, replica.name.topic, settings.deadLetterTopic);
     const originals = settings.copiesDeadRecords ? await this.#read(dead) : NO_ORIGINALS;
     const attempt = async (maxBytes: number): Promise<Span[]> => {
-      const { builder, missing, spans } = this.#build(dead, originals, maxBytes);
+      const { builder, missing, spans } = this.#build(topic, dead, originals, maxBytes);
       await this.#produce(topic, await this.#seal(builder, originals.codec));
       if (!originals.isPartial) for (const offset of missing) onLost(offset);
       else if (settings.copiesDeadRecords && missing.length > 0) {
@@ -140,7 +140,7 @@ export class DeadLetters {
     return { records, codec, isPartial, endOffset: lastOffset(final.header) + 1 };
   }
 
-  #build(dead: readonly DeadRange[], originals: Originals, maxBytes: number) {
+  #build(target: string, dead: readonly DeadRange[], originals: Originals, maxBytes: number) {
     const { groupId, replica } = this.#options;
     const builder = new BatchBuilder(0);
     const timestamp = Math.floor(this.#ports.clock.wallMs());
@@ -161,6 +161,7 @@ export class DeadLetters {
           header("group", groupId),
           header("delivery.count", deliveryCount),
           header("message", reason),
+          header("target", target),
         ];
         builder.appendFields(timestamp, original?.key ?? null, original?.value ?? null, headers);
       }

@@ -131,6 +131,7 @@ test("replication frames of any size arrive intact and in order, before the stre
       logStartOffset: count,
       batches: body(size, count),
       allCleanedOffset: handle === count % 3 ? 300 : undefined,
+      appendTimes: handle === 1 ? [size, 1.8e12] : [],
     })),
   );
   const summary = (partitions: readonly FetchedPartition[]) =>

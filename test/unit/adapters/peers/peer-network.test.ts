@@ -45,6 +45,7 @@ describe("messages between brokers", () => {
       highWatermark: offset,
       logStartOffset: offset,
       batches: fc.uint8Array({ maxLength: 400 }),
+      appendTimes: fc.array(fc.maxSafeNat(), { maxLength: 40, size: "max" }),
     });
     fc.assert(
       fc.property(fc.array(partition, { maxLength: 5 }), (partitions) => {

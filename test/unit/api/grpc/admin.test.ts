@@ -221,10 +221,16 @@ describe("requests to the controller", () => {
       },
     );
     expect(asked).toEqual([
-      ["delete-topics", { topics: [{ name: "a" }] }],
+      ["delete-topics", { topics: [{ name: "a" }], internal: false }],
       [
         "create-partitions",
-        { topic: "a", partitionsCount: 4, assignment: [], validateOnly: false },
+        {
+          topic: "a",
+          partitionsCount: 4,
+          assignment: [],
+          validateOnly: false,
+          isUnconfirmed: true,
+        },
       ],
       ["elect-leaders", { type: "unclean", partitions: [{ topic: "a", partition: 1 }] }],
       ["elect-leaders", { type: "preferred", partitions: null }],
@@ -300,6 +306,7 @@ describe("requests to the controller", () => {
             },
           ],
           validateOnly: false,
+          isUnconfirmed: true,
         },
       ],
     ]);

@@ -106,6 +106,15 @@ test("a record is a dead letter if a header names another topic as its origin", 
   expect([kind("ottla.dlq.topic", "dead"), kind("topic", "a")]).toEqual([undefined, undefined]);
 });
 
+test("a record that only carries a letter's headers on is no dead letter", () => {
+  const given = { "ottla.dlq.topic": "orders", "ottla.dlq.target": "dead" };
+  const headers = Object.entries(given).map(([key, value]) => ({ key, value: utf8(value) }));
+  expect([letterKindIn("dead", headers), letterKindIn("invoices", headers)]).toEqual([
+    "consumer",
+    undefined,
+  ]);
+});
+
 test("a topic excludes groups by id or prefix, and an id cannot stand for others", () => {
   const excluded = ["a", "ab", "b.q", "c"].filter((id) => isExcluded("a, b.*", id));
   expect(excluded).toEqual(["a", "b.q"]);

@@ -75,6 +75,7 @@ test.each([undefined, 2 ** 40])("a frame carries the cleaned offset %s", (allCle
     logStartOffset: 0,
     batches: Uint8Array.of(1, 2),
     allCleanedOffset,
+    appendTimes: [],
   };
   const frame = { type: "frame", partitions: [fetched, fetched] } as const;
   const encoded = encodeReplicationDown(frame);

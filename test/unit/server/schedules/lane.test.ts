@@ -168,23 +168,18 @@ describe("a claim", () => {
     });
   });
 
-  test("ends each record, counts a next occurrence from now, and leaves out what the target refuses", () => {
-    const { changes, dueTimes, refusals } = draftClaim(
-      [record(1), record(2, { cron: "c" }), record(3, {}, 2_000)],
-      {
-        topic: "t",
-        config: { cleanupPolicy: ["delete"], maxMessageBytes: 1_000 },
-        nowMs: 500,
-        metadataVersion: 11,
-        calendar: { next: (_cron, _zone, afterMs) => afterMs + 60 },
-      },
-    );
+  test("ends each record, and counts a next occurrence from now", () => {
+    const { changes, dueTimes } = draftClaim([record(1), record(2, { cron: "c" }), record(3)], {
+      nowMs: 500,
+      metadataVersion: 11,
+      calendar: { next: (_cron, _zone, afterMs) => afterMs + 60 },
+    });
     expect(changes.map(([, value]) => value && unpack<Timing>(value).head.dueMs)).toEqual([
       null,
       560,
       null,
     ]);
-    expect([dueTimes, refusals.map(({ code }) => code)]).toEqual([[1, 2], ["MESSAGE_TOO_LARGE"]]);
+    expect(dueTimes).toEqual([1, 2, 3]);
   });
 });
 

@@ -382,7 +382,7 @@ describe("cleaning", () => {
     expect(log.epochs.starts).toEqual(epochs);
   });
 
-  test("keeps a tombstone for delete.retention.ms after the first cleaning, then drops it", async () => {
+  test("keeps a tombstone for delete.retention.ms after the first cleaning, and for the other replicas", async () => {
     await start({ deleteRetentionMs: 3_600_000 });
     append([{ key: "gone", value: "x" }]);
     append([
@@ -399,6 +399,10 @@ describe("cleaning", () => {
     await cleaned();
     expect(await gone()).toHaveLength(1);
     await memory.ports.timers.sleep(3_600_000);
+    fill(20);
+    await cleaned();
+    expect(await gone()).toHaveLength(1);
+    log.compaction.othersCleanedOffset = 2;
     fill(20);
     await cleaned();
     expect(await gone()).toEqual([]);

@@ -116,7 +116,7 @@ async function besideProduce(recordsCount: number): Promise<Beside> {
   const before = await produceWhile(producer, sleep(ALONE_SECONDS * 1_000));
   const began = performance.now();
   const changes = [{ key: "min.cleanable.dirty.ratio", operation: "set", value: 0.01 }] as const;
-  await admin.alterConfigs([{ type: "topic", name: "dirty", changes }]);
+  await admin.alterConfigs([{ type: "topic", name: "dirty", changes }], { confirm: true });
   // Until the first of the three is done: the others are not at it much longer.
   const meanwhile = await produceWhile(producer, aBrokerHasCleaned(cluster));
   const seconds = (performance.now() - began) / 1_000;

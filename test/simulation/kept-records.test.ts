@@ -50,6 +50,7 @@ test("replicas that copy a backfill days later give it the same age", async () =
     await add(sim, "old", { timestamp: Date.now() - 400 * DAY_MS });
     await storedAfter(sim, 4);
     for (const id of sim.brokerIds) {
+      await sim.stopBroker(id);
       await sim.wipeBroker(id);
       await sim.heal();
     }

@@ -177,7 +177,7 @@ test.each([
     await pass(sim, 400);
     expect(await stored(sim, "dead")).toEqual(["bad"]);
     const changes = [{ key: "retention.ms", operation: "set", value: `${DAY_MS}` }] as const;
-    await admin.alterConfigs([{ type: "topic", name: "dead", changes }]);
+    await admin.alterConfigs([{ type: "topic", name: "dead", changes }], { confirm: true });
     await sim.runFor(20_000);
     expect(await stored(sim, "dead")).toEqual([]);
   });

@@ -139,6 +139,7 @@ export async function shortenCreatedTopics({ admin }: Site): Promise<void> {
     names
       .filter((name) => !unchanged.includes(name) && !name.startsWith("temp-"))
       .map((name) => ({ type: "topic", name, changes })),
+    { confirm: true },
   );
 }
 

@@ -225,7 +225,7 @@ export class Crew {
         const value = String(prng.pick([16, 64, 256]) * 1024 * 1024);
         const change = { key: "segment.bytes", operation: "set", value } as const;
         await admin.call("alterConfig", { topic, set: { [change.key]: value } }, (each) =>
-          each.alterConfigs([{ type: "topic", name: topic, changes: [change] }]),
+          each.alterConfigs([{ type: "topic", name: topic, changes: [change] }], { confirm: true }),
         );
       } else {
         const name = `side-${life.process}-${made}`;

@@ -25,7 +25,10 @@ export interface AdminClient {
     }[]
   >;
   describeConfigs(resources: readonly ConfigResource[]): Promise<unknown>;
-  alterConfigs(alterations: readonly ConfigAlteration[]): Promise<unknown>;
+  alterConfigs(
+    alterations: readonly ConfigAlteration[],
+    options?: { confirm: true },
+  ): Promise<unknown>;
   listOffsets(queries: readonly OffsetOf[]): Promise<readonly { readonly offset: number }[]>;
   deleteRecords(
     deletions: readonly (TopicPartition & {
@@ -33,10 +36,13 @@ export interface AdminClient {
     })[],
   ): Promise<readonly { readonly lowWatermark: number }[]>;
   electLeaders(election: { readonly type: "preferred" }): Promise<unknown>;
-  createPartitions(change: {
-    readonly topic: string;
-    readonly partitions: number;
-  }): Promise<unknown>;
+  createPartitions(
+    change: {
+      readonly topic: string;
+      readonly partitions: number;
+    },
+    options?: { confirm: true },
+  ): Promise<unknown>;
   close(): Promise<void>;
 }
 

@@ -133,7 +133,7 @@ export class Applications {
     const topic = this.#prng.pick(TOPICS);
     const partition = this.ledgers.filter(({ place }) => place.topic === topic).length;
     if (partition === PARTITIONS_MAX) return;
-    await admin.createPartitions({ topic, partitions: partition + 1 }, CALL);
+    await admin.createPartitions({ topic, partitions: partition + 1 }, { confirm: true, ...CALL });
     this.ledgers.push(newLedger(topic, partition));
   }
 }

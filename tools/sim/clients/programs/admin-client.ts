@@ -171,7 +171,7 @@ async function alter(
       ? ({ key, operation: "delete" } as const)
       : ({ key, operation: "set", value } as const);
   await admin.call("alterConfig", { topic, set: { [key]: value } }, (each) =>
-    each.alterConfigs([{ type: "topic", name: topic, changes: [change] }]),
+    each.alterConfigs([{ type: "topic", name: topic, changes: [change] }], { confirm: true }),
   );
 }
 
@@ -228,7 +228,9 @@ async function grow(
   const partitions = topic.partitionsCount + 1;
   if (partitions > PARTITIONS_MOST) return;
   const args = { topic: topic.name, partitions };
-  const outcome = await admin.call("createPartitions", args, (each) => each.createPartitions(args));
+  const outcome = await admin.call("createPartitions", args, (each) =>
+    each.createPartitions(args, { confirm: true }),
+  );
   // Refused since there are as many already: an answer was lost.
   const there = "value" in outcome || outcome.error.code === "INVALID_PARTITIONS";
   if (there) topic.partitionsCount = Math.max(topic.partitionsCount, partitions);

@@ -228,7 +228,9 @@ export async function tuneOffsetsTopic(
   ] as const;
   while (!instance.ending) {
     try {
-      await admin.alterConfigs([{ type: "topic", name: OFFSETS_TOPIC, changes }]);
+      await admin.alterConfigs([{ type: "topic", name: OFFSETS_TOPIC, changes }], {
+        confirm: true,
+      });
       break;
     } catch {
       // Nobody has used it yet, or nobody answers.

@@ -239,7 +239,7 @@ const strayFounder: Scenario = {
     Disaster.play({ brokers: 3, voters: 1 }, async (it) => {
       await it.create("orders", {}, [2, 3]);
       await it.write("orders", 3);
-      await it.admin((admin) => admin.changeVoters([1, 2, 3]));
+      await it.admin((admin) => admin.changeVoters([1, 2, 3], { confirm: true }));
       await it.world.runFor(5_000);
       it.kill(2, 3);
       it.lose(1);

@@ -175,7 +175,9 @@ const soleVoterTiered = scenario(
     await log.write(6);
     await log.untilUploaded();
     const changes = [{ key: "remote.log.copy.disable", operation: "set" as const, value: "true" }];
-    await stage.done(stage.admin.alterConfigs([{ type: "topic", name: TOPIC, changes }]));
+    await stage.done(
+      stage.admin.alterConfigs([{ type: "topic", name: TOPIC, changes }], { confirm: true }),
+    );
     await stage.done(Promise.all([stage.admin.close(), stage.producer.close()]));
     await log.write(3);
     const tokensMs: number[] = [];

@@ -114,13 +114,16 @@ export const CONTINUITY_SCENARIOS: readonly Scenario[] = [
     async (stage) => {
       await runOnce(stage, summing());
       const setPolicy = (policy: string) =>
-        stage.admin.alterConfigs([
-          {
-            type: "topic",
-            name: CHANGELOG,
-            changes: [{ operation: "set", key: "cleanup.policy", value: policy }],
-          },
-        ]);
+        stage.admin.alterConfigs(
+          [
+            {
+              type: "topic",
+              name: CHANGELOG,
+              changes: [{ operation: "set", key: "cleanup.policy", value: policy }],
+            },
+          ],
+          { confirm: true },
+        );
       await setPolicy("delete");
       await stage.admin.deleteRecords([{ topic: CHANGELOG, partition: 0, beforeOffset: 2 }]);
       await setPolicy("compact");

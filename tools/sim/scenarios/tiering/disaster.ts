@@ -209,12 +209,16 @@ export class Disaster {
       operation: "set" as const,
       value,
     }));
-    await this.admin((admin) => admin.alterConfigs([{ type: "topic", name, changes }]));
+    await this.admin((admin) =>
+      admin.alterConfigs([{ type: "topic", name, changes }], { confirm: true }),
+    );
   }
 
   async choose(value: "accept" | "replace" | "ignore" | "wait"): Promise<void> {
     const changes = [{ key: "remote.log.unknown.changes", operation: "set", value }] as const;
-    await this.admin((admin) => admin.alterConfigs([{ type: "broker", name: "", changes }]));
+    await this.admin((admin) =>
+      admin.alterConfigs([{ type: "broker", name: "", changes }], { confirm: true }),
+    );
   }
 
   async expectUnavailable(topic: string): Promise<void> {

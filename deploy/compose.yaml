@@ -8,8 +8,8 @@
 # use localhost:9192 or localhost:9092. The ..._HOST listeners serve the same protocols, but advertise
 # addresses that are reachable from the host.
 #
-# The console and the HTTP API are at http://localhost:9492. They have no login, so their port is
-# published on loopback only. Port 9292 serves only metrics and health checks.
+# Nothing has a login, so every port is published on loopback. OTTLA_BIND is another address for the Kafka,
+# gRPC and metrics ports. The console and the HTTP API are at http://localhost:9492.
 
 x-broker: &broker
   image: ${OTTLA_IMAGE:-ottla:latest}
@@ -50,9 +50,9 @@ services:
         GRPC://broker-1:9192,GRPC_HOST://${OTTLA_HOST:-localhost}:${OTTLA_GRPC_PORT_1:-9192},
         INTERNAL://broker-1:9392,API://localhost:${OTTLA_API_PORT_1:-9492}
     ports:
-      - "${OTTLA_KAFKA_PORT_1:-9092}:19092"
-      - "${OTTLA_GRPC_PORT_1:-9192}:19192"
-      - "${OTTLA_HTTP_PORT_1:-9292}:9292"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_KAFKA_PORT_1:-9092}:19092"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_GRPC_PORT_1:-9192}:19192"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_HTTP_PORT_1:-9292}:9292"
       - "127.0.0.1:${OTTLA_API_PORT_1:-9492}:9492"
     volumes: ["broker-1:/var/lib/ottla"]
 
@@ -67,9 +67,9 @@ services:
         GRPC://broker-2:9192,GRPC_HOST://${OTTLA_HOST:-localhost}:${OTTLA_GRPC_PORT_2:-9193},
         INTERNAL://broker-2:9392,API://localhost:${OTTLA_API_PORT_2:-9493}
     ports:
-      - "${OTTLA_KAFKA_PORT_2:-9093}:19092"
-      - "${OTTLA_GRPC_PORT_2:-9193}:19192"
-      - "${OTTLA_HTTP_PORT_2:-9293}:9292"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_KAFKA_PORT_2:-9093}:19092"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_GRPC_PORT_2:-9193}:19192"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_HTTP_PORT_2:-9293}:9292"
       - "127.0.0.1:${OTTLA_API_PORT_2:-9493}:9492"
     volumes: ["broker-2:/var/lib/ottla"]
 
@@ -84,9 +84,9 @@ services:
         GRPC://broker-3:9192,GRPC_HOST://${OTTLA_HOST:-localhost}:${OTTLA_GRPC_PORT_3:-9194},
         INTERNAL://broker-3:9392,API://localhost:${OTTLA_API_PORT_3:-9494}
     ports:
-      - "${OTTLA_KAFKA_PORT_3:-9094}:19092"
-      - "${OTTLA_GRPC_PORT_3:-9194}:19192"
-      - "${OTTLA_HTTP_PORT_3:-9294}:9292"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_KAFKA_PORT_3:-9094}:19092"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_GRPC_PORT_3:-9194}:19192"
+      - "${OTTLA_BIND:-127.0.0.1}:${OTTLA_HTTP_PORT_3:-9294}:9292"
       - "127.0.0.1:${OTTLA_API_PORT_3:-9494}:9492"
     volumes: ["broker-3:/var/lib/ottla"]
 
@@ -100,7 +100,7 @@ services:
       broker-2: { condition: service_healthy }
       broker-3: { condition: service_healthy }
     mem_limit: 512m
-    ports: ["9090:9090"]
+    ports: ["127.0.0.1:9090:9090"]
     volumes:
       - ./prometheus:/etc/prometheus:ro
       - prometheus:/prometheus

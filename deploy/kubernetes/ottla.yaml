@@ -1,5 +1,21 @@
 # Generated from deploy/helm/ottla by tools/kubernetes/chart, for the namespace default. See docs/kubernetes.md.
-# Three brokers without TLS and logins.
+# Three brokers without TLS and logins. The NetworkPolicy admits only the pods of their namespace.
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: ottla
+  labels: { app.kubernetes.io/name: ottla, app.kubernetes.io/part-of: ottla }
+spec:
+  podSelector:
+    matchLabels: { app.kubernetes.io/part-of: ottla }
+  policyTypes: [Ingress]
+  ingress:
+    # The internal listener applies no ACLs.
+    - from: [{ podSelector: { matchExpressions: [{ key: app.kubernetes.io/name, operator: In, values: [ottla, ottla-controller] }] } }]
+      ports: [{ port: 9392 }]
+    - from: [{"podSelector":{}},{"podSelector":{"matchLabels":{"app.kubernetes.io/part-of":"ottla"}}}]
+      ports: [{ port: 9092 }, { port: 9192 }, { port: 9292 }, { port: 9592 }]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -11,6 +11,9 @@ import { spawnSync } from "node:child_process";
  * move them and their buffers to the old generation. Newer versions of Node allow far more, which
  * would stay resident.
  *
+ * `--scavenger-max-new-space-capacity-mb`: Node 24 would scavenge only after 128 MB of young buffers, and a
+ * full collection comes first. Node 20 and 26 lack the flag.
+ *
  * `--no-allocation-site-pretenuring`: after many small batches, V8 starts to allocate some objects
  * directly in the old generation. The buffers of large batches then stay until a full collection,
  * and bulk writes cost about 30 % more CPU.
@@ -24,6 +27,7 @@ import { spawnSync } from "node:child_process";
 export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
   "--max-semi-space-size=16",
+  "--scavenger-max-new-space-capacity-mb=8",
   "--no-allocation-site-pretenuring",
   "--no-parallel-scavenge",
   "--no-concurrent-array-buffer-sweeping",

@@ -22,10 +22,7 @@ import { KafkaServer } from "../api/kafka/server.ts";
 import type { BrokerConfig, Listener } from "../core/config/broker-config.ts";
 import { httpApisOf } from "../core/config/http-config.ts";
 import { auditSettingsOf } from "../core/config/security/access-config.ts";
-import {
-  aclBypassOf,
-  checkPeerAuthentication,
-} from "../core/config/security/peer-authentication.ts";
+import { bypassOf, checkPeerAuthentication } from "../core/config/security/peer-authentication.ts";
 import { configBoolean, configNumber } from "../core/config/values.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { HIGHEST_METADATA_VERSION } from "../core/model/metadata-version.ts";
@@ -63,7 +60,7 @@ const READY_POLL_MS = 20;
 const STOP_SLACK_MS = 10_000;
 /** Shutdown timeout for a broker whose parent process was killed. */
 const ORPHAN_STOP_MS = 5_000;
-const ACL_BYPASS_WARNING_INTERVAL_MS = 600_000;
+const BYPASS_WARNING_INTERVAL_MS = 600_000;
 const EXIT_DEFECT = 1;
 
 /**
@@ -92,7 +89,7 @@ export async function runBroker(config: BrokerConfig, options: RunBrokerOptions)
     const paths = [...config.logDirs, config.metadataLogDir ?? []].flat();
     const level = await storedFormatVersion(ports.files, paths);
     checkPeerAuthentication(config, level ?? HIGHEST_METADATA_VERSION);
-    warnOfAclBypass(logger, config);
+    warnOfBypass(logger, config);
     await refuseSharedPorts(config.listeners);
     await makeDataPrivate(paths, logger);
     const running = await RunningBroker.start(
@@ -218,13 +215,15 @@ class RunningBroker {
 }
 
 /** The warning repeats, so that it is not lost among the messages of a rolling upgrade. */
-function warnOfAclBypass(logger: Logger, config: BrokerConfig): void {
-  const bypass = aclBypassOf(config);
+function warnOfBypass(logger: Logger, config: BrokerConfig): void {
+  const bypass = bypassOf(config);
   if (bypass === undefined) return;
   const warn = (): void =>
-    logger.warn(`INSECURE: ${bypass}`, { consequence: "ottla cluster upgrade fails until then" });
+    logger.warn(`INSECURE: ${bypass.message}`, {
+      consequence: "ottla cluster upgrade fails until then",
+    });
   warn();
-  setInterval(warn, ACL_BYPASS_WARNING_INTERVAL_MS).unref();
+  setInterval(warn, BYPASS_WARNING_INTERVAL_MS).unref();
 }
 
 function leaveFilesToLogs({ logger, meter }: NodePorts, { listeners }: BrokerConfig): void {

@@ -1,10 +1,12 @@
-/** Evaluates cron expressions. The answer depends only on the arguments. */
+/** Evaluates cron expressions. The answer depends only on the arguments and on Node's time zone data. */
 export interface Calendar {
   /**
-   * For a new schedule: throws INVALID_RECORD if the expression or the zone is ambiguous. Returns the
+   * For a new schedule: throws INVALID_RECORD if the expression or the zone is ambiguous, or the zone is known to be outdated. Returns the
    * expression in a form that brokers of every release can read.
    */
   check(cron: string, timeZone: string): string;
+  /** Whether the time zone data may be wrong about the zone. */
+  isOutdated(timeZone: string, nowMs: number): boolean;
   /**
    * The first matching time after `afterMs`, or undefined if there is none. Throws INVALID_RECORD for
    * a bad expression or an unknown time zone.

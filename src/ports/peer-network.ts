@@ -70,6 +70,9 @@ export interface PeerNetwork {
 
   /** Starts to serve; the handlers get every incoming stream. Rejects with PORT_IN_USE. */
   listen(address: PeerAddress, handlers: PeerHandlers): Promise<PeerListener>;
+
+  /** From now on, a stream ends at the first message of a peer whose certificate has one of these ids. */
+  refuse?(brokerIds: ReadonlySet<number>): void;
 }
 
 type PeerHandler<Channel extends PeerChannel> = (

@@ -106,6 +106,8 @@ external:
   # For each Service. {ordinal} is replaced here too.
   annotations: {}
   loadBalancerSourceRanges: []
+  # NodePort and LoadBalancer need this without `security.enabled`, to confirm that only trusted clients can reach them.
+  allowAnonymous: false
 
 # The console, the HTTP API and the schema registry on port 9292. `security.enabled` and `ingress.enabled`
 # turn them on too. Without security, every client that reaches the port may do everything.
@@ -212,7 +214,8 @@ serviceMonitor:
   alerts: true
 
 networkPolicy:
-  enabled: false
+  # true or false. Default: true without `security.enabled`.
+  enabled: null
   # The peers that may use the Kafka, gRPC and HTTP ports. Default: the pods of this namespace.
   clients:
     - podSelector: {}

@@ -1480,6 +1480,25 @@ tests:
               summary: "Scheduled records for reminders are overdue"
               description: "The oldest has been due for more than a minute."
               runbook: "docs/runbook.md#ottlaschedulesoverdue"
+  - name: "schedules: a run in an outdated time zone"
+    interval: 1m
+    input_series:
+      - series: 'ottla_scheduled_outdated_zone_runs_total{instance="broker-1:9292",cluster="ottla"}'
+        values: '0x4 1x6'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: OttlaTimeZonesOutdated
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: OttlaTimeZonesOutdated
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              cluster: ottla
+            exp_annotations:
+              summary: "Recurring records may run at the wrong hour"
+              description: "The time zone data of the brokers' Node is outdated."
+              runbook: "docs/runbook.md#ottlatimezonesoutdated"
   - name: "schedules: scheduled records were dropped: deleted"
     interval: 1m
     input_series:

@@ -5,7 +5,7 @@
 import type { Calendar } from "../../ports/calendar.ts";
 import { loadPackage } from "../system/load-package.ts";
 import { badCron, checkDays, inCronerSyntax } from "./expressions.ts";
-import { type ClockChange, checkZoneName, clockChange } from "./time-zones.ts";
+import { type ClockChange, checkZoneName, clockChange, isOutdated } from "./time-zones.ts";
 
 interface Croner {
   readonly Cron: new (
@@ -39,6 +39,8 @@ export const cronerCalendar: Calendar = {
     checkDays(cron);
     return inCronerSyntax(cron);
   },
+
+  isOutdated,
 
   next(cron, timeZone, afterMs) {
     const times = parsed.get(cron) ?? parse(cron);

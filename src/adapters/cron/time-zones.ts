@@ -27,13 +27,44 @@ const MEANINGS: readonly (readonly [RegExp, string])[] = [
 /** Node resolves each of these to a place that many of its users do not mean, such as BST to Dhaka. */
 const MISLEADING = /^(?:[ABNS]ST|ACT|ART|ECT|MIT)$/i;
 
+/** Offsets in hours from release 2026e of the time zone database, which older releases have wrong. */
+const RECENT_CHANGES: Readonly<Record<string, readonly [at: string, hours: number]>> = {
+  "Africa/Casablanca": ["2027-01-05", 0],
+  "Africa/El_Aaiun": ["2027-01-05", 0],
+  "America/Edmonton": ["2027-01-05", -6],
+  "America/Inuvik": ["2027-01-05", -6],
+  "America/Vancouver": ["2027-01-05", -7],
+  "America/Winnipeg": ["2027-01-05", -5],
+  "Europe/Chisinau": ["2027-03-28T00:30Z", 2],
+};
+const RECENT_RELEASE = "2026e";
+/** Empty in a browser. */
+const OWN_RELEASE = globalThis.process?.versions?.["tz"] ?? "";
+const OLD_YEARS = 2;
+
 /** By the name in upper case, so that clients cannot grow it with spellings. */
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** Throws INVALID_RECORD for an unknown zone, or an abbreviation that may not mean what its user expects. */
+/** Throws INVALID_RECORD for an unknown or outdated zone, or an abbreviation that may not mean what its user expects. */
 export function checkZoneName(timeZone: string): void {
   if (MISLEADING.test(timeZone)) throw badZone(timeZone, "is an ambiguous abbreviation");
-  formatOf(timeZone);
+  if (!isKnownWrong(timeZone)) return;
+  const message = `the time zone ${JSON.stringify(timeZone)} has changed since the broker's time zone data ${OWN_RELEASE}, so runs would be an hour off; upgrade the brokers' Node, or use UTC`;
+  throw new OttlaError("INVALID_RECORD", message);
+}
+
+/** Whether the zone's rules are known to have changed, or may well have by `nowMs`. */
+export function isOutdated(timeZone: string, nowMs: number): boolean {
+  if (formatOf(timeZone).resolvedOptions().timeZone === "UTC") return false;
+  const ageYears = new Date(nowMs).getUTCFullYear() - Number.parseInt(OWN_RELEASE, 10);
+  return ageYears >= OLD_YEARS || isKnownWrong(timeZone);
+}
+
+function isKnownWrong(timeZone: string): boolean {
+  const format = formatOf(timeZone);
+  const change = RECENT_CHANGES[format.resolvedOptions().timeZone];
+  if (change === undefined || OWN_RELEASE >= RECENT_RELEASE) return false;
+  return offsetMs(format, Date.parse(change[0])) !== change[1] * 3_600_000;
 }
 
 /** The clocks must change at most once between the two times. Throws INVALID_RECORD for an unknown zone. */

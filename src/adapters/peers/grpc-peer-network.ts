@@ -72,6 +72,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
   readonly #replicationCalls = new Set<Call>();
   #closed = false;
   #tls: PeerTls | undefined;
+  #removedIds: ReadonlySet<number> = new Set();
 
   /**
    * The controller takes a broken connection for a dead broker, so a connection must outlast any
@@ -87,6 +88,10 @@ export class GrpcPeerNetwork implements PeerNetwork {
   /** Must be called before `open` and `listen`. */
   secure(tls: PeerTls): void {
     this.#tls = tls;
+  }
+
+  refuse(brokerIds: ReadonlySet<number>): void {
+    this.#removedIds = brokerIds;
   }
 
   open<Channel extends PeerChannel>(
@@ -192,7 +197,7 @@ export class GrpcPeerNetwork implements PeerNetwork {
     return stream;
   }
 
-  /** Ends the stream of a peer that claims an id other than the one in its certificate. */
+  /** Ends the stream of a peer that was removed, or claims an id other than the one in its certificate. */
   #receiver(
     stream: Pick<GrpcPeerStream<never>, "received" | "ended">,
     channel: PeerChannel,
@@ -202,8 +207,12 @@ export class GrpcPeerNetwork implements PeerNetwork {
     if (proven.length === 0) return (message) => stream.received(message);
     return (message) => {
       const claimed = senderOf(channel, message);
-      if (claimed === undefined || proven.includes(claimed)) return stream.received(message);
-      const reason = "a broker claims an id that is not in its certificate";
+      const isRemoved = proven.some((id) => this.#removedIds.has(id));
+      if (!isRemoved && (claimed === undefined || proven.includes(claimed)))
+        return stream.received(message);
+      const reason = isRemoved
+        ? "a peer has the certificate of a broker that was removed"
+        : "a broker claims an id that is not in its certificate";
       this.#logger.warn(reason, { channel, claimed, proven, subject: certificate?.subject });
       stream.ended(reason);
     };

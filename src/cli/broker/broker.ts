@@ -75,13 +75,15 @@ Examples:
 
 async function run(options: Options): Promise<number> {
   const given = await brokerConfig(options);
-  const { placeData } = await import("../../main/data-location.ts");
+  const { placeData, thisHost } = await import("../../main/data-location.ts");
   const { resolveOverrides } = await import("../../main/resolve-overrides.ts");
   const { withInternalPort } = await import("../../main/internal-port.ts");
   const { withContainerHost } = await import("../../main/container-host.ts");
   const { checkCount } = await import("../../main/machine/core/membership.ts");
   const { readStoredBrokers } = await import("../../main/machine/stored-brokers.ts");
-  const placed = await placeData(withContainerHost(given.config), given);
+  const { withPrivateListeners } = await import("../../main/private-listeners.ts");
+  const bound = withPrivateListeners(withContainerHost(given.config), thisHost.inImage);
+  const placed = await placeData(bound, given);
   const resolved = await resolveOverrides(placed.config);
   const warnings = [...given.warnings, ...placed.warnings, ...resolved.warnings];
   const config = await withInternalPort(resolved.config);

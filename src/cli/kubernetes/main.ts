@@ -35,7 +35,9 @@ withCluster(task("setup")).action(async (spec, options: ClusterOptions) => {
   await using target = await openTarget(options);
   await setUp(inClusterApi(), target, spec, note);
 });
-adminTask("drain", async (admin, spec: import("./drain.ts").DrainSpec) => {
+adminTask("drain", async (admin, spec: import("./drain.ts").DrainSpec & import("./preflight.ts").PreflightSpec) => {
+  const { preflight } = await import("./preflight.ts");
+  await preflight(inClusterApi(), spec);
   const { drain } = await import("./drain.ts");
   await drain(inClusterApi(), admin, spec, note);
 });

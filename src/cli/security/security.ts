@@ -1,4 +1,5 @@
 /** `ottla security`: creates and maintains the certificates and settings of a secure cluster. */
+
 import { join, resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { PORT_OFFSET_MAX, votersCountOf } from "../../main/local-cluster.ts";
@@ -30,6 +31,7 @@ import {
   rack,
   racks,
 } from "./names.ts";
+import { revoke } from "./revoke.ts";
 
 interface Options extends OutputOptions {
   readonly directory: string;
@@ -150,8 +152,7 @@ Examples:
     "remove a decommissioned broker or machine from the security directory",
     `
 The broker gets no more certificates, the client files lose its address, and its id is never used
-again. The cluster does not change, so decommission the broker first. Its certificate is not revoked,
-and stays valid until it expires.
+again. Decommission the broker first. The command then tells the cluster to refuse its certificate.
 
 Examples:
   $ ottla security remove-broker c.example.com
@@ -240,13 +241,14 @@ async function add(
 }
 
 async function remove(which: number | string, options: Omit<Options, "days">): Promise<void> {
+  const { processes = 1 } = readManifest(options.directory);
   const removal = (await load()).removeBrokers(options.directory, which);
-  if (options.output === "json") return await writeJson(removal);
-  for (const { directory, expires, host, id } of removal.removed) {
-    const end = expires === null ? "it expires" : dayOf({ expires });
-    await writeLine(`Removed broker ${id} on ${host}. You can delete ${directory}.
-Its certificate is not revoked: until ${end}, anyone who has its key can connect as that broker.`);
-  }
+  const ids = removal.removed.flatMap(({ id }) => brokerIdsOf(id, processes));
+  const isRevoked = await revoke(securityFiles(options.directory).profile, ids);
+  if (options.output === "json") return await writeJson({ ...removal, revoked: isRevoked });
+  for (const { directory, host, id } of removal.removed)
+    await writeLine(`Removed broker ${id} on ${host}. You can delete ${directory}.`);
+  if (isRevoked) await writeLine("The cluster now refuses its certificate.");
   await writeLine("Erase the machine's copy of the key and of the administrator's password.");
   for (const path of removal.updatedFiles) await writeLine(`Updated the addresses in ${path}.`);
   for (const text of removal.notes) await writeLine(text);

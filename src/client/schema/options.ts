@@ -11,7 +11,7 @@ type TlsFiles = Pick<TlsOptions, "caFile" | "certFile" | "keyFile">;
 export interface SchemaRegistryOptions {
   /** Commas may separate several URLs. On Ottla, the brokers' HTTP ports. */
   readonly url: string | readonly string[];
-  /** HTTP basic authentication, or a bearer token. A token needs `https` or a loopback address. */
+  /** HTTP basic authentication, or a bearer token. Both need `https` or a loopback address. */
   readonly auth?: AuthOptions | undefined;
   /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -91,10 +91,12 @@ function tlsOf(given: SchemaRegistryOptions["tls"]): Pick<HttpSettings, "tls" | 
 }
 
 function loginOf(auth: AuthOptions | undefined, urls: readonly URL[]): Login | undefined {
-  if (!hasToken(auth)) return undefined;
+  if (auth === undefined) return undefined;
   const exposed = urls.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
-  if (exposed === undefined) return new Login(auth, () => performance.now());
-  const message = `url is ${exposed.origin}; a token is sent only over https or to a loopback address`;
+  if (exposed === undefined)
+    return hasToken(auth) ? new Login(auth, () => performance.now()) : undefined;
+  const advice = hasToken(auth) ? "" : "; to send a password unencrypted, put it into the URL";
+  const message = `url is ${exposed.origin}; a ${hasToken(auth) ? "token" : "password"} is sent only over https or to a loopback address${advice}`;
   throw new OttlaError("INVALID_ARGUMENT", message, { field: "url" });
 }
 

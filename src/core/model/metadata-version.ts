@@ -99,6 +99,8 @@ export const QUEUE_LISTS_METADATA_VERSION = 14;
 
 /** `acks=1` means `acks=all`, and `leader.acks.enable` in the metadata log. */
 export const ACKS_ONE_METADATA_VERSION = 14;
+/** Logins need authenticated peers, and the certificates of removed brokers can be refused. */
+export const CLOSED_PEERS_METADATA_VERSION = 14;
 
 /** The level at which a new cluster starts. */
 export const HIGHEST_METADATA_VERSION: number = SUPPORTED_METADATA_VERSIONS[1];

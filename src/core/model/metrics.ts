@@ -276,6 +276,10 @@ export const COUNTERS = {
     help: "Scheduled records that their target topic has acknowledged. A failover may count the last batch again.",
     labels: [],
   },
+  ottla_scheduled_outdated_zone_runs_total: {
+    help: "Runs of recurring records in a time zone that Node's data may have wrong.",
+    labels: [],
+  },
   ottla_scheduled_dropped_total: {
     help: "Scheduled records that were not delivered, because their topic was `deleted`.",
     labels: ["reason"],

@@ -10,6 +10,7 @@ import {
   checkPeerAuthentication,
   supportedLevelsOf,
 } from "../../core/config/security/peer-authentication.ts";
+import { removedIdsOf } from "../../core/config/security/removed-brokers.ts";
 import { configNumber } from "../../core/config/values.ts";
 import { labelsOf } from "../../core/metadata/broker-labels.ts";
 import type { RegisterBroker } from "../../core/metadata/commands.ts";
@@ -481,6 +482,8 @@ export class Lifecycle {
       this.#warnOfMinIsr(image);
       warnOfListedVoters(this.#ports.logger, this.config, image, this.metadataLog.isWanted);
     }
+    const allBrokers = image.configs.get("broker:");
+    this.#ports.network.refuse?.(removedIdsOf({ allBrokers, properties: this.config.properties }));
     this.configs.onMetadata(image);
     this.replicas.onMetadata(image);
     this.#maybeStartSession();

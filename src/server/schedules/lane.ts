@@ -340,7 +340,21 @@ export class Lane {
         ? undefined
         : { head: this.#state.newClaim(dueTimes.length, dueMs), body };
     const endOffset = this.#append([...moves, ...changes], claim);
+    this.#warnOfZones(staying, nowMs);
     return { claim, dueTimes, endOffset };
+  }
+
+  #warnOfZones(records: readonly PendingRecord[], nowMs: number): void {
+    const { calendar, logger, meter } = this.#ports;
+    for (const {
+      timing: { timeZone },
+    } of records) {
+      if (timeZone === undefined || !calendar.isOutdated(timeZone, nowMs)) continue;
+      meter.count("ottla_scheduled_outdated_zone_runs_total", {}, 1);
+      const message =
+        "a recurring record may run at the wrong hour; upgrade Node for new time zone data";
+      logger.warn(message, { topic: this.target.topic, timeZone });
+    }
   }
 
   /** Applies the target's settings, and the owners' rights and quotas. A shared lane parks what must wait, and a parking lane throws. */

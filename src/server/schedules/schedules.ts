@@ -116,6 +116,7 @@ export class Schedules implements ScheduleApi {
       this.#clean(() => this.#removeStrays());
       // An alert cannot see the increase of a counter that starts above 0.
       this.#ports.meter.count("ottla_scheduled_dropped_total", { reason: "deleted" }, 0);
+      this.#ports.meter.count("ottla_scheduled_outdated_zone_runs_total", {}, 0);
     }
     for (const partition of topic.partitions.keys()) {
       const host = hostOf(partition);

@@ -1,4 +1,5 @@
 /** The tasks that the Helm chart runs, against a Kubernetes API in memory. */
+
 import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,6 +11,7 @@ import { hazardOf } from "../../../src/cli/kubernetes/core/eviction.ts";
 import { ensureCredentials } from "../../../src/cli/kubernetes/credentials.ts";
 import { type DrainAdmin, drain } from "../../../src/cli/kubernetes/drain.ts";
 import { Guard } from "../../../src/cli/kubernetes/guard.ts";
+import { preflight } from "../../../src/cli/kubernetes/preflight.ts";
 import { DAY_MS } from "../../../src/main/security/issuer.ts";
 import { textOf } from "../../tidy/source-files.ts";
 
@@ -116,6 +118,38 @@ describe("credentials", () => {
     const { api, objects } = fakeApi({ "broker-1": { data: {} } });
     await expect(ensureCredentials(api, spec, quiet)).rejects.toThrow("was not issued by");
     expect(objects.has("authority")).toBe(false);
+  });
+});
+
+describe("before an upgrade", () => {
+  const env = [{ name: "OTTLA_CONTROLLER_QUORUM_VOTERS", value: "1@a" }];
+  const set = { spec: { replicas: 3, template: { spec: { containers: [{ env }] } } } };
+  const pod = (status: string) => ({ status: { conditions: [{ type: "Ready", status }] } });
+  const check = (states: string, spec = {}, hasPolicy = false) => {
+    const get = async (path: string) => {
+      if (path.includes("statefulsets")) return set;
+      if (path.includes("networkpolicies")) return hasPolicy ? {} : undefined;
+      return { r: pod("True"), u: pod("False") }[states[Number(path.at(-1))]];
+    };
+    return preflight({ get }, { statefulSet: "s", rolling: ["s"], voters: "1@a", ...spec });
+  };
+
+  it.each([
+    ["urr", {}, "stop s-2 while s-0 is not ready"],
+    ["r-r", {}, "stop s-2 while s-1 is not ready"],
+    ["rrr", { voters: "1@a,2@b,3@c" }, "change the controller quorum"],
+    ["rrr", { addsPolicy: true }, "networkPolicy.enabled"],
+  ])("pods %s with %j are refused", async (states, spec, reason) => {
+    await expect(check(states, spec)).rejects.toThrow(reason);
+  });
+
+  it.each([
+    ["rrr", { addsPolicy: true }],
+    ["rru", {}],
+    ["uuu", {}],
+    ["urr", { rolling: undefined }],
+  ])("pods %s with %j pass", async (states, spec) => {
+    await expect(check(states, spec, true)).resolves.toBeUndefined();
   });
 });
 

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
 import { knownNodeFlags, NODE_FLAGS, restartWithNodeFlags } from "../../../src/main/node-flags.ts";
@@ -16,18 +17,21 @@ function restart(differences = {}) {
   return execve.mock.calls.map(([, args]) => args);
 }
 
+const V8_OPTIONS = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
+const KNOWN_FLAGS = NODE_FLAGS.filter((flag) => V8_OPTIONS.includes(flag.replace(/^--(no-)?|=.*/g, "")));
+
 test("the command's first line works with BusyBox, whose env takes no options", () => {
   expect(readFileSync("src/cli/ottla.cts", "utf8").split("\n")[0]).toBe("#!/usr/bin/env node");
 });
 
 test("a broker restarts once with its V8 flags", () => {
-  expect(restart()).toEqual([["node", ...NODE_FLAGS, "/ottla", "broker"]]);
-  expect(restart({ execArgv: NODE_FLAGS })).toEqual([]);
+  expect(restart()).toEqual([["node", ...KNOWN_FLAGS, "/ottla", "broker"]]);
+  expect(restart({ execArgv: KNOWN_FLAGS })).toEqual([]);
 });
 
 test("a flag that this Node does not know is left out", () => {
   const flags = ["--no-such-flag", ...NODE_FLAGS, "--gone-size=4"];
-  expect(knownNodeFlags(flags)).toEqual(NODE_FLAGS);
+  expect(knownNodeFlags(flags)).toEqual(KNOWN_FLAGS);
 });
 
 test("a value that the operator chose is kept", () => {

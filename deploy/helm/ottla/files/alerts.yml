@@ -651,6 +651,14 @@ groups:
           summary: "Scheduled records for {{ $labels.topic }} are overdue"
           description: The oldest has been due for more than a minute.
           runbook: docs/runbook.md#ottlaschedulesoverdue
+      - alert: OttlaTimeZonesOutdated
+        expr: sum by (cluster) (increase(ottla_scheduled_outdated_zone_runs_total[1d])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Recurring records may run at the wrong hour
+          description: The time zone data of the brokers' Node is outdated.
+          runbook: docs/runbook.md#ottlatimezonesoutdated
       - alert: OttlaSchedulesDropped
         expr: sum by (cluster, reason) (increase(ottla_scheduled_dropped_total[10m])) > 0
         labels:

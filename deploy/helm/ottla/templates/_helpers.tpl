@@ -24,6 +24,11 @@ name label. Each kind of pod therefore has a name of its own. */}}
 {{- toJson $pools }}
 {{- end }}
 
+{{/* Not empty if the cluster has no logins, and the values do not say whether it has a NetworkPolicy. */}}
+{{- define "ottla.hasDefaultPolicy" -}}
+{{- if not (or .Values.security.enabled (kindIs "bool" .Values.networkPolicy.enabled)) }}true{{ end }}
+{{- end }}
+
 {{- define "ottla.votersCount" -}}
 {{- .Values.controllers.replicas | default .Values.voters | default (ternary 3 1 (ge (int .Values.replicas) 3)) -}}
 {{- end }}

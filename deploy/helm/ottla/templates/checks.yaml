@@ -34,7 +34,13 @@
 {{- fail "ingress.enabled would publish the admin API without a login; set security.enabled, or ingress.allowAnonymous if the Ingress authenticates" }}
 {{- end }}
 {{- end }}
+{{- if and (include "ottla.hasDefaultPolicy" .) (or $v.ingress.enabled $v.serviceMonitor.enabled) (not $v.networkPolicy.http) }}
+{{- fail "without security.enabled, a NetworkPolicy admits only this namespace; list Prometheus and the ingress controller in networkPolicy.http, or set networkPolicy.enabled" }}
+{{- end }}
 {{- with $v.external }}
+{{- if and (has .type (list "NodePort" "LoadBalancer")) (not (or $secure .allowAnonymous)) }}
+{{- fail (printf "external.type=%s would let other hosts read and delete everything without a login; set security.enabled, or external.allowAnonymous if only trusted clients can reach it" .type) }}
+{{- end }}
 {{- if and (has .type (list "NodePort" "PortForward")) (lt (max (sub .kafkaPort .grpcPort) (sub .grpcPort .kafkaPort)) (int64 $v.replicas)) }}
 {{- fail "external.kafkaPort and external.grpcPort must be at least `replicas` apart" }}
 {{- end }}

@@ -3,7 +3,11 @@
 {{- $drain := printf "%s-drain" $name }}
 {{- $events := "pre-upgrade,pre-rollback" }}
 {{- $rule := dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" (list $name) "verbs" (list "get" "patch") }}
-{{- include "ottla.account" (list . $drain (list $rule) (include "ottla.hook" (list $events 0) | fromJson)) }}
+{{- $sets := list }}{{ range include "ottla.pools" . | fromJsonArray }}{{ $sets = append $sets .name }}{{ end }}
+{{- $getSets := dict "apiGroups" (list "apps") "resources" (list "statefulsets") "resourceNames" $sets "verbs" (list "get") }}
+{{- $getPods := dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "get") }}
+{{- $getPolicy := dict "apiGroups" (list "networking.k8s.io") "resources" (list "networkpolicies") "resourceNames" (list $name) "verbs" (list "get") }}
+{{- include "ottla.account" (list . $drain (list $rule $getSets $getPods $getPolicy) (include "ottla.hook" (list $events 0) | fromJson)) }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -22,6 +26,9 @@ spec:
       restartPolicy: Never
       containers:
         {{- $spec := merge (dict "statefulSet" $name "replicas" $v.replicas) (pick $v.scaling "throttleBytesPerSecond" "allowFewerRacks") }}
+        {{- if eq $v.updateStrategy "RollingUpdate" }}{{ $_ := set $spec "rolling" $sets }}{{ end }}
+        {{- if not (hasKey $v.config "controller.quorum.voters") }}{{ $_ := set $spec "voters" (include "ottla.voters" .) }}{{ end }}
+        {{- if include "ottla.hasDefaultPolicy" . }}{{ $_ := set $spec "addsPolicy" true }}{{ end }}
         - {{ include "ottla.task" (list . "drain" $spec) | indent 10 | trim }}
           {{- include "ottla.client" (list . "admin" "login") | nindent 10 }}
       {{- if $v.security.enabled }}

@@ -1,5 +1,5 @@
 {{- $name := include "ottla.name" . }}
-{{- with .Values.networkPolicy }}{{ if .enabled }}
+{{- with .Values.networkPolicy }}{{ if or .enabled (include "ottla.hasDefaultPolicy" $) }}
 {{- $nodes := printf "{ matchExpressions: [{ key: app.kubernetes.io/name, operator: In, values: [%s, %s-controller] }] }" $name $name }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -5,6 +5,7 @@
 
 import {
   ACKS_ONE_METADATA_VERSION,
+  CLOSED_PEERS_METADATA_VERSION,
   DEAD_LETTERS_METADATA_VERSION,
   HOLD_EXCLUSIONS_METADATA_VERSION,
   KAFKA_4_4_METADATA_VERSION,
@@ -15,6 +16,7 @@ import {
 import { actingValue, type ConfigScope } from "../definitions.ts";
 import { EXCLUDED_GROUPS } from "../hold-exclusions.ts";
 import { isLetterKey } from "../letter-keys.ts";
+import { REMOVED_IDS } from "../security/removed-brokers.ts";
 
 const KAFKA_4_4_KEYS: ReadonlySet<string> = new Set([
   "consumer.assignor.offload.enable",
@@ -55,6 +57,7 @@ export function requireStorable(
 export function levelOfKey(key: string): number {
   if (key.startsWith("auto.repair.")) return PLACEMENT_METADATA_VERSION;
   if (key === EXCLUDED_GROUPS) return HOLD_EXCLUSIONS_METADATA_VERSION;
+  if (key === REMOVED_IDS) return CLOSED_PEERS_METADATA_VERSION;
   if (isLetterKey(key)) return DEAD_LETTERS_METADATA_VERSION;
   if (key === "leader.acks.enable") return ACKS_ONE_METADATA_VERSION;
   return KAFKA_4_4_KEYS.has(key) ? KAFKA_4_4_METADATA_VERSION : 0;

@@ -1,5 +1,6 @@
 /** Broker keys of Ottla's own. Columns: see `definitions.ts`. */
 export const BROKER_CONFIGS_OTTLA = `
+inter.broker.removed.ids | list |  | * | cluster-wide | yes | Brokers whose certificates are refused. ottla security remove-broker adds to it.
 auto.repair.after.ms | long | -1 | -1.. | cluster-wide | yes | After a broker has been down for this long, the controller copies its replicas to other brokers. It also repairs replicas that share a rack or a machine without need. -1 turns repairs off.
 auto.repair.throttle.bytes.per.second | long | 52428800 | 1.. | cluster-wide | yes | The most that each broker sends, and receives, for an automatic repair.
 backup.interval.ms | long | 0 | 0.. | cluster-wide | yes | Time between scheduled backups; 0 turns the schedule off. Needs remote.log.storage.url.

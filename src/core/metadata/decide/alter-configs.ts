@@ -8,6 +8,7 @@
 import { findConfig, isOpenKey, splitList, validateConfigValue } from "../../config/definitions.ts";
 import { requireStorable } from "../../config/keys/levels.ts";
 import { refuseDynamicSecurity } from "../../config/security/check-security.ts";
+import { checkRemovedIds, REMOVED_IDS } from "../../config/security/removed-brokers.ts";
 import { DORMANT_TIERING, resolveConfig } from "../../config/values.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
@@ -169,6 +170,8 @@ function changesOf(
     if (value !== null) validateConfigValue(resource, key, value);
     if (value !== null) requireStorable(image.metadataVersion, resource, key, value);
     if (value !== null && resource === "broker") refuseDynamicSecurity(key, value);
+    if (value !== null && key === REMOVED_IDS)
+      checkRemovedIds(value, (id) => image.brokers.has(id));
     if (value === (present ?? null)) continue;
     if (resource === "topic" && context.isCopy !== true && isFixedSetting(name, key)) {
       // A tool that replaces all settings has not asked to remove this one.

@@ -1,7 +1,7 @@
 /** A request to raise `metadata.version`, as the broker that receives it handles it. */
 
 import type { BrokerConfig } from "../../../core/config/broker-config.ts";
-import { aclBypassOf } from "../../../core/config/security/peer-authentication.ts";
+import { bypassOf } from "../../../core/config/security/peer-authentication.ts";
 import type { UpgradeCluster, UpgradeClusterResult } from "../../../core/metadata/commands.ts";
 import { dormantTopics } from "../../../core/metadata/decide/topics/tiering-checks.ts";
 import { decideUpgradeCluster } from "../../../core/metadata/decide/upgrade-cluster.ts";
@@ -10,7 +10,6 @@ import { OttlaError } from "../../../core/model/errors.ts";
 import {
   ACKS_ONE_METADATA_VERSION,
   HIGHEST_METADATA_VERSION,
-  PEER_AUTHENTICATION_METADATA_VERSION,
   REMOTE_STORAGE_METADATA_VERSION,
 } from "../../../core/model/metadata-version.ts";
 import { topicsWithoutSpareReplica } from "../../../core/replica/acks-one.ts";
@@ -41,7 +40,7 @@ export async function upgradeCluster(
   request: UpgradeCluster,
   timeoutMs: number,
 ): Promise<UpgradeClusterResult> {
-  refuseAclBypass(config, request);
+  refuseBypass(config, request);
   const deadlineMs = ports.clock.monotonicMs() + timeoutMs;
   const remainingMs = (): number => deadlineMs - ports.clock.monotonicMs();
   while (!(await barrier.pass())) {
@@ -67,10 +66,10 @@ export async function upgradeCluster(
 }
 
 /** If every broker had this problem, their registrations alone would show no level to upgrade to. */
-function refuseAclBypass(config: BrokerConfig, request: UpgradeCluster): void {
+function refuseBypass(config: BrokerConfig, request: UpgradeCluster): void {
   const level = request.metadataVersion ?? HIGHEST_METADATA_VERSION;
-  const bypass = aclBypassOf(config);
-  if (bypass === undefined || level < PEER_AUTHENTICATION_METADATA_VERSION) return;
-  const message = `metadata.version cannot be raised to ${level}: on broker ${config.nodeId}, ${bypass}. Levels up to ${PEER_AUTHENTICATION_METADATA_VERSION - 1} do not need that`;
+  const bypass = bypassOf(config);
+  if (bypass === undefined || level < bypass.level) return;
+  const message = `metadata.version cannot be raised to ${level}: on broker ${config.nodeId}, ${bypass.message}. Levels up to ${bypass.level - 1} do not need that`;
   throw new OttlaError("FEATURE_UPDATE_FAILED", message, { field: "metadata.version" });
 }

@@ -1,11 +1,14 @@
-// The bug: with acks 1, a leader acknowledges a record that no other broker has yet.
+// The bug: with acks 1 and leader.acks.enable, a leader acknowledges a record that no other broker has yet.
 // The fix: leave acks at its default, "all".
 import assert from "node:assert/strict";
 import { Producer } from "ottla";
 import { placeOrders } from "./shop.js";
 
 /** @type {import("ottla/simulation").SimulateOptions} */
-export const options = { topics: ["orders"], faults: ["brokers", "network", "processes"] };
+export const options = {
+  topics: [{ name: "orders", configs: { "leader.acks.enable": true } }],
+  faults: ["brokers", "network", "processes"],
+};
 
 /**
  * @param {import("ottla/simulation").Simulation} sim

@@ -253,7 +253,13 @@ export function peerNetworkSuite(name: string, make: () => Promise<PeerNetworkSu
         {
           type: "frame",
           partitions: [
-            { handle: 1, highWatermark: 0, logStartOffset: 0, batches: new Uint8Array([9, 8]) },
+            {
+              handle: 1,
+              highWatermark: 0,
+              logStartOffset: 0,
+              batches: new Uint8Array([9, 8]),
+              appendTimes: [0, 2 ** 41],
+            },
             { handle: 2, highWatermark: 4, logStartOffset: 1, batches: new Uint8Array(0) },
           ],
         },

@@ -247,6 +247,15 @@ describe("topics", () => {
         [0, 1, 2].map((partition) => producer.send({ topic: "audit", partition, value: "old" })),
       );
     await fill();
+    await link("Settings").click();
+    await link("Edit retention.ms").click();
+    await field("Value").fill("1800000");
+    await button("Save").click();
+    await shows(/deletes 3 of its 3 records/, dialog().getByRole("alert"));
+    await field("Make this change anyway").check();
+    await expectAccessible();
+    await submit("Save");
+    await shows("1800000");
     await link("Empty topic").click();
     await runShownCommand();
     expect(await contentsOf("audit")).toEqual([]);

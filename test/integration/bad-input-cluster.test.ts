@@ -33,7 +33,7 @@ describe("too few brokers", () => {
       expect(refused.error?.message).toContain("min.insync.replicas");
       const write = async () => (await raw.produce({ topic: "guarded", batch, acks: 1 })).error;
       expect((await write())?.message).toContain("unless leader.acks.enable=true");
-      const changes = { "leader.acks.enable": true };
+      const changes = [{ key: "leader.acks.enable", operation: "set", value: true }] as const;
       await admin.alterConfigs([{ type: "topic", name: "guarded", changes }]);
       await eventually("the leader answers alone", async () => (await write()) === null);
     } finally {

@@ -168,7 +168,7 @@ describe("consume", () => {
   it("exits at the end when compaction has removed the last record", async () => {
     await run("produce tail --input json", '{"key":"k","value":"kept"}\n');
     await run("produce tail", "no key\n");
-    await run("topic alter tail --config cleanup.policy=compact");
+    await run("topic alter tail --config cleanup.policy=compact --confirm");
     const words = "consume tail --from-beginning --exit-at-end";
     await eventually("the keyless record is removed", async () => (await run(words)) === "kept\n");
     expect(await run(`${words} -g tail`)).toBe("kept\n");

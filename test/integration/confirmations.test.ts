@@ -1,10 +1,12 @@
 /** Every entrance gets the broker's answer to a change that would delete records. */
+
 import { ConfigResourceTypes, Kafka, type Admin as KafkaAdmin, logLevel } from "kafkajs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { ottla as run } from "../support/cli.ts";
 import { callApi } from "../support/http-api.ts";
+import { metadataApplied } from "../support/metadata-applied.ts";
 
 let cluster: Cluster;
 let admin: Admin;
@@ -35,6 +37,7 @@ async function topicOf(name: string, configs = {}, count = 3): Promise<string> {
 }
 
 async function settingOf(name: string, key: string) {
+  await metadataApplied(cluster);
   const [described] = await admin.describeConfigs([{ type: "topic", name }]);
   return described.entries.find((entry) => entry.key === key).value;
 }

@@ -78,8 +78,9 @@ describe("replication", () => {
 
   test("traces a record to the step that each acks setting waits for", async () => {
     await newTopic("traced", 1, [{ value: "first" }]);
-    const typesOf = async (acks: string): Promise<string[]> => {
-      const { json } = await api("POST /topics/traced/trace", { key: "a", value: "b", acks });
+    await newTopic("alone", 1, [{ value: "first" }], { "leader.acks.enable": "true" });
+    const typesOf = async (acks: string, topic = "traced"): Promise<string[]> => {
+      const { json } = await api(`POST /topics/${topic}/trace`, { key: "a", value: "b", acks });
       return Trace.parse(json).steps.map(({ type }) => type);
     };
     const all = await typesOf("all");
@@ -90,8 +91,9 @@ describe("replication", () => {
       "replicated",
     ]);
     expect(all.slice(4)).toEqual(["committed", "acknowledged"]);
+    expect((await typesOf("1")).slice(4)).toEqual(["committed", "acknowledged"]);
     // If the leader's disk is the last of the three, its fsync also commits the record.
-    expect((await typesOf("1")).join()).toMatch(
+    expect((await typesOf("1", "alone")).join()).toMatch(
       /durable,acknowledged.*committed|replicated,replicated,durable,committed,acknowledged/,
     );
     expect((await typesOf("0")).sort(compareText)).toEqual(all.slice(0, 5).sort(compareText));
@@ -247,7 +249,7 @@ describe("administration", () => {
     expect(partition?.replicaSizes.map(({ brokerId }) => brokerId)).toEqual([1, 2, 3]);
     const configs = { "retention.ms": null, "cleanup.policy": "compact" };
     const changed = contract.Settings.parse(
-      (await api("PATCH /topics/admin-b/configs", { configs })).json,
+      (await api("PATCH /topics/admin-b/configs", { configs, confirm: true })).json,
     );
     expect(changed.configs.filter(({ overridden }) => overridden)).toMatchObject([
       { key: "cleanup.policy", value: "compact", defaultValue: "delete" },

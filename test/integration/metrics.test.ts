@@ -26,6 +26,7 @@ const QUIET: Readonly<Record<string, string>> = {
   ottla_tls_reload_failures_total: "only with TLS; see tls.test.ts",
   ottla_share_queue_dead_letters:
     "only with a dead-letter topic; see dead-letter-operations.test.ts",
+  ottla_share_queue_held_bytes: "only after a week; see held-jobs-metric.test.ts",
   ottla_consumergroup_expiring_lag: "only after a week; see abandoned-groups.test.ts",
   ottla_storage_merged_tables_total: "only for a segment with many small tables",
   ottla_storage_recoveries_total: "only after an unclean stop, by what was found",
@@ -46,7 +47,6 @@ beforeAll(async () => {
   await admin.alterTopicLimits([{ prefix: "team.", maxPartitions: 1 }]);
   await admin.createTopics([
     { name: TOPIC, partitions: 3, replicationFactor: 3, configs: { "retention.ms": 86_400_000 } },
-    { name: "backlog", partitions: 1 },
     {
       name: "states",
       partitions: 1,
@@ -56,10 +56,6 @@ beforeAll(async () => {
   ]);
   await createSampleMirrors(cluster.clientOptions);
   await using producer = new Producer({ bootstrapServers });
-  // A queue without workers keeps a job that is older than the default retention.
-  const backlog = { topic: "backlog", partition: 0 };
-  await admin.alterShareGroupOffsets("stopped", [{ ...backlog, startOffset: 0 }]);
-  await producer.send({ ...backlog, value: "job", timestamp: Date.now() - 30 * 86_400_000 });
   for (let partition = 0; partition < 3; partition++) {
     await producer.send({ topic: TOPIC, partition, value: "one" });
   }

@@ -1,11 +1,15 @@
 /** The origins of ACLs, and `verify` and `failover` without a copier. Each copy is made as by a new process. */
+
 import { expect, onTestFinished, test } from "vitest";
 import { aclCompanion, keepAclsOfGroups } from "../../src/cli/mirror/acls.ts";
 import { withClusters } from "../../src/cli/mirror/connect.ts";
 import type { MirrorOptions } from "../../src/cli/mirror/options.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
+import { OttlaError } from "../../src/core/model/errors.ts";
 import { Copier } from "../../src/mirror/copier.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../src/mirror/core/options.ts";
+import { followsCutsByDefault } from "../../src/mirror/cuts/companions.ts";
+import { CutCopier } from "../../src/mirror/cuts/cut-copier.ts";
 import { demote, failover } from "../../src/mirror/failover.ts";
 import { runMirror } from "../../src/mirror/run.ts";
 import { startCluster } from "../../src/testing/index.ts";
@@ -147,7 +151,26 @@ test("a failover names the group whose records retention will delete", async () 
   });
   await b.admin.alterGroupOffsets("slow", [{ ...place, offset: 1 }]);
   const changes = [{ key: "retention.ms", operation: "set", value: 1 }];
-  await b.admin.alterConfigs([{ type: "topic", name: "orders", changes }]);
-  const { stderr } = await ottla(["mirror", "failover", "--topics", "orders", "-b", b.grpc.join()]);
+  await b.admin.alterConfigs([{ type: "topic", name: "orders", changes }], { confirm: true });
+  const words = ["mirror", "failover", "--topics", "orders", "-b", b.grpc.join()];
+  expect((await ottla(words)).stderr).toMatch(/2 offsets that group slow.*--confirm/s);
+  const { code, stderr } = await ottla([...words, "--confirm"]);
+  expect(code).toBe(0);
   expect(stderr).toMatch(/orders: .* 2 offsets that group slow/);
+});
+
+test("a copy follows cuts by default, and only one that ran without them may lack their rights", async () => {
+  const [a, b] = [await start("orders"), await start()];
+  await withClusters(between(a, b), async (context) => {
+    const warnings: string[] = [];
+    const cuts = new CutCopier(context, ALL, () => true);
+    const follows = () =>
+      followsCutsByDefault(context, cuts, ALL, (texts) => warnings.push(...texts));
+    expect(await follows()).toBe(true);
+    cuts.check = () => Promise.reject(new OttlaError("CLUSTER_AUTHORIZATION_FAILED", "no right"));
+    await expect(follows()).rejects.toThrow("add --no-consistent");
+    await copy(a, b);
+    expect(await follows()).toBe(false);
+    expect(warnings).toEqual([expect.stringContaining("can tear transactions")]);
+  });
 });

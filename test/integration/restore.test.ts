@@ -209,6 +209,15 @@ test("a cluster with topics takes only single topics, under a free name", async 
   expect(await read("copy", 3)).toEqual(ORDERS);
 });
 
+test("a restore needs a confirmation if retention would then delete its records", async () => {
+  const words = [url, "--topic", "orders", "--as", "brief", "--config", "retention.ms=1"];
+  expect((await restore(...words)).stderr).toMatch(
+    /would delete 3 offsets.*CONFIRMATION_REQUIRED/s,
+  );
+  expect((await admin.listTopics()).map(({ name }) => name)).not.toContain("brief");
+  expect(await restore(...words, "--confirm")).toMatchObject({ code: 0 });
+});
+
 test("--allow-missing lists a damaged batch, and a consumer reads across it", async () => {
   const { bytes, path } = ordersObject();
   bytes[bytes.indexOf("\x04o3") + 1] ^= 1;

@@ -86,7 +86,7 @@ describe("a _schemas topic of another registry", () => {
 
   test("is forgotten when it is deleted", async () => {
     await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
-    await admin.deleteTopics(["_schemas"]);
+    await admin.deleteTopics(["_schemas"], { internal: true });
     for (const id of cluster.brokerIds) {
       await expect.poll(() => call("GET /subjects", undefined, id)).toEqual([]);
     }

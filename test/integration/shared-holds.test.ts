@@ -96,7 +96,10 @@ test("the owner ends the hold of a queue that has lost its right to read", async
   expect(await shop.describeRetentionHolds(TOPICS)).toMatchObject([{ ...hold, topic: "refunds" }]);
 
   const changes = [{ key: "retention.ms", operation: "set", value: "1" }] as const;
-  await shop.alterConfigs(TOPICS.toReversed().map((name) => ({ type: "topic", name, changes })));
+  await shop.alterConfigs(
+    TOPICS.toReversed().map((name) => ({ type: "topic", name, changes })),
+    { confirm: true },
+  );
   await expect.poll(() => startOf("orders"), PATIENT).toBe(2);
   expect(await startOf("refunds")).toBeLessThan(2);
   const lost = async () =>

@@ -134,7 +134,7 @@ it("compaction and a restart change no transactional offset", async () => {
   const changes = Object.entries(eager).map(
     ([key, value]) => ({ key, operation: "set", value }) as const,
   );
-  await admin.alterConfigs([{ type: "topic", name: OFFSETS_TOPIC, changes }]);
+  await admin.alterConfigs([{ type: "topic", name: OFFSETS_TOPIC, changes }], { confirm: true });
   const count = async () => (await readCommitted(OFFSETS_TOPIC)).length;
   await expect.poll(count, PATIENCE).toBeLessThanOrEqual(before - 10);
   await beginWithOffset("open", "open", topic, 6);
@@ -154,7 +154,7 @@ it("the command finds and aborts a transaction that its coordinator has lost", a
   const topic = "hanging";
   await admin.createTopics([{ name: topic, partitions: 1 }]);
   await (await begin("lost")).send({ topic, messages: [{ value: "stuck" }] });
-  await admin.deleteTopics([TRANSACTION_STATE_TOPIC]);
+  await admin.deleteTopics([TRANSACTION_STATE_TOPIC], { internal: true });
   await producerOf("later").transaction((tx) => tx.send({ topic, value: "later" }));
   expect(await readCommitted(topic)).toEqual([]);
 

@@ -28,7 +28,8 @@ test("one voter becomes three, and then leaves, with no change of the properties
     stderr: expect.stringContaining("node 9 is not registered"),
   });
   expect(await run("cluster voters 1,x")).toMatchObject({ code: 2 });
-  expect((await run("cluster voters 1,2,3 --execute")).stdout).toContain("are now 1,2,3");
+  expect((await run("cluster voters 1,2,3 --execute")).stderr).toContain("--confirm");
+  expect((await run("cluster voters 1,2,3 --execute --confirm")).stdout).toContain("are now 1,2,3");
 
   expect((await run("cluster describe")).stdout).toContain("Node 1 lists only itself");
 
@@ -80,7 +81,7 @@ test("the founder of a grown cluster returns empty, and joins it", async () => {
   await using cluster = await MixedCluster.create(1, {}, { observersCount: 2 });
   await Promise.all([1, 2, 3].map((id) => cluster.start(id, build)));
   await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
-  await admin.changeVoters([1, 2, 3]);
+  await admin.changeVoters([1, 2, 3], { confirm: true });
   await expect.poll(async () => (await admin.describeCluster()).quorum?.voters).toHaveLength(3);
   const { clusterId } = await admin.describeCluster();
   await cluster.kill(1);
@@ -101,7 +102,7 @@ test("a broker finds a stored voter whose listener has another name than its own
   };
   await Promise.all([1, 2, 3].map((id) => cluster.start(id, build, id === 3 ? controller : {})));
   await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
-  await admin.changeVoters([3]);
+  await admin.changeVoters([3], { confirm: true });
   await expect
     .poll(async () => (await admin.describeCluster()).quorum?.voters.map(({ id }) => id))
     .toEqual([3]);
@@ -115,7 +116,7 @@ test("stored voters that all move to other addresses find each other by their ed
   await using cluster = await MixedCluster.create(1, {}, { observersCount: 1 });
   await Promise.all([1, 2].map((id) => cluster.start(id, build)));
   await using admin = new Admin({ bootstrapServers: cluster.bootstrapServers });
-  await admin.changeVoters([1, 2]);
+  await admin.changeVoters([1, 2], { confirm: true });
   await expect.poll(async () => (await admin.describeCluster()).quorum?.voters).toHaveLength(2);
   const { brokers } = await admin.describeCluster();
   await Promise.all([1, 2].map((id) => cluster.kill(id)));

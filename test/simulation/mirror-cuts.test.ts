@@ -203,7 +203,7 @@ test("cuts go on without a topic that cannot be mirrored, and end with a plain c
     await until(() => cutOf(b, "orders") === 0);
     copier.kill();
     const { warnings } = mirror(a, b).run();
-    await until(() => warnings.join().includes("runs without --consistent"));
+    await until(() => warnings.join().includes("this copier follows none"));
     await expect(mirror(a, b).failover("cut")).rejects.toThrow("no selected mirror has a cut");
   }));
 

@@ -207,9 +207,10 @@ test("a standby holds a queue's old jobs, delivers none, and then runs only the 
     await until(() => first.runs.length === 10);
     await sleep(2_000);
     const retain = ({ admin }: Site, value: number) =>
-      admin.alterConfigs([
-        { type: "topic", name: "x", changes: [{ key: "retention.ms", operation: "set", value }] },
-      ]);
+      admin.alterConfigs(
+        [{ type: "topic", name: "x", changes: [{ key: "retention.ms", operation: "set", value }] }],
+        { confirm: true },
+      );
     await retain(a, 1);
     await mirror(b, a).demote();
     mirror(a, b).run();

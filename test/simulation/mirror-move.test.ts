@@ -19,7 +19,9 @@ const positionOf = async ({ admin }: Site, groupId: string) =>
 const offsetOf = async ({ admin }: Site, topic: string, offset: "beginning" | "end") =>
   (await admin.listOffsets([{ topic, partition: 0, offset }]).catch(() => []))[0]?.offset;
 const set = ({ admin }: Site, name: string, key: string, value: number) =>
-  admin.alterConfigs([{ type: "topic", name, changes: [{ key, operation: "set", value }] }]);
+  admin.alterConfigs([{ type: "topic", name, changes: [{ key, operation: "set", value }] }], {
+    confirm: true,
+  });
 
 async function fill(site: Site, ...names: string[]): Promise<void> {
   for (const name of names) await create(site, name).then(() => write(site, name));
@@ -31,8 +33,9 @@ async function copyOnce({ a, b, until }: Pair, groupId: string): Promise<void> {
   kill();
 }
 
-function moving({ a, b }: Pair, groupId: string, topics?: RegExp) {
+function moving({ a, b }: Pair, groupId: string, topics?: RegExp, confirm = false) {
   const choices = {
+    confirm,
     names: [],
     moving: { names: [groupId], matches: (id: string) => id === groupId },
   };
@@ -44,8 +47,9 @@ function withLimits(
   { a, b }: Pair,
   limits: Record<string, Record<string, number>>,
   topics?: RegExp,
+  confirm = false,
 ) {
-  const link = mirror(a, b, topics);
+  const link = mirror(a, b, topics, { confirm });
   const { describeSettings } = link.context.source;
   link.context.source.describeSettings = async (names) =>
     (await describeSettings(names)).map((one, at) => {
@@ -102,7 +106,11 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
       mirror(a, b, undefined, { moving }).promote({ isGroupsOnly: true }),
     ).rejects.toThrow("offset 2 of own-0, whose mirror starts at 10");
 
-    const link = withLimits(pair, limits, /^(old|own|unread|large)$/);
+    const promoted = /^(old|own|unread|large)$/;
+    await expect(withLimits(pair, limits, promoted).promote()).rejects.toThrow(
+      /group slow.*add --confirm/,
+    );
+    const link = withLimits(pair, limits, promoted, true);
     const { warnings } = await link.rehearse();
     expect(warnings.toSorted()).toEqual(
       [
@@ -155,7 +163,8 @@ test("a group that moves alone is warned of its input's own retention", () =>
     }
     await copyOnce(pair, "slow");
     await set(b, "own", "retention.ms", 1);
-    const { warnings } = await moving(pair, "slow").rehearse(GROUPS_ONLY);
+    await expect(moving(pair, "slow").promote(GROUPS_ONLY)).rejects.toThrow("add --confirm");
+    const { warnings } = await moving(pair, "slow", undefined, true).rehearse(GROUPS_ONLY);
     expect(warnings.filter((text) => text.includes("retention"))).toEqual([
       expect.stringMatching(/own: .* 8 offsets that group slow/),
     ]);

@@ -5,7 +5,10 @@ import { failFetches, mirror, onTwoSites, type Site } from "../support/mirror-pa
 
 async function fill({ admin, producer }: Site, name: string): Promise<void> {
   await admin.createTopics([{ name, partitions: 1 }], { ifNotExists: true });
-  await producer.sendBatch(name, Array(10).fill({ value: "v" }));
+  await producer.sendBatch(
+    name,
+    Array.from({ length: 10 }, (_, at) => ({ key: `${at}`, value: "v" })),
+  );
 }
 
 const has =

@@ -161,10 +161,10 @@ test("the default retention holds the records of an input that a stopped applica
     await stage.sleep(10_000);
     await app.close();
     await stage.admin.createPartitions({ topic: "in", partitions: 2 });
-    const timestamp = Math.floor(stage.options.environment!.clock.wallMs()) - 30 * 86_400_000;
     for (const partition of [0, 1])
-      await stage.producer.send({ topic: "in", partition, value: "1", timestamp });
-    await stage.send("unread", "a", 1, timestamp);
+      await stage.producer.send({ topic: "in", partition, value: "1" });
+    await stage.producer.send({ topic: "unread", value: "1" });
+    stage.advanceBrokerClock(30 * 86_400_000);
     const oldest = { topic: "unread", partition: 0, offset: "beginning" } as const;
     await stage.until(async () => (await stage.admin.listOffsets([oldest]))[0]?.offset, 1, 120_000);
     await stage.sleep(5_000);

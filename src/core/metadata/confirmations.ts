@@ -2,11 +2,13 @@
  * Which changes need a confirmation. A change of settings does if it would remove stored records within an hour,
  * or could remove records that had no limit. More partitions do if a compacted topic has records.
  */
+
 import { count } from "../base/text.ts";
 import { splitList } from "../config/definitions.ts";
 import { type Removal, removalOf } from "../config/keeps-less.ts";
 import { type ConfigSources, resolveConfig } from "../config/values.ts";
 import { OttlaError } from "../model/errors.ts";
+import { isInternalTopic } from "../model/internal-topics.ts";
 import { MetadataDelta } from "./delta.ts";
 import type { ConfiguredBroker } from "./group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "./image.ts";
@@ -64,6 +66,8 @@ export function risksOfPartitions(
 ): Risk[] {
   const topic = topicByName(image, name);
   if (topic === undefined || partitionsCount <= topic.partitions.length) return [];
+  // The controller refuses that, with or without a confirmation.
+  if (isInternalTopic(name, image.metadataVersion)) return [];
   const { value } = resolveConfig("topic", "cleanup.policy", topicSources(image, name, properties));
   return splitList(value ?? "").includes("compact") ? [{ topic, movesKeys: true }] : [];
 }

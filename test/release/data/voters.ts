@@ -1,5 +1,5 @@
 /** The stored voters and the decommission of a machine in a fixture, from format 13 on. */
-import type { Admin } from "../../../src/client/index.ts";
+import type { Admin, ChangeVotersOptions } from "../../../src/client/index.ts";
 import { eventually } from "../../../tools/support/eventually.ts";
 import type { Build } from "../builds.ts";
 import type { MixedCluster } from "../mixed-cluster.ts";
@@ -12,10 +12,11 @@ export async function writeVoters(
   build: Build,
   cluster: MixedCluster,
   admin: Admin,
+  options: ChangeVotersOptions,
 ): Promise<void> {
   await cluster.start(2, build, { "broker.machine": LEAVING.machine });
   for (const ids of [[1, 2], [1]]) {
-    await admin.changeVoters(ids);
+    await admin.changeVoters(ids, options);
     await eventually(`the voters are ${ids}`, async () => {
       return (await admin.describeCluster()).quorum?.voters.length === ids.length;
     });

@@ -112,7 +112,13 @@ export async function writeFixture(
   if (formatVersion >= BEGINNINGS_METADATA_VERSION) await writeBeginnings(admin);
   if (formatVersion >= DEAD_LETTERS_METADATA_VERSION)
     await writeDefaultLetter(build, bootstrapServers, admin);
-  if (formatVersion >= VOTERS_METADATA_VERSION) await writeVoters(build, cluster, admin);
+  if (formatVersion >= VOTERS_METADATA_VERSION)
+    await writeVoters(
+      build,
+      cluster,
+      admin,
+      formatVersion > VOTERS_METADATA_VERSION ? { confirm: true } : {},
+    );
 
   const contents = await readContents(build, bootstrapServers);
   assert.equal(contents.metadataVersion, fixtures.formatVersion);

@@ -56,3 +56,20 @@ test("a stored schedule keeps the meaning of its abbreviation", () => {
     cronerCalendar.next("@daily", "Asia/Dhaka", 2e12),
   );
 });
+
+test("a zone is accepted only if this Node has its current rules", () => {
+  // Vancouver stays at UTC-7 from 2026 on.
+  const [cron, zone, dayMs] = ["0 9 * * *", "America/Vancouver", Date.parse("2027-01-05")];
+  const isCurrent = cronerCalendar.next(cron, zone, dayMs) === Date.parse("2027-01-05T16:00Z");
+  const check = () => cronerCalendar.check(cron, zone);
+  if (isCurrent) expect(check()).toBe(cron);
+  else expect(check).toThrow("runs would be an hour off");
+});
+
+test("time zone data is outdated after two years, except for UTC", () => {
+  const year = Number.parseInt(process.versions.tz, 10);
+  const isOutdated = (zone: string, years: number) =>
+    cronerCalendar.isOutdated(zone, Date.UTC(year + years, 6));
+  expect([1, 2].map((years) => isOutdated("Europe/Paris", years))).toEqual([false, true]);
+  expect(isOutdated("UTC", 9)).toBe(false);
+});

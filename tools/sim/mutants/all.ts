@@ -10,6 +10,7 @@ import { FENCING_MUTANTS } from "./fencing-mutants.ts";
 import { GROUP_MUTANTS } from "./group-mutants.ts";
 import { JOB_MUTANTS } from "./job-mutants.ts";
 import { KAFKA_LISTENER_MUTANTS } from "./kafka-listener-mutants.ts";
+import { KEPT_RECORD_MUTANTS } from "./kept-record-mutants.ts";
 import { LIMIT_MUTANTS } from "./limit-mutants.ts";
 import { LINK_MUTANTS } from "./link-mutants.ts";
 import { LOGIN_MUTANTS } from "./login-mutants.ts";
@@ -47,6 +48,7 @@ import { UPLOAD_MUTANTS } from "./upload-mutants.ts";
 import { VOTER_MUTANTS } from "./voter-mutants.ts";
 
 export const TEST_MUTANTS: readonly TestMutant[] = [
+  ...KEPT_RECORD_MUTANTS,
   ...LOGIN_MUTANTS,
   ...QUEUE_OPERATION_TEST_MUTANTS,
 ];

@@ -1,4 +1,5 @@
 /** Refuses an unconfirmed change that would cost stored records. It asks the partitions' leaders what they store. */
+
 import {
   type Risk,
   requireNoLoss,
@@ -9,23 +10,27 @@ import {
 } from "../../../core/metadata/confirmations.ts";
 import { type AlterConfigs, configChanges } from "../../../core/metadata/decide/alter-configs.ts";
 import type { CreatePartitions } from "../../../core/metadata/decide/topics/create-partitions.ts";
+import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type { MeasuredPartition } from "../../../core/queue/messages.ts";
 import { appendedSince } from "../../../core/replica/append-times.ts";
 import { untieredBytes } from "../../../core/tier/upload-rules.ts";
-import type { Clock } from "../../../ports/clock.ts";
+import type { Ports } from "../../../ports/ports.ts";
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 import type { QueueLinks } from "./queue-links.ts";
 
 /** A search by time opens a segment, so further partitions count as unknown. */
 const MEASURED_COUNT = 2_000;
+/** How long a partition that is new, or changes its leader, is asked again. */
+const PATIENCE_MS = 2_000;
+const PAUSE_MS = 100;
 
 export class Confirmations {
-  readonly #clock: Clock;
+  readonly #ports: Ports;
   readonly #lifecycle: Lifecycle;
   readonly #links: QueueLinks;
 
-  constructor(clock: Clock, lifecycle: Lifecycle, links: QueueLinks) {
-    this.#clock = clock;
+  constructor(ports: Ports, lifecycle: Lifecycle, links: QueueLinks) {
+    this.#ports = ports;
     this.#lifecycle = lifecycle;
     this.#links = links;
   }
@@ -38,16 +43,26 @@ export class Confirmations {
       "resources" in request
         ? risksOfSettings(image, configChanges(image, request, config).changes, config)
         : risksOfPartitions(image, request, config);
-    const leaders = new Map<MeasuredPartition, number>();
     const itemsOf = ({ olderThanMs, topic }: Risk): MeasuredPartition[] =>
-      topic.partitions.map(({ leader }, partition) => {
-        const item = { topicId: topic.id, partition, olderThanMs };
-        if (leaders.size < MEASURED_COUNT) leaders.set(item, leader);
-        return item;
-      });
+      topic.partitions.map((_, partition) => ({ topicId: topic.id, partition, olderThanMs }));
     const items = new Map(risks.map((risk) => [risk, itemsOf(risk)]));
-    const answers = await this.#links.ask("stored", [...leaders.keys()], (at) => leaders.get(at)!);
+    const answers = await this.#ask([...items.values()].flat().slice(0, MEASURED_COUNT));
     requireNoLoss(risks, (risk) => items.get(risk)!.map((item) => answers.get(item) ?? null));
+  }
+
+  async #ask(items: readonly MeasuredPartition[]): Promise<Map<MeasuredPartition, Stored>> {
+    const { clock, timers } = this.#ports;
+    const leaderOf = ({ partition, topicId }: MeasuredPartition): BrokerId =>
+      this.#lifecycle.loader.image.topics.get(topicId)?.partitions[partition]?.leader ?? NONE;
+    const deadlineMs = clock.monotonicMs() + PATIENCE_MS;
+    const answers = new Map<MeasuredPartition, Stored>();
+    for (;;) {
+      const open = items.filter((item) => !answers.has(item));
+      for (const [item, stored] of await this.#links.ask("stored", open, leaderOf))
+        if (stored !== null) answers.set(item, stored);
+      if (answers.size === items.length || clock.monotonicMs() >= deadlineMs) return answers;
+      await timers.sleep(PAUSE_MS);
+    }
   }
 
   /** Null unless this broker leads the partition and can read it. */
@@ -62,7 +77,7 @@ export class Confirmations {
       : log.sizeBytes;
     const stored = { recordsCount: end - start, expiringCount: 0, sizeBytes };
     if (olderThanMs === undefined || start === end) return stored;
-    const keptMs = Math.max(0, Math.floor(this.#clock.wallMs() + SOON_MS - olderThanMs));
+    const keptMs = Math.max(0, Math.floor(this.#ports.clock.wallMs() + SOON_MS - olderThanMs));
     const found = await whole.offsetForTimestamp(keptMs, end).catch(() => null);
     if (found === null) return null;
     const firstKept = Math.min(found?.offset ?? end, appendedSince(log.appendTimes, keptMs));

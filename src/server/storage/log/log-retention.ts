@@ -6,6 +6,7 @@ import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { NO_HOLD } from "../../../core/queue/holds.ts";
 import { lastOffset } from "../../../core/record/batch.ts";
+import { NO_APPEND_TIMES } from "../../../core/replica/append-times.ts";
 import type { ReplicaHead, StateChange } from "../directory/replica-states.ts";
 import type { RetentionLimits } from "../log-api.ts";
 import type { Segment } from "../segments/segment.ts";
@@ -74,7 +75,9 @@ export class LogRetention {
     const isLocal = limits !== undefined;
     const hold = isLocal ? NO_HOLD : state.jobHold;
     const moment = (logBytes: number): RetentionMoment => {
-      return { nowMs, logBytes, isLocal, hold, appendTimes: state.appendTimes };
+      // What leaves the disk under the local limits stays in the object store.
+      const appendTimes = isLocal ? NO_APPEND_TIMES : state.appendTimes;
+      return { nowMs, logBytes, isLocal, hold, appendTimes };
     };
     const isUnneeded =
       deletes &&

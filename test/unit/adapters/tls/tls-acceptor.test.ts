@@ -410,6 +410,15 @@ describe("TLS between brokers", () => {
     expect(await arrives(stranger, receiver)).toEqual(NO);
   });
 
+  it("refuses the certificate of a broker that was removed", async () => {
+    const sender = await broker(2, await authority.broker(2));
+    const receiver = await broker(1, await authority.broker(1));
+    receiver.refuse(new Set([3]));
+    expect(await arrives(sender, receiver)).toEqual(YES);
+    receiver.refuse(new Set([2, 3]));
+    expect(await arrives(sender, receiver)).toEqual(NO);
+  });
+
   it("accepts a certificate without a URI only if it is listed, in both directions", async () => {
     const listed = { "super.users": "User:CN=old;User:CN=broker-1;User:CN=broker-2" };
     const old = await broker(2, await authority.client("old", { hosts: [HOST] }), listed);

@@ -108,7 +108,12 @@ export function scheduleScenario(
   scheduledConfigs: Record<string, string> = {},
   brokerConfigs: Record<string, string> = {},
 ): Scenario {
-  const properties = { "log.cleaner.backoff.ms": "500", ...brokerConfigs };
+  const properties = {
+    "log.cleaner.backoff.ms": "500",
+    // With a factor that is set, a replica that a scenario moves off is not added again.
+    "offsets.topic.replication.factor": "3",
+    ...brokerConfigs,
+  };
   return scenario(name, title, { ...DEDICATED_CONTROLLER, properties }, async (script) => {
     const stage = new Stage(script);
     const strict = { "min.insync.replicas": "2" };

@@ -134,7 +134,7 @@ const lateController = scenario(
   { brokers: 4, voters: 3, replicas: [1, 2, 3, 4] },
   async (script) => {
     const on = script.controller;
-    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 3_000 });
+    const heal = beginLasting(script.cluster, { kind: "bandwidth", on, bytesPerSecond: 3_400 });
     const producer = script.clients.producer();
     for (let index = 0; script.said(/^resigning as controller/).length === 0; index++) {
       script.expect("it resigns within 60 s", index < 120);

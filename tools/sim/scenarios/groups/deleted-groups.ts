@@ -65,7 +65,10 @@ const replicaAway = scenario(
 const replicaMovedBack = scenario(
   "groups-deleted-while-a-replica-is-moved",
   "a replica that was moved off and back while it was away has missed tombstones, and copies the log again",
-  TRANSACTIONAL,
+  {
+    ...TRANSACTIONAL,
+    properties: { ...TRANSACTIONAL.properties, "offsets.topic.replication.factor": "3" },
+  },
   async (script) => {
     const group = await deleteWhileAway(script);
     await moveLeader(script, OFFSETS_TOPIC, [2, 3]);

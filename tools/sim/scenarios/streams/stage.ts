@@ -76,6 +76,10 @@ export class Stage {
     this.producer = new Producer(this.options);
   }
 
+  advanceBrokerClock(durationMs: number): void {
+    for (const { node } of this.#cluster.brokers) node.wallOffsetMs += durationMs;
+  }
+
   get world(): World {
     return this.#cluster.world;
   }

@@ -178,6 +178,9 @@ const missedTombstone = scenario(
     script.expect("the leader's cleaner waits for the upload", await hasOldValue());
     await moveLeader(script, TOPIC, [B, A, C]);
     script.expect("a follower's cleaner does not", !(await hasOldValue()));
+    // A leader tells its followers that all replicas have the tombstone.
+    await log.write(40, { pauseMs: 50 });
+    await moveLeader(script, TOPIC, [C, A, B]);
     log.bucket.heal();
     await log.untilUploaded();
     script.expectEqual("the key is gone from the copy", ofKey(), []);

@@ -1,0 +1,49 @@
+/** Mutants of the rules by which records go only when someone means it. */
+import type { TestMutant } from "./mutant.ts";
+
+const KEPT_TEST = "test/simulation/kept-records.test.ts";
+
+export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
+  {
+    name: "backfill-ages-from-its-timestamps",
+    file: "src/server/replication/leader-replica.ts",
+    find: "if (times !== log.appendTimes) log.setAppendTimes(times);",
+    replace: "",
+    test: KEPT_TEST,
+  },
+  {
+    name: "follower-forgets-append-times",
+    file: "src/server/replication/follower-replica.ts",
+    find: "if (fetched.appendTimes?.length) log.setAppendTimes(fetched.appendTimes);",
+    replace: "",
+    test: KEPT_TEST,
+  },
+  {
+    name: "shorter-retention-needs-no-confirmation",
+    file: "src/core/metadata/confirmations.ts",
+    find: "if (losses.length === 0) return;",
+    replace: "if (losses.length >= 0) return;",
+    test: KEPT_TEST,
+  },
+  {
+    name: "own-topics-stay-small",
+    file: "src/core/metadata/decide/repair/grow-own-topics.ts",
+    find: "if (properties.has(key)) continue;",
+    replace: "if (!properties.has(key)) continue;",
+    test: KEPT_TEST,
+  },
+  {
+    name: "slow-broker-leaves-one-rack",
+    file: "src/core/model/set-aside.ts",
+    find: "racks.size !== 1",
+    replace: "racks.size >= 0",
+    test: "test/unit/core/replica/set-aside-racks.test.ts",
+  },
+  {
+    name: "removed-broker-is-heard",
+    file: "src/adapters/peers/grpc-peer-network.ts",
+    find: "proven.some((id) => this.#removedIds.has(id))",
+    replace: "false",
+    test: "test/unit/adapters/tls/tls-acceptor.test.ts",
+  },
+];

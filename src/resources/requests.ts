@@ -97,8 +97,8 @@ const REQUESTS: { readonly [One in Action]: Request<Actions[One]> } = {
   "add-partitions": one((change, admin, { allowed, validateOnly }) =>
     admin.createPartitions(change, { validateOnly, confirm: allowed.includes("more-partitions") }),
   ),
-  "configure-group": one(({ changes, name }, admin, { validateOnly }) =>
-    admin.alterGroupConfigs(name, changes, { validateOnly }),
+  "configure-group": one(({ changes, name }, admin, { allowed, validateOnly }) =>
+    admin.alterGroupConfigs(name, changes, { validateOnly, confirm: allowed.includes("shorten") }),
   ),
   "configure-topic": many((items, admin, { allowed, validateOnly }) => {
     const change = ([key, value]: [string, string | null]): ConfigChange =>

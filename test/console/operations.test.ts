@@ -110,6 +110,8 @@ it("changes the voters, and decommissions a voter's machine", async () => {
   await shows(/^A quorum of 2 voters survives the loss of none/);
   await page.getByLabel(/^Node 3/).check();
   await expectAccessible("voters");
+  await dialog().getByRole("button", { name: "Change", exact: true }).click();
+  await page.getByLabel("Make this change anyway").check();
   await submit("Change");
   await expect.poll(voters).toEqual([1, 2, 3]);
 

@@ -134,3 +134,13 @@ test.each(["__consumer_offsets", "_schemas"])("%s stays, and stays compacted", a
   expect((await ottla(`topic delete ${name}`)).stderr).toContain("--internal");
   expect((await ottla(`topic delete ${name} --internal`)).code).toBe(0);
 });
+
+test("kafkajs stores no default retention that it only sends back", async () => {
+  const name = await topicOf("echoed");
+  const defaults = { "retention.ms": "604800000", "delete.retention.ms": "86400000" };
+  await replace(name, { ...defaults, "max.message.bytes": "9999" });
+  await metadataApplied(cluster);
+  const [{ entries }] = await admin.describeConfigs([{ type: "topic", name }]);
+  const own = entries.filter(({ source }) => source === "DYNAMIC_TOPIC_CONFIG");
+  expect(own.map(({ key }) => key)).toEqual(["max.message.bytes"]);
+});

@@ -78,4 +78,16 @@ describe.runIf(IS_POSIX)("a machine from ottla security init", () => {
     await expect.poll(scrape).toBe(200);
     expect(textOf("docs/security.md")).toContain("prometheus.secure.yml");
   });
+
+  it("has the cluster refuse a removed broker, or says how to", async () => {
+    const addAndRemove = `ottla security add-broker 127.0.0.2
+ottla security remove-broker 127.0.0.2 2>&1`;
+    expect(await shell(addAndRemove)).toContain("now refuses its certificate");
+    const settings = await shell("ottla config describe --cluster --profile security/ottla.json");
+    expect(settings).toMatch(/inter.broker.removed.ids.* 2,1002/);
+    await service?.stop();
+    expect(await shell(addAndRemove)).toMatch(
+      /not revoked.*--append inter.broker.removed.ids=3,1003/s,
+    );
+  });
 });

@@ -1,6 +1,6 @@
 /** Records go only when someone means it, on virtual time. */
 import { expect, test } from "vitest";
-import { Admin, Producer } from "../../src/client/index.ts";
+import { Admin, Producer, QueueAdmin } from "../../src/client/index.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
 
 const DAY_MS = 86_400_000;
@@ -147,4 +147,87 @@ test("the brokers' own topics get the replicas that a smaller cluster could not 
       [1, 1],
     ]);
   });
+});
+
+const COMPACT = { "cleanup.policy": "compact" };
+
+function stopQueue(sim: Simulation) {
+  const start = [{ topic, partition: 0, startOffset: 0 }];
+  return new Admin(sim.clientOptions).alterShareGroupOffsets("mail", start);
+}
+
+test.each([
+  [{}, "share.retention.hold.excluded.groups", "m*"],
+  [COMPACT, "share.retention.hold.excluded.groups", "mail"],
+  [COMPACT, "max.compaction.lag.ms", DAY_MS],
+  [COMPACT, "delete.retention.ms", 2 * DAY_MS],
+])("with %j, %s shortens a hold and needs a confirmation", async (configs, key, value) => {
+  await withTopic(configs, async (sim) => {
+    await stopQueue(sim);
+    await add(sim, "job", { key: "k" });
+    expect(await storedAfter(sim, 10)).toEqual(["job"]);
+    await expect(alter(sim, key, value)).rejects.toMatchObject({ code: "CONFIRMATION_REQUIRED" });
+  });
+});
+
+test("a queue's shorter hold needs a confirmation if it deletes jobs", async () => {
+  await withTopic({ "retention.ms": DAY_MS }, async (sim) => {
+    await stopQueue(sim);
+    await add(sim, "job");
+    expect(await storedAfter(sim, 3)).toEqual(["job"]);
+    const hold = (days: number, options = {}) =>
+      new Admin(sim.clientOptions).alterGroupConfigs(
+        "mail",
+        { "share.retention.hold.ms": days * DAY_MS },
+        options,
+      );
+    await hold(5);
+    await expect(hold(1)).rejects.toThrow("deletes 1 of its 1 record");
+    await hold(1, { confirm: true });
+    expect(await storedAfter(sim, 0)).toEqual([]);
+  });
+});
+
+test("imported jobs are young, for compaction and for the queue's report", async () => {
+  await withTopic(COMPACT, async (sim) => {
+    await stopQueue(sim);
+    const old = { key: "k", timestamp: 1_000 };
+    await add(sim, "first", { key: "other", timestamp: 1_000 });
+    await storedAfter(sim, 6.9);
+    for (const value of ["a", "b"]) await add(sim, value, old);
+    await storedAfter(sim, 0.2);
+    expect(await storedAfter(sim, 1)).toEqual(["first", "a", "b"]);
+  });
+  await withTopic({}, async (sim) => {
+    await stopQueue(sim);
+    await add(sim, "job", { timestamp: 1_000 });
+    await sim.runFor(30_000);
+    const { problems } = await new QueueAdmin(sim.clientOptions).describe("mail");
+    expect(problems.map(({ reason }) => reason)).not.toContain("topic-growing");
+  });
+});
+
+test.each([
+  ["a group has not read it", 1, {}, true],
+  ["the group has read it", 2, {}, false],
+  ["its retention was set", 1, { "delete.retention.ms": DAY_MS }, false],
+])("a tombstone after 4 weeks, if %s", async (_, offset, configs, stays) => {
+  await withTopic(
+    { ...COMPACT, "min.cleanable.dirty.ratio": 0, "segment.ms": DAY_MS, ...configs },
+    async (sim) => {
+      for (const value of ["old", null]) await add(sim, value, { key: "user" });
+      await new Admin(sim.clientOptions).alterGroupOffsets("copy", [
+        { topic, partition: 0, offset },
+      ]);
+      const hasTombstoneAfter = async (weeks: number) => {
+        for (let left = weeks; left > 0; left--) {
+          await add(sim, "other", { key: "other" });
+          await storedAfter(sim, 7);
+        }
+        return (await storedAfter(sim, 0)).includes("null");
+      };
+      expect(await hasTombstoneAfter(4)).toBe(stays);
+      expect(await hasTombstoneAfter(3)).toBe(false);
+    },
+  );
 });

@@ -84,7 +84,7 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
     await commit(a, "done", "old", 11);
     for (const id of ["jobs", "held"])
       await a.admin.alterShareGroupOffsets(id, [{ topic: "old", partition: 0, startOffset: 5 }]);
-    await a.admin.alterGroupConfigs("jobs", { "share.retention.hold.ms": 0 });
+    await a.admin.alterGroupConfigs("jobs", { "share.retention.hold.ms": 0 }, { confirm: true });
     await a.admin.alterGroupConfigs("held", { "share.retention.hold.ms": DAY_MS });
     withLimits(pair, limits).run();
     await until(() => positionOf(b, "slow"));

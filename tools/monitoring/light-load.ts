@@ -57,7 +57,7 @@ export class LightLoad {
         configs: { "cleanup.policy": "compact" },
       },
     ]);
-    await load.#leaveOldJob();
+    await load.#leaveJob();
     await load.#consumer.subscribe({ topics: [TOPICS[0]] });
     const work = load.#queue.run({ concurrency: 100, eachMessage: () => undefined });
     load.#running = Promise.all([load.#produce(), load.#transact(), load.#consume(), work]);
@@ -92,8 +92,8 @@ export class LightLoad {
     }
   }
 
-  /** A queue with a dead-letter topic, and a job that is older than the default retention. */
-  async #leaveOldJob(): Promise<void> {
+  /** A queue with a dead-letter topic, and a job that waits. */
+  async #leaveJob(): Promise<void> {
     const name = "backlog";
     await this.#admin.createTopics(
       [name, `${name}.dead`].map((one) => ({ name: one, partitions: 1 })),
@@ -103,7 +103,7 @@ export class LightLoad {
     });
     await this.#admin.alterShareGroupOffsets(name, [{ topic: name, partition: 0, startOffset: 0 }]);
     await this.#admin.alterGroupConfigs(name, { "share.paused": true });
-    await this.#producer.send({ topic: name, value: "job", timestamp: Date.now() - 30 * DAY_MS });
+    await this.#producer.send({ topic: name, value: "job" });
   }
 
   async #produce(): Promise<void> {

@@ -27,8 +27,12 @@ export function scramVerifier(
 }
 
 /** A verifier as the metadata image holds it. */
-export function scramCredential(mechanism: ScramMechanism, password: string): ScramCredential {
-  const { iterations, salt, serverKey, storedKey } = scramVerifier(mechanism, password);
+export function scramCredential(
+  mechanism: ScramMechanism,
+  password: string,
+  ownSalt?: Uint8Array,
+): ScramCredential {
+  const { iterations, salt, serverKey, storedKey } = scramVerifier(mechanism, password, ownSalt);
   const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString("base64");
   return {
     iterations,

@@ -154,7 +154,7 @@ async function apply(
     throw new UsageError("no setting of a group is a list; give --set or --delete");
   }
   const configs = Object.fromEntries(changes.map(({ key, value = null }) => [key, value]));
-  await admin.alterGroupConfigs(resource.name, configs, { validateOnly });
+  await admin.alterGroupConfigs(resource.name, configs, { confirm, validateOnly });
 }
 
 async function alter(options: AlterOptions): Promise<void> {

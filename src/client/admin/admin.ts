@@ -272,7 +272,7 @@ export class Admin implements AsyncDisposable {
   async endRetentionHold(topic: string, groupId: string, options: CallOptions = {}): Promise<void> {
     const [name, id] = [string(topic, "topic"), string(groupId, "groupId")];
     const holds = await this.describeRetentionHolds([name], options);
-    await this.alterConfigs([exclusionOf(name, id, holds)], options);
+    await this.alterConfigs([exclusionOf(name, id, holds)], { ...options, confirm: true });
   }
 
   /**
@@ -339,13 +339,13 @@ export class Admin implements AsyncDisposable {
   async alterGroupConfigs(
     groupId: string,
     configs: Readonly<Record<string, string | number | boolean | null>>,
-    options: ChangeOptions = {},
+    options: ConfirmOptions = {},
   ): Promise<void> {
     const name = parseGroupId(groupId);
     const operations = groupOperations(parseGroupConfigs(configs, "configs"));
-    const { validateOnly = false, ...call } = parse.changeOptions(options);
+    const { confirm = false, validateOnly = false, ...call } = parse.confirmOptions(options);
     const resource = { type: CONFIG_RESOURCE_TYPE.group, name };
-    const request = { resources: [{ resource, operations }], validateOnly, confirm: true };
+    const request = { resources: [{ resource, operations }], validateOnly, confirm };
     const response = await this.#change("IncrementalAlterConfigs", request, call);
     for (const { error } of response.resources) throwItem(error, name);
   }

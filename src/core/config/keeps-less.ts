@@ -1,5 +1,7 @@
 /** Decides whether new settings of a topic keep fewer records than the old ones. */
+
 import { splitList } from "./definitions.ts";
+import { EXCLUDED_GROUPS } from "./hold-exclusions.ts";
 import { type ConfigSources, configNumber, resolveConfig } from "./values.ts";
 
 /** Which stored records a change can remove. */
@@ -18,13 +20,20 @@ interface Keeping {
   readonly isDefault: boolean;
   readonly isCompacted: boolean;
   readonly lagMs: number;
+  readonly maxLagMs: number;
   readonly tombstoneMs: number;
+  /** The groups that may not hold records. */
+  readonly excluded: readonly string[];
 }
+
+const OLD_VALUES_SOONER = "lets compaction remove old values sooner";
 
 export function removalOf(before: ConfigSources, after: ConfigSources): Removal | undefined {
   const [was, is] = [keepingOf(before), keepingOf(after)];
-  const expires = is.ms < was.ms || (was.isDefault && !is.isDefault && is.ms < Infinity);
-  const cause = causeOf(was, is);
+  const endsHold = is.excluded.some((pattern) => !was.excluded.includes(pattern));
+  const isSet = was.isDefault && !is.isDefault;
+  const expires = is.ms < was.ms || ((isSet || endsHold) && is.ms < Infinity);
+  const cause = causeOf(was, is, endsHold);
   if (cause === undefined && !expires && is.bytes >= was.bytes) return undefined;
   return {
     cause,
@@ -33,25 +42,37 @@ export function removalOf(before: ConfigSources, after: ConfigSources): Removal 
   };
 }
 
-function causeOf(was: Keeping, is: Keeping): string | undefined {
+/** What a queue's shorter hold, which is now `holdMs`, can remove from a topic that it holds. */
+export function removalOfHold(sources: ConfigSources, holdMs: number): Removal | undefined {
+  const { isCompacted, isDefault, ms } = keepingOf(sources);
+  const olderThanMs = isDefault || ms === Infinity ? undefined : ms + holdMs;
+  const cause = isCompacted ? OLD_VALUES_SOONER : undefined;
+  return cause === undefined && olderThanMs === undefined ? undefined : { cause, olderThanMs };
+}
+
+function causeOf(was: Keeping, is: Keeping, endsHold: boolean): string | undefined {
   if (was.ms === Infinity && is.ms < Infinity) return "turns retention on";
   if (!is.isCompacted) return undefined;
   if (!was.isCompacted) return "turns compaction on";
-  if (is.lagMs < was.lagMs) return "lets compaction remove old values sooner";
+  if (is.lagMs < was.lagMs || is.maxLagMs < was.maxLagMs || endsHold) return OLD_VALUES_SOONER;
   return is.tombstoneMs < was.tombstoneMs ? "lets compaction remove tombstones sooner" : undefined;
 }
 
 function keepingOf(sources: ConfigSources): Keeping {
   const policy = splitList(resolveConfig("topic", "cleanup.policy", sources).value ?? "");
   const number = (key: string): number => configNumber("topic", key, sources);
+  const isDefault = (key: string): boolean =>
+    resolveConfig("topic", key, sources).source === "DEFAULT_CONFIG";
   const limit = (key: string): number =>
     policy.includes("delete") && number(key) >= 0 ? number(key) : Infinity;
   return {
     ms: limit("retention.ms"),
     bytes: limit("retention.bytes"),
-    isDefault: resolveConfig("topic", "retention.ms", sources).source === "DEFAULT_CONFIG",
+    isDefault: isDefault("retention.ms"),
     isCompacted: policy.includes("compact"),
     lagMs: number("min.compaction.lag.ms"),
-    tombstoneMs: number("delete.retention.ms"),
+    maxLagMs: number("max.compaction.lag.ms"),
+    tombstoneMs: isDefault("delete.retention.ms") ? Infinity : number("delete.retention.ms"),
+    excluded: splitList(resolveConfig("topic", EXCLUDED_GROUPS, sources).value ?? ""),
   };
 }

@@ -5,12 +5,13 @@
 
 import { count } from "../base/text.ts";
 import { splitList } from "../config/definitions.ts";
-import { type Removal, removalOf } from "../config/keeps-less.ts";
+import { type Removal, removalOf, removalOfHold } from "../config/keeps-less.ts";
 import { type ConfigSources, resolveConfig } from "../config/values.ts";
 import { OttlaError } from "../model/errors.ts";
 import { isInternalTopic } from "../model/internal-topics.ts";
+import type { RetentionHold } from "../model/retention-hold.ts";
 import { MetadataDelta } from "./delta.ts";
-import type { ConfiguredBroker } from "./group-configs.ts";
+import { type ConfiguredBroker, GroupConfigs } from "./group-configs.ts";
 import { type MetadataImage, type TopicImage, topicByName } from "./image.ts";
 import { configResource, topicSources } from "./image-configs.ts";
 import type { ConfigRecord } from "./records.ts";
@@ -31,21 +32,23 @@ export interface Stored {
   readonly sizeBytes: number;
 }
 
+/** `holds` must be complete if the changes have a queue's `share.retention.hold.ms`. */
 export function risksOfSettings(
   image: MetadataImage,
   changes: readonly ConfigRecord[],
-  { nodeId, properties }: ConfiguredBroker,
+  broker: ConfiguredBroker,
+  holds: readonly RetentionHold[],
 ): Risk[] {
+  const { nodeId, properties } = broker;
   const delta = new MetadataDelta(image);
   delta.replayAll(changes);
   const changed = delta.apply(image.index, image.term);
-  const removal = (topic: string, brokerId: string): Removal | undefined => {
-    const sourcesIn = (one: MetadataImage): ConfigSources => ({
-      broker: one.configs.get(configResource("broker", brokerId)),
-      ...topicSources(one, topic, properties),
-    });
-    return removalOf(sourcesIn(image), sourcesIn(changed));
-  };
+  const sourcesIn = (one: MetadataImage, topic: string, brokerId = `${nodeId}`): ConfigSources => ({
+    broker: one.configs.get(configResource("broker", brokerId)),
+    ...topicSources(one, topic, properties),
+  });
+  const removal = (topic: string, brokerId: string): Removal | undefined =>
+    removalOf(sourcesIn(image, topic, brokerId), sourcesIn(changed, topic, brokerId));
   const risks = new Map<string, Risk>();
   const resources = new Map(changes.map((one) => [configResource(one.resource, one.name), one]));
   for (const { name, resource } of resources.values()) {
@@ -56,7 +59,16 @@ export function risksOfSettings(
       if (found !== undefined) risks.set(topic.name, { topic, ...found });
     }
   }
-  return [...risks.values()];
+  const groups = new GroupConfigs(broker);
+  const ofHolds = holds.flatMap(({ groupId, topic: name }): Risk[] => {
+    const topic = topicByName(image, name);
+    if (groupId === null || topic === undefined) return [];
+    const holdIn = (one: MetadataImage): number => groups.of(one, groupId).share.retentionHoldMs;
+    if (holdIn(changed) >= holdIn(image)) return [];
+    const found = removalOfHold(sourcesIn(changed, name), holdIn(changed));
+    return found === undefined ? [] : [{ topic, ...found }];
+  });
+  return [...risks.values(), ...ofHolds];
 }
 
 export function risksOfPartitions(

@@ -11,11 +11,11 @@ import type { Offset, PartitionIndex, TopicId } from "../model/ids.ts";
 import type { RetentionHold } from "../model/retention-hold.ts";
 import type { TopicStarts } from "./messages.ts";
 
-/** The extra time for a part of a log that ends before `endOffset`: against retention, or else compaction. */
-export type JobHold = (endOffset: Offset, against?: "compaction") => number;
+/** The extra time for a part of a log that ends before `endOffset`. By default, it is against retention. */
+export type JobHold = (endOffset: Offset, against?: HoldMoment["against"]) => number;
 
 export interface HoldMoment {
-  readonly against: "compaction" | undefined;
+  readonly against: "compaction" | "tombstone-expiry" | undefined;
   readonly isDiskFull: boolean;
 }
 

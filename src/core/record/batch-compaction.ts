@@ -26,6 +26,8 @@ export interface CompactionRules {
   readonly deleteRetentionMs: number;
   /** Tombstones at or above this offset stay past their horizon. Default: none do. */
   readonly tombstonesKeptFrom?: Offset | undefined;
+  /** How long the tombstone at an offset stays past its horizon. Default: not at all. */
+  readonly tombstoneHoldMs?: (offset: Offset) => number;
 }
 
 /** The kept records of a batch, before compression and before the header is written. */
@@ -161,7 +163,9 @@ export class BatchCompaction {
     const last = lastOffsets.get(cursor.bytes, cursor.keyStart, cursor.keyEnd);
     if (cursor.offset < last) return false;
     if (cursor.offset >= tombstonesKeptFrom) return true;
-    return cursor.hasValue || this.#horizonMs === undefined || nowMs < this.#horizonMs;
+    if (cursor.hasValue) return true;
+    const holdMs = this.#rules.tombstoneHoldMs?.(cursor.offset) ?? 0;
+    return this.#horizonMs === undefined || nowMs < this.#horizonMs + holdMs;
   }
 
   /** Copies the kept records with their timestamp deltas rebased on the horizon. */

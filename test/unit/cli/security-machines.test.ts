@@ -182,14 +182,7 @@ describe("a removed broker", () => {
     append(3, "super.users=User:old");
     const kept = () => ["broker-3/tls.crt", fileOf(3), fileOf(1)].map(read);
     const before = kept();
-    const { code, stdout } = await ottla([
-      "security",
-      "remove-broker",
-      "3",
-      "--directory",
-      directory,
-    ]);
-    expect([code, stdout]).toEqual([0, expect.stringMatching(/not revoked: until \d{4}-/)]);
+    expect(removeBrokers(directory, 3).removed).toMatchObject([{ id: 3, host: "c" }]);
     expect(await renewBrokers(directory, 1)).toHaveLength(2);
     expect(await add("d")).toMatchObject({ "node.id": "4", [VOTERS]: "1@a:9392,2@b:9392" });
     expect(kept()).toEqual(before);

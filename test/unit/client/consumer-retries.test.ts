@@ -62,6 +62,7 @@ it("writes the original bytes and the cause to the dead-letter topic", async () 
     "ottla.dlq.partition=0",
     "ottla.dlq.offset=0",
     "ottla.dlq.timestamp=5",
+    "ottla.dlq.target=dead",
     "ottla.dlq.attempts=3",
     "ottla.dlq.error.name=RangeError",
     "ottla.dlq.error.message=no stock",

@@ -90,7 +90,7 @@ describe("deploy/compose.yaml", () => {
         // What is advertised to this machine is published on it, for the listener of that name.
         if (!name.endsWith("_HOST")) continue;
         const inside = config.listeners.find((each) => each.name === name)?.port;
-        expect(broker.ports).toContain(`${port}:${inside}`);
+        expect(broker.ports).toContain(`127.0.0.1:${port}:${inside}`);
       }
       // The APIs have no login, so only their own listener serves them, and only on loopback.
       expect(httpApisOf(config, { name: "HTTP" })).toEqual([]);

@@ -18,15 +18,17 @@ function restart(differences = {}) {
 }
 
 const V8_OPTIONS = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
-const KNOWN_FLAGS = NODE_FLAGS.filter((flag) => V8_OPTIONS.includes(flag.replace(/^--(no-)?|=.*/g, "")));
+const KNOWN_FLAGS = NODE_FLAGS.filter((flag) =>
+  V8_OPTIONS.includes(flag.replace(/^--(no-)?|=.*/g, "")),
+);
 
 test("the command's first line works with BusyBox, whose env takes no options", () => {
   expect(readFileSync("src/cli/ottla.cts", "utf8").split("\n")[0]).toBe("#!/usr/bin/env node");
 });
 
 test("a broker restarts once with its V8 flags", () => {
-  expect(restart()).toEqual([["node", ...KNOWN_FLAGS, "/ottla", "broker"]]);
-  expect(restart({ execArgv: KNOWN_FLAGS })).toEqual([]);
+  expect(restart()).toEqual([["node", ...NODE_FLAGS, "/ottla", "broker"]]);
+  expect(restart({ execArgv: NODE_FLAGS })).toEqual([]);
 });
 
 test("a flag that this Node does not know is left out", () => {
@@ -35,6 +37,7 @@ test("a flag that this Node does not know is left out", () => {
 });
 
 test("a value that the operator chose is kept", () => {
+  const youngFlag = "--scavenger-max-new-space-capacity-mb=8";
   const threadFlags = [
     "--no-parallel-scavenge",
     "--no-concurrent-array-buffer-sweeping",
@@ -44,6 +47,7 @@ test("a value that the operator chose is kept", () => {
     [
       "node",
       "--initial-old-space-size=256",
+      youngFlag,
       "--no-allocation-site-pretenuring",
       ...threadFlags,
       "/ottla",
@@ -52,7 +56,15 @@ test("a value that the operator chose is kept", () => {
   ]);
   const execArgv = ["--initial-old-space-size=64", "--allocation-site-pretenuring"];
   expect(restart({ execArgv })).toEqual([
-    ["node", "--max-semi-space-size=16", ...threadFlags, ...execArgv, "/ottla", "broker"],
+    [
+      "node",
+      "--max-semi-space-size=16",
+      youngFlag,
+      ...threadFlags,
+      ...execArgv,
+      "/ottla",
+      "broker",
+    ],
   ]);
 });
 

@@ -26,6 +26,13 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: KEPT_TEST,
   },
   {
+    name: "unread-tombstone-expires",
+    file: "src/core/record/batch-compaction.ts",
+    find: "nowMs < this.#horizonMs + holdMs",
+    replace: "nowMs < this.#horizonMs",
+    test: KEPT_TEST,
+  },
+  {
     name: "own-topics-stay-small",
     file: "src/core/metadata/decide/repair/grow-own-topics.ts",
     find: "if (properties.has(key)) continue;",

@@ -13,7 +13,7 @@ export const QUEUE_OPERATION_MUTANTS: readonly Mutant[] = [
   {
     name: "compaction-removes-held-jobs",
     file: "src/server/storage/cleaner/cleanable.ts",
-    find: "if (isHeld(segment, view, nowMs)) break;",
+    find: "if (isHeld(segment, fromMs, view, nowMs)) break;",
     replace: "",
     scenario: "queue-keeps-unfinished-jobs",
     seeds: "cluster",

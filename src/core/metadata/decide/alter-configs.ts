@@ -13,6 +13,7 @@ import { DORMANT_TIERING, resolveConfig } from "../../config/values.ts";
 import { OttlaError } from "../../model/errors.ts";
 import { NONE } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
+import { repeatsDefault } from "../default-retention.ts";
 import { MetadataDelta } from "../delta.ts";
 import type { MetadataImage } from "../image.ts";
 import {
@@ -173,6 +174,8 @@ function changesOf(
     if (value !== null && key === REMOVED_IDS)
       checkRemovedIds(value, (id) => image.brokers.has(id));
     if (value === (present ?? null)) continue;
+    if (replace === true && resource === "topic" && value !== null)
+      if (repeatsDefault(topicSources(image, name, context.properties), key, value)) continue;
     if (resource === "topic" && context.isCopy !== true && isFixedSetting(name, key)) {
       // A tool that replaces all settings has not asked to remove this one.
       if (!named.some((one) => one.key === key)) continue;
@@ -190,14 +193,14 @@ function changesOf(
   return checkTiering(image, { name, changes, confirms, properties });
 }
 
-/** Returns a delete operation for every key that is set but not named in the request. */
+/** Returns a delete operation for every key that is set but not named, except those that Kafka's tools cannot know. */
 function others(
   now: ReadonlyMap<string, string> | undefined,
   named: readonly ConfigOperation[],
 ): ConfigOperation[] {
   const keys = new Set(named.map(({ key }) => key));
   return [...(now?.keys() ?? [])]
-    .filter((key) => !keys.has(key) && key !== DORMANT_TIERING)
+    .filter((key) => !keys.has(key) && key !== DORMANT_TIERING && key !== REMOVED_IDS)
     .map((key) => ({ key, operation: "delete", value: null }));
 }
 

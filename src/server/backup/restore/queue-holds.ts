@@ -47,7 +47,8 @@ export async function queueHolds(
   };
   const holds = (groupId: string, topicId: TopicId): boolean =>
     mayHold(image, byId.get(topicId)?.name ?? "", groupId);
-  const isUnset = (topicId: TopicId): boolean => sourcesOf("", topicId).every(isDefaultRetention);
+  const isUnset = (topicId: TopicId): boolean =>
+    sourcesOf("", topicId).every((one) => isDefaultRetention(one));
   const everywhere = (topicId: TopicId, offsets: readonly Offset[] = []) =>
     (byId.get(topicId)?.backups ?? []).map((_, partition) => ({
       topicId,

@@ -1,5 +1,6 @@
 /** Refuses an unconfirmed change that would cost stored records. It asks the partitions' leaders what they store. */
 
+import { RETENTION_HOLD } from "../../../core/config/group-config.ts";
 import {
   type Risk,
   requireNoLoss,
@@ -17,6 +18,7 @@ import { untieredBytes } from "../../../core/tier/upload-rules.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { Lifecycle } from "../../lifecycle/lifecycle.ts";
 import type { QueueLinks } from "./queue-links.ts";
+import type { RetentionHolds } from "./retention-holds.ts";
 
 /** A search by time opens a segment, so further partitions count as unknown. */
 const MEASURED_COUNT = 2_000;
@@ -28,26 +30,36 @@ export class Confirmations {
   readonly #ports: Ports;
   readonly #lifecycle: Lifecycle;
   readonly #links: QueueLinks;
+  readonly #holds: RetentionHolds;
 
-  constructor(ports: Ports, lifecycle: Lifecycle, links: QueueLinks) {
+  constructor(ports: Ports, lifecycle: Lifecycle, links: QueueLinks, holds: RetentionHolds) {
     this.#ports = ports;
     this.#lifecycle = lifecycle;
     this.#links = links;
+    this.#holds = holds;
   }
 
   /** Rejects with CONFIRMATION_REQUIRED. This broker's metadata must be current. */
   async check(request: AlterConfigs | CreatePartitions): Promise<void> {
     const { config, loader } = this.#lifecycle;
-    const { image } = loader;
     const risks =
       "resources" in request
-        ? risksOfSettings(image, configChanges(image, request, config).changes, config)
-        : risksOfPartitions(image, request, config);
+        ? await this.#risksOf(request)
+        : risksOfPartitions(loader.image, request, config);
     const itemsOf = ({ olderThanMs, topic }: Risk): MeasuredPartition[] =>
       topic.partitions.map((_, partition) => ({ topicId: topic.id, partition, olderThanMs }));
     const items = new Map(risks.map((risk) => [risk, itemsOf(risk)]));
     const answers = await this.#ask([...items.values()].flat().slice(0, MEASURED_COUNT));
     requireNoLoss(risks, (risk) => items.get(risk)!.map((item) => answers.get(item) ?? null));
+  }
+
+  async #risksOf(request: AlterConfigs): Promise<Risk[]> {
+    const { config, loader } = this.#lifecycle;
+    const { image } = loader;
+    const { changes } = configChanges(image, request, config);
+    const changesHold = changes.some(({ key }) => key === RETENTION_HOLD);
+    const holds = changesHold ? await this.#holds.describe([...image.topicIds.keys()]) : [];
+    return risksOfSettings(image, changes, config, holds);
   }
 
   async #ask(items: readonly MeasuredPartition[]): Promise<Map<MeasuredPartition, Stored>> {

@@ -59,7 +59,7 @@ export class LetterLogs {
     for (const name of wanted) {
       const replica = this.#replicaOf(name);
       const search = replica && this.#searches.get(replica.log);
-      if (replica === undefined || search === undefined) continue;
+      if (replica === undefined || search?.start !== replica.whole.logStartOffset) continue;
       try {
         await this.#continue(replica, search);
       } catch (thrown) {

@@ -66,7 +66,7 @@ export class QueueOperations {
     });
     this.#links = links;
     this.holds = holds;
-    this.confirmations = new Confirmations(ports, lifecycle, links);
+    this.confirmations = new Confirmations(ports, lifecycle, links, holds);
     lifecycle.onQueuesStream = (stream) => links.accept(stream);
     logs.jobHoldMs = (replica, endOffset, moment) => holds.holdMs(replica, endOffset, moment);
     holds.onMetadata();

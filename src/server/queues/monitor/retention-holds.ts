@@ -5,7 +5,10 @@
 
 import { UNREAD_HOLD_MS } from "../../../core/group/offsets/unread.ts";
 import { partitionOfGroup } from "../../../core/group/offsets-topic/partition-of.ts";
-import { hasDefaultRetention } from "../../../core/metadata/default-retention.ts";
+import {
+  hasDefaultRetention,
+  TOMBSTONE_RETENTION,
+} from "../../../core/metadata/default-retention.ts";
 import { configuredGroups, GroupConfigs } from "../../../core/metadata/group-configs.ts";
 import { type MetadataImage, topicByName } from "../../../core/metadata/image.ts";
 import { mayHold } from "../../../core/metadata/image-configs.ts";
@@ -77,6 +80,8 @@ export class RetentionHolds {
   holdMs(replica: ReplicaName, endOffset: Offset, { against, isDiskFull }: HoldMoment): number {
     const { image } = this.#lifecycle.loader;
     if (internalTopic(replica.topic, image.metadataVersion) !== undefined) return 0;
+    if (against === "tombstone-expiry")
+      return this.#isUnread(replica, endOffset, TOMBSTONE_RETENTION) ? UNREAD_HOLD_MS : 0;
     const awaitsCopy = awaitsQueues(mirrorOf(image, replica.topicId));
     let longestMs = awaitsCopy ? Infinity : 0;
     for (const hold of this.#holdsOn(replica)) {
@@ -133,14 +138,14 @@ export class RetentionHolds {
     return applies && this.#letterLogs.hasLetter(replica, endOffset, isOfQueue);
   }
 
-  #isUnread(replica: ReplicaName, endOffset: Offset): boolean {
+  #isUnread(replica: ReplicaName, endOffset: Offset, key?: string): boolean {
     const { config, loader } = this.#lifecycle;
     const { image } = loader;
     const coordinatorsCount = topicByName(image, OFFSETS_TOPIC)?.partitions.length ?? 0;
     return (
       this.#image !== undefined &&
       this.held.hasSpare(replica) &&
-      hasDefaultRetention(image, replica.topic, config) &&
+      hasDefaultRetention(image, replica.topic, config, key) &&
       this.#unread.needs(replica, endOffset, coordinatorsCount)
     );
   }

@@ -8,6 +8,7 @@ import { causeOf, STALL_MS } from "../../../core/queue/diagnose.ts";
 import { LockAges } from "../../../core/queue/lock-ages.ts";
 import { LossLedger, noLosses, type SurveyedBatch } from "../../../core/queue/loss-ledger.ts";
 import type { JobsReport, PartitionReport } from "../../../core/queue/messages.ts";
+import { agesFrom } from "../../../core/replica/append-times.ts";
 import { isolatedCount } from "../../../core/share-partition/suspects.ts";
 import type { ShareWindow, Span } from "../../../core/share-partition/window.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -159,7 +160,7 @@ export class PartitionWatch {
     const readyCount = ready.reduce((sum, span) => sum + ledger.remainingIn(span), 0);
     this.#readySinceMs = readyCount === 0 ? undefined : (this.#readySinceMs ?? nowMs);
     const hiddenCount = Math.max(0, highWatermark - unread.last - 1);
-    const { timestamp } = this.#oldest;
+    const { offset, timestamp } = this.#oldest;
     return {
       startOffset,
       lag: readyCount + hiddenCount + lockedCount + delayedCount + archivingCount,
@@ -172,7 +173,10 @@ export class PartitionWatch {
       stalledMs: this.#stalledMs(),
       quietMs: nowMs - this.#progressMs,
       transactionMs: hiddenCount > 0 ? log.producers.oldestTransactionAgeMs(clock.wallMs()) : 0,
-      backlogMs: timestamp === NONE ? 0 : clock.wallMs() - timestamp,
+      backlogMs:
+        timestamp === NONE
+          ? 0
+          : Math.max(0, clock.wallMs() - agesFrom(log.appendTimes, offset + 1, timestamp)),
       backlogBytes: bytesFrom(this.#leader, startOffset),
       losses: ledger.losses,
       ...this.#locks.sample(all, nowMs),

@@ -54,7 +54,7 @@ export function cleanableOf(view: CleanableView, nowMs: number): Cleanable {
       const { minCompactionLagMs } = config;
       const fromMs = agesFrom(view.appendTimes ?? [], segment.endOffset, segment.maxTimestamp);
       if (minCompactionLagMs > 0 && fromMs > nowMs - minCompactionLagMs) break;
-      if (isHeld(segment, view, nowMs)) break;
+      if (isHeld(segment, fromMs, view, nowMs)) break;
       dirty.push(segment);
       dirtyBytes += segment.sizeBytes;
     }
@@ -85,11 +85,16 @@ export function isOvergrown(view: CleanableView, cleanable: Cleanable, nowMs: nu
 }
 
 /** `max.compaction.lag.ms` is a deadline for erasing old values, so it ends a queue's hold. */
-function isHeld(segment: Segment, { config, hold }: CleanableView, nowMs: number): boolean {
-  const { createdMs, endOffset, maxTimestamp } = segment;
+function isHeld(
+  segment: Segment,
+  fromMs: number,
+  { config, hold }: CleanableView,
+  nowMs: number,
+): boolean {
+  const { createdMs, endOffset } = segment;
   const holdMs = hold?.(endOffset, "compaction") ?? 0;
   if (holdMs === 0 || nowMs - createdMs >= config.maxCompactionLagMs) return false;
-  return nowMs - Math.max(createdMs, maxTimestamp) < holdMs;
+  return nowMs - Math.max(createdMs, fromMs) < holdMs;
 }
 
 /** `segment.ms`, capped by `max.compaction.lag.ms` for a compacted log (KIP-354). */

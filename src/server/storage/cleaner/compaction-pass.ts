@@ -11,6 +11,7 @@
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
+import type { JobHold } from "../../../core/queue/holds.ts";
 import {
   asNonTransactional,
   BATCH_HEADER_BYTES,
@@ -49,6 +50,7 @@ export interface CompactableLog {
   readonly producers: ProducerStates;
   /** Every replica of the partition had cleaned up to this offset when the cleaning began. */
   readonly allCleanedOffset: Offset;
+  readonly hold: JobHold;
   aborted(): AbortedIndex;
   logStartOffset(): Offset;
   /** The next stored batches of a segment, verified, about `maxBytes` of them; empty at its end. */
@@ -157,6 +159,7 @@ export class CompactionPass {
       nowMs: clock.wallMs(),
       deleteRetentionMs,
       tombstonesKeptFrom: this.#log.allCleanedOffset,
+      tombstoneHoldMs: (offset) => this.#log.hold(offset + 1, "tombstone-expiry"),
     };
     const affected = segments.filter(({ baseOffset }) => baseOffset < this.#mappedEnd);
     for (let at = 0; completed && at < affected.length; ) {

@@ -127,6 +127,7 @@ export class LogCompaction implements CleanedOffsets, CleaningControl {
       config: state.config,
       producers: state.producers,
       allCleanedOffset: this.#allCleanedOffset,
+      hold: state.jobHold,
       aborted: () => state.transactions.aborted,
       logStartOffset: () => state.keptStartOffset,
       storedBatches: (segment, from, maxBytes) => reads.batches(segment, from, maxBytes),

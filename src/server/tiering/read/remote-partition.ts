@@ -204,6 +204,8 @@ export class RemotePartition implements RemotePart {
     for await (const object of this.#store.objects(this.#name, manifest, [offset, offset + 1])) {
       return object;
     }
+    if (offset < (manifest.startOffset ?? 0))
+      throw unavailable(`offset ${offset} has just been deleted`);
     throw damagedObject(name, `it lists no object with offset ${offset}`);
   }
 

@@ -239,7 +239,7 @@ describe("dead letters", () => {
     await a.fetch();
     await a.acknowledge(0, 0, release, "timeout");
     await share.run(100);
-    const origin = { topic: TOPIC, partition: "0", group: "g" };
+    const origin = { topic: TOPIC, partition: "0", group: "g", target: TOPIC };
     const exhausted = "delivery count limit reached: timeout";
     expect(share.letters).toEqual([
       { ...origin, value: "job 1", offset: "1", "delivery.count": "1", message: "no address" },

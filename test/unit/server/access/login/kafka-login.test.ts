@@ -252,7 +252,7 @@ describe("a session", () => {
     await metadata(admin);
   });
 
-  it("outlasts the same password under a new salt, and after SCRAM ends only with its user", async () => {
+  it("outlasts the same password under a new salt, except after SCRAM, which has none to compare", async () => {
     const { connect, setPassword } = await open();
     const [byPlain, byScram] = [connect(), connect()];
     const [mechanism, bare] = ["SCRAM-SHA-256", "n=alice,r=x"] as const;
@@ -262,16 +262,14 @@ describe("a session", () => {
       scramClientFinal({ mechanism, password: PASSWORDS.alice, bare, serverFirst }),
     );
     await plain(byPlain);
-    setPassword("alice", PASSWORDS.alice);
+    setPassword("alice", PASSWORDS.alice, utf8("a new salt"));
+    await until(() => !byScram.isOpen);
     await metadata(byPlain);
     // This login waits for the same derivation as the check of the open session.
     expect((await plain(connect())).errorCode).toBe(0);
     await metadata(byPlain);
     setPassword("alice", "new");
     await until(() => !byPlain.isOpen);
-    await metadata(byScram);
-    setPassword("alice", undefined);
-    await until(() => !byScram.isOpen);
   });
 });
 

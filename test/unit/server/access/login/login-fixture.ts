@@ -73,13 +73,13 @@ export async function openLogins(
     record: ({ principal }: Caller, event: object) => audited.push({ principal, ...event }),
   };
   /** Undefined deletes the user. */
-  const setPassword = (user: string, password: string | undefined): void => {
+  const setPassword = (user: string, password: string | undefined, salt?: Uint8Array): void => {
     const scramCredentials = new Map(state.image.scramCredentials);
     if (password === undefined) scramCredentials.delete(user);
     else
       scramCredentials.set(
         user,
-        new Map(SCRAM_MECHANISMS.map((each) => [each, scramCredential(each, password)])),
+        new Map(SCRAM_MECHANISMS.map((each) => [each, scramCredential(each, password, salt)])),
       );
     state.image = { ...state.image, scramCredentials };
   };

@@ -35,12 +35,15 @@ withCluster(task("setup")).action(async (spec, options: ClusterOptions) => {
   await using target = await openTarget(options);
   await setUp(inClusterApi(), target, spec, note);
 });
-adminTask("drain", async (admin, spec: import("./drain.ts").DrainSpec & import("./preflight.ts").PreflightSpec) => {
-  const { preflight } = await import("./preflight.ts");
-  await preflight(inClusterApi(), spec);
-  const { drain } = await import("./drain.ts");
-  await drain(inClusterApi(), admin, spec, note);
-});
+adminTask(
+  "drain",
+  async (admin, spec: import("./drain.ts").DrainSpec & import("./preflight.ts").PreflightSpec) => {
+    const { preflight } = await import("./preflight.ts");
+    await preflight(inClusterApi(), spec);
+    const { drain } = await import("./drain.ts");
+    await drain(inClusterApi(), admin, spec, note);
+  },
+);
 adminTask("guard", async (admin, spec: import("./guard.ts").GuardSpec) => {
   const { runGuard } = await import("./guard.ts");
   await runGuard(inClusterApi(), admin, spec, note);

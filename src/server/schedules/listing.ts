@@ -12,11 +12,7 @@ import { refusalOfPending } from "../../core/schedule/claim.ts";
 import type { PendingRecord } from "../../core/schedule/due-records.ts";
 import { FIRST_PLACE } from "../../core/schedule/index-draft.ts";
 import { denial } from "../../core/schedule/owners.ts";
-import {
-  idOfKey,
-  laneTarget,
-  recordKey,
-} from "../../core/schedule/records.ts";
+import { idOfKey, laneTarget, recordKey } from "../../core/schedule/records.ts";
 import { partitionByKey } from "../../core/schedule/routing.ts";
 import type { LaneHost } from "./lane.ts";
 import type { ListSchedules, ScheduleList } from "./schedule-api.ts";

@@ -21,6 +21,20 @@ export interface HoldMoment {
 
 export const NO_HOLD: JobHold = () => 0;
 
+/** The hold on the tombstones below `endOffset`, as plain data that a worker thread can take. */
+export function heldTombstones(
+  hold: JobHold,
+  endOffset: Offset,
+): { fromOffset: Offset; holdMs: number } {
+  let [fromOffset, held] = [0, endOffset];
+  while (fromOffset < held) {
+    const middle = Math.floor((fromOffset + held) / 2);
+    if (hold(middle + 1, "tombstone-expiry") > 0) held = middle;
+    else fromOffset = middle + 1;
+  }
+  return { fromOffset, holdMs: hold(endOffset, "tombstone-expiry") };
+}
+
 /** Until its coordinator has answered, a queue may need any topic. A retention that was set waits this long. */
 export const UNANSWERED_MS = 600_000;
 

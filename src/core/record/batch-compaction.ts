@@ -26,8 +26,8 @@ export interface CompactionRules {
   readonly deleteRetentionMs: number;
   /** Tombstones at or above this offset stay past their horizon. Default: none do. */
   readonly tombstonesKeptFrom?: Offset | undefined;
-  /** How long the tombstone at an offset stays past its horizon. Default: not at all. */
-  readonly tombstoneHoldMs?: (offset: Offset) => number;
+  /** Tombstones that a group has not read stay this much past their horizon. Default: none do. */
+  readonly unread?: { readonly fromOffset: Offset; readonly holdMs: number };
 }
 
 /** The kept records of a batch, before compression and before the header is written. */
@@ -164,7 +164,8 @@ export class BatchCompaction {
     if (cursor.offset < last) return false;
     if (cursor.offset >= tombstonesKeptFrom) return true;
     if (cursor.hasValue) return true;
-    const holdMs = this.#rules.tombstoneHoldMs?.(cursor.offset) ?? 0;
+    const { unread } = this.#rules;
+    const holdMs = unread !== undefined && cursor.offset >= unread.fromOffset ? unread.holdMs : 0;
     return this.#horizonMs === undefined || nowMs < this.#horizonMs + holdMs;
   }
 

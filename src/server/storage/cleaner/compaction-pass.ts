@@ -11,7 +11,7 @@
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
-import type { JobHold } from "../../../core/queue/holds.ts";
+import { heldTombstones, type JobHold } from "../../../core/queue/holds.ts";
 import {
   asNonTransactional,
   BATCH_HEADER_BYTES,
@@ -159,7 +159,7 @@ export class CompactionPass {
       nowMs: clock.wallMs(),
       deleteRetentionMs,
       tombstonesKeptFrom: this.#log.allCleanedOffset,
-      tombstoneHoldMs: (offset) => this.#log.hold(offset + 1, "tombstone-expiry"),
+      unread: heldTombstones(this.#log.hold, this.#mappedEnd),
     };
     const affected = segments.filter(({ baseOffset }) => baseOffset < this.#mappedEnd);
     for (let at = 0; completed && at < affected.length; ) {

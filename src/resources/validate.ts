@@ -16,6 +16,8 @@ export interface Refusal {
   readonly message: string;
   /** The step may be valid, but the caller lacks a right, a password file or a consent. */
   readonly isOfCaller: boolean;
+  /** The broker has found that the step would cost records. */
+  readonly needsConsent?: boolean;
 }
 
 export async function refusalsOf(
@@ -54,7 +56,14 @@ export async function refusalsOf(
       if (code === "CONFIRMATION_REQUIRED") {
         const flag = action === "add-partitions" ? "--allow-more-partitions" : "--allow-shorten";
         const reason = `${message.replace(`${entry.id}: `, "")}; confirm it with ${flag}`;
-        return [{ code: "INVALID_REQUEST", isOfCaller: true, message: about(entry, reason) }];
+        return [
+          {
+            code: "INVALID_REQUEST",
+            isOfCaller: true,
+            needsConsent: true,
+            message: about(entry, reason),
+          },
+        ];
       }
       const path = field.includes(".") ? ["configs", field] : [field];
       const isOfCaller =

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { KubernetesApi } from "../../src/cli/kubernetes/api.ts";
 import { applyValues, type Values } from "../../src/cli/kubernetes/values.ts";
 import { ClusterClient } from "../../src/client/cluster/cluster-client.ts";
-import { Admin } from "../../src/client/index.ts";
+import { Admin, Producer } from "../../src/client/index.ts";
 import { SchemaRegistry } from "../../src/client/schema/index.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
 import { applyAtStart, compare } from "../../src/resources/apply.ts";
@@ -393,6 +393,18 @@ it("withdraws what the chart applied, and reports what it did not", async () => 
   expect(await upgrade({ topics, allowShorten: true })).toBe(
     "change topic chart: retention.ms -1 -> default (1d)",
   );
+
+  const compacted = (partitions: number, more = {}) => ({
+    topics: [{ name: "states", partitions, configs: { "cleanup.policy": "compact", ...more } }],
+  });
+  await upgrade(compacted(1));
+  expect(await upgrade(compacted(2))).toBe("change topic states: partitions 1 -> 2");
+  await using producer = new Producer(cluster.clientOptions);
+  await producer.send({ topic: "states", key: "k", value: "v" });
+  expect(await upgrade(compacted(3, { "max.compaction.lag.ms": 1e9 }))).toMatch(
+    /^(warning: did not change topic states.*allowShorten=true\n?){2}$/,
+  );
+  expect(await upgrade({ ...compacted(3), allowShorten: true })).toContain("partitions 2 -> 3");
 });
 
 it("keeps a Deny that was added by hand, and names the rights that the files lack", async () => {

@@ -95,8 +95,8 @@ export async function mayEvict(name: string): Promise<boolean> {
   }
 }
 
-/** Sends SIGKILL to the processes of the pod's container. Kubernetes itself always sends SIGTERM first. */
-export async function kill(pod: string): Promise<void> {
+/** Signals the processes of the pod's container. Kubernetes itself always sends SIGTERM first. */
+export async function kill(pod: string, signal = "SIGKILL"): Promise<void> {
   const url = await run(
     `kubectl get pod ${pod} -o jsonpath={.status.containerStatuses[0].containerID}`,
   );
@@ -111,7 +111,7 @@ export async function kill(pod: string): Promise<void> {
   };
   const pids = readdirSync("/proc").filter((name) => /^\d+$/.test(name) && isInside(name));
   assert(pids.length > 0, `${pod} has no process`);
-  for (const pid of pids) process.kill(Number(pid), "SIGKILL");
+  for (const pid of pids) process.kill(Number(pid), signal);
 }
 
 /** Removes everything that a scenario has made. */

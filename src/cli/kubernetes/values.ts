@@ -5,8 +5,8 @@
 import type { NewAcl, NewTopic } from "../../client/index.ts";
 import { toOttlaError } from "../../core/model/errors.ts";
 import { aclKey, formatAcl } from "../../core/security/acl/binding.ts";
-import { compare } from "../../resources/apply.ts";
-import type { Entry, Resources } from "../../resources/core/model.ts";
+import { type Comparison, compare } from "../../resources/apply.ts";
+import type { Consent, Entry, Resources, Step } from "../../resources/core/model.ts";
 import { parseResources } from "../../resources/files/resources.ts";
 import type { Target } from "../../resources/target.ts";
 import type { KubernetesApi, Log } from "./api.ts";
@@ -55,7 +55,7 @@ export async function applyValues(
     },
   });
   // One topic must not fail the upgrade, which would also leave a withdrawn right in force.
-  const held = plan.steps.filter(({ needs }) => needs === "shorten" && !values.allowShorten);
+  const held = values.allowShorten ? [] : await losingSteps(plan);
   const warnings = [
     ...plan.conflicts,
     ...plan.warnings,
@@ -84,8 +84,21 @@ export async function applyValues(
   // A run that is interrupted leaves both the old and the new items on record.
   await record.write({ users: [...users, ...removedUsers], items: [...owned, ...items] }, warnings);
   const steps = plan.steps.filter((step) => !held.includes(step));
-  await plan.apply(steps, ["shorten", "more-partitions"], ({ text }) => log(text));
+  const allowed: Consent[] = values.allowShorten
+    ? ["shorten", "more-partitions"]
+    : ["more-partitions"];
+  await plan.apply(steps, allowed, ({ text }) => log(text));
   await record.write({ users, items }, warnings);
+}
+
+async function losingSteps(plan: Comparison): Promise<Step[]> {
+  const losing: Step[] = [];
+  for (const step of plan.steps) {
+    if (step.action !== "configure-topic" && step.action !== "add-partitions") continue;
+    const isAsked = async () => (await plan.refusals([step], [])).some((one) => one.needsConsent);
+    if (step.needs === "shorten" || (await isAsked())) losing.push(step);
+  }
+  return losing;
 }
 
 function itemOf({ id }: Entry, key: string): string {

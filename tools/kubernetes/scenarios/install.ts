@@ -2,7 +2,17 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { Admin, Producer } from "../../../src/client/index.ts";
-import { eventually, helm, mayEvict, reset, run, type Scene } from "../cluster.ts";
+import {
+  eventually,
+  helm,
+  incarnations,
+  kill,
+  mayEvict,
+  reset,
+  rolledOut,
+  run,
+  type Scene,
+} from "../cluster.ts";
 
 export async function install({ step }: Scene): Promise<void> {
   await step("the defaults give three brokers, and helm test passes", async () => {
@@ -10,6 +20,21 @@ export async function install({ step }: Scene): Promise<void> {
       "helm install ottla deploy/helm/ottla --set image.repository=ottla,image.tag=latest --wait",
     );
     assert.match(await run("helm test ottla --logs"), /^3 +ok.*ok: 0 lost, 0 duplicated/ms);
+  });
+
+  await step("an upgrade stops no second voter while one is down", async () => {
+    const others = async () => (await incarnations()).slice(1);
+    const before = await others();
+    const change = { podAnnotations: { changed: "yes" } };
+    await kill("ottla-0", "SIGSTOP");
+    await run("kubectl wait pod/ottla-0 --for=condition=Ready=false --timeout=120s");
+    await assert.rejects(helm(change), /pre-upgrade/);
+    assert.match(await run("kubectl logs job/ottla-drain"), /would stop ottla-2 while ottla-0/);
+    assert.deepEqual(await others(), before);
+    await kill("ottla-0");
+    await rolledOut();
+    await helm(change);
+    assert.notDeepEqual(await others(), before);
   });
 
   await step("the guard holds evictions while all pods are ready", async () => {

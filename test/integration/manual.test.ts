@@ -277,7 +277,7 @@ it("docs/standby.md: the failover prints what the page shows", async () => {
   await follow([produce]);
   const copier = startStep({ ...copy, source: `${setup}; exec ${copy.source} 2>&1` });
   await untilPrinted(copier, "it follows", (lines) =>
-    lines.some((line) => /^following/.test(line)),
+    lines.some((line) => /^following.* 1 cut/.test(line)),
   );
   copier.child.kill("SIGINT");
   const plan = (await outputOf(copier)).split("\n", 3).join("\n");

@@ -47,7 +47,7 @@ const VARYING: readonly (readonly [command: string, part: RegExp])[] = [
   ["topic describe", /[\d.]+\w*B$/g],
   ["backup create", /(?<=point )\S+ \d+ topics?, \d+ partitions?, \S+B/g],
   ["cluster restore", /(?<=(?:point|cluster|made|in) )\S+|\d+B$/g],
-  ["mirror", /(?<=(?:source cluster|after) )\S+|\b\d+B\b/g],
+  ["mirror", /(?<=(?:source cluster|the cut of) )\S+|\b\d+B\b/g],
   ["ls .ottla/dev/object-store", /^[\w-]{22}$/g],
   ["schema register", /(?<=with id )\d+/g],
   ["monitor", /\d+ \d+ [\d.]+ ms$/g],

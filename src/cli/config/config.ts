@@ -64,9 +64,9 @@ Either all changes are applied or none. A read-only setting needs a restart with
 
 Examples:
   $ ottla config alter --topic orders --set retention.ms=86400000
-  $ ottla config alter --topic orders --append cleanup.policy=compact
+  $ ottla config alter --topic orders --append cleanup.policy=compact --confirm
   $ ottla config alter --group mail --set share.auto.offset.reset=earliest
-  $ ottla config alter --cluster --set log.retention.ms=3600000
+  $ ottla config alter --cluster --set log.retention.ms=1209600000
   $ ottla config alter --broker 1 --delete log.retention.ms`,
     )
     .action(alter);

@@ -31,8 +31,8 @@ export type AsyncProducerOptions<Key = Bytes, Value = Bytes> = ProducerSettings<
 
 interface ProducerSettings<Key, Value> extends ClientOptions {
   /**
-   * "all" (or -1) waits for all in-sync replicas, and 1 for the leader. With 0, a send resolves
-   * with offset -1 once the record is handed to the network. Default "all".
+   * "all" (or -1) waits for all in-sync replicas. So does 1, unless the topic has `leader.acks.enable`.
+   * With 0, a send resolves with offset -1 once the record is handed to the network. Default "all".
    */
   readonly acks?: "all" | -1 | 0 | 1 | undefined;
   /**

@@ -60,7 +60,7 @@ log.segment.bytes | int | 1073741824 | 1048576.. | cluster-wide | yes | A segmen
 log.segment.delete.delay.ms | long | 60000 | 0.. | cluster-wide | no | How long a removed segment stays on disk.
 max.decompressed.message.bytes | int | 2147483639 | 1..2147483639 | cluster-wide | yes | Maximum size of one record of a compressed batch, after decompression. It is checked when a client produces the batch.
 message.max.bytes | int | 1048588 | 0.. => 0..15728640 | cluster-wide | yes | Maximum size of a record batch. Ottla's limit is 15 MiB, because a batch must fit in one replication message.
-min.insync.replicas | int | 1 | 1.. | cluster-wide | yes | In-sync replicas that an acks=all write needs; capped at the replication factor.
+min.insync.replicas | int | 1 | 1.. | cluster-wide | yes | In-sync replicas that an acks=all or acks=1 write needs; capped at the replication factor.
 num.partitions | int | 1 | 1.. | read-only | yes | Default number of partitions for new topics.
 num.recovery.threads.per.data.dir | int | 2 | 1.. | cluster-wide | no | Threads per directory that open logs at start.
 num.replica.alter.log.dirs.threads | int | ~ | * | read-only | no | Threads that move replicas between directories.

@@ -9,7 +9,7 @@ compression.gzip.level | int | -1 | -1,1..9 | compression.gzip.level | yes | The
 compression.lz4.level | int | 9 | 1..17 | compression.lz4.level | no | Ignored: the broker's lz4 encoder has one level, so batches that it recompresses may be larger than on Kafka.
 compression.type | string | producer | uncompressed,zstd,lz4,snappy,gzip,producer | compression.type | yes | Codec that the leader recompresses batches to; producer keeps them unchanged.
 compression.zstd.level | int | 3 | -131072..22 | compression.zstd.level | yes | The broker's zstd level.
-delete.retention.ms | long | 86400000 | 0.. | log.cleaner.delete.retention.ms | yes | How long tombstones of a compacted topic are kept.
+delete.retention.ms | long | 86400000 | 0.. | log.cleaner.delete.retention.ms | yes | The least time that tombstones are kept. They also wait for every replica and, unless this is set, for groups that have not read them.
 errors.deadletterqueue.group.enable | boolean | false | * |  | no | Whether share groups may write dead letters to the topic.
 file.delete.delay.ms | long | 60000 | 0.. | log.segment.delete.delay.ms | no | How long a removed segment stays on disk.
 flush.messages | long | 9223372036854775807 | 1.. | log.flush.interval.messages | yes | Maximum unflushed records. 1 fsyncs before each acknowledgement; other values acknowledge first.
@@ -32,7 +32,7 @@ message.timestamp.before.max.ms | long | 9223372036854775807 | 0.. | log.message
 message.timestamp.type | string | CreateTime | CreateTime,LogAppendTime | log.message.timestamp.type | yes | Whether the producer or the leader sets timestamps.
 min.cleanable.dirty.ratio | double | 0.5 | 0..1 | log.cleaner.min.cleanable.ratio | yes | Fraction of a log that must be uncompacted before it is compacted.
 min.compaction.lag.ms | long | 0 | 0.. | log.cleaner.min.compaction.lag.ms | yes | Minimum time that a record stays uncompacted.
-min.insync.replicas | int | 1 | 1.. | min.insync.replicas | yes | In-sync replicas that an acks=all write needs; capped at the replication factor.
+min.insync.replicas | int | 1 | 1.. | min.insync.replicas | yes | In-sync replicas that an acks=all or acks=1 write needs; capped at the replication factor.
 preallocate | boolean | false | * | log.preallocate | no | Whether segment files are allocated at full size.
 remote.copy.lag.bytes | long | -1 | -1.. | log.remote.copy.lag.bytes | no | Bytes that must follow a segment before it is uploaded; -1 means the local retention.
 remote.copy.lag.ms | long | 0 | -1.. | log.remote.copy.lag.ms | no | Age that a segment must reach before it is uploaded; -1 means the local retention.

@@ -335,17 +335,14 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
   });
 
   if (contents.metadataVersion < JOBS_METADATA_VERSION) {
-    it("takes a write with an Idempotency-Key, and says that it ignores the key", async () => {
-      const { headers, status } = await fetch(
-        `${cluster.httpUrlOf(1)}/api/v1/topics/plain/records`,
-        {
-          method: "POST",
-          headers: { "content-type": "application/json", "idempotency-key": "k" },
-          body: '{"value":"keyed"}',
-        },
-      );
-      expect(status).toBe(200);
-      expect(headers.get("idempotency-key-ignored")).toContain("metadata.version 11");
+    it("refuses an Idempotency-Key that its level cannot store", async () => {
+      const response = await fetch(`${cluster.httpUrlOf(1)}/api/v1/topics/plain/records`, {
+        method: "POST",
+        headers: { "content-type": "application/json", "idempotency-key": "k" },
+        body: '{"value":"keyed"}',
+      });
+      expect(response.status).toBe(400);
+      expect(await response.text()).toContain("metadata.version 11");
     });
   }
 

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { knownNodeFlags, NODE_FLAGS } from "../../src/main/node-flags.ts";
+import { NODE_FLAGS } from "../../src/main/node-flags.ts";
 import { type Figure, numberText } from "../report.ts";
 
 const PROCESS = fileURLToPath(new URL("aborts-process.js", import.meta.url));
@@ -10,7 +10,7 @@ const PROCESS = fileURLToPath(new URL("aborts-process.js", import.meta.url));
 export type AbortsRun = { readonly name: string; readonly unit: string; readonly value: number }[];
 
 async function measure(count: number): Promise<AbortsRun> {
-  const args = [...knownNodeFlags(NODE_FLAGS), "--expose-gc", PROCESS, String(count)];
+  const args = [...NODE_FLAGS, "--expose-gc", PROCESS, String(count)];
   return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
 }
 

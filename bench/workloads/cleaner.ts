@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Admin, Producer } from "../../src/client/index.ts";
-import { knownNodeFlags, NODE_FLAGS } from "../../src/main/node-flags.ts";
+import { NODE_FLAGS } from "../../src/main/node-flags.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { type Figure, quantile } from "../report.ts";
 import { type CleanerRun, KEYS_COUNT, VALUE_BYTES } from "./cleaner-run.ts";
@@ -87,7 +87,7 @@ export async function cleanerKeys(scale: number): Promise<Figure[]> {
 
 async function alone<Result>(file: string, count: number): Promise<Result> {
   const { stdout } = await promisify(execFile)(process.execPath, [
-    ...knownNodeFlags(NODE_FLAGS),
+    ...NODE_FLAGS,
     fileURLToPath(new URL(file, import.meta.url)),
     String(count),
   ]);

@@ -12,7 +12,7 @@ import { spawnSync } from "node:child_process";
  * would stay resident.
  *
  * `--scavenger-max-new-space-capacity-mb`: Node 24 would scavenge only after 128 MB of young buffers, and a
- * full collection comes first. Node 20 and 26 lack the flag.
+ * full collection comes first. Other versions do not need the flag, or lack it.
  *
  * `--no-allocation-site-pretenuring`: after many small batches, V8 starts to allocate some objects
  * directly in the old generation. The buffers of large batches then stay until a full collection,
@@ -27,7 +27,7 @@ import { spawnSync } from "node:child_process";
 export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
   "--max-semi-space-size=16",
-  "--scavenger-max-new-space-capacity-mb=8",
+  ...(process.versions.v8.startsWith("13.") ? ["--scavenger-max-new-space-capacity-mb=8"] : []),
   "--no-allocation-site-pretenuring",
   "--no-parallel-scavenge",
   "--no-concurrent-array-buffer-sweeping",

@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
 import { knownNodeFlags, NODE_FLAGS, restartWithNodeFlags } from "../../../src/main/node-flags.ts";
@@ -17,11 +16,6 @@ function restart(differences = {}) {
   return execve.mock.calls.map(([, args]) => args);
 }
 
-const V8_OPTIONS = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
-const KNOWN_FLAGS = NODE_FLAGS.filter((flag) =>
-  V8_OPTIONS.includes(flag.replace(/^--(no-)?|=.*/g, "")),
-);
-
 test("the command's first line works with BusyBox, whose env takes no options", () => {
   expect(readFileSync("src/cli/ottla.cts", "utf8").split("\n")[0]).toBe("#!/usr/bin/env node");
 });
@@ -33,11 +27,11 @@ test("a broker restarts once with its V8 flags", () => {
 
 test("a flag that this Node does not know is left out", () => {
   const flags = ["--no-such-flag", ...NODE_FLAGS, "--gone-size=4"];
-  expect(knownNodeFlags(flags)).toEqual(KNOWN_FLAGS);
+  expect(knownNodeFlags(flags)).toEqual(NODE_FLAGS);
 });
 
 test("a value that the operator chose is kept", () => {
-  const youngFlag = "--scavenger-max-new-space-capacity-mb=8";
+  const ofNode24 = NODE_FLAGS.filter((flag) => flag.startsWith("--scavenger-max"));
   const threadFlags = [
     "--no-parallel-scavenge",
     "--no-concurrent-array-buffer-sweeping",
@@ -47,7 +41,7 @@ test("a value that the operator chose is kept", () => {
     [
       "node",
       "--initial-old-space-size=256",
-      youngFlag,
+      ...ofNode24,
       "--no-allocation-site-pretenuring",
       ...threadFlags,
       "/ottla",
@@ -59,7 +53,7 @@ test("a value that the operator chose is kept", () => {
     [
       "node",
       "--max-semi-space-size=16",
-      youngFlag,
+      ...ofNode24,
       ...threadFlags,
       ...execArgv,
       "/ottla",

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { Admin } from "../../../src/client/index.ts";
 import { freePorts } from "../../../src/main/local-cluster.ts";
-import { knownNodeFlags, NODE_FLAGS } from "../../../src/main/node-flags.ts";
+import { NODE_FLAGS } from "../../../src/main/node-flags.ts";
 import { eventually } from "../../support/eventually.ts";
 import { RawKafkaClient } from "../../support/raw-kafka-client.ts";
 
@@ -69,13 +69,7 @@ export class Target {
     };
     const sets = Object.entries(settings).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
     const probe = ["--import", resolve("tools/fuzz/cost/probe.mjs")];
-    const command = [
-      ...knownNodeFlags(NODE_FLAGS),
-      ...probe,
-      resolve("dist/cli/ottla.cjs"),
-      "broker",
-      ...sets,
-    ];
+    const command = [...NODE_FLAGS, ...probe, resolve("dist/cli/ottla.cjs"), "broker", ...sets];
     this.#process = spawn(process.execPath, command, {
       stdio: ["ignore", "pipe", "inherit", "ipc"],
     });

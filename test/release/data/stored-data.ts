@@ -342,7 +342,9 @@ function testFixture(files: ReturnType<typeof filesOf>): void {
         body: '{"value":"keyed"}',
       });
       expect(response.status).toBe(400);
-      expect(await response.text()).toContain("metadata.version 11");
+      expect(await response.text()).toMatch(
+        /deduplicat.* needs metadata.version .*cluster upgrade/,
+      );
     });
   }
 

@@ -27,7 +27,11 @@ function requireLevel(broker: CallerApi): void {
       `broker ${broker.brokerId} has no cluster metadata yet`,
     );
   }
-  requireMetadataVersion(metadataVersion, SCHEDULES_METADATA_VERSION, "a scheduled record");
+  requireMetadataVersion(
+    metadataVersion,
+    SCHEDULES_METADATA_VERSION,
+    "a scheduled or deduplicated record",
+  );
 }
 
 async function find(

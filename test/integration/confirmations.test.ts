@@ -4,6 +4,7 @@ import { ConfigResourceTypes, Kafka, type Admin as KafkaAdmin, logLevel } from "
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Admin, Producer } from "../../src/client/index.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
+import { withKafka } from "../release/data/groups.ts";
 import { ottla as run } from "../support/cli.ts";
 import { callApi } from "../support/http-api.ts";
 import { metadataApplied } from "../support/metadata-applied.ts";
@@ -143,4 +144,22 @@ test("kafkajs stores no default retention that it only sends back", async () => 
   const [{ entries }] = await admin.describeConfigs([{ type: "topic", name }]);
   const own = entries.filter(({ source }) => source === "DYNAMIC_TOPIC_CONFIG");
   expect(own.map(({ key }) => key)).toEqual(["max.message.bytes"]);
+});
+
+test("an AlterConfigs that omits the removed brokers leaves them refused", async () => {
+  await using own = await startCluster({ brokers: 1 });
+  await using operator = new Admin(own.clientOptions);
+  const all = { type: "broker", name: "" } as const;
+  await operator.alterConfigs([{ ...all, changes: set("inter.broker.removed.ids", "7") }]);
+  await withKafka(own.kafkaBootstrapServers, async (client) => {
+    const configs = [{ name: "message.max.bytes", value: "9999" }];
+    const resources = [{ resourceType: 4, resourceName: "", configs }];
+    await client.ask("AlterConfigs", 1, { resources, validateOnly: false });
+  });
+  await metadataApplied(own);
+  const [{ entries }] = await operator.describeConfigs([all]);
+  expect(Object.fromEntries(entries.map(({ key, value }) => [key, value]))).toMatchObject({
+    "inter.broker.removed.ids": "7",
+    "message.max.bytes": "9999",
+  });
 });

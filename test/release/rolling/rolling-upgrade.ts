@@ -72,6 +72,20 @@ export function testRollingUpgrade(release: Release): void {
     expect(await admin.createBackup()).toMatchObject({ incomplete: null });
   }
 
+  /** Broker 1 checks the change, and cannot ask broker 2 what it would delete. */
+  async function expectShorterRetentionUnderReleasedLeader(): Promise<void> {
+    await using upgraded = new current.sdk.Admin({
+      bootstrapServers: cluster.bootstrapServers.slice(0, 1),
+    });
+    const name = "led-by-release";
+    await upgraded.createTopics([{ name, assignment: [[2]] }]);
+    const changes = [{ key: "retention.ms", value: "3600000", operation: "set" as const }];
+    await expect(
+      upgraded.alterConfigs([{ type: "topic", name, changes }]),
+    ).resolves.toBeUndefined();
+    await upgraded.deleteTopics([name]);
+  }
+
   it("serves the current SDK and command", async () => {
     await expectSdkWorks(current, cluster.bootstrapServers, "current-sdk");
     await expectCommandWorks(current, cluster.bootstrapServers, "current-command");
@@ -82,6 +96,7 @@ export function testRollingUpgrade(release: Release): void {
     for (const id of BROKERS) {
       await replace(id, current);
       await expectSdkWorks(released, cluster.bootstrapServers, `upgraded-${id}`);
+      if (id === 1) await expectShorterRetentionUnderReleasedLeader();
     }
     expect(load.failures).toEqual([]);
     expect((await admin.describeCluster()).metadataVersion).toBe(release.formatVersion);

@@ -25,6 +25,8 @@ const MEASURED_COUNT = 2_000;
 /** How long a partition that is new, or changes its leader, is asked again. */
 const PATIENCE_MS = 2_000;
 const PAUSE_MS = 100;
+/** A leader of 0.6.0 cannot measure. It would accept the change unasked, so its partitions stand in no request's way. */
+const UNCHECKED: Stored = { recordsCount: 0, expiringCount: 0, sizeBytes: 0 };
 
 export class Confirmations {
   readonly #ports: Ports;
@@ -70,8 +72,10 @@ export class Confirmations {
     const answers = new Map<MeasuredPartition, Stored>();
     for (;;) {
       const open = items.filter((item) => !answers.has(item));
-      for (const [item, stored] of await this.#links.ask("stored", open, leaderOf))
+      for (const [item, stored] of await this.#links.ask("stored", open, leaderOf)) {
         if (stored !== null) answers.set(item, stored);
+        else if (this.#links.isTooOld(leaderOf(item), "stored")) answers.set(item, UNCHECKED);
+      }
       if (answers.size === items.length || clock.monotonicMs() >= deadlineMs) return answers;
       await timers.sleep(PAUSE_MS);
     }

@@ -1,5 +1,5 @@
 /** The `queues` channel: sends each item of a call to its broker, and serves other brokers' calls. */
-import { type BrokerId, NONE } from "../../../core/model/ids.ts";
+import type { BrokerId } from "../../../core/model/ids.ts";
 import { QUEUE_LISTS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
 import type { QueueCalls, QueuesDown, QueuesUp } from "../../../core/queue/messages.ts";
 import type { PeerStream } from "../../../ports/peer-network.ts";
@@ -68,6 +68,11 @@ export class QueueLinks {
     return answers;
   }
 
+  isTooOld(brokerId: BrokerId, name: Name): boolean {
+    const [, level = Infinity] = this.#options.image().brokers.get(brokerId)?.features ?? [];
+    return level < (SINCE[name] ?? 0);
+  }
+
   accept(stream: PeerStream<QueuesDown, QueuesUp>): void {
     stream.onMessage = ({ id, items, name }) => {
       this.#serve(name, items).then(
@@ -90,8 +95,7 @@ export class QueueLinks {
 
   async #call(brokerId: BrokerId, name: Name, items: readonly unknown[]) {
     // A broker closes the stream at a call that it does not know.
-    const [, level = 0] = this.#options.image().brokers.get(brokerId)?.features ?? [];
-    if (level < (SINCE[name] ?? 0) || brokerId === NONE) return [];
+    if (this.isTooOld(brokerId, name) || !this.#options.image().brokers.has(brokerId)) return [];
     return await this.#channel.call(brokerId, { name, items });
   }
 

@@ -38,6 +38,8 @@ test("schemas are imported up to the promotion, and verify reads the schedules",
   const closed = once(copier, "close");
   onTestFinished(() => void copier.kill("SIGKILL"));
   await expect.poll(() => target.subjects(), { timeout: 60_000, interval: 200 }).toEqual(["int"]);
+  const status = async () => (await ottla(["mirror", "status", ...clusters.slice(0, 2)])).stdout;
+  await expect.poll(status, { timeout: 60_000, interval: 500 }).toContain(" CUT ");
   copier.kill("SIGKILL");
   await closed;
   await register(source, "long");

@@ -58,11 +58,9 @@ Examples:
       "where a new mirror starts; repeatable",
       startOffsets,
     )
-    .addOption(
-      new Option(
-        "--consistent",
-        "follow the source's cuts, so that a failover is exact (default for an Ottla source)",
-      ).conflicts("schemaRegistry"),
+    .option(
+      "--consistent",
+      "follow the source's cuts, so that a failover is exact (default for an Ottla source)",
     )
     .option("--no-consistent", "follow no cuts, and accept torn transactions after a failover")
     .option("--dry-run", "show sizes and differences, and change nothing", false);

@@ -19,8 +19,8 @@ export async function runCopier(options: MirrorOptions): Promise<void> {
   await withClusters(options, async (context, cluster) => {
     const plain = companionsOf(context, cluster, options);
     const cuts = new CutCopier(context, copying, options.groups?.matches ?? (() => true));
-    const wanted = options.consistent ?? (options.registries === undefined ? undefined : false);
-    const isConsistent = wanted ?? (await followsCutsByDefault(context, cuts, copying, warn));
+    const isConsistent =
+      options.consistent ?? (await followsCutsByDefault(context, cuts, copying, warn));
     const companions = isConsistent ? withCuts(context, cuts, plain) : plain;
     const plan = await planMirror(context, copying, companions);
     await writePlan(context, plan, options);

@@ -133,6 +133,9 @@ test.each(["__consumer_offsets", "_schemas"])("%s stays, and stays compacted", a
     (await ottla(`topic alter ${name} --delete-config cleanup.policy --confirm`)).stderr,
   ).toContain("must stay compact");
   expect((await ottla(`topic delete ${name}`)).stderr).toContain("--internal");
+  await expect(
+    admin.deleteRecords([{ topic: name, partition: 0, beforeOffset: 0 }]),
+  ).rejects.toThrow(/stores its state there|through the schema registry/);
   expect((await ottla(`topic delete ${name} --internal`)).code).toBe(0);
 });
 

@@ -1,8 +1,10 @@
 /** DeleteRecords on a partition's leader. */
+
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { internalTopic } from "../../../core/model/internal-topics.ts";
+import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LeaderReplica } from "../../replication/leader-replica.ts";
 import type { Uploader } from "../../tiering/upload/uploader.ts";
@@ -78,9 +80,13 @@ export async function deleteRecordsOf(
 function checkDeletable({ config, name }: LeaderReplica): void {
   const policy = config.cleanupPolicy;
   if (policy.includes("delete") || !policy.includes("compact")) return;
+  const remedy =
+    name.topic === SCHEMAS_TOPIC
+      ? "delete subjects through the schema registry"
+      : "write tombstones, or set cleanup.policy to compact,delete";
   throw new OttlaError(
     "POLICY_VIOLATION",
-    `records of ${name.topic}-${name.partition} cannot be deleted by offset because cleanup.policy is compact; write tombstones, or set cleanup.policy to compact,delete`,
+    `records of ${name.topic}-${name.partition} cannot be deleted by offset because cleanup.policy is compact; ${remedy}`,
     { field: "topic" },
   );
 }

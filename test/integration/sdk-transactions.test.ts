@@ -361,3 +361,18 @@ it("transform is exact through a rebalance, an abort and the coordinator's death
   await second.stop();
   expect(await read("out")).toEqual(numbers(sentCount));
 });
+
+it("acknowledges a batch's messages one by one, across the markers between them", async () => {
+  const topic = "marked";
+  await createTopics(1, topic);
+  const producer = producerOf(topic);
+  for (const value of "abcd") await producer.transaction((tx) => tx.send({ topic, value }));
+  const consumer = consumerOf({});
+  await consumer.assign([{ topic, partition: 0 }]);
+  for await (const { messages } of consumer.batches({ maxMessages: 4, maxWaitMs: 30_000 })) {
+    expect(messages.map(({ offset }) => offset)).toEqual([0, 2, 4, 6]);
+    for (const at of [0, 3, 1]) consumer.acknowledge(messages[at]);
+    break;
+  }
+  expect(consumer.position({ topic, partition: 0 })).toBe(4);
+});

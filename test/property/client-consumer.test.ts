@@ -56,7 +56,7 @@ test("each record comes once, in order, in whatever ways a program reads in turn
           left -= messages.length;
           wanted -= messages.length;
           if (way === "messages" || way === "batches")
-            consumer.acknowledge(messages.at(-1) as Message);
+            for (const message of messages) consumer.acknowledge(message as Message);
           if (wanted <= 0) stop.abort();
           return wanted <= 0;
         };

@@ -5,13 +5,14 @@
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
 import { nameOf, type PartitionState } from "./core/partition-state.ts";
-import type { Delivery, Processed } from "./core/unacknowledged.ts";
+import { Delivery, type Processed } from "./core/unacknowledged.ts";
 import { type FailureParts, isAssigned } from "./failures.ts";
 
 interface Abandoned {
   readonly state: PartitionState;
   readonly from: Offset;
-  readonly end: Offset;
+  /** A copy of the delivery, which takes later acknowledgements. */
+  readonly rest: Delivery;
   /** How many loops in a row have ended at `from`. */
   readonly count: number;
   /** `commit()` has warned of it. */
@@ -52,7 +53,8 @@ export class AbandonedMessages {
     if (isHandler) return;
     const last = this.#last.get(nameOf(state));
     const count = last?.from === from ? last.count + 1 : 1;
-    const abandoned = { state, from, end, count, isReported: delivery.wantsCommit };
+    const rest = Object.assign(new Delivery(false), delivery);
+    const abandoned = { state, from, rest, count, isReported: delivery.wantsCommit };
     this.#last.set(nameOf(state), abandoned);
     if (count === 1) {
       this.#spinsCount = 0;
@@ -69,13 +71,21 @@ export class AbandonedMessages {
     this.#report(state, from, `${nameOf(state)} at offset ${from}: ${problem}; ${advice}`);
   }
 
+  acknowledge(state: PartitionState, offsets: readonly Offset[]): void {
+    const last = this.#last.get(nameOf(state));
+    if (last?.state !== state) return;
+    last.rest.from = last.rest.acknowledge(offsets);
+    this.advance(state, { offset: last.rest.from });
+  }
+
   /** Passes what was put back, as far as the application has committed or acknowledged it since. */
-  advance(state: PartitionState, { offset }: Processed): void {
+  advance(state: PartitionState, { offset }: Pick<Processed, "offset">): void {
     const last = this.#last.get(nameOf(state));
     const { position = offset } = state;
     if (last?.state !== state) return;
-    if (position < last.from || position >= Math.min(offset, last.end)) return;
-    this.#parts.driver.core.reposition(state, Math.min(offset, last.end), NONE);
+    const next = Math.min(offset, last.rest.end);
+    if (position < last.from || position >= next) return;
+    this.#parts.driver.core.reposition(state, next, NONE);
     this.#parts.driver.touch();
   }
 

@@ -54,10 +54,10 @@ export function checkCall<Options>(
 }
 
 /** Returns the place of a message, or of a batch's last message. */
-export function lastMessageOf(item: unknown): PartitionOffset {
+export function messagesOf(item: unknown): readonly [PartitionOffset, ...PartitionOffset[]] {
   const { messages } = (item ?? {}) as { readonly messages?: unknown };
-  const message = (Array.isArray(messages) ? messages.at(-1) : item) as PartitionOffset | undefined;
-  if (typeof message?.topic === "string" && Number.isSafeInteger(message.offset)) return message;
+  const all = (Array.isArray(messages) ? messages : [item]) as [PartitionOffset];
+  if (typeof all[0]?.topic === "string" && Number.isSafeInteger(all[0].offset)) return all;
   throw invalidArgument("message", item, "a consumed message or batch");
 }
 

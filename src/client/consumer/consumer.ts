@@ -24,14 +24,14 @@ import {
   checkTopicPartition,
   closeTimeoutOf,
   invalid,
-  lastMessageOf,
   listOf,
+  messagesOf,
   partitionsOf,
 } from "./arguments.ts";
 import type { Message } from "./core/messages.ts";
 import type { PartitionState, StartOffset } from "./core/partition-state.ts";
 import { Pauses } from "./core/pauses.ts";
-import { Deliveries, type Processed } from "./core/unacknowledged.ts";
+import { Deliveries } from "./core/unacknowledged.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { ConsumerDriver } from "./driver.ts";
 import { GroupDriver } from "./group/driver.ts";
@@ -302,13 +302,15 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
 
   /**
    * Marks a loop's message or batch as processed, so that the loop can end with `break` and the next
-   * one continues after it. The next commit includes it.
+   * one continues after it. A commit includes it once the messages before it are processed too.
    */
   acknowledge(item: Message<Key, Value> | MessageBatch<Key, Value>): void {
-    const { offset, partition, topic } = lastMessageOf(item);
-    const state = this.#driver.core.state(topic, partition);
+    const messages = messagesOf(item);
+    const state = this.#driver.core.state(messages[0].topic, messages[0].partition);
     if (state === undefined) return;
-    this.#advance(state, { offset: offset + 1, leaderEpoch: state.consumedEpoch });
+    const offsets = messages.map(({ offset }) => offset);
+    this.#deliveries.acknowledge(state, offsets);
+    this.#abandoned.acknowledge(state, offsets);
   }
 
   /** Returns the next message's offset, once it is known. */
@@ -366,7 +368,9 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
     });
     await group.offsets.commit(commits.map(({ commit }) => commit));
     for (const { state, commit } of commits) {
-      if (state !== undefined) this.#advance(state, commit);
+      if (state === undefined) continue;
+      this.#deliveries.advance(state, commit);
+      this.#abandoned.advance(state, commit);
     }
   }
 
@@ -623,11 +627,6 @@ export class Consumer<Key = Buffer | null, Value = Buffer | null>
       offset,
       timestamp,
     }));
-  }
-
-  #advance(state: PartitionState, processed: Processed): void {
-    this.#deliveries.advance(state, processed);
-    this.#abandoned.advance(state, processed);
   }
 
   /** A group's assignment can change at any time, so only a manual one must have each partition. */

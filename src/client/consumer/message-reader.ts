@@ -178,6 +178,7 @@ export class MessageReader<Key, Value> {
     }
     delivery.sources = sources;
     delivery.end = (messages.at(-1) as Message<Key, Value>).offset + 1;
+    if (delivery.end - delivery.from > messages.length) delivery.jumps = jumpsOf(messages);
     const { highWatermark, partition, topic } = state;
     return { topic, partition, messages, highWatermark };
   }
@@ -458,9 +459,20 @@ function recordDelivery(delivery: Delivery, span: Span<unknown, unknown>, from: 
   delivery.state = state;
   delivery.from = from;
   delivery.end = from + 1;
+  delivery.jumps = undefined;
+  delivery.acknowledged = undefined;
   delivery.epochBefore = state.consumedEpoch;
   state.consumedEpoch = batch.header.leaderEpoch;
   state.deliveredTopicId = state.topicId;
+}
+
+function jumpsOf(messages: readonly { readonly offset: Offset }[]): Map<Offset, Offset> {
+  const jumps = new Map<Offset, Offset>();
+  for (let at = 1; at < messages.length; at++) {
+    const [after, { offset }] = [messages[at - 1]!.offset + 1, messages[at]!];
+    if (offset > after) jumps.set(after, offset);
+  }
+  return jumps;
 }
 
 /** Prefixes the error with the batch's partition and offset, unless it already has them. */

@@ -72,6 +72,28 @@ describe("a loop that ends", () => {
     expect(() => consumer.acknowledge({} as never)).toThrow("a consumed message or batch");
   });
 
+  it("passes no message because a later one is acknowledged", async () => {
+    await using topic = new MemoryTopic();
+    await using stage = await reading(topic, 9);
+    const { consumer } = stage;
+    let batch: readonly Message<Buffer | null, unknown>[] = [];
+    for await ({ messages: batch } of consumer.batches({ maxMessages: 6 })) {
+      for (const at of [1, 0, 3]) consumer.acknowledge(batch[at]);
+      break;
+    }
+    consumer.acknowledge(batch[5]);
+    expect(consumer.position(T0)).toBe(2);
+    consumer.acknowledge(batch[2]);
+    expect(consumer.position(T0)).toBe(4);
+
+    const [failing, other] = [consumer.messages(), consumer.messages()];
+    await failing.next();
+    consumer.acknowledge((await other.next()).value);
+    await failing.return?.();
+    await other.return?.();
+    expect((await takeOne(consumer)).offset).toBe(4);
+  });
+
   it("does not acknowledge what another iterator has", async () => {
     await using topic = new MemoryTopic();
     await using stage = await reading(topic, 4);

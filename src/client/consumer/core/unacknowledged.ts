@@ -16,6 +16,10 @@ export class Delivery {
   from: Offset = 0;
   /** The offset after the last delivered message. */
   end: Offset = 0;
+  /** In a batch that skips offsets: from the offset after a message to that of the next one. */
+  jumps: ReadonlyMap<Offset, Offset> | undefined;
+  /** The messages that were acknowledged ahead of an earlier one. */
+  acknowledged: Set<Offset> | undefined;
   /** Leader epoch of the record before `from`. */
   epochBefore: LeaderEpoch = NONE;
   /** The stored batches that the messages came from. */
@@ -56,6 +60,16 @@ export class Delivery {
     this.sinceMs = nowMs;
     this.isOverdue = false;
     this.isExpired = false;
+  }
+
+  /** Marks those of the offsets that are its own, and returns the first that is not marked. */
+  acknowledge(offsets: readonly Offset[]): Offset {
+    this.acknowledged ??= new Set();
+    const { acknowledged, end, from, jumps } = this;
+    for (const offset of offsets) if (from <= offset && offset < end) acknowledged.add(offset);
+    let next = from;
+    while (next < end && acknowledged.delete(next)) next = jumps?.get(next + 1) ?? next + 1;
+    return next;
   }
 }
 
@@ -136,9 +150,20 @@ export class Deliveries {
     return sinceMs;
   }
 
+  /** Unlike a commit, this passes no earlier message, which may have failed or may still run. */
+  acknowledge(state: PartitionState, offsets: readonly Offset[]): void {
+    for (const delivery of this.#all()) {
+      if (delivery.state !== state) continue;
+      const next = delivery.acknowledge(offsets);
+      if (next === delivery.from) continue;
+      delivery.from = next;
+      delivery.epochBefore = state.consumedEpoch;
+    }
+  }
+
   /**
-   * Advances a partition's deliveries to an offset that the application has committed or
-   * acknowledged. Otherwise the next auto-commit would move the offset back.
+   * Advances a partition's deliveries to an offset that the application has committed. Otherwise
+   * the next auto-commit would move the offset back.
    */
   advance(state: PartitionState, { leaderEpoch, offset }: Processed): void {
     for (const delivery of this.#all()) {

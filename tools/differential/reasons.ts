@@ -330,6 +330,13 @@ const DEAD_LETTERS: readonly Reason[] = [
     because:
       "A copied record keeps its own headers, before the six that both add. Kafka drops them",
   },
+  {
+    api: "Fetch",
+    label: /^dead letters, /,
+    path: /^\[\d\]\.(headerOrder|headers\[__dlq\.errors\.target=.*)$/,
+    because:
+      "A seventh header names the dead-letter topic, so that retention can tell a letter from its copy",
+  },
 ];
 
 export const REASONS: readonly Reason[] = [

@@ -85,3 +85,29 @@ test("the letters of a deleted queue are still reported, and can be sent back", 
     code: "INVALID_ARGUMENT",
   });
 });
+
+test("concurrent discards and redrives keep each other's marks", async () => {
+  await using admin = new Admin(cluster.clientOptions);
+  await using producer = new Producer(cluster.clientOptions);
+  await using queues = new QueueAdmin(cluster.clientOptions);
+  await admin.createTopics([{ name: "race", partitions: 1 }]);
+  await producer.sendBatch("race", Array(12).fill({ value: "job" }));
+  const queue = new QueueConsumer({ ...cluster.clientOptions, groupId: "race", topics: ["race"] });
+  let left = 12;
+  for await (const job of queue) {
+    await job.reject("invalid");
+    if (--left === 0) break;
+  }
+  await queue.close();
+  const listed = async () => (await queues.deadLetters("race")).letters;
+  await expect.poll(listed).toHaveLength(12);
+  const letters = await listed();
+  await Promise.all(
+    letters
+      .slice(0, 10)
+      .map((letter, at) =>
+        queues[at % 3 === 0 ? "redrive" : "discard"]("race", { letters: [letter] }),
+      ),
+  );
+  expect(await listed()).toEqual(letters.slice(10));
+});

@@ -187,6 +187,7 @@ export const offsetChanges = arrayOf(
     offset: int64,
     leaderEpoch: optional(int32),
     metadata: optional(string),
+    replaces: optional(object({ offset: int64, metadata: string })),
   }),
 );
 

@@ -100,6 +100,8 @@ export interface GroupOffsetChange extends TopicPartition {
   readonly leaderEpoch?: LeaderEpoch | undefined;
   /** At most `offset.metadata.max.bytes`. Default "". */
   readonly metadata?: string | undefined;
+  /** The commit fails with INVALID_UPDATE_VERSION unless the group has this, as `listGroupOffsets` returned it. */
+  readonly replaces?: { readonly offset: Offset; readonly metadata: string } | undefined;
 }
 
 /**
@@ -194,6 +196,7 @@ export async function alterGroupOffsets(
     leaderEpoch: change.leaderEpoch ?? NONE,
     metadata: change.metadata ?? "",
     topicId: "",
+    replaces: change.replaces,
   }));
   const outside = { generationId: NONE, memberId: "", groupInstanceId: "" };
   await changeOffsets(cluster, groupId, options, (connection, call) =>

@@ -169,6 +169,8 @@ export interface CommitOffset extends WideOffset {
   readonly retentionMs: number;
   /** The topic's id, if known. */
   readonly topicId?: TopicId | undefined;
+  /** The commit is refused unless the group has this. The offset -1 stands for none. */
+  readonly replaces?: { readonly offset: number; readonly metadata: string } | undefined;
 }
 
 export interface PartitionResult {

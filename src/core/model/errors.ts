@@ -458,7 +458,7 @@ export const ERRORS = {
     95,
     true,
     "ABORTED",
-    "For an ISR change, the partition's state is outdated and the leader retries. For UpdateFeatures, see the message.",
+    "The state that the request builds on has changed. Read it again, and repeat the request. For UpdateFeatures, see the message.",
   ),
   FEATURE_UPDATE_FAILED: row(
     96,

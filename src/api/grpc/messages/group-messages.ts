@@ -88,6 +88,7 @@ export function commitFrom(message: In.OffsetCommitRequest): OffsetCommit {
       metadata: one.metadata,
       retentionMs: NONE,
       topicId: one.topicId || undefined,
+      replaces: one.replaces ?? undefined,
     })),
     ...identity(message),
   };

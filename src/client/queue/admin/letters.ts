@@ -11,6 +11,7 @@ import {
 } from "../../../core/model/dead-letters.ts";
 import { isDeduplicationHeader } from "../../../core/model/deduplication.ts";
 import { OttlaError, toOttlaError } from "../../../core/model/errors.ts";
+import { NONE } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import type { Admin } from "../../admin/admin.ts";
 import type { CallOptions } from "../../admin/types.ts";
@@ -45,6 +46,8 @@ export interface Backlog extends LetterRange {
 
 /** The size of an offset's metadata. */
 const METADATA_BYTES = 4_096;
+/** Each failed attempt means that another caller has stored its marks. */
+const STORE_ATTEMPTS = 1_000;
 export const HEADER = "__dlq.errors.";
 
 /** Beside a named topic, the default one's partitions are numbered from here, which no topic reaches. */
@@ -136,6 +139,42 @@ export function marksOf(
     metadata = above.map(part).join("").slice(1);
   }
   return metadata.length > METADATA_BYTES ? undefined : { offset, metadata };
+}
+
+/** Adds marks to the stored ones. Writing over those would revive what a concurrent call has discarded. */
+export async function addMarks(
+  admin: Admin,
+  groupId: string,
+  { partition, topic }: Backlog,
+  added: { readonly offset: number; readonly metadata: string },
+): Promise<void> {
+  const id = `${groupId}.redrive`;
+  const partitions = [{ topic, partition }];
+  for (let attempt = 1; ; attempt++) {
+    const [stored] = await admin.listGroupOffsets(id, { partitions });
+    const { metadata = "", offset = NONE } = stored ?? {};
+    const below = Math.max(offset, added.offset);
+    const both = [metadata, added.metadata].flatMap((one) => [
+      ...markedOffsets(one, below, Infinity),
+    ]);
+    const marks = marksOf(new Set(both), below);
+    if (marks === undefined) throw tooManyMarks();
+    try {
+      const replaces = { offset, metadata };
+      return await admin.alterGroupOffsets(id, [{ topic, partition, ...marks, replaces }]);
+    } catch (thrown) {
+      const isOutdated = toOttlaError(thrown).code === "INVALID_UPDATE_VERSION";
+      if (!isOutdated || attempt === STORE_ATTEMPTS) throw thrown;
+    }
+  }
+}
+
+export function tooManyMarks(): OttlaError {
+  return new OttlaError(
+    "INVALID_REQUEST",
+    "too many letters of a partition were sent back or discarded ahead of an older one; choose that one too, or all",
+    { field: "letters" },
+  );
 }
 
 /** How many more letters fit into the marks, whichever of them are sent. */

@@ -6,6 +6,7 @@ import type { Admin } from "../../admin/admin.ts";
 import type { RawRecord } from "../../consumer/core/messages.ts";
 import { headerText } from "../../consumer/headers.ts";
 import {
+  addMarks,
   type Backlog,
   deadCount,
   HEADER,
@@ -18,6 +19,7 @@ import {
   orIfDenied,
   pagesOf,
   type QueueClients,
+  tooManyMarks,
 } from "./letters.ts";
 import { queueBacklogs } from "./operations.ts";
 import type { DeadLetterId, DiscardResult, RedriveResult } from "./types.ts";
@@ -66,11 +68,12 @@ export async function discard(
     selection === undefined
       ? backlogs.filter(({ from, to }) => from < to)
       : [...(await selected(clients, groupId, backlogs, selection)).keys()];
-  const offsets = chosen.flatMap(({ from, partition, sent, to, topic }) => {
-    const marks = marksOf(sent, selection === undefined ? to : from);
-    return marks === undefined ? [] : [{ topic, partition, ...marks }];
-  });
-  if (offsets.length > 0) await clients.admin.alterGroupOffsets(`${groupId}.redrive`, offsets);
+  await Promise.all(
+    chosen.map(async (backlog) => {
+      const marks = marksOf(backlog.sent, selection === undefined ? backlog.to : backlog.from);
+      if (marks !== undefined) await addMarks(clients.admin, groupId, backlog, marks);
+    }),
+  );
   return { discarded };
 }
 
@@ -172,10 +175,9 @@ class Redrive {
     return marks !== undefined;
   }
 
-  async #mark({ partition, topic }: Backlog, marks: ReturnType<typeof marksOf>): Promise<void> {
+  async #mark(backlog: Backlog, marks: ReturnType<typeof marksOf>): Promise<void> {
     if (marks === undefined) return;
-    const offsets = [{ topic, partition, ...marks }];
-    await this.#clients.admin.alterGroupOffsets(`${this.#groupId}.redrive`, offsets);
+    await addMarks(this.#clients.admin, this.#groupId, backlog, marks);
     this.#hasMarked = true;
   }
 
@@ -253,8 +255,6 @@ async function selected(
   selection: readonly DeadLetterId[],
 ): Promise<Map<Backlog, RawRecord[]>> {
   const found = new Map<Backlog, RawRecord[]>();
-  const refuse = (message: string): OttlaError =>
-    new OttlaError("INVALID_REQUEST", message, { field: "letters" });
   for (const id of selection) {
     const { offset, partition } = id;
     const backlog = backlogs.find(
@@ -264,15 +264,10 @@ async function selected(
       ? await clients.read({ ...backlog, from: offset, to: offset + 1 })
       : [];
     if (backlog === undefined || letter === undefined || !isDead(letter, groupId, backlog)) {
-      throw refuse(
-        `${nameOf(id)} is not a dead letter of ${groupId}, or was sent back or discarded before`,
-      );
+      const message = `${nameOf(id)} is not a dead letter of ${groupId}, or was sent back or discarded before`;
+      throw new OttlaError("INVALID_REQUEST", message, { field: "letters" });
     }
-    if (marksOf(backlog.sent.add(offset), backlog.from) === undefined) {
-      throw refuse(
-        "too many letters of a partition were sent back or discarded ahead of an older one; choose that one too, or all",
-      );
-    }
+    if (marksOf(backlog.sent.add(offset), backlog.from) === undefined) throw tooManyMarks();
     found.set(backlog, [...(found.get(backlog) ?? []), letter]);
   }
   return found;

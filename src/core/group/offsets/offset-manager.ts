@@ -99,7 +99,7 @@ export class OffsetManager {
     const changes: OffsetChange[] = [];
     const partitions = offsets.map((one): PartitionResult => {
       const { topic, partition, offset, leaderEpoch, metadata, retentionMs, topicId } = one;
-      const error = this.#metadataRefusal(metadata);
+      const error = this.#metadataRefusal(metadata) ?? outdatedRefusal(group, one);
       if (error === undefined) {
         let value: OffsetValue = {
           offset,
@@ -333,4 +333,17 @@ function expiryOf(retentionMs: number, wallMs: number): number {
 
 function metadataTooLarge(size: string): GroupError {
   return { code: "OFFSET_METADATA_TOO_LARGE", message: `metadata has ${size}`, field: "metadata" };
+}
+
+function outdatedRefusal(
+  { offsets }: OffsetOwner,
+  { partition, replaces, topic }: CommitOffset,
+): GroupError | undefined {
+  if (replaces === undefined) return undefined;
+  const entry = offsets.get(topic, partition);
+  const { metadata = "", offset = NONE } = entry?.value ?? {};
+  const isSame = offset === replaces.offset && metadata === replaces.metadata;
+  if (isSame && (entry === undefined || isStable(entry))) return undefined;
+  const message = "another commit has changed the offset or its metadata; read them again";
+  return { code: "INVALID_UPDATE_VERSION", message, field: "replaces" };
 }

@@ -21,7 +21,7 @@ export async function mirrorLogs(
 ): Promise<Map<string, MirrorLog[]>> {
   const deadlineMs = ports.clock.monotonicMs() + timeoutMs;
   const logs = new Map(mirrors.map(({ name }) => [name, [] as MirrorLog[]]));
-  const question = { baseOffset: NONE, batches: new Uint8Array(), startOffset: 0 };
+  const question = { baseOffset: NONE, batches: new Uint8Array(), appendTimes: [], startOffset: 0 };
   let open = mirrors.flatMap(({ name: topic, partitionsCount: length, topicId }) =>
     Array.from(
       { length },

@@ -2,6 +2,7 @@
  * When a partition's late records were appended, so that a backfill does not expire on arrival. A record ages
  * from its timestamp or from its append, whichever is later. The leader sends these times to its followers.
  */
+import { OttlaError } from "../model/errors.ts";
 import type { Offset } from "../model/ids.ts";
 import type { BatchHeader } from "../record/batch.ts";
 
@@ -47,11 +48,26 @@ export function withAppend(
 ): AppendTimes {
   const slackMs = precisionMs(retentionMs);
   if (maxTimestamp >= nowMs - slackMs || agesFrom(times, baseOffset + 1, -1) >= nowMs) return times;
+  return followedBy(times, [baseOffset, Math.ceil(nowMs + slackMs)], logStartOffset);
+}
+
+/** Replaces the pairs from the first offset of `later` on, and drops those of deleted records. */
+export function followedBy(
+  times: AppendTimes,
+  later: AppendTimes,
+  logStartOffset: Offset,
+): AppendTimes {
   const first = Math.max(0, lastPairBelow(times, logStartOffset + 1));
-  const kept = times.slice(first, lastPairBelow(times, baseOffset) + 2);
-  kept.push(baseOffset, Math.ceil(nowMs + slackMs));
-  if (kept.length > 2 * PAIRS_COUNT) kept.splice(closestPair(kept) + 1, 2);
+  const kept = times.slice(first, lastPairBelow(times, later[0] ?? Infinity) + 2).concat(later);
+  while (kept.length > 2 * PAIRS_COUNT) kept.splice(closestPair(kept) + 1, 2);
   return kept;
+}
+
+export function checkAppendTimes(times: AppendTimes): void {
+  const { length } = times;
+  if (length % 2 === 0 && length <= 2 * PAIRS_COUNT && times.every(Number.isSafeInteger)) return;
+  const message = `append_times has ${length} numbers; expected up to ${PAIRS_COUNT} pairs of integers`;
+  throw new OttlaError("INVALID_REQUEST", message, { field: "append_times" });
 }
 
 /** Returns -2 if there is none. */

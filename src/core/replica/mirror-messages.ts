@@ -1,6 +1,8 @@
 /** What a copier and the leader of a mirrored partition exchange. */
+
 import type { ItemError } from "../metadata/commands.ts";
 import type { LeaderEpoch, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { AppendTimes } from "./append-times.ts";
 import type { CleanedEnds } from "./mirror-rewinds.ts";
 
 export interface MirrorAppend {
@@ -11,6 +13,8 @@ export interface MirrorAppend {
   readonly baseOffset: Offset;
   /** Any number of batches without gaps, with their offsets and leader epochs. */
   readonly batches: Uint8Array;
+  /** The source's, so that a backfill keeps its age. */
+  readonly appendTimes: AppendTimes;
   /** Raises the log start to this offset, if the log reaches it. */
   readonly startOffset: Offset;
   /** Asks any replica about its own log, which need not be committed. */

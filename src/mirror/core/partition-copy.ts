@@ -1,4 +1,5 @@
 /** The copy of one partition: what to fetch, what to append, and when the source no longer fits. */
+
 import { assert } from "../../core/base/assert.ts";
 import type { MirrorStop, MirrorStopCause } from "../../core/metadata/mirrors.ts";
 import {
@@ -8,6 +9,7 @@ import {
   type Offset,
   type PartitionIndex,
 } from "../../core/model/ids.ts";
+import { NO_APPEND_TIMES } from "../../core/replica/append-times.ts";
 import { markDeletedGap } from "../../core/replica/mirror-gaps.ts";
 import type { Checksum } from "../../core/tier/document.ts";
 import type { FetchedRecords, FetchPosition } from "../source/source.ts";
@@ -67,6 +69,8 @@ export class PartitionCopy {
     lastStableOffset: NONE,
     endOffset: NONE,
   };
+  /** Those of the last fetch, which cover the earlier ones. */
+  #appendTimes = NO_APPEND_TIMES;
   #isAppending = false;
   /** A log that ends at this offset ends in a filler, whose epoch the source need not have. */
   #uncheckedAt: Offset = NONE;
@@ -218,6 +222,7 @@ export class PartitionCopy {
       partition: this.partition,
       baseOffset: isProbe ? NONE : this.endOffset,
       batches,
+      appendTimes: batches.length > 0 ? this.#appendTimes : NO_APPEND_TIMES,
       startOffset: isProbe ? 0 : this.start.wanted,
     };
   }
@@ -308,6 +313,7 @@ export class PartitionCopy {
       assert(end.epoch >= this.#fetched.epoch, "leader epochs never fall");
       if (this.#fetched.offset < this.start.floor && this.#mayBeInTransaction)
         markDeletedGap(bytes, this.#crc32c);
+      this.#appendTimes = fetched.appendTimes ?? NO_APPEND_TIMES;
       this.#pieces.push({ bytes, endOffset: end.offset, response });
       this.#become({ name: "copying", fetched: end });
     }

@@ -171,6 +171,7 @@ async function obstacleOf(
     baseOffset: NONE,
     batches: new Uint8Array(),
     startOffset: 0,
+    appendTimes: [],
     anyReplica: true,
   };
   for (const [broker, own] of groupBy(replicas, (one) => one.broker)) {

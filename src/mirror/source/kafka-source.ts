@@ -149,6 +149,7 @@ export function kafkaSource(options: SourceOptions): MirrorSource {
           isolationLevel,
           topics,
           forgottenTopicsData: [],
+          includeAppendTimes: true,
         };
       },
       maxWaitMs,

@@ -1,4 +1,5 @@
 /** The Kafka or Ottla cluster that is mirrored. Nothing here changes it. */
+
 import type { ApiName } from "../../core/kafka-wire/api-keys.ts";
 import type { RequestInputs, Responses } from "../../core/kafka-wire/messages.ts";
 import type { ItemError } from "../../core/metadata/commands.ts";
@@ -10,6 +11,7 @@ import type {
   PartitionIndex,
   TopicId,
 } from "../../core/model/ids.ts";
+import type { AppendTimes } from "../../core/replica/append-times.ts";
 import type { EpochEnd } from "../../core/replica/leader-epochs.ts";
 
 export interface SourceTopic {
@@ -48,6 +50,8 @@ export interface FetchedRecords {
   readonly highWatermark: Offset;
   /** Uncommitted, with markers. It may end in a partial batch. The caller may change the bytes. */
   readonly records: Uint8Array;
+  /** From an Ottla source, with records. */
+  readonly appendTimes?: AppendTimes;
   /** With `readCommitted`: the aborted transactions in `records`. */
   readonly aborted?: readonly { readonly producerId: number; readonly firstOffset: Offset }[];
 }

@@ -19,6 +19,13 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: KEPT_TEST,
   },
   {
+    name: "mirror-forgets-append-times",
+    file: "src/mirror/source/kafka-source.ts",
+    find: "includeAppendTimes: true,",
+    replace: "",
+    test: "test/simulation/mirror-switch.test.ts",
+  },
+  {
     name: "shorter-retention-needs-no-confirmation",
     file: "src/core/metadata/confirmations.ts",
     find: "if (losses.length === 0) return;",

@@ -113,6 +113,7 @@ export function fetchedOf(
       highWatermark,
       records: each.records ?? EMPTY_BYTES,
       aborted: each.abortedTransactions ?? [],
+      appendTimes: each.appendTimes,
     };
   });
 }

@@ -11,6 +11,7 @@ import { NONE, type Offset, RETIRED_PRODUCER_IDS } from "../../../core/model/ids
 import { LIMITS } from "../../../core/model/limits.ts";
 import { jobTopicOf } from "../../../core/queue/letter-headers.ts";
 import { isControl, splitBatches } from "../../../core/record/batch.ts";
+import { checkAppendTimes, followedBy } from "../../../core/replica/append-times.ts";
 import { fillDeletedGap, isDeletedGap } from "../../../core/replica/mirror-gaps.ts";
 import type {
   MirrorAppend,
@@ -143,7 +144,7 @@ async function mirrorPartition(
   if (baseOffset !== NONE && mark?.cut?.isFrozen) throw frozenError(topic);
   const { log, whole } = leader;
   const isAppended = mark !== undefined && baseOffset === log.logEndOffset;
-  if (isAppended && one.batches.length > 0) append(context, leader, mark, one.batches);
+  if (isAppended && one.batches.length > 0) append(context, leader, mark, one);
   const endOffset = mark?.state === "promoted" ? copiedEnd(leader, mark) : log.logEndOffset;
   const lastEpoch =
     endOffset === whole.tiered?.endOffset ? whole.tiered.lastEpoch : whole.epochAt(endOffset - 1);
@@ -186,9 +187,10 @@ function append(
   { image, ports, traffic }: MirrorBatchesContext,
   leader: LeaderReplica,
   { ownEpoch }: StoredMark,
-  bytes: Uint8Array,
+  { appendTimes, batches: bytes }: MirrorAppend,
 ): void {
   requireMinIsr(leader);
+  checkAppendTimes(appendTimes);
   let batches = splitBatches(bytes);
   let recordsCount = 0;
   for (const { header } of batches) {
@@ -209,6 +211,10 @@ function append(
   if (rewind?.endOffsets[leader.name.partition] !== undefined)
     batches = continuingRewound(batches, rewind.epoch, producers, ports.codecs.crc32c);
   cleanedEnds.set(leader, cleanedEndsAfter(cleanedEndsOf(leader), batches, producers));
+  const { log, whole } = leader;
+  // The mirror may keep records for longer than its source, so their pairs stay too.
+  if (appendTimes.length > 0)
+    log.setAppendTimes(followedBy(log.appendTimes, appendTimes, whole.logStartOffset));
   let from = 0;
   for (const [at, { header }] of batches.entries()) {
     if (!isDeletedGap(header)) continue;

@@ -509,6 +509,7 @@ export class DelayedFetch implements PendingFetch, LeaderListener {
           // A deposed leader's high watermark is frozen, while its log start may still rise.
           logStartOffset: Math.min(reader.replica.whole.logStartOffset, highWatermark),
           batches: part.batches,
+          appendTimes: reader.replica.log.appendTimes,
           leader: undefined,
           diverging: undefined,
           preferredReadReplica: NONE,

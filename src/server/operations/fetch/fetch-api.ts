@@ -1,4 +1,5 @@
 /** Requests and results of streaming (gRPC) and one-shot (Kafka) fetches. */
+
 import type { FileRange } from "../../../core/base/file-range.ts";
 import type { ItemError } from "../../../core/metadata/commands.ts";
 import type {
@@ -9,6 +10,7 @@ import type {
   TopicId,
 } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
+import type { AppendTimes } from "../../../core/replica/append-times.ts";
 import type { EpochEnd } from "../../../core/replica/leader-epochs.ts";
 import type { ReadLimits, Release } from "../../storage/log-api.ts";
 import type { LeaderHint } from "../leader-hint.ts";
@@ -135,6 +137,7 @@ export interface PartitionFetchResult {
   readonly batches: readonly Batch[];
   /** With `takesRanges`, whole batches in place of `batches`. */
   readonly ranges?: readonly FileRange[] | undefined;
+  readonly appendTimes?: AppendTimes;
   /** With `read_committed`: the aborted transactions in `batches`. Default: none. */
   readonly abortedTransactions?: readonly ListedAbort[] | undefined;
   readonly leader: LeaderHint | undefined;

@@ -1,6 +1,11 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { agesFrom, appendedSince, withAppend } from "../../../../src/core/replica/append-times.ts";
+import {
+  agesFrom,
+  appendedSince,
+  followedBy,
+  withAppend,
+} from "../../../../src/core/replica/append-times.ts";
 
 const DAY_MS = 86_400_000;
 const moment = { retentionMs: 7 * DAY_MS, logStartOffset: 0 };
@@ -47,4 +52,8 @@ test("no record ages from before its append, or from much later, and the times s
     expect(Math.max(...gains)).toBeLessThanOrEqual(60_000 + (nowMs - DAY_MS) / 50);
   });
   fc.assert(property, { seed: 1, numRuns: 10 });
+});
+
+test("a mirror keeps the times of records that its source no longer has", () => {
+  expect(followedBy([0, 10, 5, 20, 8, 30], [8, 30, 12, 40], 6)).toEqual([5, 20, 8, 30, 12, 40]);
 });

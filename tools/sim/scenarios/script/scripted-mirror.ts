@@ -115,7 +115,13 @@ export class ScriptedMirror {
 
   /** Without batches it is a probe. Never rejects. */
   async send(batches: readonly Batch[], startOffset = 0): Promise<MirrorAppended> {
-    const place = { topic: this.name, topicId: this.topicId, partition: 0, startOffset };
+    const place = {
+      topic: this.name,
+      topicId: this.topicId,
+      partition: 0,
+      startOffset,
+      appendTimes: [],
+    };
     const baseOffset = batches[0]?.header.baseOffset ?? NONE;
     const one = { ...place, baseOffset, batches: concatBytes(batches.map(({ bytes }) => bytes)) };
     return await this.target.append(this.state.leader, [one]).then(

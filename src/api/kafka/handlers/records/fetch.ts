@@ -282,7 +282,11 @@ function respond(served: readonly Served[], request: Request, version: number): 
       last = { topic, topicId, partitions: [] };
       topics.push(last);
     }
-    last.partitions.push(partitionResponse(target.partition, result, { committed, version }));
+    const response = partitionResponse(target.partition, result, { committed, version });
+    const { appendTimes } = result;
+    const hasTimes =
+      request.includeAppendTimes && result.batches.length + (result.ranges?.length ?? 0) > 0;
+    last.partitions.push(hasTimes ? { ...response, appendTimes } : response);
   }
   return topics;
 }

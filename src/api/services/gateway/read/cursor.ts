@@ -5,6 +5,7 @@ import { GATEWAY_LIMITS } from "../limits.ts";
 export type Order = "oldest" | "newest";
 
 export interface Cursor {
+  /** In a rewound topic, it ends in the rewind's epoch. */
   readonly topicId: string;
   readonly order: Order;
   /** Whether the read covers the whole topic, including partitions that are added later. */

@@ -117,7 +117,7 @@ export async function resolveStart(
   if (gaps.length > 0 && request.allowGaps !== true) throw gapsError(topic.name, gaps, start.type);
   await checkNotTruncated(gateway, request, available);
   for (const { partition, position } of available) positions.set(partition, position);
-  const cursor = { topicId: topic.id, order, wholeTopic, positions, lacksStarts };
+  const cursor = { topicId: historyOf(topic), order, wholeTopic, positions, lacksStarts };
   return { available, gaps, cursor };
 }
 
@@ -127,8 +127,17 @@ function isAtEdge(start: ReadStart, order: Order): boolean {
   return start.type === "beginning" || (start.type === "offset" && start.offset === 0);
 }
 
+/** Offsets name the same records for as long as this stays the same. */
+function historyOf({ id, rewind }: TopicImage): string {
+  return rewind === undefined ? id : `${id}-${rewind.epoch}`;
+}
+
 export function checkSameTopic(topic: TopicImage, { topicId }: Cursor): void {
-  if (topicId === topic.id) return;
+  if (topicId === historyOf(topic)) return;
+  if (topicId.startsWith(topic.id)) {
+    const message = `a failover or a rewind has removed records of topic ${topic.name} since the read began, and their offsets are used again; start a new read`;
+    throw new OttlaError("OFFSET_OUT_OF_RANGE", message, { field: "cursor" });
+  }
   const message = `the cursor is of another topic, or topic ${topic.name} was deleted and created again; start a new read`;
   throw new OttlaError("UNKNOWN_TOPIC_ID", message, { field: "cursor" });
 }

@@ -2,7 +2,7 @@
 
 import { splitList } from "./definitions.ts";
 import { EXCLUDED_GROUPS } from "./hold-exclusions.ts";
-import { type ConfigSources, configNumber, resolveConfig } from "./values.ts";
+import { type ConfigSources, configBoolean, configNumber, resolveConfig } from "./values.ts";
 
 /** Which stored records a change can remove. */
 export interface Removal {
@@ -22,6 +22,8 @@ interface Keeping {
   readonly lagMs: number;
   readonly maxLagMs: number;
   readonly tombstoneMs: number;
+  readonly isTiered: boolean;
+  readonly deletesOnDisable: boolean;
   /** The groups that may not hold records. */
   readonly excluded: readonly string[];
 }
@@ -52,6 +54,8 @@ export function removalOfHold(sources: ConfigSources, holdMs: number): Removal |
 
 function causeOf(was: Keeping, is: Keeping, endsHold: boolean): string | undefined {
   if (was.ms === Infinity && is.ms < Infinity) return "turns retention on";
+  // Without it the controller refuses, unless the same request sets it, which is a confirmation.
+  if (was.isTiered && !is.isTiered && was.deletesOnDisable) return "turns tiering off";
   if (!is.isCompacted) return undefined;
   if (!was.isCompacted) return "turns compaction on";
   if (is.lagMs < was.lagMs || is.maxLagMs < was.maxLagMs || endsHold) return OLD_VALUES_SOONER;
@@ -70,6 +74,8 @@ function keepingOf(sources: ConfigSources): Keeping {
     bytes: limit("retention.bytes"),
     isDefault: isDefault("retention.ms"),
     isCompacted: policy.includes("compact"),
+    isTiered: configBoolean("topic", "remote.storage.enable", sources),
+    deletesOnDisable: configBoolean("topic", "remote.log.delete.on.disable", sources),
     lagMs: number("min.compaction.lag.ms"),
     maxLagMs: number("max.compaction.lag.ms"),
     tombstoneMs: isDefault("delete.retention.ms") ? Infinity : number("delete.retention.ms"),

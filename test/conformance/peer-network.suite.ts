@@ -260,7 +260,13 @@ export function peerNetworkSuite(name: string, make: () => Promise<PeerNetworkSu
               batches: new Uint8Array([9, 8]),
               appendTimes: [0, 2 ** 41],
             },
-            { handle: 2, highWatermark: 4, logStartOffset: 1, batches: new Uint8Array(0) },
+            {
+              handle: 2,
+              highWatermark: 4,
+              logStartOffset: 1,
+              batches: new Uint8Array(0),
+              appendTimes: [],
+            },
           ],
         },
         {

@@ -73,7 +73,7 @@ export interface FetchedPartition {
   readonly batches: Uint8Array | ByteParts;
   /** The smallest cleaned offset of all replicas. Absent means 0. */
   readonly allCleanedOffset?: Offset | undefined;
-  /** Sent first, and whenever they have changed. */
+  /** Sent first, and whenever they have changed. An empty list changes nothing. */
   readonly appendTimes?: AppendTimes | undefined;
 }
 

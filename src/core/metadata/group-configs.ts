@@ -32,14 +32,8 @@ export function configuredGroups({ configs }: MetadataImage): string[] {
     .map((id) => id.slice(prefix.length));
 }
 
-interface Cached {
-  /** All groups without overrides share one entry. */
-  readonly byOverrides: Map<ConfigSources["group"], GroupConfig>;
-  readonly byGroup: Map<string, GroupConfig>;
-}
-
-/** Clients choose the ids, so beyond this many groups the cache starts again. */
-const CACHED_GROUPS = 10_000;
+/** All groups without overrides share one entry. Clients choose the ids, so those are no keys. */
+type Cached = Map<ConfigSources["group"], GroupConfig>;
 
 /** A cache that is cheap enough to ask on every request. */
 export class GroupConfigs {
@@ -51,22 +45,18 @@ export class GroupConfigs {
     this.#broker = broker;
   }
 
-  /** Returns the same object until a configuration changes. */
   of(image: MetadataImage, groupId: string): GroupConfig {
     let cached = this.#effective.get(image.configs);
     if (cached === undefined) {
-      cached = { byOverrides: new Map(), byGroup: new Map() };
+      cached = new Map();
       this.#effective.set(image.configs, cached);
     }
-    const { byGroup, byOverrides } = cached;
-    const known = byGroup.get(groupId);
-    if (known !== undefined) return known;
-    const sources = groupSources(image, groupId, this.#broker);
-    const shared = byOverrides.get(sources.group) ?? effectiveGroupConfig(sources);
-    byOverrides.set(sources.group, shared);
-    const config = withLetterTopic(shared, groupId);
-    if (byGroup.size >= CACHED_GROUPS) byGroup.clear();
-    byGroup.set(groupId, config);
-    return config;
+    const overrides = image.configs.get(configResource("group", groupId));
+    let config = cached.get(overrides);
+    if (config === undefined) {
+      config = effectiveGroupConfig(groupSources(image, groupId, this.#broker));
+      cached.set(overrides, config);
+    }
+    return withLetterTopic(config, groupId);
   }
 }

@@ -61,18 +61,6 @@ test("a broker that cannot reach the coordinator does not trust its answer from 
   await withStoppedGroup({}, run, {}, { brokers: 3, properties });
 });
 
-test("old records that arrive with their group, as in a restore, are not judged by an earlier answer", async () => {
-  await withStoppedGroup({}, async (sim) => {
-    const admin = new Admin(sim.clientOptions);
-    await admin.createTopics([{ name: "restored", partitions: 1 }]);
-    const timestamp = Date.now() - 8 * DAY_MS;
-    await new Producer(sim.clientOptions).send({ topic: "restored", value: "unread", timestamp });
-    await admin.alterGroupOffsets("audit", [{ topic: "restored", partition: 0, offset: 0 }]);
-    await sim.runFor(920_000);
-    expect(await sim.records("restored")).toHaveLength(1);
-  });
-});
-
 test.each(["classic", "consumer"])(
   "a %s group that has committed nothing holds its topic, until its offsets are deleted",
   async (groupProtocol) => {

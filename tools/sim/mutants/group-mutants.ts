@@ -124,10 +124,10 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "coordinator-tombstones-wait-for-no-replica",
-    file: "src/server/storage/cleaner/compaction-pass.ts",
-    find: "tombstonesKeptFrom: this.#log.allCleanedOffset",
-    replace: "tombstonesKeptFrom: undefined",
-    scenario: "groups-deleted-while-a-replica-is-moved",
+    file: "src/server/storage/log/log-compaction.ts",
+    find: "Math.min(this.cleanedOffset, this.othersCleanedOffset)",
+    replace: "this.cleanedOffset",
+    scenario: "groups-deleted-while-a-replica-is-away",
     seeds: "cluster",
   },
   {

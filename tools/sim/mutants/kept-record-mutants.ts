@@ -26,6 +26,20 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: "test/simulation/mirror-switch.test.ts",
   },
   {
+    name: "lagging-member-counts-as-a-copy",
+    file: "src/core/replica/partition-leader.ts",
+    find: "this.#state.isr.length - this.#laggingCount",
+    replace: "this.#state.isr.length",
+    test: "test/unit/core/replica/partition-leader.test.ts",
+  },
+  {
+    name: "acknowledgement-passes-earlier-messages",
+    file: "src/client/consumer/core/unacknowledged.ts",
+    find: "let next = from;",
+    replace: "let next = Math.max(from, ...acknowledged);",
+    test: "test/unit/client/abandoned-messages.test.ts",
+  },
+  {
     name: "shorter-retention-needs-no-confirmation",
     file: "src/core/metadata/confirmations.ts",
     find: "if (losses.length === 0) return;",

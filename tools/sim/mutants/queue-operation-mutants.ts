@@ -165,7 +165,7 @@ export const QUEUE_OPERATION_TEST_MUTANTS: readonly TestMutant[] = [
     file: "src/server/queues/monitor/unread-holds.ts",
     find: "Math.max(askedMs, ",
     replace: "Math.max(-Infinity, ",
-    test: "test/simulation/unread-records.test.ts",
+    test: "test/unit/server/queues/unread-holds.test.ts",
   },
   {
     name: "abandoned-group-holds-records-for-good",

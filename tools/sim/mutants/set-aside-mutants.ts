@@ -170,12 +170,4 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     scenario: "too-rare-heartbeats-are-named",
     seeds: "cluster",
   },
-  {
-    name: "lagging-member-counts-as-a-copy",
-    file: "src/core/replica/partition-leader.ts",
-    find: "this.#state.isr.length - this.#laggingCount",
-    replace: "this.#state.isr.length",
-    scenario: "set-aside-follower-replaces-a-lagging-one",
-    seeds: "cluster",
-  },
 ];

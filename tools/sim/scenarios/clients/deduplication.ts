@@ -7,7 +7,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import { deliveriesIn } from "../../invariants/d-deduplication.ts";
 import { wholeLogs } from "../../observers/logs/whole-logs.ts";
 import type { Scenario } from "../scenario.ts";
-import { DEDICATED_CONTROLLER, type Script, scenario } from "../script/script.ts";
+import { DEDICATED_CONTROLLER, LEADER_ACKS, type Script, scenario } from "../script/script.ts";
 import { newCluster, SHAPE, startRestore } from "../script/scripted-restores.ts";
 import { settle } from "../script/scripted-transactions.ts";
 
@@ -76,7 +76,7 @@ function appScenario(
   title: string,
   emit: (script: Script, app: App) => Promise<void>,
 ): Scenario {
-  const properties = { "log.cleaner.backoff.ms": "500" };
+  const properties = { "log.cleaner.backoff.ms": "500", ...LEADER_ACKS };
   return scenario(name, title, { ...DEDICATED_CONTROLLER, properties }, async (script) => {
     const app = new App(script, "app");
     const configs = {

@@ -171,8 +171,12 @@ export const PROGRESS_SCENARIOS: readonly Scenario[] = [
     "slow event times are found in slices, and a hanging one is named",
     async (stage) => {
       const values = await fill(stage, 200);
+      // Only the first decoding is slow, so that the processor runs out of timed records.
+      const timed = new Set<number>();
       const value = codecs.of<number>(String, async (bytes) => {
-        await stage.sleep(Number(bytes) < 0 ? 60_000 : 15);
+        if (Number(bytes) < 0) await stage.sleep(60_000);
+        else if (!timed.has(Number(bytes))) await stage.sleep(15);
+        timed.add(Number(bytes));
         return Number(bytes);
       });
       const topology = new Topology();

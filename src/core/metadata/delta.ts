@@ -16,6 +16,7 @@ import {
 } from "../model/ids.ts";
 import {
   HIGHEST_METADATA_VERSION,
+  LOSS_EPOCHS_METADATA_VERSION,
   newerReleaseError,
   STANDBY_METADATA_VERSION,
 } from "../model/metadata-version.ts";
@@ -444,6 +445,9 @@ export class MetadataDelta {
     assert(old !== undefined, `partition ${topicId}-${partition} does not exist`);
     const { failed = old.failed ?? [] } = record;
     const lost = record.lastKnownLeaderLost ?? old.lastKnownLeaderLost ?? false;
+    const leaderEpoch = old.leaderEpoch + (record.leader === undefined ? 0 : 1);
+    const isLoss = record.unclean === true && this.#metadataVersion >= LOSS_EPOCHS_METADATA_VERSION;
+    const lossEpoch = isLoss ? leaderEpoch : old.lossEpoch;
     partitions[partition] = {
       replicas: record.replicas ?? old.replicas,
       directories: record.directories ?? old.directories,
@@ -453,11 +457,12 @@ export class MetadataDelta {
       adding: record.adding ?? old.adding,
       removing: record.removing ?? old.removing,
       leader: record.leader ?? old.leader,
-      leaderEpoch: old.leaderEpoch + (record.leader === undefined ? 0 : 1),
+      leaderEpoch,
       partitionEpoch: old.partitionEpoch + 1,
       ...(failed.length > 0 ? { failed } : {}),
       ...(lost ? { lastKnownLeaderLost: true } : {}),
       ...(old.createdMs === undefined ? {} : { createdMs: old.createdMs }),
+      ...(lossEpoch === undefined ? {} : { lossEpoch }),
     };
     if (record.unclean === true) this.#uncleanElectionsCount++;
     this.#touchPartition(topicId, partition);

@@ -11,6 +11,7 @@ import {
   BEGINNINGS_METADATA_VERSION,
   CONSUMER_GROUPS_METADATA_VERSION,
   type FeatureLevel,
+  LOSS_EPOCHS_METADATA_VERSION,
   MANUAL_DENIES_METADATA_VERSION,
   MIRRORS_METADATA_VERSION,
   OPERATIONS_METADATA_VERSION,
@@ -139,7 +140,10 @@ const LAYOUTS = {
     since: 1,
     required: ["topicId", "partition", ...PARTITION_FIELDS, "leaderEpoch", "partitionEpoch"],
     optional: ["failed", "lastKnownLeaderLost"],
-    later: { createdMs: CREATION_TIME },
+    later: {
+      createdMs: CREATION_TIME,
+      lossEpoch: { level: LOSS_EPOCHS_METADATA_VERSION, feature: "the epoch of a loss" },
+    },
   },
   "partition-change": {
     version: 1,

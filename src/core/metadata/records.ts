@@ -133,6 +133,8 @@ export interface PartitionState {
   readonly partitionEpoch: PartitionEpoch;
   /** See `creation-times.ts`. Absent if the partition is from before `metadata.version` 14. */
   readonly createdMs?: number;
+  /** The leader epoch of the last unclean election or recovery, since `metadata.version` 14. */
+  readonly lossEpoch?: LeaderEpoch;
 }
 
 export interface PartitionRecord extends PartitionState {

@@ -97,6 +97,9 @@ export const QUEUE_STARTS_METADATA_VERSION = 14;
 /** A broker that supports this level tells others which records its queues and groups need. Nothing new is stored. */
 export const QUEUE_LISTS_METADATA_VERSION = 14;
 
+/** When a partition last lost committed records, so that a cursor does not skip the offsets that are used again. */
+export const LOSS_EPOCHS_METADATA_VERSION = 14;
+
 /** `acks=1` means `acks=all`, and `leader.acks.enable` in the metadata log. */
 export const ACKS_ONE_METADATA_VERSION = 14;
 /** Logins need authenticated peers, and the certificates of removed brokers can be refused. */

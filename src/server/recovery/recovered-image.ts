@@ -23,6 +23,7 @@ import {
   type Term,
   type TopicId,
 } from "../../core/model/ids.ts";
+import { LOSS_EPOCHS_METADATA_VERSION } from "../../core/model/metadata-version.ts";
 import type { StoredReplica } from "../storage/directory/inventory.ts";
 
 /** Any node of the old cluster is then far enough behind to be sent the snapshot. */
@@ -101,13 +102,15 @@ export function recoverImage(
       );
       const { replicas } = state;
       partitions.push({ topic: topic.name, partition, outcome, replicas, inSync, stored, damage });
+      const leaderEpoch =
+        Math.max(state.leaderEpoch, stored?.leaderEpoch ?? 0, storedEpoch) + RECOVERY_EPOCH_STEP;
       return {
         ...members,
+        ...(before.metadataVersion >= LOSS_EPOCHS_METADATA_VERSION && { lossEpoch: leaderEpoch }),
         ...(state.createdMs !== undefined && { createdMs: state.createdMs }),
         isr: [],
         leader: NONE,
-        leaderEpoch:
-          Math.max(state.leaderEpoch, stored?.leaderEpoch ?? 0, storedEpoch) + RECOVERY_EPOCH_STEP,
+        leaderEpoch,
         partitionEpoch: state.partitionEpoch + RECOVERY_EPOCH_STEP,
       };
     });

@@ -227,6 +227,8 @@ describe("reassigning partitions", () => {
     for (const id of [2, 4]) openLog(id);
     cluster.apply(decideFenceBrokers(cluster.image, [1], cluster.properties));
     expect(cluster.partition("t", 0)).toMatchObject({ leader: 2, isr: [2] });
+    const { leaderEpoch, lossEpoch } = cluster.partition("t", 0);
+    expect(lossEpoch).toBe(leaderEpoch);
   });
 
   // The old ones may only be restarting, and would give up all that they have to it.

@@ -5,7 +5,7 @@ import { GATEWAY_LIMITS } from "../limits.ts";
 export type Order = "oldest" | "newest";
 
 export interface Cursor {
-  /** In a rewound topic, it ends in the rewind's epoch. */
+  /** It gets a suffix that changes whenever the topic loses committed records. */
   readonly topicId: string;
   readonly order: Order;
   /** Whether the read covers the whole topic, including partitions that are added later. */

@@ -128,14 +128,15 @@ function isAtEdge(start: ReadStart, order: Order): boolean {
 }
 
 /** Offsets name the same records for as long as this stays the same. */
-function historyOf({ id, rewind }: TopicImage): string {
-  return rewind === undefined ? id : `${id}-${rewind.epoch}`;
+function historyOf({ id, partitions, rewind }: TopicImage): string {
+  const epochs = partitions.reduce((sum, { lossEpoch = 0 }) => sum + lossEpoch, rewind?.epoch ?? 0);
+  return epochs === 0 ? id : `${id}-${epochs}`;
 }
 
 export function checkSameTopic(topic: TopicImage, { topicId }: Cursor): void {
   if (topicId === historyOf(topic)) return;
   if (topicId.startsWith(topic.id)) {
-    const message = `a failover or a rewind has removed records of topic ${topic.name} since the read began, and their offsets are used again; start a new read`;
+    const message = `a rewind, a recovery or an unclean election may have removed records of topic ${topic.name} since the read began, and their offsets are used again; start a new read`;
     throw new OttlaError("OFFSET_OUT_OF_RANGE", message, { field: "cursor" });
   }
   const message = `the cursor is of another topic, or topic ${topic.name} was deleted and created again; start a new read`;
@@ -155,7 +156,7 @@ async function checkNotTruncated(
   for (const [index, { partition, position }] of ahead.entries()) {
     const end = ends[index]?.offset ?? position;
     if (position <= end) continue;
-    const message = `the cursor is at offset ${position} of ${topic}-${partition}, which ends at ${end}; try another broker, or start a new read if an unclean election has truncated the log`;
+    const message = `the cursor is at offset ${position} of ${topic}-${partition}, which ends at ${end}; try another broker, or start a new read`;
     throw new OttlaError("OFFSET_OUT_OF_RANGE", message, { field: "cursor" });
   }
 }

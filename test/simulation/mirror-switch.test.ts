@@ -196,12 +196,11 @@ test("a backfill has the same age on the mirror, and after its promotion", () =>
     const configs = { "retention.ms": 200_000 };
     await a.admin.createTopics([{ name: place.topic, partitions: 1, configs }]);
     await a.producer.send({ ...place, value: "old", timestamp: 1_000 });
-    await a.admin.alterGroupOffsets("billing", [{ ...place, offset: 1 }]);
     await sleep(50_000);
     const copier = mirror(a, b).run();
     await until(async () => (await offsetAt("end")) === 1);
     copier.kill();
-    await mirror(a, b).promote({ quietMs: 0 });
+    expect((await mirror(a, b).promote({ quietMs: 0 })).warnings).toEqual([]);
     await sleep(135_000);
     expect(await offsetAt("beginning")).toBe(0);
     await sleep(30_000);

@@ -158,6 +158,7 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
       );
       return reply.partitions.map(
         ({
+          appendTimes,
           cleaned,
           endOffset,
           error,
@@ -175,6 +176,7 @@ export function grpcMirrorTarget(cluster: ClusterClient, timeoutMs: number): Mir
                 endOffset,
                 lastEpoch,
                 ...(cleaned && { cleaned }),
+                ...(appendTimes.length > 0 && { appendTimes }),
                 ...(fixedEnd && { fixedEnd }),
               }
             : { error: itemErrorFrom(error) },

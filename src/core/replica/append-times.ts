@@ -1,6 +1,7 @@
 /**
  * When a partition's late records were appended, so that a backfill does not expire on arrival. A record ages
- * from its timestamp or from its append, whichever is later. The leader sends these times to its followers.
+ * from its timestamp or from its append, whichever is later. Every copy of the records takes these times along:
+ * a follower, a mirror, an object in the store, and a restore.
  */
 import { OttlaError } from "../model/errors.ts";
 import type { Offset } from "../model/ids.ts";
@@ -61,6 +62,15 @@ export function followedBy(
   const kept = times.slice(first, lastPairBelow(times, later[0] ?? Infinity) + 2).concat(later);
   while (kept.length > 2 * PAIRS_COUNT) kept.splice(closestPair(kept) + 1, 2);
   return kept;
+}
+
+/** The pairs that apply to the offsets `[from, to)`. Undefined if there are none. */
+export function timesWithin(times: AppendTimes, from: Offset, to: Offset): AppendTimes | undefined {
+  const own = times.slice(
+    Math.max(0, lastPairBelow(times, from + 1)),
+    lastPairBelow(times, to) + 2,
+  );
+  return own.length === 0 ? undefined : own.with(0, Math.max(from, own[0]!));
 }
 
 export function checkAppendTimes(times: AppendTimes): void {

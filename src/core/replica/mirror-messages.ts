@@ -31,6 +31,8 @@ export interface MirrorLog {
   readonly endOffset: Offset;
   /** That of the last batch, or -1 without one. */
   readonly lastEpoch: LeaderEpoch;
+  /** Only in the answer to a question. */
+  readonly appendTimes?: AppendTimes;
   /** Only if the topic follows cuts. */
   readonly cleaned?: CleanedEnds;
   /** With `anyReplica`: compaction and tiering, which a rewind cannot undo, stayed below this offset. */

@@ -5,6 +5,7 @@
 
 import type { LeaderEpoch, Offset } from "../model/ids.ts";
 import type { Marker } from "../record/markers.ts";
+import type { AppendTimes } from "../replica/append-times.ts";
 import type { EpochStart } from "../replica/leader-epochs.ts";
 import { originOf } from "./keys.ts";
 
@@ -28,6 +29,8 @@ export interface ObjectEntry extends Span {
   readonly sizeBytes: number;
   /** Only if no batch has a timestamp. Retention then counts from this time. */
   readonly uploadedMs?: number | undefined;
+  /** Of the object's late records, since release 0.7.0. */
+  readonly appendTimes?: AppendTimes | undefined;
   /** Release 0.3.0 did not count them. */
   readonly recordsCount?: number | undefined;
   /** The records below this offset were removed from the first batch. */

@@ -1,7 +1,9 @@
 /** Decides whether a leader continues its partition's remote log, when it uploads, and what has expired. */
+
 import type { TopicConfig } from "../config/topic-config.ts";
 import type { StoredRemoteLog } from "../metadata/remote-logs.ts";
 import type { Offset } from "../model/ids.ts";
+import { agesFrom } from "../replica/append-times.ts";
 import type { LeaderEpochs } from "../replica/leader-epochs.ts";
 import type { ObjectEntry } from "./manifest.ts";
 import type { OffsetRange } from "./restore-point.ts";
@@ -123,10 +125,11 @@ export function untieredBytes({ segments }: LocalLog, tieredEnd: Offset): number
 
 /** Whether a tiered log's first object has expired. As in Kafka, a log never falls below `retention.bytes`. */
 export function isExpired(
-  { dataBytes, maxTimestamp, uploadedMs }: ObjectEntry,
+  { appendTimes = [], dataBytes, endOffset, maxTimestamp, uploadedMs }: ObjectEntry,
   { retentionMs, retentionBytes }: Pick<TopicConfig, "retentionMs" | "retentionBytes">,
   { nowMs, logBytes }: { readonly nowMs: number; readonly logBytes: number },
 ): boolean {
-  const isOld = retentionMs >= 0 && (uploadedMs ?? maxTimestamp) < nowMs - retentionMs;
+  const fromMs = agesFrom(appendTimes, endOffset, uploadedMs ?? maxTimestamp);
+  const isOld = retentionMs >= 0 && fromMs < nowMs - retentionMs;
   return isOld || (retentionBytes >= 0 && logBytes - dataBytes >= retentionBytes);
 }

@@ -9,6 +9,7 @@ import { isDefaultLetterTopic } from "../../core/model/dead-letters.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset, type PartitionIndex } from "../../core/model/ids.ts";
 import type { Batch } from "../../core/record/batch.ts";
+import { type AppendTimes, appendedSince } from "../../core/replica/append-times.ts";
 import { startsWithLetter } from "../../server/backup/restore/oldest-letter.ts";
 import type { MirrorContext } from "../context.ts";
 import { SHARED_TOPICS } from "../core/options.ts";
@@ -19,6 +20,7 @@ import {
   retentionOf,
   retentionWarnings,
 } from "../core/retention.ts";
+import { mirrorLogs } from "../requests.ts";
 import { nameOf } from "../source/core/responses.ts";
 import type { SourcePartition } from "../source/source.ts";
 import type { TargetTopic } from "../target.ts";
@@ -59,11 +61,14 @@ interface Log extends RetainedLog, SourcePartition {
   readonly expiredEnd: Offset;
   /** Its oldest record is a dead letter, so the default retention spares it. */
   readonly hasLetters?: boolean;
+  readonly appendTimes?: AppendTimes | undefined;
 }
 
 /** A failover has no source. */
 type Context = Pick<MirrorContext, "ports" | "target"> & Partial<MirrorContext>;
 
+/** A partition that does not answer in this time is judged by its timestamps. */
+const PROBE_MS = 5_000;
 const UNLIMITED: Retention = { ms: Infinity, bytes: Infinity };
 
 /** Records that could not be checked count as expiring. */
@@ -101,7 +106,7 @@ export async function checkRetention(
       partitions.push({ topic, partition, retention });
   }
   const all: Log[] = [];
-  for (const log of await describeLogs(context, target, partitions, nowMs)) {
+  for (const log of await describeLogs(context, target, partitions, { mirrors, nowMs })) {
     const { expiredEnd, partition, startOffset, topic } = log;
     const hasLetters =
       unset.has(topic) &&
@@ -161,15 +166,15 @@ function isOverLimit({ expiredEnd, retention, sizeBytes, startOffset }: Log): bo
 }
 
 async function describeLogs(
-  { source }: Context,
+  context: Context,
   target: TargetLogs,
   partitions: readonly Pick<Log, "topic" | "partition" | "retention">[],
-  nowMs: number,
+  { mirrors, nowMs }: { readonly mirrors: readonly DescribedMirror[]; readonly nowMs: number },
 ): Promise<Log[]> {
   const list = (offset: Lookup) => target.offsets(partitions.map((one) => ({ ...one, offset })));
   const [starts, ends] = await Promise.all([list("beginning"), list("end")]);
   // In the other order, a mirror that follows the source's start could seem to be ahead of it.
-  const sourceStarts = await source?.listOffsets(partitions, "start");
+  const sourceStarts = await context.source?.listOffsets(partitions, "start");
   const hasSizeLimit = partitions.some(({ retention }) => retention.bytes < Infinity);
   const sizes = hasSizeLimit ? await target.sizes() : undefined;
   const logs = partitions.map((one, at) => {
@@ -184,8 +189,16 @@ async function describeLogs(
       sizeBytes,
     };
   });
-  const expired = await expiredEndsAt(target, logs, nowMs);
-  return logs.map((log, at) => ({ ...log, expiredEnd: expired[at]! }));
+  const byTimestamp = await expiredEndsAt(target, logs, nowMs);
+  const old = new Set(
+    logs.flatMap((log, at) => (byTimestamp[at]! > log.startOffset ? log.topic : [])),
+  );
+  const asked = mirrors.filter(({ name }) => old.has(name));
+  const probed = await mirrorLogs(context, asked, PROBE_MS);
+  return logs.map((log, at) => {
+    const dated = { ...log, appendTimes: probed.get(log.topic)?.[log.partition]?.appendTimes };
+    return { ...dated, expiredEnd: belowBackfill(dated, byTimestamp[at]!, nowMs) };
+  });
 }
 
 async function expiredEndsAt(
@@ -199,7 +212,14 @@ async function expiredEndsAt(
       return { topic, partition, offset: timestampMs > 0 ? { timestampMs } : "beginning" };
     }),
   );
-  return offsets.map((offset, at) => (offset === NONE ? logs[at]!.endOffset : offset));
+  return logs.map((log, at) =>
+    belowBackfill(log, offsets[at] === NONE ? log.endOffset : offsets[at]!, nowMs),
+  );
+}
+
+function belowBackfill(log: Omit<Log, "expiredEnd">, expiredEnd: Offset, nowMs: number): Offset {
+  const lateOffset = appendedSince(log.appendTimes ?? [], nowMs - log.retention.ms);
+  return Math.min(expiredEnd, Math.max(log.startOffset, lateOffset));
 }
 
 async function lossesOf(

@@ -12,7 +12,12 @@ import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import type { BrokerEpoch, BrokerId, LeaderEpoch, Offset } from "../../core/model/ids.ts";
 import type { Wait } from "../../core/model/set-aside.ts";
 import { type Batch, placeBatch } from "../../core/record/batch.ts";
-import { withAppend } from "../../core/replica/append-times.ts";
+import {
+  type AppendTimes,
+  checkAppendTimes,
+  followedBy,
+  withAppend,
+} from "../../core/replica/append-times.ts";
 import { FollowersCleaned, SHORTEST_ABSENCE_MS } from "../../core/replica/cleaned-offsets.ts";
 import {
   type FollowerProgress,
@@ -199,6 +204,14 @@ export class LeaderReplica implements ReadableReplica {
     });
     if (times !== log.appendTimes) log.setAppendTimes(times);
     return this.appendPlaced([placed]);
+  }
+
+  /** Before copied batches. The times of earlier records stay, because a mirror may outlast its source's. */
+  takeAppendTimes(copied: AppendTimes): void {
+    checkAppendTimes(copied);
+    const { log, whole } = this;
+    if (copied.length > 0)
+      log.setAppendTimes(followedBy(log.appendTimes, copied, whole.logStartOffset));
   }
 
   /** Appends all the batches or none. Only a restore or a mirror passes older epochs, and its records keep their age. */

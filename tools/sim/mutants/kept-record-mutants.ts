@@ -40,6 +40,13 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: "test/unit/client/abandoned-messages.test.ts",
   },
   {
+    name: "cursor-outlives-an-unclean-election",
+    file: "src/core/metadata/delta.ts",
+    find: "isLoss ? leaderEpoch : old.lossEpoch",
+    replace: "old.lossEpoch",
+    test: "test/unit/core/metadata/decide.test.ts",
+  },
+  {
     name: "shorter-retention-needs-no-confirmation",
     file: "src/core/metadata/confirmations.ts",
     find: "if (losses.length === 0) return;",

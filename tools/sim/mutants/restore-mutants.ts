@@ -124,4 +124,12 @@ export const RESTORE_MUTANTS: readonly Mutant[] = [
     scenario: "restore-many-backups",
     seeds: "cluster",
   },
+  {
+    name: "restore-forgets-append-times",
+    file: "src/server/operations/admin/restore-batches.ts",
+    find: "leader.takeAppendTimes(request.appendTimes);",
+    replace: "",
+    scenario: "restore-other-defaults",
+    seeds: "cluster",
+  },
 ];

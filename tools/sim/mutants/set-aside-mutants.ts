@@ -170,4 +170,12 @@ export const SET_ASIDE_MUTANTS: readonly Mutant[] = [
     scenario: "too-rare-heartbeats-are-named",
     seeds: "cluster",
   },
+  {
+    name: "set-aside-follower-leaves-before-a-lagging-one",
+    file: "src/core/replica/partition-leader.ts",
+    find: "dropAll(lagging, this.#minIsr);",
+    replace: "dropAll(slowOnes, this.#copiesNeeded); dropAll(lagging, this.#minIsr);",
+    scenario: "set-aside-follower-replaces-a-lagging-one",
+    seeds: "cluster",
+  },
 ];

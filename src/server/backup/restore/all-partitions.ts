@@ -3,9 +3,10 @@
 import { RESTORE_GAPS_COUNT, type StartedTopic } from "../../../core/metadata/restores.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
+import type { AppendTimes } from "../../../core/replica/append-times.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
-import { expiredEnd, firstBatches, knownGaps } from "./check-partition.ts";
+import { appendTimesOf, expiredEnd, firstBatches, knownGaps } from "./check-partition.ts";
 import type { Configured } from "./configure-topics.ts";
 import { describeOffsets, type Finding, findingOf, joined } from "./core/findings.ts";
 import { EARLIER_GAP } from "./core/log-mender.ts";
@@ -40,6 +41,7 @@ export interface Checked {
   readonly rebuilt: string[];
   /** Only of damaged partitions, because those of all might not fit into memory. */
   readonly pieces: Map<PartitionBackup, readonly Piece[]>;
+  readonly appendTimes: Map<PartitionBackup, AppendTimes>;
 }
 
 export async function checkTopics(
@@ -59,7 +61,13 @@ export async function checkTopics(
     const message = `an earlier run of this restore left out ${describeOffsets(earlier[0]!)}; continue it with --allow-missing, or end it with --cancel`;
     throw new OttlaError("RESTORE_REFUSED", message);
   }
-  const found: Checked = { missing: [], expiring: [], rebuilt: [], pieces: new Map() };
+  const found: Checked = {
+    missing: [],
+    expiring: [],
+    rebuilt: [],
+    pieces: new Map(),
+    appendTimes: new Map(),
+  };
   let holds: Promise<readonly QueueHold[]> | undefined;
   const nowMs = ports.clock.wallMs();
   await untilFailure(partitionsOf(topics), async ({ backup, topic: { name } }) => {
@@ -67,6 +75,7 @@ export async function checkTopics(
     const { pieces, rebuilt } = await checkLayout(bucket, backup, allowsMissing);
     if (rebuilt.length > 0 || pieces.some(({ damage }) => damage)) found.pieces.set(backup, pieces);
     found.rebuilt.push(...rebuilt);
+    found.appendTimes.set(backup, appendTimesOf(pieces));
     for (const gap of await knownGaps(bucket, backup, pieces))
       found.missing.push(findingOf(name, partition, gap));
     const config = effective.get(name)!;
@@ -105,7 +114,7 @@ export async function checkTopics(
   };
 }
 
-export interface CopyOptions extends Pick<Checked, "pieces"> {
+export interface CopyOptions extends Pick<Checked, "appendTimes" | "pieces"> {
   /** Adds the topic's `gaps` to those in the target's metadata. */
   readonly noteGaps: (topic: PlannedTopic) => Promise<unknown>;
   readonly onProgress: (progress: RestoreProgress) => void;
@@ -143,6 +152,7 @@ export async function copyTopics(
         leaderEpoch: topic.sourceEpochs[partition],
         mayLackMarkers: topic.mayLackMarkers,
         pieces: options.pieces.get(backup),
+        appendTimes: options.appendTimes.get(backup),
         earlierGaps: noted(false),
         earlierAborts: noted(true),
         async noteGaps(found, aborts) {

@@ -1,8 +1,15 @@
 /** Finds out before a restore which offsets of a partition are missing, and which retention would delete. */
+
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
+import {
+  type AppendTimes,
+  appendedSince,
+  followedBy,
+  timesWithin,
+} from "../../../core/replica/append-times.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { isExpired } from "../../../core/tier/upload-rules.ts";
 import type { Bucket } from "../../tiering/bucket.ts";
@@ -39,6 +46,14 @@ export async function firstBatches(
   return [];
 }
 
+export function appendTimesOf(pieces: readonly Piece[]): AppendTimes {
+  return pieces.reduce<AppendTimes>((times, { from, object, to }) => {
+    const own = timesWithin(object?.appendTimes ?? [], from, to);
+    // Each object repeats the pair that was in force when it began.
+    return followedBy(times, (own?.[1] === times.at(-1) ? own?.slice(2) : own) ?? [], 0);
+  }, []);
+}
+
 /** The end of the batches that have expired. It reads one block at most. */
 export async function expiredEnd(
   bucket: Bucket,
@@ -52,6 +67,11 @@ export async function expiredEnd(
     return end;
   for (const { from, object, to } of pieces) {
     if (object === undefined) continue;
+    const lateOffset =
+      config.retentionMs < 0
+        ? Infinity
+        : appendedSince(object.appendTimes ?? [], nowMs - config.retentionMs);
+    if (lateOffset <= from) return end;
     /** Takes the object, then its blocks, then the batches of one block. */
     const stays = ({
       maxTimestamp,
@@ -63,6 +83,7 @@ export async function expiredEnd(
       // Records without timestamps age from the restore.
       const part = {
         ...object,
+        appendTimes: undefined,
         dataBytes: sizeBytes,
         maxTimestamp,
         uploadedMs: maxTimestamp < 0 ? nowMs : undefined,
@@ -72,6 +93,7 @@ export async function expiredEnd(
       return false;
     };
     if (!stays({ maxTimestamp: object.maxTimestamp, sizeBytes: object.dataBytes })) {
+      if (lateOffset < to) return lateOffset;
       end = to;
       continue;
     }
@@ -82,7 +104,7 @@ export async function expiredEnd(
     const headers = chunk!.batches.map(({ header }) => header);
     // Empty batches have no timestamp, and do not keep their segment.
     const first = headers.find((header) => header.recordsCount > 0 && stays(header));
-    const kept = Math.min(first?.baseOffset ?? block?.baseOffset ?? from, to);
+    const kept = Math.min(first?.baseOffset ?? block?.baseOffset ?? from, to, lateOffset);
     return expiredBytes > 0 && kept > from ? kept : end;
   }
   return end;

@@ -1,4 +1,5 @@
 /** Fills one partition of the target. The log's end is the only state, so a copy resumes anywhere. */
+
 import { assert } from "../../../core/base/assert.ts";
 import { concatBytes, EMPTY_BYTES } from "../../../core/base/bytes.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
@@ -7,6 +8,7 @@ import { OFFSETS_TOPIC } from "../../../core/model/internal-topics.ts";
 import { SCHEMAS_TOPIC } from "../../../core/model/schemas-topic.ts";
 import { type Batch, lastOffset, placeBatch, readBatchHeader } from "../../../core/record/batch.ts";
 import { BatchBuilder } from "../../../core/record/records.ts";
+import type { AppendTimes } from "../../../core/replica/append-times.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { openBatch } from "../../../ports/codecs.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -42,6 +44,7 @@ export interface PartitionCopy {
   readonly mayLackMarkers: boolean;
   /** Set if they differ from those that the manifest names. */
   readonly pieces: readonly Piece[] | undefined;
+  readonly appendTimes?: AppendTimes | undefined;
   /** The gaps that the target has noted. */
   readonly earlierGaps: readonly Range[];
   /** The aborts that it has noted. They stay, even if a marker's outcome is known by now. */
@@ -58,10 +61,12 @@ export async function copyPartition(context: CopyContext, copy: PartitionCopy): 
   const { backup, onProgress, topic } = copy;
   const isOffsets = topic.name === OFFSETS_TOPIC;
   const startOffset = isOffsets ? 0 : backup.startOffset;
+  // Positions are written anew.
+  const appendTimes = (isOffsets ? undefined : copy.appendTimes) ?? [];
   const send = (baseOffset: Offset, batches: Uint8Array, isLast = false) => {
     context.checkRunning();
     const at = { topic: topic.name, topicId: topic.topicId, partition: backup.partition };
-    return context.target.append({ ...at, baseOffset, batches, startOffset, isLast });
+    return context.target.append({ ...at, baseOffset, batches, appendTimes, startOffset, isLast });
   };
   const earlierGaps = [...copy.earlierGaps];
   let source = readLog(context, copy, 0);

@@ -172,7 +172,7 @@ export async function prepareRestore(
       });
       const losses = await copyTopics(
         { ports, target, bucket, allowsMissing, topics: created },
-        { pieces: found.pieces, noteGaps: (topic) => start([topic], false), onProgress },
+        { ...found, noteGaps: (topic) => start([topic], false), onProgress },
       );
       // A topic that was deleted meanwhile would be created again, empty.
       for (const [name, { topicId }] of await start(topics.map(withoutMinIsr), true)) {

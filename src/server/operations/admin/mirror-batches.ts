@@ -11,7 +11,6 @@ import { NONE, type Offset, RETIRED_PRODUCER_IDS } from "../../../core/model/ids
 import { LIMITS } from "../../../core/model/limits.ts";
 import { jobTopicOf } from "../../../core/queue/letter-headers.ts";
 import { isControl, splitBatches } from "../../../core/record/batch.ts";
-import { checkAppendTimes, followedBy } from "../../../core/replica/append-times.ts";
 import { fillDeletedGap, isDeletedGap } from "../../../core/replica/mirror-gaps.ts";
 import type {
   MirrorAppend,
@@ -161,6 +160,7 @@ async function mirrorPartition(
     endOffset,
     lastEpoch,
     ...cleaned,
+    ...(baseOffset === NONE && log.appendTimes.length > 0 && { appendTimes: log.appendTimes }),
   };
 }
 
@@ -190,7 +190,6 @@ function append(
   { appendTimes, batches: bytes }: MirrorAppend,
 ): void {
   requireMinIsr(leader);
-  checkAppendTimes(appendTimes);
   let batches = splitBatches(bytes);
   let recordsCount = 0;
   for (const { header } of batches) {
@@ -211,10 +210,7 @@ function append(
   if (rewind?.endOffsets[leader.name.partition] !== undefined)
     batches = continuingRewound(batches, rewind.epoch, producers, ports.codecs.crc32c);
   cleanedEnds.set(leader, cleanedEndsAfter(cleanedEndsOf(leader), batches, producers));
-  const { log, whole } = leader;
-  // The mirror may keep records for longer than its source, so their pairs stay too.
-  if (appendTimes.length > 0)
-    log.setAppendTimes(followedBy(log.appendTimes, appendTimes, whole.logStartOffset));
+  leader.takeAppendTimes(appendTimes);
   let from = 0;
   for (const [at, { header }] of batches.entries()) {
     if (!isDeletedGap(header)) continue;

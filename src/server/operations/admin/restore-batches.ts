@@ -1,8 +1,10 @@
 /** The leader's part of a restore: it appends batches at the offsets that they had in the backup. */
+
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset, PartitionIndex, TopicId } from "../../../core/model/ids.ts";
 import { NONE } from "../../../core/model/ids.ts";
 import { placeBatch, splitBatches } from "../../../core/record/batch.ts";
+import type { AppendTimes } from "../../../core/replica/append-times.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import { abortRetiredTransactions } from "../../replication/retired-transactions.ts";
 import type { Tiering } from "../../tiering/tiering.ts";
@@ -17,6 +19,8 @@ export interface RestoreBatches {
   readonly baseOffset: Offset;
   /** Any number of batches, with their offsets and leader epochs. Epoch -1 stands for the leader's. */
   readonly batches: Uint8Array;
+  /** Those of the whole backup. */
+  readonly appendTimes: AppendTimes;
   /** Raises the log start to this offset, once the log reaches it. */
   readonly startOffset: Offset;
   /** Aborts the open transactions, and waits until the whole log is committed. */
@@ -56,7 +60,10 @@ export async function restoreBatches(
       : batch,
   );
   checkCopiedBatches(ports, leader, batches);
-  if (batches.length > 0) leader.appendPlaced(batches);
+  if (batches.length > 0) {
+    leader.takeAppendTimes(request.appendTimes);
+    leader.appendPlaced(batches);
+  }
   if (isLast) abortRetiredTransactions(ports, leader);
   const endOffset = log.logEndOffset;
   const deadlineMs = ports.clock.monotonicMs() + timeoutMs;

@@ -188,6 +188,9 @@ async function readUnlisted(
     if (damage !== undefined) return undefined;
     for (const { header } of batches) epochs.assign(header.leaderEpoch, header.baseOffset);
   }
-  const dated = entry.maxTimestamp < 0 ? { ...entry, uploadedMs: Math.floor(modifiedMs) } : entry;
+  const uploadedMs = Math.floor(modifiedMs);
+  // Only a manifest has the append times, and none of them is after the upload.
+  const appendTimes = [entry.baseOffset, uploadedMs];
+  const dated = { ...entry, ...(entry.maxTimestamp < 0 ? { uploadedMs } : { appendTimes }) };
   return { entry: dated, footer: { ...footer, blocks: [] }, epochs: epochs.starts };
 }

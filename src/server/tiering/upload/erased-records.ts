@@ -89,7 +89,7 @@ function copyBlocks(
     // Without a timestamp, retention counts from the time that it did before.
     const uploadedMs =
       entry.maxTimestamp < 0 ? (object.uploadedMs ?? object.maxTimestamp) : undefined;
-    return { ...entry, uploadedMs };
+    return { ...entry, uploadedMs, appendTimes: object.appendTimes };
   });
 }
 

@@ -1,10 +1,12 @@
 /** Reads consecutive objects from a leader's log and stores them. One is read while others are sent. */
+
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import { LIMITS } from "../../../core/model/limits.ts";
 import { type Batch, isCompacted, lastOffset } from "../../../core/record/batch.ts";
 import { restOfBatch } from "../../../core/record/dense-batches.ts";
 import type { Marker } from "../../../core/record/markers.ts";
+import { timesWithin } from "../../../core/replica/append-times.ts";
 import type { LeaderEpochs } from "../../../core/replica/leader-epochs.ts";
 import { ProducerBudget } from "../../../core/replica/producer-budget.ts";
 import { type ProducerState, ProducerStates } from "../../../core/replica/producer-states.ts";
@@ -229,7 +231,9 @@ export class LogCopy {
     const labels = { topic: leader.name.topic };
     ports.meter.count("kafka_server_brokertopicmetrics_remotecopyrequests_total", labels, 1);
     await bucket().store.put(bucket().keyOf(leader.name, name), body);
-    const entry = object.entry!;
+    const { baseOffset, endOffset } = object.entry!;
+    const appendTimes = timesWithin(leader.log.appendTimes, baseOffset, endOffset);
+    const entry = { ...object.entry!, ...(appendTimes && { appendTimes }) };
     const { sizeBytes, maxTimestamp } = entry;
     ports.meter.count("kafka_server_brokertopicmetrics_remotecopybytes_total", labels, sizeBytes);
     return maxTimestamp < 0 ? { uploadedMs: Math.floor(ports.clock.wallMs()), ...entry } : entry;

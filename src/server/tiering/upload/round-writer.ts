@@ -117,6 +117,7 @@ export class RoundWriter {
     const nowMs = ports.clock.isUnconfirmed
       ? 0
       : ports.clock.wallMs() - log.jobHold(object.endOffset);
+    // An object that 0.6.0 has uploaded has no append times of its own.
     const maxTimestamp = agesFrom(log.appendTimes, object.endOffset, object.maxTimestamp);
     return isExpired({ ...object, maxTimestamp }, config, { nowMs, logBytes });
   }

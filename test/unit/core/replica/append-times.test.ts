@@ -4,6 +4,7 @@ import {
   agesFrom,
   appendedSince,
   followedBy,
+  timesWithin,
   withAppend,
 } from "../../../../src/core/replica/append-times.ts";
 
@@ -56,4 +57,11 @@ test("no record ages from before its append, or from much later, and the times s
 
 test("a mirror keeps the times of records that its source no longer has", () => {
   expect(followedBy([0, 10, 5, 20, 8, 30], [8, 30, 12, 40], 6)).toEqual([5, 20, 8, 30, 12, 40]);
+});
+
+test("an object gets the pair that is in force at its start, and those within it", () => {
+  const times = [2, 10, 5, 20, 8, 30];
+  expect(timesWithin(times, 0, 2)).toBeUndefined();
+  expect(timesWithin(times, 0, 5)).toEqual([2, 10]);
+  expect(timesWithin(times, 6, 9)).toEqual([6, 20, 8, 30]);
 });

@@ -122,6 +122,13 @@ describe("retention", () => {
     expect(isExpired(object, { retentionMs, retentionBytes }, state)).toBe(is);
   });
 
+  test("counts from the append of its last late record", () => {
+    const late = { ...object, appendTimes: [object.baseOffset, 2_000] };
+    const config = { retentionMs: 500, retentionBytes: -1 };
+    const expired = [2_500, 2_501].map((nowMs) => isExpired(late, config, { nowMs, logBytes: 0 }));
+    expect(expired).toEqual([false, true]);
+  });
+
   test("counts from the upload if no batch has a timestamp", () => {
     const untimed = { ...object, maxTimestamp: -1, uploadedMs: 1_000 };
     const config = { retentionMs: 500, retentionBytes: -1 };

@@ -30,7 +30,7 @@ const otherDefaults = scenario(
     const [admin, producer] = [new Admin(options), new Producer(options)];
     const topics = {
       ledger: {},
-      aging: { "retention.ms": DAY_MS },
+      backfill: { "retention.ms": DAY_MS },
       large: { "retention.bytes": 1 },
       tiered: { "remote.storage.enable": true, "local.retention.ms": 60 * DAY_MS },
     };
@@ -39,7 +39,7 @@ const otherDefaults = scenario(
       await admin.alterConfigs([{ type: "broker", name: "", changes }]);
       for (const [topic, configs] of Object.entries(topics)) {
         await admin.createTopics([{ name: topic, partitions: 1, replicationFactor: 3, configs }]);
-        for (const days of [30, 0, 0]) {
+        for (const days of topic === "backfill" ? [30] : [30, 0, 0]) {
           await producer.send({
             topic,
             value: "v",
@@ -49,10 +49,19 @@ const otherDefaults = scenario(
       }
       await admin.createBackup();
     };
+    const aging = { name: "aging", partitions: 1, configs: { "retention.ms": 40_000 } };
+    const age = () =>
+      settle(script, "it is written", producer.send({ topic: "aging", value: "v" }));
+    await settle(script, "it is created", admin.createTopics([aging]));
+    await age();
+    await script.wait(25_000);
+    await age();
     await settle(script, "the backup is made", fill());
     script.kill(1, 2, 3, 4);
+    await script.wait(16_000);
     const target = await newCluster(script, {
       "log.retention.hours": "1",
+      "log.retention.check.interval.ms": "1000",
       "log.message.timestamp.type": "LogAppendTime",
     });
     const { plan } = await settle(script, "the restore ends", startRestore(target, "command", {}));
@@ -71,6 +80,11 @@ const otherDefaults = scenario(
       notes.includes("--config retention.bytes=-1"),
       notes,
     );
+    await script.wait(5_000);
+    const restored = new Admin(processOn(target, "reader").options);
+    const place = { topic: "backfill", partition: 0, offset: "beginning" } as const;
+    const [start] = await settle(script, "its start is listed", restored.listOffsets([place]));
+    script.expectEqual("a backfill keeps its age", start?.offset, 0);
     end(target);
   },
 );

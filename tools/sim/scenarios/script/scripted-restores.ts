@@ -80,9 +80,11 @@ export async function readAll(script: Script, cluster: Cluster, topic: string) {
 export async function newCluster(
   script: Script,
   properties: Readonly<Record<string, string>> = {},
+  shape: { readonly retentionCheckMs?: number } = {},
 ): Promise<Cluster> {
   const cluster = clusterBeside(script.cluster, {
     ...script.cluster.shape,
+    ...shape,
     properties: new Map([
       ...(script.cluster.shape.properties ?? []),
       ...Object.entries(properties),

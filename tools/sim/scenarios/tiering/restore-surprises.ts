@@ -59,11 +59,14 @@ const otherDefaults = scenario(
     await settle(script, "the backup is made", fill());
     script.kill(1, 2, 3, 4);
     await script.wait(16_000);
-    const target = await newCluster(script, {
-      "log.retention.hours": "1",
-      "log.retention.check.interval.ms": "1000",
-      "log.message.timestamp.type": "LogAppendTime",
-    });
+    const target = await newCluster(
+      script,
+      {
+        "log.retention.hours": "1",
+        "log.message.timestamp.type": "LogAppendTime",
+      },
+      { retentionCheckMs: 1_000 },
+    );
     const { plan } = await settle(script, "the restore ends", startRestore(target, "command", {}));
     const own = target.newestImage().configs.get(configResource("topic", "ledger")) ?? [];
     script.expectEqual("only the defaults that differ are set", Object.fromEntries(own), {
@@ -80,7 +83,7 @@ const otherDefaults = scenario(
       notes.includes("--config retention.bytes=-1"),
       notes,
     );
-    await script.wait(5_000);
+    await script.wait(10_000);
     const restored = new Admin(processOn(target, "reader").options);
     const place = { topic: "backfill", partition: 0, offset: "beginning" } as const;
     const [start] = await settle(script, "its start is listed", restored.listOffsets([place]));

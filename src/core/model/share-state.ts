@@ -88,6 +88,8 @@ export interface ShareStateRequest extends SharePartitionId {
   readonly awaitsHandover?: boolean | undefined;
   /** A read for an inspection is refused unless the group has a start offset to keep. */
   readonly ifStarted?: boolean | undefined;
+  /** Of a read: the partition's `lossEpoch`, and where it began. Older state past that is about other records. */
+  readonly loss?: { readonly epoch: LeaderEpoch; readonly offset: Offset } | undefined;
 }
 
 export interface ShareStateWrite extends ShareStateRequest {

@@ -47,6 +47,13 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: "test/unit/core/metadata/decide.test.ts",
   },
   {
+    name: "queue-skips-the-offsets-that-are-used-again",
+    file: "src/core/group/share/states.ts",
+    find: "afterLoss(stored, request)",
+    replace: "stored.state",
+    test: "test/unit/core/group/share-groups.test.ts",
+  },
+  {
     name: "shorter-retention-needs-no-confirmation",
     file: "src/core/metadata/confirmations.ts",
     find: "if (losses.length === 0) return;",

@@ -4,7 +4,13 @@
  */
 
 import { type ProposedRecord, recordBytes } from "../../coordinator/proposal-queue.ts";
-import { NONE, type Offset, type TopicId, type TopicPartition } from "../../model/ids.ts";
+import {
+  type LeaderEpoch,
+  NONE,
+  type Offset,
+  type TopicId,
+  type TopicPartition,
+} from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import {
   NO_SHARE_STATE,
@@ -78,7 +84,7 @@ export class ShareStates {
     }
     const stateEpoch = stored?.stateEpoch ?? this.#nextStateEpoch(now, records);
     const unread = group.states.has(topicId) ? ADDED_PARTITION : NO_SHARE_STATE;
-    const state = isWrite ? request.state : (stored?.state ?? unread);
+    const state = isWrite ? request.state : stored ? afterLoss(stored, request) : unread;
     // Leaders send losses from metadata.version 11, which is also the first to store this.
     const longestDelay = state.losses
       ? longestDelayOf(state, stored?.longestDelay)
@@ -292,4 +298,19 @@ function finishedCountOf({ ranges }: SharePartitionState): number {
 function unknownPartition(topic: string, partition: number): GroupError {
   const message = `partition ${partition} of the topic ${topic} is not known`;
   return { code: "UNKNOWN_TOPIC_OR_PARTITION", message, field: "topic" };
+}
+
+/** The read also raises the stored epoch, so each loss cuts the state once. */
+function afterLoss(
+  {
+    leaderEpoch,
+    state,
+  }: { readonly leaderEpoch: LeaderEpoch; readonly state: SharePartitionState },
+  { loss }: ShareStateRequest,
+): SharePartitionState {
+  if (loss === undefined || leaderEpoch === NONE || leaderEpoch >= loss.epoch) return state;
+  const ranges = state.ranges
+    .filter(({ firstOffset }) => firstOffset < loss.offset)
+    .map((range) => ({ ...range, lastOffset: Math.min(range.lastOffset, loss.offset - 1) }));
+  return { ...state, startOffset: Math.min(state.startOffset, loss.offset), ranges };
 }

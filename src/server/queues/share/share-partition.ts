@@ -460,6 +460,16 @@ export class SharePartition implements LeaderListener {
     return { groupId: this.#groupId, topicId, partition, leaderEpoch, sequence };
   }
 
+  #lastLoss(): Pick<ShareStateRequest, "loss"> {
+    const { name, whole } = this.leader;
+    const epoch = this.#context.image().topics.get(name.topicId)?.partitions[
+      name.partition
+    ]?.lossEpoch;
+    if (epoch === undefined) return {};
+    const { endOffset } = whole.epochEnd(epoch - 1, whole.logStartOffset);
+    return { loss: { epoch, offset: Math.max(endOffset, whole.logStartOffset) } };
+  }
+
   async #load(ifStarted: boolean): Promise<void> {
     const { settingsOf, count } = this.#context;
     for (let failures = 0; this.#ended === undefined; await this.#backOff(failures++)) {
@@ -468,6 +478,7 @@ export class SharePartition implements LeaderListener {
         continue;
       const { error, state, stateEpoch } = await readState(this.#context, () => ({
         ifStarted,
+        ...this.#lastLoss(),
         ...this.#request(),
       }));
       this.#watch.attempted("state", error?.message);

@@ -2,7 +2,7 @@
 # (LevelDB, Snappy, LZ4, CRC-32C) are prebuilt for glibc, so nothing has to be compiled.
 
 # The build stage installs all dependencies, then removes what a running broker does not need.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -20,7 +20,7 @@ RUN npm run --silent build \
  && find node_modules dist -type f \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' \
       -o -name '*.map' -o -name '*.md' -o -name '*.flow' \) -delete
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 # The image has the same version as the package.
 ARG VERSION=0.7.0
 ARG REVISION=
@@ -29,7 +29,7 @@ LABEL org.opencontainers.image.title="ottla" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}" \
-      org.opencontainers.image.base.name="docker.io/library/node:24-bookworm-slim"
+      org.opencontainers.image.base.name="docker.io/library/node:26-bookworm-slim"
 # A new named volume inherits the owner of the directory that it is mounted on.
 # Compose files for Kafka's images mount the other two; see src/main/data-location.ts.
 RUN mkdir -p /var/lib/ottla /var/lib/kafka/data /bitnami/kafka/data \

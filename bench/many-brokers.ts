@@ -46,7 +46,7 @@ async function run(): Promise<void> {
     await Promise.all(sends);
   };
   const inSync = async (): Promise<void> => {
-    for (const endMs = performance.now() + WAIT_MAX_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + WAIT_MAX_MS; performance.now() < endMs;) {
       const [topic] = await admin.describeTopics([TOPIC]);
       if (topic?.partitions.every(({ isr, replicas }) => isr.length === replicas.length)) return;
       await sleep(POLL_MS);

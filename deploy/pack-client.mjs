@@ -14,7 +14,7 @@ import { npmCommand } from "./npm.mjs";
 const EXPORTS = pick(MANIFEST.exports, [".", "./schema", "./streams"]);
 /** Loaded on first use. The application installs those that it needs. */
 const ON_DEMAND = [
-  ...["snappy", "lz4-napi", "@bokuweb/zstd-wasm"],
+  ...["snappy", "lz4-napi"],
   ...["avsc", "ajv", "ajv-formats", "@bufbuild/protobuf"],
 ];
 /** Only streams need LevelDB. The adapter relies on the internals of this exact version. */
@@ -63,7 +63,7 @@ async function followImports(input) {
   };
   const plugins = [{ name: "follow-imports", moduleParsed }];
   await (await rolldown({ ...BUNDLE_OPTIONS, input, plugins })).generate();
-  return { files, packages: [...packages].sort() };
+  return { files, packages: [...packages].sort((left, right) => left.localeCompare(right)) };
 }
 
 function copyModule(file) {

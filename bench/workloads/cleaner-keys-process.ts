@@ -62,7 +62,7 @@ async function measure({ log, cleanings, startCleaner }: BenchLog): Promise<Figu
 
 async function verify(log: PartitionLog): Promise<void> {
   let expected = keysCount;
-  for (let at = 0; at < log.logEndOffset; ) {
+  for (let at = 0; at < log.logEndOffset;) {
     for (const batch of await log.read(at, { maxBytes: 1024 * 1024, upTo: log.logEndOffset })) {
       visitRecords(batch.header, recordsSection(batch), (offset, _timestamp, key, value) => {
         assert.equal(offset, expected++);

@@ -62,7 +62,7 @@ async function once(): Promise<number[]> {
   })();
   const began = performance.now();
   const failures: unknown[] = [];
-  for (let sent = 0; sent < total; ) {
+  for (let sent = 0; sent < total;) {
     const due = Math.min(
       total,
       Math.floor((performance.now() - began) * (RECORDS_PER_SECOND / 1000)),

@@ -47,7 +47,7 @@ export async function slowBroker(): Promise<Figure[]> {
 /** Sends do not wait for each other, so a stall counts for every record that it delays. */
 async function p99Of(producer: Producer, durationMs: number): Promise<number> {
   const sends: Promise<number>[] = [];
-  for (const endMs = performance.now() + durationMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
     const sentMs = performance.now();
     const record = { topic: "slow", partition: sends.length % 3, value: new Uint8Array(100) };
     sends.push(

@@ -32,7 +32,7 @@ export function diffLines(before: string, after: string): DiffLine[] {
     }
   }
   const lines: DiffLine[] = [];
-  for (let i = 0, j = 0; i < left.length || j < right.length; ) {
+  for (let i = 0, j = 0; i < left.length || j < right.length;) {
     const inMiddle = i < leftEnd && j < rightEnd;
     if ((i >= leftEnd && j >= rightEnd) || (inMiddle && left[i] === right[j])) {
       lines.push({ kind: "same", text: newLines[j++] as string });

@@ -34,7 +34,8 @@ services:
   # Reads the primary's Kafka listener, and writes to the standby's gRPC listener. It keeps no state.
   copier:
     <<: *ottla
-    command: [mirror, run, --source, "primary:9092", --topics, ".*", --schemas, --schedules, --consistent]
+    command:
+      [mirror, run, --source, "primary:9092", --topics, ".*", --schemas, --schedules, --consistent]
     environment:
       OTTLA_BOOTSTRAP_SERVERS: standby:9192
     mem_limit: 512m

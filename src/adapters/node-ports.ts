@@ -7,8 +7,7 @@ import type { Ports } from "../ports/ports.ts";
 import { FairTurns } from "../server/concurrency/fair-turns.ts";
 import { MemoryBudget } from "../server/concurrency/memory-budget.ts";
 import { missingNativePackages } from "./codecs/codec-packages.ts";
-import { createNativeCodecs } from "./codecs/native-codecs.ts";
-import { ThreadedZstd } from "./codecs/threaded-zstd.ts";
+import { nativeCodecs } from "./codecs/native-codecs.ts";
 import { cronerCalendar } from "./cron/croner-calendar.ts";
 import { nodeFiles } from "./disk/node-files.ts";
 import { boundedStores } from "./leveldb/bounded-stores.ts";
@@ -80,7 +79,7 @@ export function createNodePorts(options: NodePortsOptions): NodePorts {
     random: systemRandom,
     stores: boundedStores({ ...stores, open }, openFilesBudget().storesCount),
     files: nodeFiles,
-    codecs: createNativeCodecs(new ThreadedZstd()),
+    codecs: nativeCodecs,
     cleaners: cleanerThreads,
     hashes: NODE_HASHES,
     patterns: re2Patterns,

@@ -1,6 +1,6 @@
 /**
  * Runs the bundled command (deploy/bundle.mjs), and keeps what V8 compiles for the next start. Node's
- * own compile cache is missing in Node 20, and lacks the functions that are compiled on first call.
+ * own compile cache lacks the functions that are compiled on first call.
  */
 import { Buffer } from "node:buffer";
 import fs from "node:fs";

@@ -30,7 +30,7 @@ import { THREAD_POOL_SIZE } from "./thread-pool.ts";
 /** Checked at the first start, for all later ones. */
 let nodeFlags: readonly string[] | undefined;
 
-/** Brokers always run the built code: Node 20 cannot run the sources. */
+/** Brokers always run the built code, because the package has no sources. */
 const COMMAND_FILE = join(PACKAGE_ROOT, "dist", "cli", "ottla.cjs");
 const LOG_NAME = "broker.log";
 const LOG_FILE_BYTES = 16 * 1024 * 1024;
@@ -42,8 +42,7 @@ export type BrokerMessage =
 
 /** Messages from the parent to a broker. They stand in for signals, which Windows lacks. */
 export type ParentMessage =
-  | { readonly type: "stop" }
-  | { readonly type: "freeze"; readonly whileExists: string };
+  { readonly type: "stop" } | { readonly type: "freeze"; readonly whileExists: string };
 
 export interface BrokerProcessOptions {
   readonly id: BrokerId;

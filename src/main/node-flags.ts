@@ -8,11 +8,8 @@ import { spawnSync } from "node:child_process";
  * and frees young buffers by scavenging. The flag reserves no memory.
  *
  * `--max-semi-space-size`: the requests in flight should end before their second scavenge, which would
- * move them and their buffers to the old generation. Newer versions of Node allow far more, which
+ * move them and their buffers to the old generation. Node allows far more by default, which
  * would stay resident.
- *
- * `--scavenger-max-new-space-capacity-mb`: Node 24 would scavenge only after 128 MB of young buffers, and a
- * full collection comes first. Other versions do not need the flag, or lack it.
  *
  * `--no-allocation-site-pretenuring`: after many small batches, V8 starts to allocate some objects
  * directly in the old generation. The buffers of large batches then stay until a full collection,
@@ -27,7 +24,6 @@ import { spawnSync } from "node:child_process";
 export const NODE_FLAGS: readonly string[] = [
   "--initial-old-space-size=256",
   "--max-semi-space-size=16",
-  ...(process.versions.v8.startsWith("13.") ? ["--scavenger-max-new-space-capacity-mb=8"] : []),
   "--no-allocation-site-pretenuring",
   "--no-parallel-scavenge",
   "--no-concurrent-array-buffer-sweeping",
@@ -46,7 +42,7 @@ export interface NodeProcess {
   readonly platform: string;
   /** Set if the parent opened an IPC channel. */
   readonly send?: unknown;
-  /** Node 22.15 and later. */
+  /** Windows has none. */
   execve?(file: string, args: readonly string[], env: NodeJS.ProcessEnv): void;
 }
 

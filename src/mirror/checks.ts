@@ -1,5 +1,4 @@
 /** What is checked before a topic becomes a mirror. Each check returns its refusals by topic name. */
-import { groupBy } from "../core/base/group-by.ts";
 import { LEADER_EPOCH_STEP } from "../core/metadata/restores.ts";
 import { NONE } from "../core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../core/model/internal-topics.ts";
@@ -38,7 +37,7 @@ export async function checkReadable(
     const epochs = { leaderEpoch: NONE, lastFetchedEpoch: NONE };
     return [{ topic, topicId, partition, offset, maxBytes: SAMPLE_BYTES, ...epochs }];
   });
-  const byLeader = groupBy(
+  const byLeader = Map.groupBy(
     positions,
     (one) => byName.get(one.topic)!.partitions[one.partition]!.leader,
   );

@@ -1,5 +1,4 @@
 /** Requests that span many partitions of the source or the target. */
-import { groupBy } from "../core/base/group-by.ts";
 import type { DescribedMirror } from "../core/metadata/mirrors.ts";
 import { OttlaError, toOttlaError } from "../core/model/errors.ts";
 import { NONE, type Offset } from "../core/model/ids.ts";
@@ -32,7 +31,7 @@ export async function mirrorLogs(
     await target
       .refreshLeaders([...new Set(open.map(({ topic }) => topic))])
       .catch(() => undefined);
-    const byLeader = groupBy(open, ({ topic, partition }) => target.leaderOf(topic, partition));
+    const byLeader = Map.groupBy(open, ({ topic, partition }) => target.leaderOf(topic, partition));
     byLeader.delete(NONE);
     const asked = [...byLeader].map(async ([leader, own]) => {
       for (const some of slices(own, APPEND_PARTITIONS_COUNT)) {

@@ -1,6 +1,5 @@
 /** `ottla mirror run`: the checks before it starts, and its loops. */
 
-import { groupBy } from "../core/base/group-by.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import type { Companion, MirrorContext } from "./context.ts";
 import { Copier } from "./copier.ts";
@@ -221,7 +220,7 @@ function warningsOf({ topics, unselected }: Survey, options: CopyOptions): strin
   const notes = topics.flatMap((topic) =>
     notesOf(topic, options).map((text) => ({ name: topic.name, text })),
   );
-  const warnings = [...groupBy(notes, ({ text }) => text)].map(
+  const warnings = [...Map.groupBy(notes, ({ text }) => text)].map(
     ([text, some]) =>
       `topic${some.length > 1 ? "s" : ""} ${some.map(({ name }) => name).join(", ")}: ${text}`,
   );

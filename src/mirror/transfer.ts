@@ -1,6 +1,5 @@
 /** Moves the records: one fetch at a time from each source broker, while earlier ones are appended. */
 import { AssertionError } from "../core/base/assert.ts";
-import { groupBy } from "../core/base/group-by.ts";
 import { toOttlaError } from "../core/model/errors.ts";
 import { type BrokerId, NONE, type Offset } from "../core/model/ids.ts";
 import { SCHEDULED_TOPIC } from "../core/model/internal-topics.ts";
@@ -98,7 +97,7 @@ export class Transfer {
     const ready = copies.filter(
       (copy) => !this.#fetching.has(copy.leader) && copy.canFetch(nowMs) && !isHeldBack(copy),
     );
-    const byLeader = groupBy(ready, ({ leader }) => leader);
+    const byLeader = Map.groupBy(ready, ({ leader }) => leader);
     const allBytes = Math.min(FETCHES_BYTES, this.#rateLimit / 2);
     const maxBytes = Math.min(FETCH_BYTES, allBytes / (byLeader.size + this.#fetching.size));
     for (const [leader, own] of byLeader) {
@@ -218,7 +217,7 @@ export class Transfer {
       .filter((copy) => !isHeldBack(copy) || copy.waitingSinceMs! <= othersAtMs)
       .sort((left, right) => (left.waitingSinceMs ?? 0) - (right.waitingSinceMs ?? 0));
     const { target } = this.#context;
-    const byLeader = groupBy(ready, ({ partition, rules }) =>
+    const byLeader = Map.groupBy(ready, ({ partition, rules }) =>
       target.leaderOf(rules.name, partition),
     );
     for (const [leader, own] of byLeader) {
@@ -227,7 +226,7 @@ export class Transfer {
         continue;
       }
       // A partition that cannot commit delays its whole request, so it stays apart from the records.
-      for (const [hasRecords, some] of groupBy(own, ({ nextBytes }) => nextBytes > 0))
+      for (const [hasRecords, some] of Map.groupBy(own, ({ nextBytes }) => nextBytes > 0))
         void this.#append(leader, `${leader} ${hasRecords}`, some);
     }
   }

@@ -44,7 +44,7 @@ export async function refusalsOf(
     }),
   );
   const ofBatches = await together(batches, async (batch): Promise<Refusal[]> => {
-    for (let rest = batch; rest.length > 0; ) {
+    for (let rest = batch; rest.length > 0;) {
       const found = await firstRefused(rest, context);
       if (found === undefined) break;
       const { code, field = "", message } = found.error;
@@ -83,7 +83,7 @@ async function firstRefused(
 ): Promise<{ index: number; error: OttlaError } | undefined> {
   let found: { index: number; error: OttlaError } | undefined;
   let accepted = 0;
-  for (let length = batch.length; length > accepted; ) {
+  for (let length = batch.length; length > accepted;) {
     try {
       await send(batch.slice(0, length), context);
       accepted = length;

@@ -188,7 +188,7 @@ export class TestDriver {
       if (this.#isPaused) return;
       this.#wallMs = Date.now() + this.#clockMs;
       await this.#settle();
-      for (let isBusy = true; isBusy; ) {
+      for (let isBusy = true; isBusy;) {
         isBusy = false;
         for (const task of this.#tasks) {
           task.processor.onQuiet({ atMs: this.#clockMs, open: this.#openBefore(task) });
@@ -209,7 +209,7 @@ export class TestDriver {
 
   /** Runs all tasks until nothing is left, and treats the inputs that they wait for as idle. */
   async #settle(): Promise<void> {
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       isBusy = false;
       for (const task of this.#tasks) {
         const result = await task.step(this.#watermarks, this.#signal);

@@ -1,5 +1,5 @@
 /** Checksums and compression: the same contract for the native codecs and for the simulator's. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { concatBytes, utf8 } from "../../src/core/base/bytes.ts";
 import { COMPRESSIONS } from "../../src/core/model/compression.ts";
@@ -19,9 +19,9 @@ export function codecsSuite(name: string, make: () => Codecs): void {
       expect(crc32c(new Uint8Array(0)) >>> 0).toBe(0);
     });
 
-    test("crc32c continues from a seed, and minds views", () => {
+    test("crc32c continues from a seed, and minds views", async () => {
       const { crc32c } = make();
-      fc.assert(
+      await fc.assert(
         fc.property(fc.uint8Array(), fc.uint8Array(), (left, right) => {
           const whole = concatBytes([left, right]);
           const view = concatBytes([utf8("pad"), whole, utf8("pad")]).subarray(3, 3 + whole.length);

@@ -2,7 +2,7 @@
  * What every key-value store promises. Run on the simulator's model and on LevelDB: what the model
  * claims of a store is thereby true of the real one.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { compareBytes, utf8 } from "../../src/core/base/bytes.ts";
 import type {

@@ -1,6 +1,8 @@
 /** A list of groups while nobody leads the partitions that keep some of them. */
+
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { Admin } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { type Cluster, startCluster } from "../../src/testing/index.ts";
 import { jsonLines, ottla } from "../support/cli.ts";
 
@@ -49,5 +51,7 @@ it("shows the others, and says which are missing", async () => {
   expect(shown.code).toBe(4);
 
   await cluster.startBroker(victim);
-  expect((await admin.listGroups()).map(({ groupId }) => groupId)).toEqual([...GROUPS].sort());
+  expect((await admin.listGroups()).map(({ groupId }) => groupId)).toEqual(
+    [...GROUPS].sort(compareText),
+  );
 });

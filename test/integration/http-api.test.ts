@@ -48,7 +48,7 @@ async function newTopic(
 
 async function allPages(path: string): Promise<number[]> {
   const found: number[] = [];
-  for (let cursor = "", done = false; !done; ) {
+  for (let cursor = "", done = false; !done;) {
     const page = contract.RecordPage.parse((await api(`GET ${path}${cursor}`)).json);
     found.push(...ns(page));
     [cursor, done] = [`&cursor=${page.cursor}`, page.done];

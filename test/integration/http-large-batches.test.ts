@@ -35,7 +35,7 @@ const keysOf = (records: RecordPage["records"]) =>
 
 test.each(["oldest", "newest"])("pages have every record once, the %s first", async (order) => {
   const found: number[] = [];
-  for (let cursor = "", done = false; !done; ) {
+  for (let cursor = "", done = false; !done;) {
     const { json } = await callApi(origin, `GET ${PATH}&limit=10000&order=${order}${cursor}`);
     found.push(...keysOf(json.records));
     [cursor, done] = [`&cursor=${json.cursor}`, json.done];

@@ -5,6 +5,7 @@ import { aclCompanion, keepAclsOfGroups } from "../../src/cli/mirror/acls.ts";
 import { withClusters } from "../../src/cli/mirror/connect.ts";
 import type { MirrorOptions } from "../../src/cli/mirror/options.ts";
 import { Admin, Producer } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { OttlaError } from "../../src/core/model/errors.ts";
 import { Copier } from "../../src/mirror/copier.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../src/mirror/core/options.ts";
@@ -47,7 +48,7 @@ const copy = (from: Site, to: Site) =>
     await aclCompanion(context, cluster, ALL).finish(copier.topics);
     copier.close();
     const users = (await to.admin.describeAcls()).map(({ principal }) => principal.slice(5));
-    return [...new Set(users)].sort().join();
+    return [...new Set(users)].sort(compareText).join();
   });
 
 test("a revocation reaches the standby, also after a switch, unless the consumer has moved", async () => {

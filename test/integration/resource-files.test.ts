@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import kafkajs from "kafkajs";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { KubernetesApi } from "../../src/cli/kubernetes/api.ts";

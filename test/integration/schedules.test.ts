@@ -102,7 +102,7 @@ test("an id is replaced and cancelled, and pages list each record once", async (
   );
   await producer.send({ topic, value: "no id", deliverAt: deliverAt + 1 });
   const listed: string[] = [];
-  for (let cursor: string | null | undefined; cursor !== null; ) {
+  for (let cursor: string | null | undefined; cursor !== null;) {
     const page = await admin.listSchedules({ topic, limit: 2, cursor });
     listed.push(...page.schedules.map(({ scheduleId }) => scheduleId));
     cursor = page.cursor;

@@ -117,12 +117,8 @@ describe("alone", () => {
       expect(line).toMatch(/^offset \d+: Hello, world!$/);
     });
 
-    it("has every codec but zstd, whose package it names", async () => {
-      expect(await linesOf(commandOf("codecs"))).toEqual([
-        ...EVERY_CODEC.slice(0, 4),
-        // Node has its own zstd from 22.15.
-        expect.stringMatching(/^zstd: (?:2000 bytes|.*npm install @bokuweb\/zstd-wasm)/),
-      ]);
+    it("has every codec", async () => {
+      expect(await linesOf(commandOf("codecs"))).toEqual(EVERY_CODEC);
     });
   });
 

@@ -2,7 +2,7 @@
  * What the assignors promise, for any groups: everything that somebody wants is assigned to exactly
  * one who wants it (G4), as evenly as it goes, and the sticky ones move no more than they must.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ASSIGNORS } from "../../src/core/group/assignors/all.ts";
 import type { Assignments, AssignorMember } from "../../src/core/group/assignors/assignor.ts";
@@ -63,8 +63,8 @@ function again(members: readonly AssignorMember[], had: Assignments, generationI
 }
 
 describe.each([...ASSIGNORS])("%s", (_, assignor) => {
-  test("assigns everything wanted once, to one who wants it", () => {
-    fc.assert(
+  test("assigns everything wanted once, to one who wants it", async () => {
+    await fc.assert(
       fc.property(counts, groups, (sizes, topics) => {
         const members = membersOf(topics);
         const assignments = assignor.assign(sizes, members);
@@ -86,8 +86,8 @@ describe.each([...ASSIGNORS])("%s", (_, assignor) => {
     );
   });
 
-  test("does not depend on the order in which members are told", () => {
-    fc.assert(
+  test("does not depend on the order in which members are told", async () => {
+    await fc.assert(
       fc.property(counts, groups, (sizes, topics) => {
         const members = membersOf(topics);
         const forwards = assignor.assign(sizes, members);
@@ -101,8 +101,8 @@ describe.each([...ASSIGNORS])("%s", (_, assignor) => {
 });
 
 describe.each([STICKY, COOPERATIVE_STICKY])("$name", (assignor) => {
-  test("leaves no two members that one partition would even out", () => {
-    fc.assert(
+  test("leaves no two members that one partition would even out", async () => {
+    await fc.assert(
       fc.property(counts, groups, (sizes, topics) => {
         const members = membersOf(topics);
         const assignments = assignor.assign(sizes, members);
@@ -119,8 +119,8 @@ describe.each([STICKY, COOPERATIVE_STICKY])("$name", (assignor) => {
     );
   });
 
-  test("changes nothing if nothing changed", () => {
-    fc.assert(
+  test("changes nothing if nothing changed", async () => {
+    await fc.assert(
       fc.property(counts, groups, (sizes, topics) => {
         const members = membersOf(topics);
         const first = assignor.assign(sizes, members);
@@ -129,9 +129,9 @@ describe.each([STICKY, COOPERATIVE_STICKY])("$name", (assignor) => {
     );
   });
 
-  test("takes nothing from those who stay when one leaves", () => {
+  test("takes nothing from those who stay when one leaves", async () => {
     const several = groups.filter((topics) => topics.length > 1);
-    fc.assert(
+    await fc.assert(
       fc.property(counts, several, (sizes, topics) => {
         const members = membersOf(topics.map(() => topics[0] ?? []));
         const first = assignor.assign(sizes, members);
@@ -159,8 +159,8 @@ test("sticky: of two claims the later generation counts, of two equal ones none"
 });
 
 describe("cooperative-sticky", () => {
-  test("gives nobody what another has not given up, and comes to an end", () => {
-    fc.assert(
+  test("gives nobody what another has not given up, and comes to an end", async () => {
+    await fc.assert(
       fc.property(counts, groups, groups, (sizes, before, after) => {
         const first = COOPERATIVE_STICKY.assign(sizes, membersOf(before));
         // Some stay with other wishes, some are new, some have gone.

@@ -2,7 +2,7 @@
  * Goal: no argument makes the SDK fail with anything but an OttlaError that names a cause. Method:
  * take a valid call, and replace or remove one part of its arguments, at any depth.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import type { Transport } from "../../src/client/cluster/transport.ts";
 import { serializer } from "../../src/client/cluster/wire.ts";

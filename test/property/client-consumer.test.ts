@@ -1,5 +1,5 @@
 /** Programs read in one way and then in another: whatever the order, each record comes once. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Consumer, type Message, Producer } from "../../src/client/index.ts";
 import { MemoryCluster } from "../unit/client/memory-cluster.ts";

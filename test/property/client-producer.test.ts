@@ -4,7 +4,7 @@
  * there twice. Method: the producer's core against a model of three brokers that share one log, with
  * the real rules for sequences; faults drawn from a seed; then a calm end in which all settles.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { ProducerBatch } from "../../src/client/producer/core/producer-batch.ts";
 import {
@@ -283,9 +283,9 @@ function run(seed: number): World {
 }
 
 describe("an idempotent producer under faults", () => {
-  it("writes what it acknowledges once, in order, where it says", () => {
+  it("writes what it acknowledges once, in order, where it says", async () => {
     let acknowledged = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), (seed) => {
         const world = run(seed);
         expect(world.acked.size + world.failed.size).toBe(world.nextRecord);

@@ -3,7 +3,7 @@
 // records that were ever appended. Whatever was cleaned when, the last value of each key is there,
 // every record that is left stands at its offset with its bytes, offsets have no holes, leader
 // epochs and producer states are those of the whole log, and the two replicas agree.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Offset } from "../../src/core/model/ids.ts";
 import { type Batch, isCompacted, lastOffset } from "../../src/core/record/batch.ts";
@@ -203,7 +203,7 @@ class Life {
   /** As a follower's stream does it. */
   async #fetch(count: number): Promise<void> {
     const { leader, follower } = this;
-    for (let left = count; left > 0 && follower.log.logEndOffset < leader.log.logEndOffset; ) {
+    for (let left = count; left > 0 && follower.log.logEndOffset < leader.log.logEndOffset;) {
       const from = follower.log.logEndOffset;
       const limits = { maxBytes: 300, upTo: leader.log.logEndOffset };
       const [first, ...later] = await leader.log.read(from, limits);

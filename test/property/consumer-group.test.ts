@@ -2,7 +2,7 @@
  * A group with members of both protocols, under any order of requests, lost answers, departures and
  * failovers. Conversions in both directions happen along the way.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ConsumerGroups } from "../../src/core/group/consumer/consumer-groups.ts";
 import type { GroupShard } from "../../src/core/group/shard.ts";
@@ -43,9 +43,9 @@ function expectLawful(shard: GroupShard): void {
   expect(new Set(held).size).toBe(held.length);
 }
 
-test("no partition has two owners, every prefix of the log replays, and all get assigned", () => {
+test("no partition has two owners, every prefix of the log replays, and all get assigned", async () => {
   const types = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const world = new ConsumerShard(5);
       world.settings = { ...world.settings, assignmentIntervalMs: 20 };

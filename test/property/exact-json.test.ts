@@ -1,5 +1,5 @@
 /** Random values and texts, checked against the native functions and against lossless-json. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isInteger, parse } from "lossless-json";
 import { expect, test } from "vitest";
 import { pathTo, type Refuse, readJson, writeJson } from "../../src/core/base/exact-json.ts";
@@ -30,7 +30,7 @@ function treesOf(leaves: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
   })).tree;
 }
 
-test("reads any spelling of a number as an independent parser does", () => {
+test("reads any spelling of a number as an independent parser does", async () => {
   const suffixes = fc.constantFrom("", "", "", ".0", ".5", "e2", "E-2", "e+0");
   const space = fc.constantFrom("", " ", "\n\t");
   const quoted = strings.map((each) => JSON.stringify(each));
@@ -53,7 +53,7 @@ test("reads any spelling of a number as an independent parser does", () => {
   }));
   const numberOf = (text: string) =>
     isInteger(text) && !Number.isSafeInteger(Number(text)) ? BigInt(text) : Number(text);
-  fc.assert(
+  await fc.assert(
     fc.property(json, (text) => {
       expect(readJson(text, refuse)).toStrictEqual(parse(text, null, numberOf));
     }),
@@ -61,9 +61,9 @@ test("reads any spelling of a number as an independent parser does", () => {
   );
 });
 
-test("gives back every integer, and a text that it wrote is written again unchanged", () => {
+test("gives back every integer, and a text that it wrote is written again unchanged", async () => {
   const exact = integers.map((each) => (Number.isSafeInteger(Number(each)) ? Number(each) : each));
-  fc.assert(
+  await fc.assert(
     fc.property(treesOf(fc.oneof(exact, strings)), treesOf(floats), (value, other) => {
       expect(readJson(writeJson(value, refuse), refuse)).toStrictEqual(value);
       const text = writeJson([value, other], refuse);
@@ -73,7 +73,7 @@ test("gives back every integer, and a text that it wrote is written again unchan
   );
 });
 
-test("writes the bytes of JSON.stringify, with or without a bigint beside the value", () => {
+test("writes the bytes of JSON.stringify, with or without a bigint beside the value", async () => {
   const plain = fc.oneof(floats, strings, fc.boolean());
   const leaves = fc.oneof(
     plain,
@@ -83,7 +83,7 @@ test("writes the bytes of JSON.stringify, with or without a bigint beside the va
     fc.uint8Array({ maxLength: 2 }),
     fc.constantFrom(null, undefined, Symbol("a"), () => 1),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(treesOf(leaves), (value) => {
       expect(writeJson([value, 1], refuse)).toBe(JSON.stringify([value, 1]));
       expect(writeJson([value, 1n], refuse)).toBe(JSON.stringify([value, 1]));
@@ -92,10 +92,10 @@ test("writes the bytes of JSON.stringify, with or without a bigint beside the va
   );
 });
 
-test("refuses a lost part at any place, and names that place", () => {
+test("refuses a lost part at any place, and names that place", async () => {
   const lost = fc.constantFrom(NaN, Infinity, -Infinity, new Set([1]), new Map());
   const steps = fc.array(fc.oneof(strings, fc.nat(3)), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(lost, steps, treesOf(floats), (part, way, other) => {
       const value = way.reduceRight<unknown>(
         (inner, step) =>

@@ -4,7 +4,7 @@
  * partition (G1, G5); what is committed is committed by its owner (G3); and once all is well again
  * everything is divided, each partition to one (G4).
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { GroupWorld, type WorldMember } from "../support/group-world.ts";
 
@@ -178,8 +178,8 @@ class Run {
 }
 
 for (const strategy of ["range", "sticky", "cooperative-sticky"]) {
-  test(`members with ${strategy} under any interleaving`, () => {
-    fc.assert(
+  test(`members with ${strategy} under any interleaving`, async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 60 }), (steps) => {
         const run = new Run(strategy);
         for (const each of steps) run.take(each);

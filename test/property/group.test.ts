@@ -3,7 +3,7 @@
  * generations, ownership, fencing (G1 to G8) and offsets (O1 to O4). What the log holds is the truth
  * that everything is compared with.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { text, utf8 } from "../../src/core/base/bytes.ts";
 import type { Answer, DescribedGroup, Now } from "../../src/core/group/calls.ts";
@@ -535,10 +535,10 @@ function commitOf(index: number, offset: number) {
   return { topic: "t", partition: index, offset, leaderEpoch: 3, metadata: "", retentionMs: -1 };
 }
 
-test("generations, ownership, fencing and offsets hold under any interleaving", () => {
+test("generations, ownership, fencing and offsets hold under any interleaving", async () => {
   let joined = 0;
   let assigned = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const world = new World();
       for (const step of all) world.step(step);
@@ -553,7 +553,7 @@ test("generations, ownership, fencing and offsets hold under any interleaving", 
   expect(assigned).toBeGreaterThan(RUNS);
 });
 
-test("records are read as they were written, in every version", () => {
+test("records are read as they were written, in every version", async () => {
   const name = fc.string({ maxLength: 80 });
   const bytes = fc.uint8Array({ maxLength: 40 });
   const int32 = fc.integer({ min: 0, max: 0x7fff_ffff });
@@ -579,7 +579,7 @@ test("records are read as they were written, in every version", () => {
       { maxLength: 20 },
     ),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(group, (value) => {
       expect(decodeGroupValue(encodeGroupValue(value))).toEqual(value);
     }),
@@ -592,18 +592,18 @@ test("records are read as they were written, in every version", () => {
     expireTimestampMs: fc.constant(-1),
     topicId: fc.option(name, { nil: undefined }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(offset, (value) => {
       expect(decodeOffsetValue(encodeOffsetValue(value))).toEqual(value);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(offset, time, (value, expireTimestampMs) => {
       const old = { ...value, expireTimestampMs, leaderEpoch: -1, topicId: undefined };
       expect(decodeOffsetValue(encodeOffsetValue(old))).toEqual(old);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, int32, (groupId, topic, index) => {
       const key = decodeKey(encodeOffsetKey(groupId, topic, index));
       expect(key).toEqual({ type: "offset", groupId, topic, partition: index });
@@ -614,8 +614,8 @@ test("records are read as they were written, in every version", () => {
   );
 });
 
-test("bytes that are no record are refused, never misread beyond their end", () => {
-  fc.assert(
+test("bytes that are no record are refused, never misread beyond their end", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const decode of [decodeKey, decodeOffsetValue, decodeGroupValue]) {
         try {

@@ -2,7 +2,7 @@
  * Whatever brokers and operators do, in whatever order: every image on the way is lawful, the same
  * decision gives the same records, and a log, its bytes and a snapshot of it give the same image.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { AlterPartition } from "../../src/core/metadata/commands.ts";
 import { decideAlterConfigs } from "../../src/core/metadata/decide/alter-configs.ts";
@@ -333,8 +333,8 @@ function take(
 }
 
 describe("decisions in any order", () => {
-  it("keep every image lawful, and logs, bytes and snapshots equal", () => {
-    fc.assert(
+  it("keep every image lawful, and logs, bytes and snapshots equal", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
         const cluster = new MetadataCluster();
         cluster.start(1, 2, 3);

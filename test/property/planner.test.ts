@@ -1,5 +1,5 @@
 /** The planner's rules, on random clusters. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkPlan, nameOf } from "../../src/client/admin/core/check-plan.ts";
 import type { Layout } from "../../src/client/admin/core/layout.ts";
@@ -65,7 +65,7 @@ const copiesOf = ({ moves }: ReassignmentPlan) =>
   moves.flatMap(({ from, to }) => to.filter((id) => !from.includes(id))).length;
 
 describe("a rebalance", () => {
-  it("keeps each replication factor, uses as many racks as it can, and needs no second run", () => {
+  it("keeps each replication factor, uses as many racks as it can, and needs no second run", async () => {
     const property = fc.property(shapes, (shape) => {
       const layout = layoutOf(shape);
       const plan = planRebalance(layout);
@@ -82,10 +82,10 @@ describe("a rebalance", () => {
         plan.brokers.map((each) => each.after),
       );
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("evens out the replicas within each rack", () => {
+  it("evens out the replicas within each rack", async () => {
     const property = fc.property(shapes, (shape) => {
       const { brokers } = planRebalance(layoutOf(shape));
       for (const { rack } of brokers) {
@@ -95,10 +95,10 @@ describe("a rebalance", () => {
         expect(spread(counts)).toBeLessThanOrEqual(1);
       }
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("evens out leaders, and copies the fewest replicas possible if sizes are equal", () => {
+  it("evens out leaders, and copies the fewest replicas possible if sizes are equal", async () => {
     const property = fc.property(shapes, (shape) => {
       const plan = planRebalance(layoutOf({ ...shape, racks: 1, sizeOf: () => 10 * MIB }));
       const counts = plan.brokers.map(({ before }) => before.replicas).sort((a, b) => b - a);
@@ -108,20 +108,20 @@ describe("a rebalance", () => {
       expect(copiesOf(plan)).toBe(fewest);
       expect(spread(plan.brokers.map(({ after }) => after.leaders))).toBeLessThanOrEqual(1);
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
-  it("brings bytes within 10 % of the mean if partitions are many, however skewed", () => {
+  it("brings bytes within 10 % of the mean if partitions are many, however skewed", async () => {
     const property = fc.property(shapes, (shape) => {
       const sizeOf: Shape["sizeOf"] = (prng, ids) => prng.below(ids.includes(1) ? 1_000 : 50) * MIB;
       const { brokers } = planRebalance(layoutOf({ ...shape, racks: 1, count: 900, sizeOf }));
       const mean = brokers.reduce((sum, { after }) => sum + after.bytes, 0) / brokers.length;
       for (const { after } of brokers) expect(Math.abs(after.bytes / mean - 1)).toBeLessThan(0.1);
     });
-    fc.assert(property, { ...RUNS, numRuns: 50 });
+    await fc.assert(property, { ...RUNS, numRuns: 50 });
   });
 
-  it("sends no broker more than it has room for", () => {
+  it("sends no broker more than it has room for", async () => {
     const property = fc.property(shapes, fc.nat(500), (shape, room) => {
       const plan = planRebalance(layoutOf({ ...shape, roomBytes: room * MIB }));
       expect(plan.refusals).toEqual([]);
@@ -129,7 +129,7 @@ describe("a rebalance", () => {
         expect(after.bytes - before.bytes).toBeLessThanOrEqual(room * MIB);
       }
     });
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it("moves a quarter of 20,000 partitions' replicas to a fourth broker", () => {
@@ -147,7 +147,7 @@ describe("a rebalance", () => {
   });
 });
 
-it("a decommission copies only its broker's replicas, and is refused only if it must be", () => {
+it("a decommission copies only its broker's replicas, and is refused only if it must be", async () => {
   const property = fc.property(shapes, (shape) => {
     const layout = layoutOf(shape);
     const plan = planDecommission(layout, 1, false);
@@ -163,7 +163,7 @@ it("a decommission copies only its broker's replicas, and is refused only if it 
     expect(plan.brokers[0]?.after).toEqual({ replicas: 0, leaders: 0, bytes: 0 });
     expect([plan.moves.length, copiesOf(plan)]).toEqual([held.length, held.length]);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 describe("a hand-written plan", () => {

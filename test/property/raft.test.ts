@@ -31,14 +31,14 @@ test.each([
   ["crashes", { ...ORDINARY, crashPercent: 100 }],
   ["voters replaced", { ...ORDINARY, replacePercent: 10, crashPercent: 10 }],
   ["voters come and go", { ...ORDINARY, voterChangePercent: 60 }],
-])("raft keeps its invariants: %s", (_name, faults) => {
-  void fc.assert(
+])("raft keeps its invariants: %s", async (_name, faults) => {
+  void (await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 1, max: 5 }), (seed, votersCount) => {
       const world = run(seed, votersCount, faults, 3_000);
       expect(world.heal(2_000)).toBe(true);
     }),
     { numRuns: 40 },
-  );
+  ));
 });
 
 // Goal: the runs above are no empty exercise.
@@ -47,8 +47,8 @@ test("a random run commits entries", () => {
 });
 
 // Goal: the fast majority index equals its definition.
-test("majorityIndex is the highest index that a majority has reached", () => {
-  void fc.assert(
+test("majorityIndex is the highest index that a majority has reached", async () => {
+  void (await fc.assert(
     fc.property(fc.array(fc.nat({ max: 20 }), { minLength: 1, maxLength: 9 }), (reached) => {
       const index = majorityIndex(reached);
       const holders = (at: number) => reached.filter((value) => value >= at).length;
@@ -56,22 +56,22 @@ test("majorityIndex is the highest index that a majority has reached", () => {
       expect(holders(index)).toBeGreaterThanOrEqual(needed);
       expect(holders(index + 1)).toBeLessThan(needed);
     }),
-  );
+  ));
 });
 
 // Goal: any two majorities of one set, and of two sets one step apart, share a member.
-test("majorities of neighbouring voter sets overlap", () => {
-  void fc.assert(
+test("majorities of neighbouring voter sets overlap", async () => {
+  void (await fc.assert(
     fc.property(fc.integer({ min: 1, max: 20 }), (count) => {
       expect(majorityCount(count) + majorityCount(count)).toBeGreaterThan(count);
       expect(majorityCount(count) + majorityCount(count + 1)).toBeGreaterThan(count + 1);
     }),
-  );
+  ));
 });
 
 // Goal: a tally is decided exactly when no further vote could change it.
-test("tally is won, lost or open as all ways to go on say", () => {
-  void fc.assert(
+test("tally is won, lost or open as all ways to go on say", async () => {
+  void (await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(true, false, undefined), { minLength: 1, maxLength: 7 }),
       (cast) => {
@@ -87,5 +87,5 @@ test("tally is won, lost or open as all ways to go on say", () => {
         expect(tally(voters, votes)).toBe(expected);
       },
     ),
-  );
+  ));
 });

@@ -4,8 +4,10 @@
  * what was not synced, brokers are fenced while they live. Whatever the order: what a leader has
  * committed, every later one has, at its offset (P1, P2, P3).
  */
-import fc from "fast-check";
+
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { compareText } from "../../src/core/base/text.ts";
 import type { AlterPartition } from "../../src/core/metadata/commands.ts";
 import { decideAlterConfigs } from "../../src/core/metadata/decide/alter-configs.ts";
 import { decideControlledShutdown } from "../../src/core/metadata/decide/brokers/controlled-shutdown.ts";
@@ -437,7 +439,9 @@ class Play {
     const { leader: leaderId, isr, replicas } = this.cluster.partition(TOPIC, 0);
     if (leaderId === NONE) return;
     const { log, leader } = this.replicas.get(leaderId) as Replica;
-    expect([...isr].sort()).toEqual(replicas.filter((id) => id !== down).sort());
+    expect([...isr].sort(compareText)).toEqual(
+      replicas.filter((id) => id !== down).sort(compareText),
+    );
     if (leader?.underMinIsr === false) expect(leader.highWatermark).toBe(log.length);
   }
 
@@ -571,8 +575,8 @@ class Play {
 }
 
 describe("a partition whose brokers hear everything late", () => {
-  it("keeps what was committed", () => {
-    fc.assert(
+  it("keeps what was committed", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...BROKERS), steps, (down, taken) => {
         const play = new Play();
         for (const { everybody, broker, ...each } of taken) {

@@ -1,5 +1,5 @@
 import avsc from "avsc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { SchemaError, type SchemaType } from "../../src/core/model/schema-types.ts";
 import { canRead, parseSchema } from "../../src/schema/formats.ts";
@@ -113,8 +113,8 @@ function succeeds(work: () => unknown): boolean {
 }
 
 describe("Avro", () => {
-  it("writes the bytes that avsc writes, and reads them back", () => {
-    fc.assert(
+  it("writes the bytes that avsc writes, and reads them back", async () => {
+    await fc.assert(
       fc.property(avroType("T", 3), ({ schema, values }) => {
         const ours = parse("AVRO", JSON.parse(parse("AVRO", schema).describe().text));
         for (const value of values) {
@@ -127,9 +127,9 @@ describe("Avro", () => {
     );
   });
 
-  it("is compatible exactly when avsc can decode every value with the reader's schema", () => {
+  it("is compatible exactly when avsc can decode every value with the reader's schema", async () => {
     const verdicts = new Set<boolean>();
-    fc.assert(
+    await fc.assert(
       fc.property(avroType("T", 2), avroType("T", 2), (reader, writer) => {
         const [read, written] = [plainAvsc(reader.schema), plainAvsc(writer.schema)];
         const decodes = succeeds(() => {
@@ -155,8 +155,8 @@ describe("Avro", () => {
     expect(verdicts.size).toBe(2);
   });
 
-  it("decodes any bytes or says why not", () => {
-    fc.assert(
+  it("decodes any bytes or says why not", async () => {
+    await fc.assert(
       fc.property(avroType("T", 3), fc.uint8Array(), ({ schema }, bytes) => {
         try {
           JSON.parse(parse("AVRO", schema).decodeJson(bytes));
@@ -216,8 +216,8 @@ describe("JSON Schema", () => {
     ),
   }));
 
-  it("is compatible only if the reader accepts what the writer accepts", () => {
-    fc.assert(
+  it("is compatible only if the reader accepts what the writer accepts", async () => {
+    await fc.assert(
       fc.property(node, node, (readerSchema, writerSchema) => {
         const [reader, writer] = [parse("JSON", readerSchema), parse("JSON", writerSchema)];
         expect(canRead(writer, parse("JSON", writerSchema))).toEqual([]);
@@ -242,8 +242,8 @@ describe("Protobuf", () => {
     ),
   );
 
-  it("reads with the descriptor what it wrote with the text", () => {
-    fc.assert(
+  it("reads with the descriptor what it wrote with the text", async () => {
+    await fc.assert(
       fc.property(fields, (chosen) => {
         const body = chosen.map(([type], index) => `${type} f_${index} = ${100 - index};`).join("");
         const schema = `syntax = "proto3"; package p; message M { ${body} message Inner { string text = 1; } } enum E { A = 0; B = 1; }`;

@@ -1,5 +1,5 @@
 /** Share groups under any order of members, topics, leaders, compaction and coordinator changes. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   ASSIGNED_PARTITIONS_COUNT,
@@ -12,9 +12,9 @@ const integer = (min: number, max: number) => fc.integer({ min, max });
 const slotsOf = (assignment: ShareAssignment) =>
   [...assignment].flatMap(([id, partitions]) => partitions.map((index) => `${id}/${index}`));
 
-test("every member gets every partition, until the assignments would be too large to store", () => {
+test("every member gets every partition, until the assignments would be too large to store", async () => {
   const size = fc.oneof(integer(1, 9), integer(1_000, 10_000));
-  fc.assert(
+  await fc.assert(
     fc.property(size, integer(0, 4), integer(1, 200), (first, second, length) => {
       const { catalog } = new ShareGroupWorld({ a: first, b: second });
       const members = Array.from({ length }, () => ({ topics: ["a", "b"] }));
@@ -43,8 +43,8 @@ const step = fc.oneof(
   fc.tuple(fc.constant("fail over" as const), fc.constantFrom("plain", "compact", "reverse")),
 );
 
-test("epochs never fall, confirmed state survives, and a group at rest is fully assigned", () => {
-  fc.assert(
+test("epochs never fall, confirmed state survives, and a group at rest is fully assigned", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
       const world = new ShareGroupWorld({ a: 2, b: 1, stored: 1 });
       const epochs = new Map<string, number>();

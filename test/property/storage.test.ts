@@ -1,6 +1,6 @@
 // Random lives of one partition log (appends, reads, truncations, retention, crashes, power
 // losses, storage errors, clean restarts) against a naive model: an array of batches.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Offset } from "../../src/core/model/ids.ts";
 import { RUNS_METADATA_VERSION } from "../../src/core/model/metadata-version.ts";
@@ -142,7 +142,7 @@ class Model {
 
 async function readFrom(log: PartitionLog, from: Offset): Promise<Batch[]> {
   const out: Batch[] = [];
-  for (let at = from; at < log.logEndOffset; ) {
+  for (let at = from; at < log.logEndOffset;) {
     const batches = await log.read(at, { maxBytes: 700, upTo: Number.MAX_SAFE_INTEGER });
     expect(batches.length).toBeGreaterThan(0);
     out.push(...batches);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { systemTimers } from "../../src/adapters/system/system-timers.ts";
 import { partitionOfKey } from "../../src/core/base/murmur2.ts";
@@ -155,7 +155,7 @@ async function run(
       speed: prng?.pick([1, 1, 10]) ?? 1,
     })),
   );
-  for (let isBusy = true; isBusy; ) {
+  for (let isBusy = true; isBusy;) {
     isBusy = false;
     for (const { speed, steps } of tasks) {
       for (let turn = 0; turn < speed && (await steps.next().value); turn++) isBusy = true;

@@ -1,6 +1,6 @@
 // A leader and a lagging follower compact a log with transactions, each on its own schedule and
 // through crashes. The model is the uncompacted log with the outcome of each transaction.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Offset } from "../../src/core/model/ids.ts";
 import {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { type Simulation, simulate } from "../../src/simulation/index.ts";
 
 const topic = "orders";
@@ -54,7 +55,8 @@ describe("a process", () => {
   test("loses its timers in a crash, keeps them in a freeze, and stays down after a stop", async () => {
     await simulate(small, async (sim) => {
       const seen: string[] = [];
-      const seenIn = (ms: number) => sim.runFor(ms).then(() => seen.splice(0).sort().join());
+      const seenIn = (ms: number) =>
+        sim.runFor(ms).then(() => seen.splice(0).sort(compareText).join());
       const app = sim.process(
         "app",
         async ({ name, signal }) => {

@@ -1,7 +1,9 @@
 /** A move in steps: retention, single applications, and the rehearsal. */
+
 import { expect, test } from "vitest";
 import { targetBrokers } from "../../src/cli/mirror/target-facts.ts";
 import { Consumer, Producer } from "../../src/client/index.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import { brokerComparison } from "../../src/mirror/brokers/comparison.ts";
 import { mirror, onTwoSites, type Pair, type Site } from "../support/mirror-pair.ts";
 
@@ -112,7 +114,7 @@ test("a mirror keeps what its source keeps, and a promotion says who will lose i
     );
     const link = withLimits(pair, limits, promoted, true);
     const { warnings } = await link.rehearse();
-    expect(warnings.toSorted()).toEqual(
+    expect(warnings.toSorted(compareText)).toEqual(
       [
         /oldest records of unread, where no group/,
         /large: .*retention.bytes=1200000 .* about 19 offsets that group slow .*retention.bytes=-1/,
@@ -263,7 +265,9 @@ test("a rehearsal tells faults from running applications, and changes nothing", 
     void sleep(500).then(() => write(a, "x"));
     const first = await mirror(a, b).rehearse({ quietMs: 1_000 });
     expect(first.faults).toEqual([]);
-    expect(first.running.toSorted().join()).toMatch(/g still has members.*x: partition 0 grew/);
+    expect(first.running.toSorted(compareText).join()).toMatch(
+      /g still has members.*x: partition 0 grew/,
+    );
 
     await commit(b, "tested", "x", 2);
     await commit(b, "q", "x", 2);
@@ -272,7 +276,7 @@ test("a rehearsal tells faults from running applications, and changes nothing", 
     await write(a, "lost");
     await a.admin.deleteRecords([{ topic: "lost", partition: 0, beforeOffset: 20 }]);
     const { topics } = b.cluster.newestImage();
-    expect((await mirror(a, b).rehearse()).faults.toSorted()).toEqual(
+    expect((await mirror(a, b).rehearse()).faults.toSorted(compareText)).toEqual(
       [
         "q cannot be copied",
         "tested has committed",

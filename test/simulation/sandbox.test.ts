@@ -1,4 +1,5 @@
 // test/package also runs this file in Jest and node:test, so it uses only `test` of Vitest.
+
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
@@ -12,6 +13,7 @@ import { gunzipSync, gzip, gzipSync } from "node:zlib";
 import { Producer } from "ottla";
 import { simulate } from "ottla/simulation";
 import { test } from "vitest";
+import { compareText } from "../../src/core/base/text.ts";
 
 const savedSetInterval = setInterval;
 const savedRandom = Math.random;
@@ -292,7 +294,7 @@ test("a shared fake wakes neither a frozen nor a crashed process", async () => {
     const ranIn = async (ms: number) => {
       ran.clear();
       await sim.runFor(ms);
-      return [...ran].sort().join();
+      return [...ran].sort(compareText).join();
     };
     const app = sim.process("app", ({ bind, onCrash }) => {
       const loop = async (name: string, next: () => Promise<unknown>) => {
@@ -383,9 +385,9 @@ test("a signal can be emitted, or sent by its number", async () => {
       { instances: 3 },
     );
     await sim.runFor(50);
-    assert.equal(seen.splice(0).sort().join(), "0,1");
+    assert.equal(seen.splice(0).sort(compareText).join(), "0,1");
     process.emit("SIGWINCH");
-    assert.equal(seen.splice(0).sort().join(), "0,1,2");
+    assert.equal(seen.splice(0).sort(compareText).join(), "0,1,2");
   });
 });
 

@@ -88,7 +88,7 @@ export function lastValues(
 /** Every batch from the log's start to its end; throws if one does not continue the other. */
 export async function readDense(log: PartitionLog): Promise<Batch[]> {
   const out: Batch[] = [];
-  for (let at = log.logStartOffset; at < log.logEndOffset; ) {
+  for (let at = log.logStartOffset; at < log.logEndOffset;) {
     const batches = await log.read(at, { maxBytes: 2_000, upTo: Number.MAX_SAFE_INTEGER });
     if (batches.length === 0) throw new Error(`nothing to read at ${at}`);
     for (const batch of batches) {

@@ -84,7 +84,7 @@ export async function readAll(
   from: Offset = log.logStartOffset,
 ): Promise<Batch[]> {
   const out: Batch[] = [];
-  for (let at = from; at < log.logEndOffset; ) {
+  for (let at = from; at < log.logEndOffset;) {
     const batches = await log.read(at, { maxBytes: 10_000, upTo: Number.MAX_SAFE_INTEGER });
     if (batches.length === 0) throw new Error(`nothing to read at ${at}`);
     out.push(...batches);

@@ -1,5 +1,7 @@
 /** No step of .ci/run drops out of the lists or of CONTRIBUTING.md. */
+
 import { expect, it } from "vitest";
+import { compareText } from "../../src/core/base/text.ts";
 import { textOf } from "./source-files.ts";
 
 const script = textOf(".ci/run");
@@ -12,8 +14,8 @@ function stepsOf(list: string): string[] {
 }
 
 it("--all has every step once, except those that a longer step includes", () => {
-  expect([...stepsOf("full_list"), "scenarios", "chaos", "network"].sort()).toEqual(
-    [...steps].sort(),
+  expect([...stepsOf("full_list"), "scenarios", "chaos", "network"].sort(compareText)).toEqual(
+    [...steps].sort(compareText),
   );
 });
 
@@ -28,5 +30,5 @@ it.each([
       .join()
       .match(/[\w-]+/g)
       ?.sort(),
-  ).toEqual([...expected].sort());
+  ).toEqual([...expected].sort(compareText));
 });

@@ -25,7 +25,7 @@ const API = `${COMMON} ${core("record metadata group transaction share-partition
 /** The SDK is also a package of its own, which must not contain a broker's adapters. */
 const CLIENT_ADAPTERS = "adapters/codecs adapters/system adapters/http2 adapters/tls";
 const GRPC = "node: @grpc/grpc-js protobufjs";
-const CODECS = "@node-rs/crc32 snappy lz4-napi @bokuweb/zstd-wasm";
+const CODECS = "@node-rs/crc32 snappy lz4-napi";
 
 /** From the bottom up: a module may import only modules that stand above it in this table. */
 const LAYERS = {

@@ -5,6 +5,7 @@ import { dirname, join, matchesGlob, normalize } from "node:path/posix";
 import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 import { makeProgram } from "../../src/cli/program.ts";
+import { compareText } from "../../src/core/base/text.ts";
 import {
   BROKER_CONFIG_KEYS,
   GROUP_CONFIG_KEYS,
@@ -192,7 +193,9 @@ it("docs/kafka-clients.md lists the supported requests", () => {
   const named = [...table.matchAll(/^\| [^|]+ \| ([A-Z][^|]+) \|$/gm)]
     .flatMap(([, list = ""]) => list.split(", "))
     .map((name) => name.trim());
-  expect(named.filter((name) => name !== "Requests").sort()).toEqual([...API_NAMES].sort());
+  expect(named.filter((name) => name !== "Requests").sort(compareText)).toEqual(
+    [...API_NAMES].sort(compareText),
+  );
 });
 
 it("docs/security/acls.md names the rights of every supported request", () => {

@@ -36,7 +36,7 @@ export class HistoryFileSink {
   flush(): void {
     if (this.#pending.length === 0) return;
     const bytes = Buffer.from(this.#pending.join(""));
-    for (let at = 0; at < bytes.length; ) at += writeSync(this.#file, bytes, at);
+    for (let at = 0; at < bytes.length;) at += writeSync(this.#file, bytes, at);
     this.#bytes += bytes.length;
     this.#pending = [];
     this.#pendingCharacters = 0;

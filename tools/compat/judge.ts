@@ -82,7 +82,7 @@ export class Judge {
         this.#cluster.portsOf(leaders[partition] as number).kafkaPort,
       );
       try {
-        for (let at = starts[partition] ?? 0; at < end; ) {
+        for (let at = starts[partition] ?? 0; at < end;) {
           const section = await fetch(client, topic, partition, at);
           for (const batch of splitBatches(section)) {
             const { header } = batch;

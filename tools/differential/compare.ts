@@ -1,4 +1,5 @@
 /** Two answers, field by field. Lists of structures have no order: each is found by what it is about. */
+import { compareText } from "../../src/core/base/text.ts";
 import type { Shape } from "./normalise.ts";
 
 export interface Difference {
@@ -58,7 +59,7 @@ function either(ottla: Shape | undefined, kafka: Shape | undefined, path: string
 
 function lists(ottla: readonly Shape[], kafka: readonly Shape[], path: string): Difference[] {
   const [left, right] = [byIdentity(ottla), byIdentity(kafka)];
-  const ids = [...new Set([...left.keys(), ...right.keys()])].sort();
+  const ids = [...new Set([...left.keys(), ...right.keys()])].sort(compareText);
   return ids.flatMap((id) => either(left.get(id), right.get(id), `${path}[${id}]`));
 }
 

@@ -9,12 +9,7 @@ import { ZERO_UUID } from "../../src/core/kafka-wire/reader.ts";
 import { BATCH_OVERHEAD_BYTES, compressionOf, splitBatches } from "../../src/core/record/batch.ts";
 
 export type Shape =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Shape[]
-  | { readonly [field: string]: Shape };
+  null | boolean | number | string | readonly Shape[] | { readonly [field: string]: Shape };
 
 /** What one run drew by itself, and what it is called in both. */
 export interface Names {

@@ -133,12 +133,7 @@ export interface Source {
 export type PolledRecord = readonly [offset: number, value: string, ...known: number[]];
 
 export type JsonValue =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly JsonValue[]
-  | { readonly [name: string]: JsonValue };
+  null | boolean | number | string | readonly JsonValue[] | { readonly [name: string]: JsonValue };
 export type JsonObject = Readonly<Record<string, JsonValue>>;
 
 interface Common {

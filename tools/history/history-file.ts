@@ -25,7 +25,7 @@ export class HistoryFile {
 
   /** Reads it from the beginning; once. Throws `HistoryError`. */
   *lines(): Generator<HistoryLine, void, undefined> {
-    for (let start = 0; start < this.#bytes.length; ) {
+    for (let start = 0; start < this.#bytes.length;) {
       const end = this.#endOf(start);
       this.#lineNumber++;
       const line = parseLine(this.#textOf(start, end), this.#lineNumber);

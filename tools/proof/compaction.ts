@@ -82,7 +82,7 @@ async function sizes(cluster: Cluster): Promise<readonly number[]> {
 async function settled(cluster: Cluster): Promise<void> {
   const deadline = performance.now() + WAIT_MS;
   let before = "";
-  for (let quietMs = 0; quietMs < QUIET_MS; ) {
+  for (let quietMs = 0; quietMs < QUIET_MS;) {
     await sleep(500);
     const found = await sizes(cluster);
     const now = found.join();

@@ -75,7 +75,7 @@ async function run(
   const read = async (name: string) =>
     (await sim.records(name)).map(({ value }) => JSON.parse(String(value)));
   let difference: string | undefined;
-  for (let quietMs = 0, length = -1; quietMs < (difference === undefined ? POLL_MS : STALL_MS); ) {
+  for (let quietMs = 0, length = -1; quietMs < (difference === undefined ? POLL_MS : STALL_MS);) {
     await sim.runFor(POLL_MS);
     const results = await read(RESULTS_TOPIC);
     quietMs = results.length === length ? quietMs + POLL_MS : 0;

@@ -28,7 +28,7 @@ export async function checkOnDriver(given: Case): Promise<void> {
     [...GLOBAL_ROWS].map(([key, value]) => ({ key, value: String(value) })),
   );
   const maxCount = prng.pick([1, 10, 50, Number.POSITIVE_INFINITY]);
-  for (const left = scheduleOf(given); left.length > 0; ) {
+  for (const left = scheduleOf(given); left.length > 0;) {
     let count = maxCount;
     while (left[count] !== undefined && isLateAfterPause(given, left[count - 1]!, left[count]!))
       count++;

@@ -29,7 +29,7 @@ export type Interpreter = (command: Command) => string;
 export function parseScript(content: string): readonly Part[] {
   const parts: Part[] = [];
   const lines = content.split("\n");
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const line = lines[at] as string;
     if (line === "" || line.startsWith("#")) {
       parts.push({ type: "text", text: line });

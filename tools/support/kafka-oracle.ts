@@ -74,7 +74,7 @@ function apisOf(text: string): OracleApi[] {
 
 function fieldsOf(lines: readonly string[], indent: number): OracleField[] {
   const out: OracleField[] = [];
-  for (let index = 0; index < lines.length; ) {
+  for (let index = 0; index < lines.length;) {
     let next = index + 1;
     while (next < lines.length && /^ */.exec(lines[next] as string)?.[0].length !== indent) next++;
     const [name = "", type = "", ...facts] = (lines[index] as string).trim().split(" ");

@@ -28,7 +28,7 @@ export class RawKafkaClient {
   constructor(port: number, host = "127.0.0.1", ca?: Buffer) {
     this.socket = ca === undefined ? connect(port, host) : connectTls(port, host, { ca });
     this.socket.setNoDelay(true);
-    this.socket.on("data", (chunk) => {
+    this.socket.on("data", (chunk: Buffer) => {
       this.#take(chunk);
       this.#onAnswer();
     });

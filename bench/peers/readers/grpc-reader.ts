@@ -84,7 +84,7 @@ function* responses(batches: (handle: number, sizeBytes: number) => Parser): Par
       if (byte < 128) return value;
     }
   }
-  for (let handle = 0; ; ) {
+  for (let handle = 0; ;) {
     if (leftBytes === 0) leftBytes = (yield 5).readUInt32BE(1);
     const field = (yield* varint()) >> 3;
     const value = yield* varint();

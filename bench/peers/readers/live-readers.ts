@@ -23,7 +23,7 @@ export async function followLive<Result extends Transfer>(
         const link = await KafkaLink.open(leader.address);
         links.push(link);
         const follow = async (): Promise<void> => {
-          for (const positions = new Map(ends); read.records < wantedCount && !failure; ) {
+          for (const positions = new Map(ends); read.records < wantedCount && !failure;) {
             const count = await link.fetch(topic, positions);
             read.records += count;
             if (count > 0) read.lastMs = performance.now();

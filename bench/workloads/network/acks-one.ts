@@ -42,7 +42,7 @@ export async function acksOne(site: Site): Promise<Figure[]> {
 
 async function medianWaitMs(producer: Producer, topic: string, forMs: number): Promise<number> {
   const waitsMs: number[] = [];
-  for (const untilMs = performance.now() + forMs; performance.now() < untilMs; ) {
+  for (const untilMs = performance.now() + forMs; performance.now() < untilMs;) {
     const sentMs = performance.now();
     await producer.send({ topic, value: VALUE });
     waitsMs.push(performance.now() - sentMs);

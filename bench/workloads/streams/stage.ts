@@ -71,7 +71,7 @@ export class Stage implements AsyncDisposable {
 
   /** Appends records 1 ms apart. `keyOf` numbers their keys, which are scattered like real ids. */
   async send(count: number, keyOf: (index: number) => number): Promise<void> {
-    for (const end = this.#sent + count; this.#sent < end; ) {
+    for (const end = this.#sent + count; this.#sent < end;) {
       const records = Array.from({ length: Math.min(CHUNK_COUNT, end - this.#sent) }, () => {
         const index = this.#sent++;
         const key = `key-${(Math.imul(keyOf(index), 0x9e37_79b1) >>> 0).toString(16)}`;

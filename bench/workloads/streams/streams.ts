@@ -55,7 +55,7 @@ export async function streamsAgainst(baseline: string, scale: number): Promise<F
     return last;
   };
   const start: Progress = { count: 0, atMs: 0 };
-  for (let [ours, theirs] = [start, start]; ; ) {
+  for (let [ours, theirs] = [start, start]; ;) {
     const [one, other] = await Promise.all([sample("ours", ours), sample("baseline", theirs)]);
     if (one.count >= count || other.count >= count) break;
     if (ours !== start) {

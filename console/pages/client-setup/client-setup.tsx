@@ -1,6 +1,7 @@
 /** The cluster's addresses, and a first program for each kind of client. */
 
 import type { VNode } from "preact";
+import { compareText } from "../../../src/core/base/text.ts";
 import { isNotFound, path } from "../../lib/api.ts";
 import { useCluster } from "../../lib/cluster.ts";
 import type { Cluster, TopicPage } from "../../lib/contract.ts";
@@ -86,7 +87,7 @@ function Clients({ cluster: { bootstrap } }: { cluster: Cluster }): VNode {
             bare
             label="Topic"
             options={[...new Set([topic, ...names])]
-              .sort()
+              .sort(compareText)
               .map((name) => [name, `Topic ${name}`] as const)}
             value={topic}
             onChange={(name) => setParams({ topic: name })}

@@ -141,7 +141,7 @@ async function readUntilClosed(
 
 function newest(records: readonly TopicRecord[]): TopicRecord[] {
   let start = records.length;
-  for (let bytes = 0; start > 0 && records.length - start < KEPT_COUNT && bytes < KEPT_BYTES; ) {
+  for (let bytes = 0; start > 0 && records.length - start < KEPT_COUNT && bytes < KEPT_BYTES;) {
     const { sizeBytes = 0, decodedKey = "", decodedValue = "" } = records[--start] ?? {};
     bytes += sizeBytes + String(decodedKey).length + String(decodedValue).length;
   }

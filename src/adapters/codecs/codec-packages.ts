@@ -2,7 +2,6 @@
  * The packages behind the codecs. Each loads on first use. A native binary is an optional dependency,
  * which an installation may lack, so each has a substitute in JavaScript.
  */
-import { OttlaError } from "../../core/model/errors.ts";
 import type { Crc32c } from "../../ports/codecs.ts";
 import { loadPackage } from "../system/load-package.ts";
 import { createPortableCrc32c } from "./portable-crc32c.ts";
@@ -23,12 +22,10 @@ type Codec = Record<
 
 /** A native call has a fixed cost, because it pins its input and releases it in a later callback. */
 const NATIVE_LEAST_BYTES = 512;
-const ZSTD = "@bokuweb/zstd-wasm";
 
 const loaded: Partial<NativePackages> = {};
 const missing = new Set<string>();
 let chosenCrc32c: Crc32c | undefined;
-let zstd: typeof import("@bokuweb/zstd-wasm") | undefined;
 
 /** For raw blocks. */
 export const snappy: Codec = {
@@ -52,20 +49,6 @@ export const crc32c: Crc32c = (bytes, seed = 0) => {
 /** Loads all native packages, and names those that cannot be loaded. */
 export function missingNativePackages(): string[] {
   return (["@node-rs/crc32", "snappy", "lz4-napi"] as const).filter((name) => !native(name));
-}
-
-export function zstdPackage(): NonNullable<typeof zstd> {
-  try {
-    zstd ??= loadPackage<NonNullable<typeof zstd>>(ZSTD);
-    return zstd;
-  } catch (cause) {
-    throw new OttlaError(
-      "UNSUPPORTED_COMPRESSION_TYPE",
-      `zstd compression needs the package ${ZSTD}, which cannot be loaded. ` +
-        `Install it where the program runs (npm install ${ZSTD}), or write the topic with gzip`,
-      { field: "compression", cause },
-    );
-  }
 }
 
 function chooseCrc32c(): Crc32c {

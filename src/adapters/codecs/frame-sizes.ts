@@ -138,7 +138,7 @@ export function zstdFrames(bytes: Uint8Array, maxBytes: number): readonly ZstdFr
   const frames: ZstdFrame[] = [];
   let declared = 0;
   try {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const magic = littleEndian(new Reader(bytes, at), 4);
       if (magic >>> 4 === ZSTD_SKIPPABLE_MAGIC >>> 4) {
         at += 8 + littleEndian(new Reader(bytes, at + 4), 4);
@@ -182,7 +182,7 @@ function readZstdFrame(
   const declaredBytes = zstdContentSize(reader, descriptor >> 6, singleSegment);
   checkSize(declaredBytes ?? 0, maxBytes);
   let sizeBytes = 0;
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const head = littleEndian(reader, 3);
     const length = head >> 3;
     const type = (head >> 1) & 3;
@@ -222,7 +222,7 @@ export function snappyBlocks(bytes: Uint8Array, maxBytes: number): readonly Uint
   if (!XERIAL_MAGIC.every((byte, index) => bytes[index] === byte)) blocks.push(bytes);
   else {
     if (bytes.length < XERIAL_HEAD_BYTES) throw corrupt("a Snappy frame that is cut off");
-    for (let at = XERIAL_HEAD_BYTES; at < bytes.length; ) {
+    for (let at = XERIAL_HEAD_BYTES; at < bytes.length;) {
       if (at + 4 > bytes.length) throw corrupt("a Snappy frame that is cut off");
       const end = at + 4 + readUint32(bytes, at);
       if (end > bytes.length) throw corrupt("a Snappy frame that is cut off");

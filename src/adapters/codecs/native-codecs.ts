@@ -1,6 +1,6 @@
 /**
  * Checksums and compression in native code, off the event loop where the library allows it. Output
- * is bounded before it is allocated. zstd falls back to WebAssembly where Node lacks it.
+ * is bounded before it is allocated.
  */
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
@@ -15,82 +15,58 @@ import {
   corrupt,
   snappyBlocks,
   XERIAL_HEAD,
+  type ZstdFrame,
   zstdFrames,
 } from "./frame-sizes.ts";
-import { wasmZstd, type ZstdEngine } from "./zstd-wasm.ts";
 
 const gzip = promisify(zlib.gzip);
-const gunzip = promisify(zlib.gunzip as Zlib);
+const gunzip = promisify(zlib.gunzip);
+const zstdCompress = promisify(zlib.zstdCompress);
+const zstdDecompress = promisify(zlib.zstdDecompress);
 /** Uncompressed bytes of one Snappy block. */
 const SNAPPY_BLOCK_BYTES = 1024 * 1024;
 const ZSTD_DEFAULT_LEVEL = 3;
-/** zlib.constants.ZSTD_c_compressionLevel */
-const ZSTD_LEVEL_PARAMETER = 100;
 /** At higher levels the encoder's tables for a large input take hundreds of MiB. */
 const ZSTD_LARGE_INPUT = { bytes: 4 * 1024 * 1024, level: 12 } as const;
 const GZIP_CHUNK_BYTES = { min: 16 * 1024, max: 1024 * 1024 } as const;
 
-type Zlib = (
-  bytes: Uint8Array,
-  options: {
-    readonly maxOutputLength?: number;
-    readonly chunkSize?: number;
-    readonly params?: Readonly<Record<number, number>>;
+export const nativeCodecs: Codecs = {
+  crc32c,
+
+  async compress(compression, bytes, level): Promise<Uint8Array> {
+    switch (compression) {
+      case "none":
+        return bytes;
+      case "gzip":
+        return plainBytes(await gzip(bytes, { level }));
+      case "snappy":
+        return snappyFrame(bytes);
+      case "lz4":
+        return plainBytes(await lz4.compress(bytes));
+      case "zstd":
+        return zstdFrame(bytes, zstdLevel(bytes, level));
+    }
   },
-  callback: (error: Error | null, result: Uint8Array) => void,
-) => void;
 
-/** Available in Node 22.15 and later. */
-const { zstdCompress, zstdDecompress } = zlib as unknown as {
-  readonly zstdCompress?: Zlib;
-  readonly zstdDecompress?: Zlib;
+  async decompress(compression, bytes, maxBytes): Promise<Uint8Array> {
+    try {
+      const out = await decompressed(compression, bytes, maxBytes);
+      checkSize(out.length, maxBytes);
+      return out;
+    } catch (thrown) {
+      if (thrown instanceof OttlaError) throw thrown;
+      if ((thrown as { readonly code?: unknown }).code === "ERR_BUFFER_TOO_LARGE") {
+        checkSize(Number.POSITIVE_INFINITY, maxBytes);
+      }
+      throw corrupt(`the batch does not decompress as ${compression}`, thrown);
+    }
+  },
 };
-
-/** For clients and tools. */
-export const nativeCodecs: Codecs = createNativeCodecs(wasmZstd);
-
-/** `fallback` handles zstd where Node lacks it. */
-export function createNativeCodecs(fallback: ZstdEngine): Codecs {
-  const zstd = nodeZstd() ?? fallback;
-  return {
-    crc32c,
-
-    async compress(compression, bytes, level): Promise<Uint8Array> {
-      switch (compression) {
-        case "none":
-          return bytes;
-        case "gzip":
-          return plainBytes(await gzip(bytes, { level }));
-        case "snappy":
-          return snappyFrame(bytes);
-        case "lz4":
-          return plainBytes(await lz4.compress(bytes));
-        case "zstd":
-          return zstd.compress(bytes, zstdLevel(bytes, level));
-      }
-    },
-
-    async decompress(compression, bytes, maxBytes): Promise<Uint8Array> {
-      try {
-        const out = await decompressed(compression, bytes, maxBytes, zstd);
-        checkSize(out.length, maxBytes);
-        return out;
-      } catch (thrown) {
-        if (thrown instanceof OttlaError) throw thrown;
-        if ((thrown as { readonly code?: unknown }).code === "ERR_BUFFER_TOO_LARGE") {
-          checkSize(Number.POSITIVE_INFINITY, maxBytes);
-        }
-        throw corrupt(`the batch does not decompress as ${compression}`, thrown);
-      }
-    },
-  };
-}
 
 async function decompressed(
   compression: Compression,
   bytes: Uint8Array,
   maxBytes: number,
-  zstd: ZstdEngine,
 ): Promise<Uint8Array> {
   switch (compression) {
     case "none":
@@ -105,7 +81,7 @@ async function decompressed(
       checkLz4Frame(bytes, maxBytes);
       return plainBytes(await lz4.decompress(bytes));
     case "zstd":
-      return zstd.decompress(zstdFrames(bytes, maxBytes), maxBytes);
+      return unframeZstd(zstdFrames(bytes, maxBytes), maxBytes);
   }
 }
 
@@ -147,26 +123,21 @@ function zstdLevel({ length }: Uint8Array, level = ZSTD_DEFAULT_LEVEL): number {
   return length > ZSTD_LARGE_INPUT.bytes ? Math.min(level, ZSTD_LARGE_INPUT.level) : level;
 }
 
-function nodeZstd(): ZstdEngine | undefined {
-  if (zstdCompress === undefined || zstdDecompress === undefined) return undefined;
-  const [compress, decompress] = [promisify(zstdCompress), promisify(zstdDecompress)];
-  return {
-    async compress(bytes, level): Promise<Uint8Array> {
-      // Without the size, zstd sizes its window and tables for an endless stream.
-      const options = { params: { [ZSTD_LEVEL_PARAMETER]: level }, pledgedSrcSize: bytes.length };
-      return plainBytes(await compress(bytes, options));
-    },
-    // Node stops after the first frame of its input.
-    async decompress(frames, maxBytes): Promise<Uint8Array> {
-      const parts: Uint8Array[] = [];
-      let size = 0;
-      for (const { bytes } of frames) {
-        const part = plainBytes(await decompress(bytes, bounded(maxBytes - size)));
-        parts.push(part);
-        size += part.length;
-        checkSize(size, maxBytes);
-      }
-      return parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
-    },
-  };
+async function zstdFrame(bytes: Uint8Array, level: number): Promise<Uint8Array> {
+  const params = { [zlib.constants.ZSTD_c_compressionLevel]: level };
+  // Without the size, zstd sizes its window and tables for an endless stream.
+  return plainBytes(await zstdCompress(bytes, { params, pledgedSrcSize: bytes.length }));
+}
+
+/** Node stops after the first frame of its input. */
+async function unframeZstd(frames: readonly ZstdFrame[], maxBytes: number): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  let size = 0;
+  for (const { bytes } of frames) {
+    const part = plainBytes(await zstdDecompress(bytes, bounded(maxBytes - size)));
+    parts.push(part);
+    size += part.length;
+    checkSize(size, maxBytes);
+  }
+  return parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts);
 }

@@ -44,7 +44,7 @@ export const cronerCalendar: Calendar = {
 
   next(cron, timeZone, afterMs) {
     const times = parsed.get(cron) ?? parse(cron);
-    for (let fromMs = Math.floor(afterMs); Number.isFinite(fromMs); ) {
+    for (let fromMs = Math.floor(afterMs); Number.isFinite(fromMs);) {
       const endMs = fromMs + WINDOW_MS;
       const nextMs = nextAround(times, clockChange(timeZone, fromMs - WINDOW_MS, endMs), fromMs);
       if (nextMs <= endMs) return nextMs;

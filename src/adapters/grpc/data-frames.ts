@@ -108,7 +108,7 @@ export class DataFrames extends Duplex {
 
   #receive(chunk: Buffer, end: number): true {
     const header = this.#header;
-    for (let at = 0; at < end && !this.#socket.destroyed; ) {
+    for (let at = 0; at < end && !this.#socket.destroyed;) {
       if (this.#headerBytes < HEADER_BYTES) {
         while (this.#headerBytes < HEADER_BYTES && at < end) {
           header[this.#headerBytes++] = chunk[at++] as number;

@@ -135,14 +135,17 @@ export function closeServer(server: Server): Promise<void> {
   for (const { sessions } of http2Servers.values()) {
     for (const session of sessions) if (session.destroyed) sessions.delete(session);
   }
+  // Without channelz, `forceShutdown` finds no connections.
+  const cut = (): void => {
+    for (const socket of openSockets.get(server) ?? []) socket.destroy();
+  };
   return new Promise((resolve) => {
-    const cut = setTimeout(() => {
-      // A health watcher or a frozen peer would block the shutdown. Without channelz,
-      // `forceShutdown` finds no connections.
-      for (const socket of openSockets.get(server) ?? []) socket.destroy();
-    }, CLOSE_GRACE_MS);
+    // A health watcher or a frozen peer would block the shutdown.
+    const grace = setTimeout(cut, CLOSE_GRACE_MS);
     server.tryShutdown(() => {
-      clearTimeout(cut);
+      clearTimeout(grace);
+      // A session ends without waiting for a frozen peer to close its half of the connection.
+      cut();
       resolve();
     });
   });

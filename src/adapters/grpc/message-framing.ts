@@ -29,7 +29,7 @@ export class MessageSplitter {
   /** Returns the messages that end in `chunk`. Throws at a compressed or oversized message. */
   take(chunk: Buffer): Buffer[] {
     const messages: Buffer[] = [];
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#partial === undefined) {
         while (this.#prefixBytes < PREFIX_BYTES && at < chunk.length) {
           this.#prefix[this.#prefixBytes++] = chunk[at++] as number;

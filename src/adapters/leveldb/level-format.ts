@@ -160,7 +160,7 @@ export function encodeWrite(sequence: number, operations: readonly WriteOperatio
 /** The bytes that add a record to a file of `fileBytes`. */
 export function encodeRecord(data: Uint8Array, fileBytes = 0): Uint8Array {
   const parts: Uint8Array[] = [];
-  for (let at = fileBytes, rest = data; rest.length > 0; ) {
+  for (let at = fileBytes, rest = data; rest.length > 0;) {
     const paddingBytes = leftInBlock(at) < HEADER_BYTES ? leftInBlock(at) : 0;
     const size = Math.min(rest.length, leftInBlock(at + paddingBytes) - HEADER_BYTES);
     const part = Buffer.alloc(paddingBytes + HEADER_BYTES + size);
@@ -193,7 +193,7 @@ export function recordsOf(file: Buffer, begun: Uint8Array[] = []): Records {
   const records: Uint8Array[][] = [];
   let fragments = begun;
   let intactBytes = 0;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     // Zeros fill the end of a block that has no space for a header.
     if (leftInBlock(at) < HEADER_BYTES) at += leftInBlock(at);
     const data = fragmentAt(file, at);

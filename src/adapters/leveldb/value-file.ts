@@ -234,7 +234,7 @@ async function readRun(
 ): Promise<readonly Uint8Array[]> {
   const { buffers, values } = buffersFor(run, allocate);
   let end = (run[0] as Place).at;
-  for (let left = after(buffers, 0); left.length > 0; ) {
+  for (let left = after(buffers, 0); left.length > 0;) {
     const bytesRead = fd === undefined ? 0 : (await readv(fd, left, end)).bytesRead;
     if (bytesRead === 0) {
       // The rest of the buffers is uninitialized memory, which no caller may see.

@@ -60,7 +60,7 @@ export class StepwiseWriter {
 
   #writeBytes(pieces: Piece[]): void {
     this.#socket.cork();
-    for (let stepBytes = 0, isLast = false; !isLast; ) {
+    for (let stepBytes = 0, isLast = false; !isLast;) {
       const bytes = pieces.pop() as Uint8Array;
       const next = pieces.at(-1);
       stepBytes += bytes.length;

@@ -96,7 +96,7 @@ export class DirectoryStore implements ObjectStore {
           const bytes = Buffer.allocUnsafeSlow(
             Math.max(0, Math.min(range?.end ?? size, size) - start),
           );
-          for (let at = 0; at < bytes.length; ) {
+          for (let at = 0; at < bytes.length;) {
             const { bytesRead } = await file.read(bytes, at, bytes.length - at, start + at);
             if (bytesRead === 0) throw new Error("the file shrank while it was read");
             at += bytesRead;

@@ -57,7 +57,7 @@ export async function* pacedGroupsOf(
   pace: Pace | undefined,
 ): AsyncGenerator<Uint8Array[]> {
   const take = takerOf(parts);
-  for (let left = sizeOf(parts); left > 0; ) {
+  for (let left = sizeOf(parts); left > 0;) {
     const wantedBytes = Math.min(left, groupBytes);
     const bytes = (await pace?.(wantedBytes)) ?? wantedBytes;
     left -= bytes;
@@ -71,7 +71,7 @@ function takerOf(parts: readonly Uint8Array[]): (bytes: number) => Uint8Array[] 
   let at = 0;
   return (bytes) => {
     const group: Uint8Array[] = [];
-    for (let free = bytes; free > 0 && index < parts.length; ) {
+    for (let free = bytes; free > 0 && index < parts.length;) {
       const view = (parts[index] as Uint8Array).subarray(at, at + free);
       at += view.length;
       free -= view.length;

@@ -130,7 +130,7 @@ export function chainOf(
   candidates: readonly X509Certificate[],
 ): readonly X509Certificate[] {
   const chain = [leaf];
-  for (let last = leaf; !isIssuedBy(last, last); ) {
+  for (let last = leaf; !isIssuedBy(last, last);) {
     const issuer = candidates.find((each) => !chain.includes(each) && isIssuedBy(last, each));
     if (issuer === undefined) break;
     chain.push(issuer);

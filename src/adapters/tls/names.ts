@@ -95,7 +95,7 @@ function childrenOf(element: Element | undefined): readonly Element[] {
 /** Throws if the bytes are not DER. */
 function elementsOf(bytes: Buffer): readonly Element[] {
   const elements: Element[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes.readUInt8(at + 1);
     const lengthBytes = first < 0x80 ? 0 : first - 0x80;
     const start = at + 2 + lengthBytes;

@@ -14,7 +14,7 @@ import type { BackgroundCleaner, BatchCleaners } from "../../ports/batch-cleaner
 import { PACKAGE_ROOT } from "../system/package-root.ts";
 import type { CleanerAnswer, CleanerCall } from "./cleaner-thread.ts";
 
-/** Always the built code: Node 20 cannot run the sources. */
+/** Always the built code, because the package has no sources. */
 const THREAD_FILE = join(PACKAGE_ROOT, "dist", "adapters", "workers", "cleaner-thread.js");
 const WORD_BYTES = 8;
 

@@ -1,6 +1,5 @@
 /** Runs `ottla mirror status`. */
 
-import { groupBy } from "../../core/base/group-by.ts";
 import { unconfirmedControllerClock } from "../../core/metadata/decide/decision.ts";
 import type { DescribedMirror } from "../../core/metadata/mirrors.ts";
 import { listUncopied, subjectOf } from "../../core/model/uncopied.ts";
@@ -96,7 +95,7 @@ export async function runStatus(options: MirrorOptions): Promise<void> {
 
 /** For topics that have just become writable. */
 export function keptDefaults(mirrors: readonly DescribedMirror[]): string[] {
-  const bySettings = groupBy(mirrors, ({ inherited = [], settings }) =>
+  const bySettings = Map.groupBy(mirrors, ({ inherited = [], settings }) =>
     inherited.map((key) => `${key}=${settings[key]}`).join(", "),
   );
   bySettings.delete("");

@@ -20,7 +20,7 @@ export function reportMissingLeaders(
   const stop = new AbortController();
   const { signal } = stop;
   const watch = async (admin: Admin): Promise<void> => {
-    for (let last: string | undefined; ; ) {
+    for (let last: string | undefined; ;) {
       const warning = await warningOf(admin, partitions, signal).catch(failedCheck);
       if (signal.aborted) return;
       if (warning !== last) note(warning ?? "Every partition has a leader again.");

@@ -19,7 +19,7 @@ export function terminalJson(json: string): string {
 
 function withInvalidEscaped(bytes: Buffer): string {
   let text = "";
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const lead = bytes[at] as number;
     const length = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : UTF8_BYTES_MAX;
     const character = bytes.subarray(at, at + length);

@@ -88,7 +88,7 @@ export async function verifyInSteps(
   step: (point: string | undefined, cursor: string) => Promise<VerifiedStep>,
 ): Promise<BackupVerification> {
   let total: BackupVerification | undefined;
-  for (let cursor = ""; ; ) {
+  for (let cursor = ""; ;) {
     const done: VerifiedStep = await step(total?.point ?? point, cursor);
     const damaged = done.damaged.map(({ key, message }) => ({ key, message }));
     total = {

@@ -94,12 +94,7 @@ export interface ExecuteReassignmentOptions extends CallOptions {
  * but still running; the controller unregisters it when it stops.
  */
 export type ReassignmentState =
-  | "running"
-  | "cancelling"
-  | "drained"
-  | "completed"
-  | "cancelled"
-  | "failed";
+  "running" | "cancelling" | "drained" | "completed" | "cancelled" | "failed";
 
 export interface ReassignmentJob {
   readonly id: string;

@@ -36,9 +36,7 @@ export interface IteratorParts<Key, Value> {
 }
 
 export type Item<Key, Value> =
-  | Message<Key, Value>
-  | MessageBatch<Key, Value>
-  | DeserializationError;
+  Message<Key, Value> | MessageBatch<Key, Value> | DeserializationError;
 
 type Items<Key, Value> = AsyncIterableIterator<Item<Key, Value>> &
   Required<AsyncIterator<Item<Key, Value>>>;

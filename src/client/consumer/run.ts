@@ -132,7 +132,7 @@ export class Runner<Key, Value> {
     run: Run<Key, Value>,
     retries: PartitionRetries,
   ): Promise<void> {
-    for (let isHung = true; isHung; ) {
+    for (let isHung = true; isHung;) {
       isHung = await new Promise<boolean>((resolve, reject) => {
         this.#loop(cursor, run, retries, () => resolve(true)).then(() => resolve(false), reject);
       });

@@ -169,7 +169,7 @@ export class TransactionLoop<Item> {
     const dueMs = cluster.nowMs() + intervalMs;
     const timer = cluster.environment.timers.after(intervalMs, () => end.abort());
     try {
-      for (let item: Item | undefined = first; item !== undefined; ) {
+      for (let item: Item | undefined = first; item !== undefined;) {
         const result = intake.handle(item, output);
         if (result !== undefined) await result;
         // The timer cannot fire while buffered messages are handled without any I/O.

@@ -23,10 +23,7 @@ export interface SubjectContext {
 
 /** `topic`: `orders-value`. `record`: `shop.Order`. `topic-record`: `orders-shop.Order`. */
 export type SubjectNameStrategy =
-  | "topic"
-  | "record"
-  | "topic-record"
-  | ((context: SubjectContext) => string);
+  "topic" | "record" | "topic-record" | ((context: SubjectContext) => string);
 
 export interface SchemaSerializerOptions {
   /** The text, or an Avro or JSON schema as an object. Optional with `useLatestVersion` or `useSchemaId`. */

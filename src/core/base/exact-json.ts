@@ -266,7 +266,7 @@ function converted(given: unknown, key: string | number): unknown {
   return /^(?:Number|String|Boolean|BigInt)$/.test(typeOf(value)) ? value.valueOf() : value;
 }
 
-/** `JSON.rawJSON` exists from Node 22 on. */
+/** Some browsers lack `JSON.rawJSON`. */
 function isRawJson(value: object): boolean {
   return (JSON as { isRawJSON?: (value: object) => boolean }).isRawJSON?.(value) === true;
 }

@@ -28,15 +28,7 @@ import { quoteValue } from "./secrets.ts";
 
 export type ConfigScope = "topic" | "broker" | "group";
 export type ConfigType =
-  | "int"
-  | "long"
-  | "short"
-  | "double"
-  | "boolean"
-  | "string"
-  | "list"
-  | "class"
-  | "password";
+  "int" | "long" | "short" | "double" | "boolean" | "string" | "list" | "class" | "password";
 /** `cluster-wide` may be set for one broker as well; `read-only` needs a restart. */
 export type UpdateMode = "read-only" | "per-broker" | "cluster-wide";
 

@@ -1,6 +1,8 @@
 /** What the controller must know of a node's properties. It holds no secret. */
+
 import { utf8 } from "../base/bytes.ts";
 import { murmur2 } from "../base/murmur2.ts";
+import { compareText } from "../base/text.ts";
 import { type BrokerId, sortedIds } from "../model/ids.ts";
 import { GROUPS_CLAIM_KEY } from "../model/principals.ts";
 import type { BrokerConfig, Listener } from "./broker-config.ts";
@@ -54,7 +56,7 @@ function rightsOf(config: BrokerConfig): readonly Setting[] {
   return [
     enabled,
     ["authorizer.mode", authorizer.mode],
-    ["super.users", [...authorizer.superUsers].sort()],
+    ["super.users", [...authorizer.superUsers].sort(compareText)],
     ["allow.everyone.if.no.acl.found", authorizer.allowEveryoneIfNoAclFound],
   ];
 }
@@ -69,7 +71,7 @@ function loginsOf(config: BrokerConfig, listener: Listener): readonly Setting[] 
       settings.push([key, values.text(key)]);
   }
   if (mechanisms?.includes("PLAIN")) {
-    settings.push(["sasl.jaas.config", [...(staticUsers?.keys() ?? [])].sort()]);
+    settings.push(["sasl.jaas.config", [...(staticUsers?.keys() ?? [])].sort(compareText)]);
   }
   if (oauth === undefined) return settings;
   // A URL can hold a password, and each node may keep a file elsewhere.

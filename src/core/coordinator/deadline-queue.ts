@@ -39,7 +39,7 @@ export class DeadlineQueue<Owner extends Timed> {
 
   /** Returns the next owner whose deadline has passed, and clears that deadline. */
   pop(nowMs: number): Owner | undefined {
-    for (let top = this.#heap.peek(); top !== undefined && top.atMs <= nowMs; ) {
+    for (let top = this.#heap.peek(); top !== undefined && top.atMs <= nowMs;) {
       this.#heap.pop();
       const { owner, atMs } = top;
       if (owner.queuedMs === atMs) {

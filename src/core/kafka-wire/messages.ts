@@ -33,8 +33,7 @@ export type { RequestInputs, Requests, ResponseInputs, Responses };
 
 /** `reason` says what is wrong with the frame, for a log line. */
 export type Decoded<Value> =
-  | { readonly ok: true; readonly value: Value }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly reason: string };
 
 export interface RequestHeader {
   readonly apiKey: number;

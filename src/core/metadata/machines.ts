@@ -1,4 +1,5 @@
 /** The machine on which a broker runs. */
+import { compareText } from "../base/text.ts";
 import { isLoopback } from "../config/quorum-bootstrap.ts";
 import { OttlaError } from "../model/errors.ts";
 import { type BrokerId, sortedIds } from "../model/ids.ts";
@@ -38,7 +39,7 @@ export function chosenNodes(
   const nodes = [...brokers.values()];
   const onMachine = nodes.filter((node) => machineOf(node) === machine).map(({ id }) => id);
   if (machine !== undefined && onMachine.length === 0) {
-    const machines = [...new Set(nodes.map(machineOf))].sort().join(", ");
+    const machines = [...new Set(nodes.map(machineOf))].sort(compareText).join(", ");
     const message = `no registered node is on machine ${JSON.stringify(machine)}; the machines are ${machines}`;
     throw new OttlaError("BROKER_ID_NOT_REGISTERED", message, { field: "machine" });
   }

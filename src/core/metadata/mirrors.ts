@@ -107,10 +107,7 @@ export interface MirrorsSwitchedRecord {
 }
 
 export type MirrorRecord =
-  | TopicMirrorRecord
-  | MirrorProgressRecord
-  | MirrorsSwitchedRecord
-  | MirrorCutsRecord;
+  TopicMirrorRecord | MirrorProgressRecord | MirrorsSwitchedRecord | MirrorCutsRecord;
 
 interface Image {
   readonly topics: ReadonlyMap<

@@ -226,11 +226,7 @@ export interface TopicLimitRecord extends TopicLimit {
 }
 
 export type SecurityRecord =
-  | AclRecord
-  | RemoveAclRecord
-  | ScramCredentialRecord
-  | ClientQuotaRecord
-  | TopicLimitRecord;
+  AclRecord | RemoveAclRecord | ScramCredentialRecord | ClientQuotaRecord | TopicLimitRecord;
 
 export type MetadataRecord =
   | FeatureLevelRecord

@@ -808,7 +808,7 @@ export const ERRORS = {
     "RESOURCE_EXHAUSTED",
     "Raise the hard limit to 16384 (ulimit -n, docker --ulimit nofile, LimitNOFILE in systemd).",
   ),
-  UNSUPPORTED_RUNTIME: row(-1, false, "FAILED_PRECONDITION", "Use Node 20.19 or later."),
+  UNSUPPORTED_RUNTIME: row(-1, false, "FAILED_PRECONDITION", "Use Node 26 or later."),
   CLOCK_OUT_OF_STEP: row(
     -1,
     false,

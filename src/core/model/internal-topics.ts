@@ -16,9 +16,7 @@ export const MIRROR_CLIENT_ID = "ottla-mirror";
 export const MONITOR_TOPIC = "ottla-monitor";
 
 export type InternalTopicName =
-  | typeof OFFSETS_TOPIC
-  | typeof TRANSACTION_STATE_TOPIC
-  | typeof SCHEDULED_TOPIC;
+  typeof OFFSETS_TOPIC | typeof TRANSACTION_STATE_TOPIC | typeof SCHEDULED_TOPIC;
 
 export interface InternalTopic {
   readonly name: InternalTopicName;

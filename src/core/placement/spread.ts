@@ -67,7 +67,7 @@ export class Topology {
   isBadlySpread(replicas: readonly BrokerId[]): boolean {
     if (this.machines.length < 2) return false;
     if (replicas.every((id) => this.overlap(id, replicas) === 0)) return false;
-    const key = [...replicas].sort().join();
+    const key = [...replicas].sort((left, right) => left - right).join();
     const verdict =
       this.#verdicts.get(key) ?? replicas.some((id) => this.betterThan(id, replicas).length > 0);
     this.#verdicts.set(key, verdict);

@@ -134,7 +134,7 @@ function append(spans: Span[], from: Offset, last: Offset): void {
 
 function* within(spans: readonly Span[], { first, last }: Span): Iterable<Span> {
   let at = 0;
-  for (let end = spans.length; at < end; ) {
+  for (let end = spans.length; at < end;) {
     const middle = (at + end) >>> 1;
     if ((spans[middle] as Span).last < first) at = middle + 1;
     else end = middle;

@@ -176,7 +176,7 @@ export class BatchCompaction {
     let end = BATCH_HEADER_BYTES;
     const cursor = new RecordCursor(this.#header, this.#section);
     const runs = this.#runs;
-    for (let run = 0; cursor.next(); ) {
+    for (let run = 0; cursor.next();) {
       while (run < runs.length && (runs[run + 1] as number) <= cursor.start) run += 2;
       if (run === runs.length || cursor.start < (runs[run] as number)) continue;
       const delta = this.#header.baseTimestamp + cursor.timestampDelta - this.#newHorizonMs;

@@ -183,7 +183,7 @@ export function peekBatchHeader(bytes: Uint8Array): BatchHeader | undefined {
 /** Splits a section into its batches without copying. Throws as `readBatchHeader`. */
 export function splitBatches(section: Uint8Array): Batch[] {
   const out: Batch[] = [];
-  for (let at = 0; at < section.length; ) {
+  for (let at = 0; at < section.length;) {
     const header = readBatchHeader(section, at);
     if (header.sizeBytes === section.length) return [{ header, bytes: section }];
     out.push({ header, bytes: section.subarray(at, at + header.sizeBytes) });

@@ -56,7 +56,7 @@ export function asRun(bytes: Uint8Array, end: Offset, maxTimestamp: number = NON
 /** Divides intact, consecutive batches into runs, which also have their `maxTimestamp`. Copies nothing. */
 export function runsOf(bytes: Uint8Array): Batch[] {
   const runs: Batch[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = at;
     let last = at;
     let maxTimestamp = NONE;

@@ -69,13 +69,7 @@ export interface DeadRange extends Span {
 
 /** Counts of records, which the host adds to its metrics. */
 export type WindowEvent =
-  | "acquired"
-  | "accepted"
-  | "released"
-  | "rejected"
-  | "renewed"
-  | "expired"
-  | "exhausted";
+  "acquired" | "accepted" | "released" | "rejected" | "renewed" | "expired" | "exhausted";
 
 /** Reasons are part of the stored state, which must fit into one record with 10,000 of them. */
 export const REASON_BYTES = 256;

@@ -7,13 +7,7 @@ import { OttlaError } from "../model/errors.ts";
 
 export type Checksum = (bytes: Uint8Array, seed?: number) => number;
 export type DocumentKind =
-  | "footer"
-  | "page"
-  | "manifest"
-  | "point"
-  | "contents"
-  | "catalog"
-  | "kept";
+  "footer" | "page" | "manifest" | "point" | "contents" | "catalog" | "kept";
 
 const VERSION = 1;
 const NEWLINE = 0x0a;

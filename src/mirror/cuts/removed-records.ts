@@ -100,7 +100,7 @@ async function* batchesIn(
   partition: PartitionIndex,
   [from, to]: readonly [Offset, Offset],
 ): AsyncGenerator<Batch> {
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     for (const batch of await removed.read(topic, partition, offset)) {
       if (batch.header.baseOffset >= to) return;
       yield batch;

@@ -1,5 +1,4 @@
 /** `ottla mirror rewind`: turns a returned primary's topics into mirrors, from where the standby took over. */
-import { groupBy } from "../../core/base/group-by.ts";
 import type { CutOffsets } from "../../core/metadata/mirror-cuts.ts";
 import type { DescribedMirror, SourceMark } from "../../core/metadata/mirrors.ts";
 import { OttlaError } from "../../core/model/errors.ts";
@@ -174,7 +173,7 @@ async function obstacleOf(
     appendTimes: [],
     anyReplica: true,
   };
-  for (const [broker, own] of groupBy(replicas, (one) => one.broker)) {
+  for (const [broker, own] of Map.groupBy(replicas, (one) => one.broker)) {
     for (const some of slices(own, APPEND_PARTITIONS_COUNT)) {
       const asked = some.map(({ partition }) => ({ partition, ...question }));
       const answers = await target.append(broker, asked).catch((thrown) => failAll(asked, thrown));

@@ -2,7 +2,6 @@
  * Follows the source's `__consumer_offsets` in memory. A cut has an end in each of its partitions, so the
  * source holds back its commits only while it reads offsets, however many groups it has.
  */
-import { groupBy } from "../../core/base/group-by.ts";
 import { CommittedRecords } from "../../core/group/offsets-topic/committed-records.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import { NONE, type Offset } from "../../core/model/ids.ts";
@@ -105,7 +104,7 @@ export class SourcePositions {
           "REQUEST_TIMED_OUT",
           `the source sends no records of ${OFFSETS_TOPIC}`,
         );
-      const byLeader = groupBy(
+      const byLeader = Map.groupBy(
         this.#partitions.filter(isBehind),
         ({ partition }) => partitions[partition]?.leader ?? NONE,
       );

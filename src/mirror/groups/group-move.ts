@@ -3,6 +3,7 @@
  * promotion is refused. So are all positions of the groups that move by name. Any other group gets its
  * positions in the remaining mirrors if they stand still, and is named in a warning otherwise.
  */
+import { compareText } from "../../core/base/text.ts";
 import { retentionHoldOf } from "../../core/config/group-config.ts";
 import type { MirroredGroup } from "../../core/group/mirrored.ts";
 import { type DescribedMirror, isMirror, isRetentionKey } from "../../core/metadata/mirrors.ts";
@@ -311,7 +312,7 @@ export class GroupMove implements PromotionCompanion {
     if (left.size === 0) return warnings;
     return [
       ...warnings,
-      `these groups may have old positions in the topics that stay mirrors: ${[...left].sort().join(", ")}. Before one of them starts here, stop it on the source, and repeat this command with --move-groups and its name`,
+      `these groups may have old positions in the topics that stay mirrors: ${[...left].sort(compareText).join(", ")}. Before one of them starts here, stop it on the source, and repeat this command with --move-groups and its name`,
     ];
   }
 

@@ -1,6 +1,5 @@
 /** Asks both clusters what retention will take from the groups once the mirrors are promoted. */
 
-import { groupBy } from "../../core/base/group-by.ts";
 import { EXCLUDED_GROUPS, isExcluded } from "../../core/config/hold-exclusions.ts";
 import { UNREAD_HOLD_MS } from "../../core/group/offsets/unread.ts";
 import { isInheritedDefault } from "../../core/metadata/default-retention.ts";
@@ -27,10 +26,7 @@ import type { TargetTopic } from "../target.ts";
 import type { GroupOffset } from "./core/positions.ts";
 
 type Lookup =
-  | "beginning"
-  | "end"
-  | { readonly timestampMs: number }
-  | { readonly fromOffset: Offset };
+  "beginning" | "end" | { readonly timestampMs: number } | { readonly fromOffset: Offset };
 
 export interface TargetLogs {
   /** As `Admin.listOffsets`. Results keep the order. */
@@ -120,7 +116,7 @@ export async function checkRetention(
         )));
     all.push(hasLetters ? { ...log, hasLetters, expiredEnd: startOffset } : log);
   }
-  const atRisk = [...groupBy(all, ({ topic }) => topic)].filter(([, logs]) =>
+  const atRisk = [...Map.groupBy(all, ({ topic }) => topic)].filter(([, logs]) =>
     logs.some((log) => isOverLimit(log) || log.startOffset > log.sourceStart),
   );
   const groups = atRisk.length > 0 ? await readers() : [];

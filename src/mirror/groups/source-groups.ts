@@ -1,6 +1,5 @@
 /** Reads the source's groups: their positions, their settings and their members' topics. */
 
-import { groupBy } from "../../core/base/group-by.ts";
 import {
   CONSUMER_PROTOCOL_TYPE,
   subscribedTopics,
@@ -256,7 +255,7 @@ export async function consumedTopics(
   const topics = new Map(
     groups.map(({ groupId, positions }) => [groupId, positions.map(({ topic }) => topic)]),
   );
-  const alike = groupBy(groups, ({ coordinator, type }) => `${coordinator} ${type}`);
+  const alike = Map.groupBy(groups, ({ coordinator, type }) => `${coordinator} ${type}`);
   for (const some of [...alike.values()].flatMap((all) => slices(all, GROUPS_PER_REQUEST))) {
     const { coordinator, type } = some[0] as SourceGroup;
     const groupIds = some.map(({ groupId }) => groupId);

@@ -1,5 +1,4 @@
 /** Sends groups to their coordinators on the target, which it learns from the answers. */
-import { groupBy } from "../../core/base/group-by.ts";
 import {
   MIRRORED_GROUPS_COUNT,
   type MirroredGroup,
@@ -43,7 +42,7 @@ export class TargetGroups {
     for (const pauseMs of PAUSES_MS) {
       if (left.length === 0) break;
       if (pauseMs > 0) await this.#ports.timers.sleep(pauseMs);
-      const byBroker = groupBy(left, ({ groupId }) => this.#coordinators.get(groupId) ?? NONE);
+      const byBroker = Map.groupBy(left, ({ groupId }) => this.#coordinators.get(groupId) ?? NONE);
       await Promise.all(
         [...byBroker].map(([broker, some]) => this.#sendAll(broker, some, results)),
       );

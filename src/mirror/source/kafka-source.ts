@@ -55,7 +55,7 @@ export function kafkaSource(options: SourceOptions): MirrorSource {
     const resultOf = (item: Item): Result | Failed =>
       results.get(keyOf(item)) ?? omitted(keyOf(item));
     const mayRetry = backoff();
-    for (let left = items; left.length > 0; ) {
+    for (let left = items; left.length > 0;) {
       await attempt(left, results).catch((thrown) => {
         for (const item of left) results.set(keyOf(item), failed(thrown));
       });
@@ -113,7 +113,7 @@ export function kafkaSource(options: SourceOptions): MirrorSource {
   }
 
   const describe: MirrorSource["describe"] = async (topics) => {
-    for (const mayRetry = backoff(); ; ) {
+    for (const mayRetry = backoff(); ;) {
       try {
         return clusterOf(await brokers.metadata(topics));
       } catch (thrown) {

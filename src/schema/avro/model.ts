@@ -51,9 +51,7 @@ export interface AvroUnion {
 }
 
 export type NamedType =
-  | AvroRecord
-  | AvroEnum
-  | (Named & { readonly kind: "fixed"; readonly size: number });
+  AvroRecord | AvroEnum | (Named & { readonly kind: "fixed"; readonly size: number });
 
 export type AvroType =
   | (Annotated & { readonly kind: (typeof PRIMITIVES)[number] })

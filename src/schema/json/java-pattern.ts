@@ -1,6 +1,6 @@
 /**
- * Translates a pattern of `java.util.regex` for JavaScript's Unicode mode. Node 20 has no inline
- * flags, so each flag is applied to the parts that it governs.
+ * Translates a pattern of `java.util.regex` for JavaScript's Unicode mode. That has no inline
+ * flags like Java's, so each flag is applied to the parts that it governs.
  */
 import { SCHEMA_LIMITS } from "../../core/model/schema-limits.ts";
 import { classOfEscape, classOfProperty } from "./java-classes.ts";

@@ -13,7 +13,7 @@ export function textOfBytes(bytes: Uint8Array): string {
   if (isUtf8(buffer)) return buffer.toString();
   let text = "";
   let start = 0;
-  for (let at = 0; at < buffer.length; ) {
+  for (let at = 0; at < buffer.length;) {
     const lead = buffer[at]!;
     const length = lead < 0x80 ? 1 : Math.clz32(~lead << 24);
     if (lead < 0x80 || isUtf8(buffer.subarray(at, at + length))) at += length;

@@ -148,7 +148,7 @@ class Reader {
     if (wireType !== expected) {
       const isPacked = field.fieldKind === "list" && !field.message && wireType === WIRE.length;
       if (!isPacked) return false;
-      for (const last = this.#end(end); this.#isBefore(last); )
+      for (const last = this.#end(end); this.#isBefore(last);)
         fields.add(field, this.#scalar(scalarOf(field), field));
     } else if (isMap(field)) this.#entry(field, fields, this.#end(end));
     else {

@@ -1,5 +1,4 @@
 /** The cut that a standby's copier asks for. Any broker takes it, and nothing is stored. */
-import { groupBy } from "../../core/base/group-by.ts";
 import type { SourceCut, TakeCut } from "../../core/metadata/mirror-cuts.ts";
 import { OttlaError } from "../../core/model/errors.ts";
 import {
@@ -38,7 +37,7 @@ export async function takeStandbyCut(
   // Scheduled records may have been delivered after the hold ended.
   if (clock.monotonicMs() - startMs >= holdMs)
     throw noCut(`the brokers took more than ${holdMs} ms`);
-  return [...groupBy(ends, ({ topicId }) => topicId)].map(([topicId, own]) => {
+  return [...Map.groupBy(ends, ({ topicId }) => topicId)].map(([topicId, own]) => {
     own.sort((left, right) => left.partition - right.partition);
     return {
       topicId,

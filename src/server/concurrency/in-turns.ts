@@ -48,7 +48,7 @@ export function eachInTurns<Item>(
 ): Promise<void> | undefined {
   let at = 0;
   const step = (): boolean => {
-    for (const end = Math.min(items.length, at + size); at < end; ) visit(items[at++] as Item);
+    for (const end = Math.min(items.length, at + size); at < end;) visit(items[at++] as Item);
     return at < items.length;
   };
   const rest = async (): Promise<void> => {

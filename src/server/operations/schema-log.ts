@@ -311,7 +311,7 @@ export class SchemaLog {
   /** Includes uncommitted records. */
   async *#records(leader: LeaderReplica): AsyncGenerator<TextRecord> {
     const { logEndOffset, logStartOffset } = leader.log;
-    for (let at = logStartOffset; at < logEndOffset; ) {
+    for (let at = logStartOffset; at < logEndOffset;) {
       // Retention may delete the beginning of a user's topic during the scan.
       const from = Math.max(at, leader.log.logStartOffset);
       const { offset, records } = await this.#page(leader, from, logEndOffset);

@@ -112,7 +112,9 @@ async function readStore(
   const tokens = await storedTokens(bucket);
   const foreign = await readForeignTokens(bucket, tokens, before);
   const notes = await keptNotes(bucket);
-  const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
+  const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort(
+    compareText,
+  );
   const topics = [...notes.flatMap(({ topic }) => topic ?? []), ...foreign.topics];
   const others = topicIds.filter((id) => !topics.some(({ topicId }) => topicId === id));
   topics.push(...(await uncatalogedTopics(bucket, before, others, foreign)));

@@ -49,7 +49,7 @@ export class Expiry {
   async #run(): Promise<void> {
     const scheduler = this.#scheduler;
     const { expiringCounts } = scheduler.index;
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       hasMore = false;
       let endOffset = 0;
       for (const lane of [...expiringCounts.keys()]) {

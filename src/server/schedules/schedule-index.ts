@@ -149,7 +149,7 @@ export class ScheduleIndex {
   /** The timing of the id's pending record. */
   async timing(key: string): Promise<Timing | undefined> {
     // A transaction's marker may replace the record between the two reads.
-    for (let missed: Offset = NONE; ; ) {
+    for (let missed: Offset = NONE; ;) {
       const { offset = NONE, pending } = (await this.get<Entry>(key))?.head ?? {};
       if (pending === undefined || offset === missed) return undefined;
       const value = await this.#opened.get(dueKey(pending.lane, { dueMs: pending.dueMs, offset }));
@@ -278,7 +278,7 @@ export class ScheduleIndex {
 
   /** A large transaction takes several writes. After a crash, its marker is read again for the rest. */
   async #endTransaction({ committed, producerId }: Marker): Promise<void> {
-    for (let from = 0, isFull = true; isFull; ) {
+    for (let from = 0, isFull = true; isFull;) {
       const staged: LoggedChange[] = [];
       let bytes = 0;
       const range = {

@@ -120,7 +120,7 @@ export class StoredObject {
  */
 function intactBatches(bytes: Uint8Array, baseOffset: Offset, crc32c: Checksum): Batch[] {
   const batches: Batch[] = [];
-  for (let at = 0, offset = baseOffset; ; ) {
+  for (let at = 0, offset = baseOffset; ;) {
     const batch = batchAt(bytes, at);
     if (batch?.header.baseOffset !== offset) return batches;
     if (hasValidCrc(batch, crc32c)) batches.push(batch);

@@ -1,5 +1,7 @@
 /** A seed's faults. They are drawn before the run, so leaving one out does not change the others. */
+
 import { Prng } from "../../core/base/prng.ts";
+import { compareText } from "../../core/base/text.ts";
 import type { FaultClass } from "../options.ts";
 
 /** A kind that is listed twice is drawn twice as often. */
@@ -70,7 +72,7 @@ export function drawFaults(
 ): readonly Fault[] {
   if (classes.length === 0) return [];
   const prng = new Prng(seed).fork("faults");
-  const kinds = [...new Set(classes)].sort().flatMap((name) => KINDS[name]);
+  const kinds = [...new Set(classes)].sort(compareText).flatMap((name) => KINDS[name]);
   const faults: Fault[] = [];
   const draw = (atMs: number): Fault => {
     const kind = prng.pick(kinds);
@@ -85,7 +87,7 @@ export function drawFaults(
     };
   };
   // The first fault comes at once, for short tests. The gaps grow, so that long tests make progress.
-  for (let atMs = 0; atMs < HORIZON_MS; ) {
+  for (let atMs = 0; atMs < HORIZON_MS;) {
     faults.push(draw(atMs));
     atMs += prng.below(prng.pick([100, 1_000, 3_000]) + Math.floor(atMs / 5));
   }

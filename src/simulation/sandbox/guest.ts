@@ -81,8 +81,3 @@ export function bindTo<Args extends unknown[]>(
 export function runOutside<Result>(action: () => Result): Result {
   return storage.run(undefined, action);
 }
-
-/** Before Node 24, the tracking slows every promise of the thread. `runAs` turns it on again. */
-export function stopTracking(): void {
-  storage.disable();
-}

@@ -6,7 +6,7 @@ import { replaceClocks, replaceClocksForGood } from "./clocks.ts";
 import { guardContinuations } from "./continuations.ts";
 import { detectEscapes } from "./escapes.ts";
 import { replaceExits } from "./exits.ts";
-import { runAs, stopTracking } from "./guest.ts";
+import { runAs } from "./guest.ts";
 import { ID_LIBRARY_PROBES } from "./id-libraries.ts";
 import { bindListeners } from "./listeners.ts";
 import { Patches, REAL_PROCESS } from "./patches.ts";
@@ -37,7 +37,6 @@ export async function withSandbox<Result>(run: () => Promise<Result>): Promise<R
 function install(): void {
   // Named imports of built-in modules follow their module's object only after this call.
   patches.onRestore(nodeModule.syncBuiltinESMExports);
-  patches.onRestore(stopTracking);
   probes.activate(patches);
   replaceClocks(patches);
   replaceTimers(patches);

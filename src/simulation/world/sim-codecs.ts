@@ -83,7 +83,7 @@ function packed(bytes: Uint8Array): Uint8Array {
       literalsAt = to;
     }
   };
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     let to = at + 1;
     while (to < bytes.length && bytes[to] === bytes[at] && to - at < REPEATS_MAX) to++;
     if (to - at >= REPEATS_MIN) {
@@ -101,7 +101,7 @@ function packed(bytes: Uint8Array): Uint8Array {
 function unpacked(bytes: Uint8Array, size: number): Uint8Array {
   const out = new Uint8Array(size);
   let end = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const head = bytes[at++] as number;
     const count = head < LITERALS_MAX ? head + 1 : head - 126;
     const taken = head < LITERALS_MAX ? count : 1;

@@ -2,9 +2,11 @@
  * One store's uncommitted changes and a cache, in front of its committed rows. A stored value is the
  * row's timestamp as an int64, followed by its data.
  */
+
 import { bufferOf } from "../../adapters/system/buffer-of.ts";
 import { assert } from "../../core/base/assert.ts";
 import { readInt64, writeInt64 } from "../../core/base/bytes.ts";
+import { compareText } from "../../core/base/text.ts";
 import type { Entry } from "../../ports/key-value-store.ts";
 import type { LoadedRange, Rows, Steps } from "../core/operator.ts";
 import type { Binary, Row } from "../core/rows.ts";
@@ -88,7 +90,7 @@ export class BufferedRows implements Rows {
       if (data !== undefined && key < end && key >= gte) keys.add(key);
     }
     const found = [...keys];
-    const cut = found.length > limit ? found.sort().splice(limit)[0]! : end;
+    const cut = found.length > limit ? found.sort(compareText).splice(limit)[0]! : end;
     this.#meter?.onRange(found.length, cut < lt);
     return { keys: found, end: cut };
   }

@@ -5,6 +5,7 @@ import { GroupFeed } from "../../client/consumer/partition-feed.ts";
 import { TransactionLoop } from "../../client/consumer/transaction-loop.ts";
 import type { ClientStatus, StatusOptions } from "../../client/observability/status.ts";
 import { Producer } from "../../client/producer/producer.ts";
+import { compareText } from "../../core/base/text.ts";
 import { OttlaError, toOttlaError } from "../../core/model/errors.ts";
 import { LIMITS } from "../../core/model/limits.ts";
 import type { Plan } from "../plan.ts";
@@ -65,12 +66,14 @@ export class Instance {
       // 0.3.0 passes on no watermarks. With one more store, this version gets the tasks.
       stores: [
         ...stores.map(({ name }) => name),
-        ...(isLinked ? [`${TIME_STORE}${sources.map(({ topic }) => topic).sort()[0]}`] : []),
+        ...(isLinked
+          ? [`${TIME_STORE}${sources.map(({ topic }) => topic).sort(compareText)[0]}`]
+          : []),
         // A version with an added `keyBy` gets the tasks that write to it.
         ...sinks
           .filter((each) => each.isRepartition)
           .map(({ topic }) => `${TIME_STORE}sink ${topic}`),
-      ].sort(),
+      ].sort(compareText),
     }));
     this.assignor = new TaskAssignor(id, () => ({
       url,

@@ -90,7 +90,7 @@ export class WarmUp {
   async #follow(markWarm: () => void): Promise<never> {
     const { clients } = this.#parts;
     const { signal } = this.#stop;
-    for (let lastMs = Infinity; ; ) {
+    for (let lastMs = Infinity; ;) {
       const startMs = clients.nowMs();
       await clients.retrying(signal, () => this.#restore(signal));
       const tookMs = clients.nowMs() - startMs;

@@ -77,7 +77,7 @@ export class PerfectGroup {
     this.#rebalance(false);
     const isBehind = ({ owned }: Member): boolean =>
       [...owned].some(([log, next]) => !log.gone && next < log.records.length);
-    for (let member = this.#members.find(isBehind); member !== undefined; ) {
+    for (let member = this.#members.find(isBehind); member !== undefined;) {
       this.#deliver(member);
       member = this.#members.find(isBehind);
     }

@@ -2,8 +2,10 @@
  * May the checker be believed? It accuses none of 10,000 valid histories, and finds the right
  * anomaly in each of 1,000 histories broken in each of more than forty ways.
  */
+
 import { beforeAll, describe, expect, it } from "vitest";
 import { Prng } from "../../../src/core/base/prng.ts";
+import { compareText } from "../../../src/core/base/text.ts";
 import { checkHistory } from "../../../tools/history/check.ts";
 import { LOG_ANOMALIES } from "../../../tools/history/findings.ts";
 import { Site, tablesOf } from "./editing.ts";
@@ -81,6 +83,6 @@ describe("the checker", () => {
         if (mutant !== undefined) break;
       }
     }
-    expect([...found].sort()).toEqual([...LOG_ANOMALIES].sort());
+    expect([...found].sort(compareText)).toEqual([...LOG_ANOMALIES].sort(compareText));
   });
 });

@@ -1,6 +1,7 @@
 /** The public API of a build as a flat list of entries, one line each in the stored form. */
 
 import { join } from "node:path";
+import { compareText } from "../../../src/core/base/text.ts";
 import { fixturesOf, type Release } from "../builds.ts";
 import { commandEntries, errorEntries, metricEntries, protoEntries } from "./table-entries.ts";
 import { typeEntries } from "./type-entries.ts";
@@ -23,7 +24,9 @@ export async function takeSnapshot(root: string): Promise<Snapshot> {
 }
 
 export function formatSnapshot(snapshot: Snapshot): string {
-  const lines = [...snapshot].map(([name, facts]) => [name, ...[...facts].sort()].join("\t"));
+  const lines = [...snapshot].map(([name, facts]) =>
+    [name, ...[...facts].sort(compareText)].join("\t"),
+  );
   return `${lines.sort((a, b) => (a < b ? -1 : 1)).join("\n")}\n`;
 }
 

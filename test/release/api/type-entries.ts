@@ -43,7 +43,7 @@ export function typeEntries(root: string): Entry[] {
   const compilerOptions = {
     strict: true,
     module: "nodenext",
-    lib: ["es2023", "esnext.disposable"],
+    lib: ["es2025", "esnext.disposable"],
     types: ["node"],
     typeRoots: [join(REPOSITORY, "node_modules", "@types")],
   };

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../src/core/base/prng.ts";
+import { compareText } from "../../../src/core/base/text.ts";
 import { FAULT_KINDS, FAULTS, faultsNamed } from "../../../tools/sim/faults/catalogue.ts";
 import { FaultDraw } from "../../../tools/sim/faults/fault-kind.ts";
 import { drawPlan, parsePlan } from "../../../tools/sim/faults/plan.ts";
@@ -29,10 +30,12 @@ test("swarms differ: quiet runs, runs of one class, runs beyond, and every kind 
     for (let seed = 1; seed <= 400; seed++) {
       const kinds = [...new Set(planOf(seed, allowed).faults.map(({ kind }) => kind))];
       for (const kind of kinds) seen.add(kind);
-      swarms.add([...new Set(kinds.map((kind) => classes.get(kind)))].sort().join());
+      swarms.add([...new Set(kinds.map((kind) => classes.get(kind)))].sort(compareText).join());
     }
   }
-  expect([...seen].sort()).toEqual(FAULT_KINDS.map(({ kind }) => kind).sort());
+  expect([...seen].sort(compareText)).toEqual(
+    FAULT_KINDS.map(({ kind }) => kind).sort(compareText),
+  );
   for (const wanted of ["", "network", "disk", "process", "clock"]) {
     expect(swarms).toContain(wanted);
   }

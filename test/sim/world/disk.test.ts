@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { text, utf8 } from "../../../src/core/base/bytes.ts";
+import { compareText } from "../../../src/core/base/text.ts";
 import type { KeyValueStore } from "../../../src/ports/key-value-store.ts";
 import type { PowerLossShape } from "../../../src/simulation/world/disk/power-loss.ts";
 import { createMemoryPorts, type MemoryPorts } from "../../../tools/support/memory-ports.ts";
@@ -216,7 +217,7 @@ test("a hung disk settles nothing until it goes on, then all in order; the rest 
   expect(beats).toBeGreaterThan(200);
   node.disk.disarm();
   await world.runFor(10);
-  expect([...order].sort()).toEqual(["a", "b", "c", "file", "read"]);
+  expect([...order].sort(compareText)).toEqual(["a", "b", "c", "file", "read"]);
   expect(order.filter((name) => name.length === 1)).toEqual(["a", "b", "c"]);
   expect(await get(memory, store, "k")).toBe("c");
 });

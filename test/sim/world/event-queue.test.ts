@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventQueue } from "../../../src/simulation/world/event-queue.ts";
 
@@ -8,8 +8,8 @@ const steps = fc.array(fc.oneof(fc.nat(4), fc.nat(4), fc.constant("take" as cons
   size: "max",
 });
 
-test("events leave by their time, and those of one instant as they came", () => {
-  fc.assert(
+test("events leave by their time, and those of one instant as they came", async () => {
+  await fc.assert(
     fc.property(steps, (drawn) => {
       const queue = new EventQueue<number>();
       const waiting: { readonly id: number; readonly atUs: number }[] = [];

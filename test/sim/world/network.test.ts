@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../src/core/base/prng.ts";
+import { compareText } from "../../../src/core/base/text.ts";
 import {
   bridge,
   isolate,
@@ -244,7 +245,7 @@ test("a reset delivers a prefix, of every length over the seeds", async () => {
     expect(heard.ends).toHaveLength(1);
     lengths.add(heard.numbers.length);
   }
-  expect([...lengths].sort()).toEqual(upTo(6));
+  expect([...lengths].sort(compareText)).toEqual(upTo(6));
 });
 
 test("an answer is lost with its connection after the request was taken", async () => {

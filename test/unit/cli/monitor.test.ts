@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Finding, Ledger, MEMORY_MS } from "../../../src/cli/monitor/core/ledger.ts";
 import { type ProbePartition, planChanges } from "../../../src/cli/monitor/core/placement.ts";
@@ -91,7 +91,7 @@ describe("the ledger", () => {
     expect(kinds(ledger.read(0, 9, undefined, MEMORY_MS + 1))).toEqual(["consume_failed"]);
   });
 
-  it("counts exactly the records that a log drops or repeats", () => {
+  it("counts exactly the records that a log drops or repeats", async () => {
     const property = fc.property(fc.array(fc.constantFrom(0, 1, 2)), (copies) => {
       const ledger = ledgerWith(copies.length);
       const findings = copies.flatMap((_, index) => ledger.acknowledged(index, 2 * index, 1));
@@ -104,7 +104,7 @@ describe("the ledger", () => {
       expect(duplicated).toBe(copies.filter((count) => count === 2).length);
       expect(brokers).toMatchObject([{ succeeded: copies.length - lost, failed: lost }]);
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 });
 
@@ -134,7 +134,7 @@ describe("the placement of probe partitions", () => {
     expect(changes[2]).toEqual({ type: "reassign", partition: 2, replicas: [4, 1, 2] });
   });
 
-  it("gives every broker a partition in one step, from any layout", () => {
+  it("gives every broker a partition in one step, from any layout", async () => {
     const ids = fc.shuffledSubarray([1, 2, 3, 4, 5, 6], { minLength: 1 });
     const property = fc.property(ids, fc.array(ids, { maxLength: 8 }), (present, before) => {
       const after: (readonly number[])[] = [...before];
@@ -150,7 +150,7 @@ describe("the placement of probe partitions", () => {
       }
       expect(planChanges(brokers(present), topic(...after))).toEqual([]);
     });
-    fc.assert(property, { seed: 1, numRuns: 500 });
+    await fc.assert(property, { seed: 1, numRuns: 500 });
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type InputOptions, recordReader } from "../../../src/cli/records/produce-input.ts";
 import { recordFromJson, recordLines, recordToJson } from "../../../src/cli/records/record-json.ts";
@@ -88,7 +88,7 @@ describe("lines", () => {
 });
 
 describe("JSON", () => {
-  it("reads back every record that consume prints", () => {
+  it("reads back every record that consume prints", async () => {
     const bytes = fc.option(
       fc
         .oneof(fc.uint8Array(), fc.string({ unit: "binary" }), fc.constant("\ufeffa"))
@@ -101,7 +101,7 @@ describe("JSON", () => {
       timestamp: fc.maxSafeNat(),
       partition: fc.nat(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(records, (record) => {
         const line = JSON.stringify(recordToJson({ ...record, topic: "t", offset: 1 }));
         expect(recordFromJson(Buffer.from(line))).toEqual({ ...record, sourceTopic: "t" });

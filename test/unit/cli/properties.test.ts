@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { OttlaError } from "../../../src/core/model/errors.ts";
 import { formatProperties } from "../../../src/main/local-cluster.ts";
@@ -94,9 +94,9 @@ describe("parseProperties", () => {
     expect(message).not.toContain("hunter2");
   });
 
-  it("reads back what formatProperties writes", () => {
+  it("reads back what formatProperties writes", async () => {
     const key = fc.stringMatching(/^[a-z][a-z.]{0,20}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(key, fc.string()), (properties) => {
         const map = new Map(Object.entries(properties));
         expect(parseProperties(formatProperties(map), "test")).toEqual(map);

@@ -4,10 +4,10 @@ import * as openTelemetry from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import {
-  BasicTracerProvider,
   InMemorySpanExporter,
   SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-base";
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
 import { pino } from "pino";
 import promClient from "prom-client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
@@ -249,7 +249,7 @@ describe("tracing", () => {
   const exporter = new InMemorySpanExporter();
   const { context, propagation, SpanKind, SpanStatusCode, trace } = openTelemetry;
   trace.setGlobalTracerProvider(
-    new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }),
+    new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }),
   );
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   propagation.setGlobalPropagator(new W3CTraceContextPropagator());

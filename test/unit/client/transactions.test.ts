@@ -3,10 +3,10 @@
 import * as openTelemetry from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import {
-  BasicTracerProvider,
   InMemorySpanExporter,
   SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-base";
+  TracerProvider,
+} from "@opentelemetry/sdk-trace";
 import promClient from "prom-client";
 import { describe, expect, it } from "vitest";
 import type { EndTransactionRequest } from "../../../src/client/cluster/messages.ts";
@@ -274,8 +274,8 @@ it("reports each outcome as an event and in the metrics", async () => {
 
 it("makes the transaction's span the parent of its sends", async () => {
   const exporter = new InMemorySpanExporter();
-  const spanProcessors = [new SimpleSpanProcessor(exporter)];
-  openTelemetry.trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors }));
+  const spanProcessors = [new SimpleSpanProcessor({ exporter })];
+  openTelemetry.trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors }));
   openTelemetry.context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
   await using world = setUp({ openTelemetry });
   world.cluster.endErrors.push("PRODUCER_FENCED");

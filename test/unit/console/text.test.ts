@@ -1,5 +1,5 @@
 /** The console's pure functions. test/console drives its pages in a browser. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { commandLine, quote } from "../../../console/lib/command-line.ts";
 import type { Cluster } from "../../../console/lib/contract.ts";
@@ -15,8 +15,8 @@ const indented = (text: string): string =>
     .join("");
 
 describe("JSON", () => {
-  it("is indented as JSON.stringify indents it", () => {
-    fc.assert(
+  it("is indented as JSON.stringify indents it", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 5 }), (value) => {
         expect(indented(JSON.stringify(value, null, "\t"))).toBe(JSON.stringify(value, null, 2));
       }),

@@ -31,7 +31,6 @@ test("a flag that this Node does not know is left out", () => {
 });
 
 test("a value that the operator chose is kept", () => {
-  const ofNode24 = NODE_FLAGS.filter((flag) => flag.startsWith("--scavenger-max"));
   const threadFlags = [
     "--no-parallel-scavenge",
     "--no-concurrent-array-buffer-sweeping",
@@ -41,7 +40,6 @@ test("a value that the operator chose is kept", () => {
     [
       "node",
       "--initial-old-space-size=256",
-      ...ofNode24,
       "--no-allocation-site-pretenuring",
       ...threadFlags,
       "/ottla",
@@ -50,15 +48,7 @@ test("a value that the operator chose is kept", () => {
   ]);
   const execArgv = ["--initial-old-space-size=64", "--allocation-site-pretenuring"];
   expect(restart({ execArgv })).toEqual([
-    [
-      "node",
-      "--max-semi-space-size=16",
-      ...ofNode24,
-      ...threadFlags,
-      ...execArgv,
-      "/ottla",
-      "broker",
-    ],
+    ["node", "--max-semi-space-size=16", ...threadFlags, ...execArgv, "/ottla", "broker"],
   ]);
 });
 

@@ -1,9 +1,11 @@
 /** Schedules, schemas and `verify` on two simulated clusters, through the copier. */
+
 import { expect, test, vi } from "vitest";
 import { Registry } from "../../../src/api/services/registry/registry.ts";
 import { targetSide } from "../../../src/cli/mirror/verify-target.ts";
 import { Admin, Producer } from "../../../src/client/index.ts";
 import { text } from "../../../src/core/base/bytes.ts";
+import { compareText } from "../../../src/core/base/text.ts";
 import { versionRecord } from "../../../src/core/registry/records.ts";
 import { DEFAULT_COPY_OPTIONS } from "../../../src/mirror/core/options.ts";
 import { demote, failover } from "../../../src/mirror/failover.ts";
@@ -163,7 +165,7 @@ onTwoSites(
     const expected = [ONCE, ...records]
       .map(({ value }) => value)
       .concat(Array(runsCount + 1).fill("cron"));
-    expect((await a.values("jobs")).sort()).toEqual(expected.sort());
+    expect((await a.values("jobs")).sort(compareText)).toEqual(expected.sort(compareText));
     expect(await a.values("local")).toEqual(["stays"]);
   },
 );

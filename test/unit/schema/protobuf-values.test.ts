@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { parseSchema } from "../../../src/schema/formats.ts";
 
@@ -162,7 +162,7 @@ describe("Protobuf's binary format", () => {
     expect(() => schemaOf(field).encode({ v })).toThrow(message);
   });
 
-  it("encodes again whatever it decodes", () => {
+  it("encodes again whatever it decodes", async () => {
     const schema = schemaOf(
       "Value a = 1; Any b = 2; Timestamp c = 3; Duration d = 4; M e = 5; FieldMask f = 6; map<string, float> g = 7;",
     );
@@ -193,7 +193,7 @@ describe("Protobuf's binary format", () => {
       expect(schema.decodeJson(schema.encodeJson(json))).toBe(json);
       expect(schema.decodeJson(schema.encode(schema.decode(payload)))).toBe(json);
     };
-    fc.assert(fc.property(message, check), { numRuns: 2000, seed: 39 });
+    await fc.assert(fc.property(message, check), { numRuns: 2000, seed: 39 });
     expect(decoded).toBeGreaterThan(1000);
   });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { utf8 } from "../../../src/core/base/bytes.ts";
 import type { AssignorMember } from "../../../src/core/group/assignors/assignor.ts";
@@ -39,9 +39,9 @@ function assign(count: number, members: readonly AssignorMember[]): (readonly nu
   });
 }
 
-it("never assigns another member's task, and is balanced after the second rebalance", () => {
+it("never assigns another member's task, and is balanced after the second rebalance", async () => {
   const owners = fc.array(fc.nat(5), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(owners, fc.integer({ min: 1, max: 5 }), (ownerOf, length) => {
       const tasks = [...ownerOf.keys()];
       const round = (owned: (readonly number[])[]) =>

@@ -25,7 +25,7 @@ async function watchProgress(
   durationMs: number,
   check: () => Promise<string | undefined>,
 ): Promise<string | undefined> {
-  for (const endMs = performance.now() + durationMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) {
     await sleep(POLL_MS);
     const stalled = load.partitions.filter((each) => load.longestGapMs(each) > GAP_MS);
     if (stalled.length > 0) return `partitions ${stalled.join(", ")} stalled for over ${GAP_MS} ms`;

@@ -58,7 +58,7 @@ export function randomCase(seed: number, { isForKafka = true } = {}): Case {
     (type): Candidate => ({ kind: type, type, ...source }),
   );
   const queues = steps.map((_, index) => randomRecords(prng, `in${index}`));
-  for (const size = prng.between(8, 14); steps.length < size; ) {
+  for (const size = prng.between(8, 14); steps.length < size;) {
     const step = randomStep(prng, prng.pick(kinds), steps, isForKafka);
     if (step !== undefined) steps.push(step);
   }

@@ -35,7 +35,7 @@ class Coverage {
       return;
     }
     this.#end = to;
-    for (let grown = true; grown; ) {
+    for (let grown = true; grown;) {
       grown = false;
       for (const [start, end] of this.#beyond) {
         if (start > this.#end) continue;
@@ -101,7 +101,7 @@ export class GroupLedger implements Invariant {
   /** How far the group has been given everything. */
   end(groupId: string, place: { readonly topic: string; readonly partition: number }): Offset {
     const coverage = this.#coverage(groupId, place);
-    for (let end = -1; end !== coverage.end; ) {
+    for (let end = -1; end !== coverage.end;) {
       end = coverage.end;
       coverage.add(end, this.#nextReadable(place, end));
     }

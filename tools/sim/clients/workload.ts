@@ -410,7 +410,7 @@ export class Workload {
       .slice(0, 1)
       .map(({ name: topic }) => ({ topic, partition: 0, offset: 0 }));
     for (const { groupId } of this.#plan.groups) {
-      for (let founded = false; !founded; ) {
+      for (let founded = false; !founded;) {
         founded = await admin.alterGroupOffsets(groupId, beginning).then(
           () => true,
           () => false,

@@ -29,7 +29,7 @@ export async function buildPlayer(
     banner: { js: '"use strict"; var MUTANT = process.env.MUTANT;' },
     supported: { "dynamic-import": false },
     minifyWhitespace: true,
-    target: "node20",
+    target: "node26",
     // Mutants are suspicious code on purpose.
     logLevel: "error",
     plugins: [mutantSwitches(root, mutants, atStart), externalPackages],

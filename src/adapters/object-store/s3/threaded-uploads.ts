@@ -12,7 +12,7 @@ import { PACKAGE_ROOT } from "../../system/package-root.ts";
 import { groupsOf, unavailable } from "../store-calls.ts";
 import type { UploadAnswer, UploadCall, UploadThreadData } from "./upload-messages.ts";
 
-/** Always the built code: Node 20 cannot run the sources. */
+/** Always the built code, because the package has no sources. */
 const THREAD_FILE = join(PACKAGE_ROOT, "dist/adapters/object-store/s3/upload-thread.js");
 const SHARED_BYTES = 2 ** 20;
 /** An idle thread ends, which frees its memory. */

@@ -27,7 +27,7 @@ class Upload {
   }
 
   append(bytes: number): void {
-    for (let from = 0; from < bytes; ) {
+    for (let from = 0; from < bytes;) {
       const at = this.#sizeBytes % STEP_BYTES;
       if (at === 0) this.#buffers.push(freeBuffers.pop() ?? Buffer.allocUnsafeSlow(STEP_BYTES));
       const count = Math.min(bytes - from, STEP_BYTES - at);

@@ -54,7 +54,7 @@ export function sendWeight(bytes: Buffer): number {
         continue;
       }
       records++;
-      for (const end = reader.uint32() + reader.pos; reader.pos < end; ) {
+      for (const end = reader.uint32() + reader.pos; reader.pos < end;) {
         const inner = reader.uint32();
         if (inner === HEADERS_TAG) headers++;
         reader.skipType(inner & 7);

@@ -45,7 +45,7 @@ export function serveRead(call: RecordsCall): CallHandlers {
 }
 
 async function* pagesToEnd(gateway: Gateway, request: ReadRequest): AsyncGenerator<Chunk> {
-  for (let { start } = request; ; ) {
+  for (let { start } = request; ;) {
     const page = await readPage(gateway, { ...request, start, order: "oldest", limit: PAGE_COUNT });
     yield page;
     if (page.done) return;

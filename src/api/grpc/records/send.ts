@@ -67,7 +67,7 @@ export function serveSendStream(call: RecordsCall, memory: SendMemory): CallHand
     });
     const inOrder = Promise.all([response, written.at(-1)]).then(([encoded]) => {
       stream.write(encoded);
-      written.shift();
+      void written.shift();
     });
     written.push(inOrder.catch((thrown: unknown) => stream.fail(thrown)));
     if (written.length >= RECORDS_LIMITS.pipelinedCount) await written[0];

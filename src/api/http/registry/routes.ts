@@ -234,7 +234,7 @@ async function listContexts({ exchange, session }: Call): Promise<unknown> {
   const names = session.rights.describesSettings(null)
     ? highestIds.keys()
     : [...subjects.keys()].filter((subject) => session.rights.lists(subject)).map(contextOf);
-  return paged(exchange, [...new Set([DEFAULT_CONTEXT, ...names])].sort());
+  return paged(exchange, [...new Set([DEFAULT_CONTEXT, ...names])].sort(compareText));
 }
 
 /** Confluent's API cannot list the settings of a name without versions, or tell them from inherited ones. */

@@ -10,6 +10,7 @@ import type {
   TopicPartition,
   TransactionListing,
 } from "../../../client/index.ts";
+import { compareText } from "../../../core/base/text.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import { type BlockingTransaction, findOffsetsHolder, findUnread } from "./open-transactions.ts";
 import { printable } from "./wording.ts";
@@ -239,7 +240,9 @@ function factsOf(
       metadata: metadataOf({ topic, partition }),
     };
   });
-  const wantedTopics = [...new Set(group.members.flatMap((member) => member.topics))].sort();
+  const wantedTopics = [...new Set(group.members.flatMap((member) => member.topics))].sort(
+    compareText,
+  );
   const subscribed = wantedTopics.flatMap((name) => topics.get(name) ?? []);
   const unknownTopics = wantedTopics.filter((name) => !topics.has(name));
   return { group, partitions, subscribed, unknownTopics };

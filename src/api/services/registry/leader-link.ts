@@ -11,12 +11,10 @@ import { type PageRequest, SCHEMAS_TOPIC } from "../../../server/operations/sche
 import { GatewayConnection } from "../gateway/connection.ts";
 
 export type LeaderCall =
-  | { readonly read: PageRequest }
-  | { readonly change: Change; readonly timeoutMs: number };
+  { readonly read: PageRequest } | { readonly change: Change; readonly timeoutMs: number };
 
 export type LeaderReply =
-  | { readonly result: unknown }
-  | { readonly problem: RegistryProblem; readonly message: string };
+  { readonly result: unknown } | { readonly problem: RegistryProblem; readonly message: string };
 
 export interface LeaderLinkOptions {
   readonly broker: BrokerAccess;

@@ -121,7 +121,7 @@ async function listSchemas(
 ): Promise<Listed[]> {
   const found = new Map<string, Listed>();
   const path = `/schemas?subjectPrefix=${encodeURIComponent(prefix)}&${query}&limit=${PAGE_COUNT}`;
-  for (let offset = -1; offset < found.size; ) {
+  for (let offset = -1; offset < found.size;) {
     offset = found.size;
     const page = await unlessMissing(registry.request<Listed[]>("GET", `${path}&offset=${offset}`));
     for (const each of page ?? []) found.set(nameOf(each), each);

@@ -57,7 +57,7 @@ function findChain(leaders: Leader[]): readonly (readonly [Leader, Leader])[] {
     if (start.count - lowest < 2) break;
     if (cameFrom.has(start)) continue;
     cameFrom.set(start, undefined);
-    for (let level = [start]; level.length > 0; ) {
+    for (let level = [start]; level.length > 0;) {
       const next: Leader[] = [];
       for (const from of level) {
         for (const [to, partitions] of from.handovers) {

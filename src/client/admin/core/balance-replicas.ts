@@ -13,7 +13,7 @@ const SLACK_BYTES = 1024 * 1024;
 
 /** Ends because each step lowers the variance of the counts, or keeps it and lowers the bytes'. */
 export function balanceReplicas(draft: Draft): void {
-  for (let changed = true; changed; ) {
+  for (let changed = true; changed;) {
     changed = false;
     for (const step of [evenCounts, evenBytes]) {
       const pass = new Pass(draft);

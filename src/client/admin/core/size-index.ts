@@ -16,7 +16,7 @@ export class SizeIndex {
   nearest(bytes: number): number | undefined {
     const sizes = this.#sizes;
     let low = 0;
-    for (let high = sizes.length; low < high; ) {
+    for (let high = sizes.length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((sizes[middle] as number) >= bytes) low = middle + 1;
       else high = middle;
@@ -38,7 +38,7 @@ export class SizeIndex {
 function remaining(jumps: Int32Array, start: number): number {
   let end = start;
   while (end >= 0 && end < jumps.length && jumps[end] !== 0) end += jumps[end] as number;
-  for (let position = start; position !== end; ) {
+  for (let position = start; position !== end;) {
     const next = position + (jumps[position] as number);
     jumps[position] = end - position;
     position = next;

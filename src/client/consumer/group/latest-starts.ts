@@ -3,7 +3,6 @@
  * existed when the group began, and nothing else.
  */
 
-import { groupBy } from "../../../core/base/group-by.ts";
 import { isNewerThanGroup } from "../../../core/group/offsets/beginning.ts";
 import { NONE, partitionKey } from "../../../core/model/ids.ts";
 import { callLeaders, QUICK_ATTEMPT_MS } from "../../cluster/leader-calls.ts";
@@ -122,7 +121,7 @@ export class LatestStarts {
   /** Leaves out the partitions of a leader that does not answer. */
   async #lookUpAll<One extends Wanted>(wanted: readonly One[]): Promise<Map<One, Found>> {
     const { cache } = this.#parts.cluster;
-    const byLeader = groupBy(wanted, (one) => cache.leader(one.topic, one.partition)?.leader);
+    const byLeader = Map.groupBy(wanted, (one) => cache.leader(one.topic, one.partition)?.leader);
     const lookups = [...byLeader.values()].map((some) => this.#lookUp(some).catch(() => []));
     return new Map((await Promise.all(lookups)).flat());
   }

@@ -112,7 +112,7 @@ export class GroupOffsets {
   ): Promise<readonly FetchedOffsetMessage[]> {
     const deadlineMs = this.#cluster.nowMs() + this.#options.core.requestTimeoutMs;
     const found: FetchedOffsetMessage[] = [];
-    for (let at = 0; at < partitions.length; ) {
+    for (let at = 0; at < partitions.length;) {
       const some = partitions.slice(at, at + LIMITS.offsetsPerRequestCount);
       const offsets = await this.#fetchOffsets(some);
       const failed = offsets.find(({ error }) => error !== null)?.error;

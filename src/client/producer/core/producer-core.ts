@@ -611,7 +611,7 @@ export class ProducerCore<Attachment> {
     const free = this.#limits.freeBytes(nowMs);
     // Under a limit, only some calls send, so a rotation could skip the same partitions each time.
     const first = free ? this.#below(queues.length) : this.#rotation++ % queues.length;
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = false;
       const requests = new Map<BrokerId, { batches: ProducerBatch<Attachment>[]; bytes: number }>();
       for (let step = 0; step < queues.length; step++) {

@@ -187,7 +187,7 @@ export async function* pagesOf(
   clients: QueueClients,
   range: LetterRange,
 ): AsyncIterable<readonly RawRecord[]> {
-  for (let { from } = range; from < range.to; ) {
+  for (let { from } = range; from < range.to;) {
     const page = await clients.read({ ...range, from });
     const last = page.at(-1);
     if (last === undefined) return;

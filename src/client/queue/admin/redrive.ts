@@ -115,7 +115,7 @@ class Redrive {
     /** The first letter that stays. */
     let left: number | undefined;
     for await (const page of pagesOf(this.#clients, backlog)) {
-      for (let at = 0; at < page.length; ) {
+      for (let at = 0; at < page.length;) {
         const room = markableCount(backlog, left ?? (page[at] as RawRecord).offset);
         const some = page.slice(at, at + Math.max(1, Math.min(STEP_COUNT, room)));
         at += some.length;

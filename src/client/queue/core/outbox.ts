@@ -3,7 +3,6 @@
  * current leader until one answers it.
  */
 
-import { groupBy } from "../../../core/base/group-by.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE } from "../../../core/model/ids.ts";
 import type { ShareResponse } from "../../cluster/messages.ts";
@@ -113,7 +112,7 @@ export class Outbox {
   #add(kind: AcknowledgementKind, all: readonly HeldRecord[], nowMs: number): void {
     if (all.length === 0) return;
     const isOutcome = kind === "outcome";
-    for (const [place, records] of groupBy(all, (record) => record.place)) {
+    for (const [place, records] of Map.groupBy(all, (record) => record.place)) {
       const { lockDurationMs } = (records[0] as HeldRecord).terms;
       const limitMs = Math.max(lockDurationMs, this.#options.requestTimeoutMs);
       this.#parcels.push({

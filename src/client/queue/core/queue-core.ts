@@ -7,7 +7,6 @@
  * watches for jobs that are more urgent than its own.
  */
 
-import { groupBy } from "../../../core/base/group-by.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type BrokerId, NONE, partitionKey } from "../../../core/model/ids.ts";
 import { JOBS_METADATA_VERSION } from "../../../core/model/metadata-version.ts";
@@ -123,7 +122,7 @@ export class QueueCore {
       if (leader !== NONE && !this.#leaders.has(leader))
         this.#leaders.set(leader, new LeaderStream(leader));
     }
-    this.#byLeader = groupBy(this.#assigned, ({ leader }) => leader);
+    this.#byLeader = Map.groupBy(this.#assigned, ({ leader }) => leader);
     if (moved.size === 0) return;
     for (const record of this.locks.open()) {
       if (!moved.has(record.place)) continue;
@@ -152,7 +151,7 @@ export class QueueCore {
     this.#wakeAtMs = NEVER;
     for (const leader of this.#leaders.values()) this.#checkDeadlines(leader, nowMs);
     const parcels = this.#outbox.take(this.#readyAtMs, nowMs);
-    for (const [brokerId, own] of groupBy(parcels, (parcel) => parcel.brokerId)) {
+    for (const [brokerId, own] of Map.groupBy(parcels, (parcel) => parcel.brokerId)) {
       this.#leaders.get(brokerId)?.acknowledge(own);
     }
     this.#isBefore(locks.isolation.advance(nowMs), nowMs);

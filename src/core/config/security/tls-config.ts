@@ -7,8 +7,7 @@ import { type PrincipalRule, parsePrincipalRules } from "./principal-rules.ts";
 
 /** Content that is in a file or in the setting itself. `key` names the setting in errors. */
 export type Source =
-  | { readonly key: string; readonly file: string }
-  | { readonly key: string; readonly text: string };
+  { readonly key: string; readonly file: string } | { readonly key: string; readonly text: string };
 
 /** PEM, PKCS12 or JKS: the content decides. */
 export interface StoreSettings {

@@ -151,7 +151,7 @@ function divideEvenly(consumers: readonly Consumer[], free: Slot[]): void {
   free.sort(compareSlots);
   // In turn, so that a topic's partitions come to as many members as possible.
   let open = consumers.filter((consumer) => (capacity.get(consumer) ?? 0) > 0);
-  for (let at = 0; at < free.length; ) {
+  for (let at = 0; at < free.length;) {
     const next: Consumer[] = [];
     for (const consumer of open) {
       const slot = free[at];
@@ -190,7 +190,7 @@ function divideAsFarAsPossible(consumers: readonly Consumer[], free: Slot[]): vo
   const wantedBy = ({ topic }: Slot): number => wanting.get(topic)?.length ?? 0;
   free.sort((left, right) => wantedBy(left) - wantedBy(right) || compareSlots(left, right));
   for (const slot of free) leastLoaded(slot.topic)?.slots.push(slot);
-  for (let moved = true; moved; ) {
+  for (let moved = true; moved;) {
     moved = false;
     for (const consumer of consumers) {
       for (let at = consumer.slots.length - 1; at >= 0; at--) {

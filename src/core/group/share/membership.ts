@@ -2,6 +2,7 @@
  * The members of share groups. Several members may have one partition, so nothing is revoked: a member
  * gets the group's epoch and its new assignment with its next heartbeat.
  */
+import { compareText } from "../../base/text.ts";
 import type { ProposedRecord } from "../../coordinator/proposal-queue.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type { GroupError, Now } from "../calls.ts";
@@ -195,7 +196,8 @@ function withRequest(
   value: ShareMemberValue,
   { clientHost, clientId, rackId: sentRackId, subscribedTopicNames: names }: ShareGroupHeartbeat,
 ): ShareMemberValue {
-  const topics = names === null ? value.topics : group.subscription([...new Set(names)].sort());
+  const topics =
+    names === null ? value.topics : group.subscription([...new Set(names)].sort(compareText));
   const rackId = sentRackId ?? value.rackId;
   const isSameClient = clientId === value.clientId && clientHost === value.clientHost;
   if (isSameClient && topics === value.topics && rackId === value.rackId) return value;

@@ -1,5 +1,4 @@
 /** The groups' positions in a cut, as the text that each mirror stores. */
-import { groupBy } from "../../../core/base/group-by.ts";
 import type { MirroredGroup } from "../../../core/group/mirrored.ts";
 import { decodeKey, decodeOffsetValue } from "../../../core/group/offsets-topic/records.ts";
 import { decodeShareRecord } from "../../../core/group/share/records.ts";
@@ -76,7 +75,7 @@ export function decodePositions(cuts: readonly TopicCut[], readAtMs: number): Mi
       }),
     ),
   );
-  return [...groupBy(all, ({ groupId }) => groupId)].map(([groupId, some]) => ({
+  return [...Map.groupBy(all, ({ groupId }) => groupId)].map(([groupId, some]) => ({
     groupId,
     readAtMs,
     isShare: some.some(({ isShare }) => isShare),

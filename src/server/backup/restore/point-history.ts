@@ -104,7 +104,7 @@ export class PointHistory {
       isWhole,
     });
     let leftBytes = COMPARED_BYTES;
-    for (let next = sample(ids.slice(1)); next.length > 0; ) {
+    for (let next = sample(ids.slice(1)); next.length > 0;) {
       const allowed = next.filter((id) => {
         leftBytes -= this.#sizeOf(id);
         return leftBytes >= 0;

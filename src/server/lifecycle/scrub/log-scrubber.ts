@@ -86,7 +86,7 @@ export class LogScrubber {
   async #run(): Promise<void> {
     const { clock } = this.#ports;
     const { setting } = this.#options;
-    for (let sinceMs = clock.monotonicMs(); ; ) {
+    for (let sinceMs = clock.monotonicMs(); ;) {
       await this.#step(STEP_MS);
       const waitMs = Math.min(
         setting(INTERVAL),
@@ -129,7 +129,7 @@ export class LogScrubber {
 
   async #check({ host, baseOffset, endOffset }: Range): Promise<void> {
     let owedBytes = OPENING_BYTES;
-    for (let offset = baseOffset; offset < endOffset && !this.#findings.has(host); ) {
+    for (let offset = baseOffset; offset < endOffset && !this.#findings.has(host);) {
       await this.#throttle(owedBytes);
       const read = await this.#read(host, offset);
       if (read.type === "failed") {
@@ -163,7 +163,7 @@ export class LogScrubber {
 
   async #throttle(bytes: number): Promise<void> {
     const { logs, setting } = this.#options;
-    for (let owedBytes = bytes; owedBytes >= 1; ) {
+    for (let owedBytes = bytes; owedBytes >= 1;) {
       const bytesPerMs = setting(RATE) / 1_000;
       const waitMs = Math.min(STEP_MS, Math.ceil(owedBytes / bytesPerMs));
       await this.#step(waitMs);

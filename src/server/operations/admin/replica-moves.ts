@@ -146,7 +146,7 @@ export class ReplicaMoves {
   }
 
   async #throttle(bytes: number, signal: AbortSignal): Promise<void> {
-    for (let owed = bytes; ; ) {
+    for (let owed = bytes; ;) {
       signal.throwIfAborted();
       const bytesPerMs = this.#options.bytesPerSecond() / 1_000;
       const waitMs = Math.min(THROTTLE_STEP_MS, owed / bytesPerMs);

@@ -128,7 +128,7 @@ export class CommitGate {
   }
 
   #queueOf(isr: readonly BrokerId[]): Queue {
-    const key = [...isr].sort().join();
+    const key = [...isr].sort((left, right) => left - right).join();
     const queue = this.#queues.get(key) ?? new CommitQueue();
     this.#queues.set(key, queue);
     return queue;

@@ -232,7 +232,7 @@ export class ShareFetch {
     const taken: Acquisition<PageBatch> = { batches: [], acquired: [] };
     // The response's batches must ascend, even if lower offsets are released during a read.
     let floor = 0;
-    for (let reads = 0; ; ) {
+    for (let reads = 0; ;) {
       const offset = this.#nextOffset(partition, claim, floor);
       if (offset === undefined) break;
       const batches = pages.from(offset, settings.isolationLevel);

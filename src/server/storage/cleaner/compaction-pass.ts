@@ -162,7 +162,7 @@ export class CompactionPass {
       unread: heldTombstones(this.#log.hold, this.#mappedEnd),
     };
     const affected = segments.filter(({ baseOffset }) => baseOffset < this.#mappedEnd);
-    for (let at = 0; completed && at < affected.length; ) {
+    for (let at = 0; completed && at < affected.length;) {
       const next = affected.slice(at, at + SEGMENTS_AT_ONCE_COUNT);
       const taken = (await this.#keepsAll(next[0] as Segment, rules))
         ? 1
@@ -407,7 +407,7 @@ export class CompactionPass {
   ): AsyncGenerator<readonly ReadBatch[], void, undefined> {
     const { pace, signal } = this.#options;
     const { codecs } = this.#log.context.ports;
-    for (let at = from; at < segment.endOffset; ) {
+    for (let at = from; at < segment.endOffset;) {
       const stored = await this.#log.storedBatches(segment, at, READ_BYTES);
       const aborted = this.#abortedOf(stored);
       let read: ReadBatch[] = [];

@@ -86,7 +86,7 @@ export interface DecodedFrames {
 export function decodeFrames(bytes: Uint8Array, crc32c: Crc32c, generation = 0): DecodedFrames {
   const entries: JournalEntry[] = [];
   let start = 0;
-  for (let end = frameEnd(bytes, start, crc32c, generation); end !== undefined; ) {
+  for (let end = frameEnd(bytes, start, crc32c, generation); end !== undefined;) {
     for (const entry of entriesOf(bytes.subarray(start, end), generation) ?? [])
       entries.push(entry);
     start = end;
@@ -136,7 +136,7 @@ export function entriesOf(
   generation: number,
 ): readonly JournalEntry[] | undefined {
   const entries: JournalEntry[] = [];
-  for (let at = FRAME_HEADER_BYTES; at !== frame.length; ) {
+  for (let at = FRAME_HEADER_BYTES; at !== frame.length;) {
     const entry = entryAt(frame, at, generation);
     if (entry === undefined) return undefined;
     entries.push(entry);

@@ -78,7 +78,7 @@ export class HeldBatches<File extends { readonly image: Uint8Array }> {
 
   countBelow(end: Offset): number {
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#cell(middle, LAST_OFFSET) < end) low = middle + 1;
       else high = middle;

@@ -78,7 +78,7 @@ export class JournalReader {
     const entries: JournalEntry[] = [];
     let damagedBytes = 0;
     let unaccounted: Uint8Array | undefined;
-    for (let rest = content; ; ) {
+    for (let rest = content; ;) {
       const decoded = decodeFrames(rest, this.#crc32c, generation);
       for (const entry of decoded.entries) {
         if (this.#isNew(entry)) {

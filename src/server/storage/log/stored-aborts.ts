@@ -44,7 +44,7 @@ export async function linkedAborts(
 ): Promise<LinkedAborts | undefined> {
   const parts: AbortedIndex[] = [];
   let pagedUpTo = 0;
-  for (let offset = lastOffset; offset >= floor; ) {
+  for (let offset = lastOffset; offset >= floor;) {
     const last = await states.abort(replica, offset);
     if (last?.transaction.markerOffset !== offset) return undefined;
     if (last.page !== undefined) {

@@ -1,6 +1,5 @@
 /** Loads the logs of replicas, and verifies those that were not closed cleanly or have failed. */
 
-import { groupBy } from "../../../core/base/group-by.ts";
 import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { toOttlaError } from "../../../core/model/errors.ts";
 import type { Ports } from "../../../ports/ports.ts";
@@ -137,7 +136,7 @@ export class ReplicaLoader {
 
   async #recordLosses(slots: readonly ReplicaSlot[]): Promise<void> {
     const { files, logger } = this.#ports;
-    for (const [directory, own] of groupBy(slots, (slot) => slot.directory.path)) {
+    for (const [directory, own] of Map.groupBy(slots, (slot) => slot.directory.path)) {
       await addLosses(
         files,
         directory,

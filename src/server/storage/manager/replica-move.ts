@@ -51,7 +51,7 @@ export class ReplicaMove {
       assertUsable(this.#options.to.directory, 0);
       await hooks.onCopied(bytes, this.#copier.sizeBytes);
     };
-    for (let bytes = Number.POSITIVE_INFINITY; bytes > CAUGHT_UP_BYTES; ) {
+    for (let bytes = Number.POSITIVE_INFINITY; bytes > CAUGHT_UP_BYTES;) {
       const stored = log().segments.filter(({ onDisk }) => onDisk);
       const sources = stored.map((segment) => ({
         name: segment.path.slice(segment.path.lastIndexOf("/") + 1),

@@ -86,7 +86,7 @@ export class SegmentCopier {
       progress = await this.#begin(source);
     }
     let copiedBytes = 0;
-    for (let after = progress.last?.key; ; ) {
+    for (let after = progress.last?.key; ;) {
       const { last } = progress;
       const entries = await this.#pool.use(path, use, (store) => readChunk(store, last, after));
       if (entries === undefined) {

@@ -165,7 +165,7 @@ export async function deleteEntriesFrom(
   crc32c: Crc32c,
 ): Promise<void> {
   const isBetweenEntries = (await store.get(batchKey(offset - 1))) !== undefined;
-  for (let mayCut = !isBetweenEntries; ; ) {
+  for (let mayCut = !isBetweenEntries; ;) {
     const operations: WriteOperation[] = [];
     await visitEntries(store, offset, (entry) => {
       const { key } = entry;

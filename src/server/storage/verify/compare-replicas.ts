@@ -146,7 +146,7 @@ class Comparison {
     right: readonly PlacedRecord[],
   ): Difference | undefined {
     let b = 0;
-    for (let a = 0; a < left.length || b < right.length; ) {
+    for (let a = 0; a < left.length || b < right.length;) {
       const one = left[a];
       const other = right[b];
       if (one !== undefined && one.offset === other?.offset) {

@@ -41,7 +41,7 @@ export function chunkAt(object: ObjectEntry, index: ObjectIndex, offset: Offset)
 /** As `PartitionLog.read`, within consecutive batches. */
 export function readFrom(batches: readonly Batch[], from: Offset, limits: ReadLimits): Batch[] {
   let low = 0;
-  for (let high = batches.length; low < high; ) {
+  for (let high = batches.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (lastOffset((batches[middle] as Batch).header) < from) low = middle + 1;
     else high = middle;

@@ -131,7 +131,7 @@ async function raiseEpoch(
   above: LeaderEpoch,
 ): Promise<LeaderEpoch> {
   const nextEpoch = Math.max(from, above) + 1;
-  for (let leaderEpoch = from; leaderEpoch < nextEpoch; ) {
+  for (let leaderEpoch = from; leaderEpoch < nextEpoch;) {
     leaderEpoch = await send({ topicId, partition, leaderEpoch, nextEpoch, log: null });
   }
   await watch.until(

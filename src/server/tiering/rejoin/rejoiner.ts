@@ -152,7 +152,7 @@ export class Rejoiner {
   async #whileStoreAnswers(attempt: Promise<void>): Promise<void> {
     const { signal } = this.#abort;
     const settled = attempt.then(() => "settled");
-    for (let seenCount = NONE; seenCount < this.#answeredCount || this.#heldCount > 0; ) {
+    for (let seenCount = NONE; seenCount < this.#answeredCount || this.#heldCount > 0;) {
       seenCount = this.#answeredCount;
       const first = await Promise.race([settled, sleep(this.#ports.timers, START_WAIT_MS, signal)]);
       if (first === "settled" || signal.aborted) return;

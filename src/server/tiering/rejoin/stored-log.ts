@@ -147,7 +147,7 @@ async function extend(
   const found = [];
   let epoch = lastEpochOf(base);
   const before = originOf(base.objects.at(-1)?.name ?? "") ?? { leaderEpoch: NONE, revision: 0 };
-  for (let next = byOffset.get(base.endOffset); next && compareOrigins(next, before) >= 0; ) {
+  for (let next = byOffset.get(base.endOffset); next && compareOrigins(next, before) >= 0;) {
     const object = await readUnlisted({ bucket, at }, next, epoch);
     if (object === undefined || (object.epochs[0]?.epoch ?? epoch) < epoch) break;
     found.push(object);

@@ -4,6 +4,7 @@
  * it. A sweep is therefore safe however long it takes, and even after another controller has taken over.
  */
 
+import { compareText } from "../../../core/base/text.ts";
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import { unknownChangesOf } from "../../../core/metadata/remote-settings.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
@@ -103,7 +104,7 @@ export class Sweeper {
   }
 
   async #repeat(pauseIntervals: number, work: () => Promise<void>): Promise<void> {
-    for (let intervals = 1; await this.#pause(intervals); ) {
+    for (let intervals = 1; await this.#pause(intervals);) {
       const { metadataVersion } = this.#options.watch.image();
       intervals = 1;
       if (this.#isStopped || metadataVersion < REMOTE_STORAGE_METADATA_VERSION) continue;
@@ -120,7 +121,9 @@ export class Sweeper {
   async #sweep(): Promise<void> {
     const { watch } = this.#options;
     const bucket = this.#options.bucket();
-    const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
+    const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort(
+      compareText,
+    );
     if (topicIds.length === 0) return;
     // The token's commit also proves that the image is newer than the listing.
     const { index } = await this.#renewToken(bucket);
@@ -188,7 +191,9 @@ export class Sweeper {
   /** Stores a token even beside a foreign one, so that the other cluster stops too. */
   async #renewToken(bucket: Bucket): Promise<MetadataImage> {
     const { watch, addToken, properties } = this.#options;
-    const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort();
+    const topicIds = [...(await bucket.store.folders(dataFolder(bucket.clusterId)))].sort(
+      compareText,
+    );
     const stored = await storedTokens(bucket);
     this.#firstTokens ??= stored;
     const { clock, random } = this.#ports;

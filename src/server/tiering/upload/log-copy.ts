@@ -174,7 +174,7 @@ export class LogCopy {
 
   async #pay(bytes: number, sinceMs: number | undefined): Promise<void> {
     const { readPace } = this.#shared;
-    for (let left = bytes; left > 0; ) left -= await readPace.take(left, sinceMs);
+    for (let left = bytes; left > 0;) left -= await readPace.take(left, sinceMs);
   }
 
   #add(builder: LogObjectBuilder, read: Batch): void {

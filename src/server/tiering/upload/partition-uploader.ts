@@ -216,7 +216,7 @@ export class PartitionUploader {
   /** Returns the first round that found nothing to do. */
   async #rounds(cut: Offset | undefined, goal: Offset): Promise<Round> {
     try {
-      for (let overtakenCount = 0; ; ) {
+      for (let overtakenCount = 0; ;) {
         const round = this.#plan(await this.commits.base(), cut, goal);
         if (cut !== undefined && round.from < cut)
           this.#writer.checkCut(round.policy.isCompacted, cut);

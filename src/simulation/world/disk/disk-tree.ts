@@ -4,7 +4,9 @@
  * Changes of names are made in memory and reach the disk in order, at the latest half a minute
  * later, or when something in the same directory is synced. A loss of power undoes the last ones.
  */
+
 import type { Prng } from "../../../core/base/prng.ts";
+import { compareText } from "../../../core/base/text.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type OnChange, StoreState } from "./store-state.ts";
 
@@ -192,7 +194,7 @@ export class DiskTree {
 
   list(path: string): string[] {
     if (this.#nodes.get(path)?.type === "store") return ["CURRENT", "LOCK"];
-    return [...(this.#names.get(path === "/" ? "" : path) ?? [])].sort();
+    return [...(this.#names.get(path === "/" ? "" : path) ?? [])].sort(compareText);
   }
 
   remove(path: string): void {

@@ -3,6 +3,7 @@
  * key, so the rows are stored in the order in which they close and need no index.
  */
 
+import { compareText } from "../../../core/base/text.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import { type Batch, type Event, FAILED } from "../batch.ts";
 import { DueRows } from "../due-rows.ts";
@@ -191,7 +192,7 @@ export class TimeWindowAggregate implements Operator {
     const keptMs = firstStart(this.#windows, this.#time.earliestMs() - this.#windows.keepClosedMs);
     const kept = timedRow(keptMs);
     const emitted = this.#closing?.end ?? kept;
-    yield* this.#expiring.load(emitted < kept ? emitted : kept);
+    yield* this.#expiring.load(compareText(emitted, kept) < 0 ? emitted : kept);
     for (let due = this.#expiring.take(keptMs); due; due = this.#expiring.take(keptMs)) {
       this.#store.rows.set(due, undefined);
     }

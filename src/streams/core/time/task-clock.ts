@@ -58,7 +58,7 @@ export class TaskClock {
   reaching(positionMs: number): Moment {
     if (positionMs <= this.startMs) return { input: -1, positionMs: this.startMs };
     let low = 0;
-    for (let high = this.#advances.length; low < high; ) {
+    for (let high = this.#advances.length; low < high;) {
       const middle = (low + high) >> 1;
       if (this.#advances[middle]!.positionMs < positionMs) low = middle + 1;
       else high = middle;

@@ -117,7 +117,7 @@ export class ValueForms {
       try {
         const form = (yield make()) as Form;
         const read = yield this.read(form, part, record);
-        // Tagged JSON refuses all that `hasSameParts` cannot see. Node 20 finds no invalid Date deeply equal.
+        // Tagged JSON refuses all that `hasSameParts` cannot see.
         const isTagged = typeof form === "string";
         if (!isTagged && !isDeepStrictEqual(read, value)) continue;
         const isOriginal = !isTagged && form[1] === undefined;

@@ -1,5 +1,5 @@
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compressFrame } from "lz4-napi";
 import { compress as compressSnappy } from "snappy";
 import { describe, expect, test } from "vitest";

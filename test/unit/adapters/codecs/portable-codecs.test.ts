@@ -1,7 +1,7 @@
 /** The codecs in JavaScript, compared with the native ones. */
 
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compressFrameSync, decompressFrameSync } from "lz4-napi";
 import { compressSync, uncompressSync } from "snappy";
 import { describe, expect, test } from "vitest";
@@ -56,19 +56,22 @@ describe.each([
     checkSize: snappyBlocks,
   },
 ])("$name", ({ checkSize, compress, decompress, pack, unpack }) => {
-  test.each([20, 600, 100_000])("each side reads the other's output, with runs of %i", (most) => {
-    const property = fc.property(inputs(most), (bytes) => {
-      expect(bytes.equals(decompress(pack(bytes)))).toBe(true);
-      expect(bytes.equals(unpack(Buffer.from(compress(bytes))) as Buffer)).toBe(true);
-    });
-    fc.assert(property, { numRuns: most > 1_000 ? 20 : 100 });
-  });
+  test.each([20, 600, 100_000])(
+    "each side reads the other's output, with runs of %i",
+    async (most) => {
+      const property = fc.property(inputs(most), (bytes) => {
+        expect(bytes.equals(decompress(pack(bytes)))).toBe(true);
+        expect(bytes.equals(unpack(Buffer.from(compress(bytes))) as Buffer)).toBe(true);
+      });
+      await fc.assert(property, { numRuns: most > 1_000 ? 20 : 100 });
+    },
+  );
 
   test("compresses", () => {
     expect(compress(Buffer.alloc(100_000, noise(100))).length).toBeLessThan(6_000);
   });
 
-  test("refuses the damaged input that the native codec refuses", () => {
+  test("refuses the damaged input that the native codec refuses", async () => {
     const checked =
       (convert: Convert): Convert =>
       (bytes) => {
@@ -80,6 +83,6 @@ describe.each([
       damaged[at % damaged.length] = byte;
       expect(outcome(checked(decompress), damaged)).toBe(outcome(checked(unpack), damaged));
     });
-    fc.assert(property, { numRuns: 2_000 });
+    await fc.assert(property, { numRuns: 2_000 });
   });
 });

@@ -1,5 +1,5 @@
 import { crc32c as native } from "@node-rs/crc32";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createPortableCrc32c } from "../../../../src/adapters/codecs/portable-crc32c.ts";
 import { canRunNativeCrc } from "../../../../src/adapters/codecs/processor-support.ts";
@@ -18,13 +18,13 @@ describe("the portable CRC-32C", () => {
     expect(crc32c(new TextEncoder().encode("123456789"))).toBe(0xe3069283);
   });
 
-  it("agrees with the native one for any length, alignment and seed", () => {
+  it("agrees with the native one for any length, alignment and seed", async () => {
     const bytes = fc.uint8Array({ maxLength: 300, size: "max" });
     const seeds = fc.integer({ min: 0, max: 0xffff_ffff });
     const agrees = fc.property(bytes, fc.nat(9), seeds, (whole, skipped, seed) => {
       const part = whole.subarray(skipped);
       expect(crc32c(part, seed)).toBe(native(part, seed));
     });
-    fc.assert(agrees, { seed: 1, numRuns: 500 });
+    await fc.assert(agrees, { seed: 1, numRuns: 500 });
   });
 });

@@ -1,5 +1,5 @@
 import { PassThrough } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DataFrames } from "../../../../src/adapters/grpc/data-frames.ts";
 
@@ -20,7 +20,7 @@ function open(windowBytes = 1_000_000) {
   return { frames, socket, sent, payload, receive: (bytes: Buffer) => socket.emit("data", bytes) };
 }
 
-test("separates payloads from the session's frames, however the bytes are cut", () => {
+test("separates payloads from the session's frames, however the bytes are cut", async () => {
   const one = fc.tuple(fc.constantFrom(DATA, PING), fc.uint8Array({ maxLength: 20 }));
   const property = fc.property(fc.array(one), fc.integer({ min: 1, max: 50 }), (all, size) => {
     const { frames, payload, receive } = open();
@@ -35,7 +35,7 @@ test("separates payloads from the session's frames, however the bytes are cut", 
     const passed = [...of(PING).map((bytes) => frame(PING, bytes)), frame(DATA, [], { flags: 1 })];
     expect(frames.read(frames.readableLength)).toEqual(Buffer.concat(passed));
   });
-  fc.assert(property, { seed: 44, numRuns: 200 });
+  await fc.assert(property, { seed: 44, numRuns: 200 });
 });
 
 test("sends only what both of the peer's windows allow", () => {

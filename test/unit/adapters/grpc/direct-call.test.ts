@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { Server, type ServerDuplexStream, status } from "@grpc/grpc-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connectCall } from "../../../../src/adapters/grpc/direct-call.ts";
 import { closeServer, listenOn } from "../../../../src/adapters/grpc/listener.ts";
@@ -44,10 +44,10 @@ function serve(accept: (call: ServerDuplexStream<Buffer, Buffer>) => void): Prom
 }
 
 describe("MessageSplitter", () => {
-  test("returns the same messages however the stream is cut", () => {
+  test("returns the same messages however the stream is cut", async () => {
     const messages = fc.array(fc.uint8Array({ maxLength: 30 }), { maxLength: 8 });
     const sizes = fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(messages, sizes, (sent, cuts) => {
         const stream = Buffer.concat(sent.map((each) => prefixed(Buffer.from(each))));
         const splitter = new MessageSplitter(30);

@@ -1,6 +1,6 @@
 /** The generated decoders (proto/generate-decoders.mjs), with those of protobufjs as the reference. */
 import { fileURLToPath } from "node:url";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { describe, expect, test } from "vitest";
 import {
@@ -72,7 +72,7 @@ describe.each(SCHEMAS)("%s", (packageName, path, codecs, classes) => {
     (each) => each instanceof protobuf.Type,
   );
 
-  test("every message decodes as in protobufjs, also if merged, cut short or damaged", () => {
+  test("every message decodes as in protobufjs, also if merged, cut short or damaged", async () => {
     for (const type of types) {
       const codec = (codecs as unknown as Codecs)[type.name] as MessageType<Fields>;
       const reference = (classes as unknown as Codecs)[type.name] as MessageType<Fields>;
@@ -89,7 +89,7 @@ describe.each(SCHEMAS)("%s", (packageName, path, codecs, classes) => {
           ).toStrictEqual(expected);
         }
       });
-      fc.assert(property, { numRuns: 8, seed: 1 });
+      await fc.assert(property, { numRuns: 8, seed: 1 });
     }
   });
 });

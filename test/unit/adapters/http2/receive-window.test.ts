@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import {
   ReceiveWindow,
@@ -74,7 +74,10 @@ test("no change of the window stalls a stream, whether it is read or paused", as
   });
   const { arrived, send, served, session, write } = await uploads();
   await send(1);
-  for (const { bytes, isPaused, restMs, turnsCount } of fc.sample(step, { seed: 3, numRuns: 80 })) {
+  for (const { bytes, isPaused, restMs, turnsCount } of await fc.sample(step, {
+    seed: 3,
+    numRuns: 80,
+  })) {
     if (isPaused) served[0].pause();
     write(bytes);
     for (let left = turnsCount; left > 0; left--) await new Promise(setImmediate);
@@ -117,7 +120,7 @@ test("on a very long link, bytes are counted for several round trips", async () 
   expect(await size()).toBe(600_000);
 });
 
-test("grants never exceed the budget, and a window that wants little gets all of it", () => {
+test("grants never exceed the budget, and a window that wants little gets all of it", async () => {
   const wishes = fc.array(fc.integer({ min: 1, max: 8_000 }), { minLength: 1, maxLength: 20 });
   const property = fc.property(wishes, (wanted) => {
     const budget = new WindowBudget(() => 10_000);
@@ -136,5 +139,5 @@ test("grants never exceed the budget, and a window that wants little gets all of
     const usableBytes = Math.min(10_000, sum("wantedBytes"));
     expect(sum("grantedBytes")).toBeGreaterThanOrEqual(usableBytes - windows.length);
   });
-  fc.assert(property, { seed: 5, numRuns: 500 });
+  await fc.assert(property, { seed: 5, numRuns: 500 });
 });

@@ -3,7 +3,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Client, credentials } from "@grpc/grpc-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { PinoLogger } from "../../../../src/adapters/logging/pino-logger.ts";
 import { GrpcPeerNetwork } from "../../../../src/adapters/peers/grpc-peer-network.ts";
@@ -38,7 +38,7 @@ function frame(size: number): ReplicationDown {
 }
 
 describe("messages between brokers", () => {
-  test("frames written by hand are read by general code, whatever the numbers", () => {
+  test("frames written by hand are read by general code, whatever the numbers", async () => {
     const offset = fc.oneof(fc.integer({ min: -1, max: 200 }), fc.maxSafeNat());
     const partition = fc.record({
       handle: fc.oneof(fc.nat(200), fc.integer({ min: 0, max: 2 ** 32 - 1 })),
@@ -47,7 +47,7 @@ describe("messages between brokers", () => {
       batches: fc.uint8Array({ maxLength: 400 }),
       appendTimes: fc.array(fc.maxSafeNat(), { maxLength: 40, size: "max" }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(partition, { maxLength: 5 }), (partitions) => {
         const { down } = PEER_CODECS.replication;
         const message = down.encode({ type: "frame", partitions });
@@ -78,8 +78,8 @@ describe("messages between brokers", () => {
     expect(told(16_000_000)).toMatchObject({ id: 7, error: { code: "LIMIT_EXCEEDED" } });
   });
 
-  test("garbage throws or is read as something, and never more", () => {
-    fc.assert(
+  test("garbage throws or is read as something, and never more", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         for (const { up, down } of Object.values(PEER_CODECS)) {
           for (const codec of [up, down]) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { prefixed } from "../../../../src/adapters/grpc/message-framing.ts";
 import { encodeReplicationDown } from "../../../../src/adapters/peers/replication-frames.ts";
@@ -14,7 +14,7 @@ const frameOf = (all) =>
     })),
   });
 
-it("encodes batches in parts like joined ones, and sends no empty piece", () => {
+it("encodes batches in parts like joined ones, and sends no empty piece", async () => {
   const part = fc
     .tuple(fc.constantFrom(70, 8_191, 8_192, 20_000), fc.nat(255))
     .map(([size, byte]) => Buffer.alloc(size, byte));
@@ -26,5 +26,5 @@ it("encodes batches in parts like joined ones, and sends no empty piece", () => 
     expect(Buffer.concat(pieces).equals(joined.subarray(5))).toBe(true);
     expect(pieces.filter(({ length }) => length === 0)).toEqual([]);
   });
-  fc.assert(agrees, { seed: 1, numRuns: 50 });
+  await fc.assert(agrees, { seed: 1, numRuns: 50 });
 });

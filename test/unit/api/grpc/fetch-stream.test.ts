@@ -1,5 +1,5 @@
 import { connect, constants } from "node:http2";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import { GRPC_LIMITS } from "../../../../src/api/grpc/limits.ts";
 import { encodeFetched } from "../../../../src/api/grpc/messages/fetch-messages.ts";
@@ -59,7 +59,7 @@ function fetchBroker() {
 }
 
 describe("fetch responses", () => {
-  test("are read by general code as they were meant, whatever the numbers", () => {
+  test("are read by general code as they were meant, whatever the numbers", async () => {
     const offset = fc.oneof(fc.integer({ min: -1, max: 300 }), fc.maxSafeNat());
     const uncopied = fc.nat(255).map((byte) => new Uint8Array(8_193).fill(byte));
     const one = fc.record({
@@ -70,7 +70,7 @@ describe("fetch responses", () => {
       batches: fc.array(fc.oneof(fc.uint8Array({ maxLength: 300 }), uncopied), { maxLength: 4 }),
       refused: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(one, { minLength: 1, maxLength: 6 }), (items) => {
         const messages = encodeFetched(
           items.map(({ refused, batches, ...rest }) => ({

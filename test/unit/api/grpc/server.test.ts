@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { MethodDefinition } from "@grpc/grpc-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { service as healthService } from "grpc-health-check";
 import { describe, expect, test } from "vitest";
 import { startGrpcServer } from "../../../../src/api/grpc/server.ts";

@@ -23,7 +23,7 @@ function prefix(length: number): Buffer {
 }
 
 async function read(call: ClientHttp2Stream, bytes: number): Promise<void> {
-  for (let leftBytes = bytes; leftBytes > 0; ) {
+  for (let leftBytes = bytes; leftBytes > 0;) {
     const piece = call.read();
     if (piece === null) await once(call, "readable");
     else leftBytes -= piece.length;

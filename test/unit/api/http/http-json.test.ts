@@ -1,5 +1,5 @@
 /** Large JSON is measured before it is parsed, and record values are never parsed. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { parseInSteps, validated } from "../../../../src/api/http/json-body.ts";
@@ -26,7 +26,7 @@ function parses(text: string): boolean {
   }
 }
 
-test("the scanner accepts exactly what JSON.parse accepts", () => {
+test("the scanner accepts exactly what JSON.parse accepts", async () => {
   const token = fc.constantFrom(
     ...'[]{},:"\\ \n\u00a0\u0001-+.eE01u/'.split(""),
     ...["", '"a"', '"a":', "true", "null", "\\u00e9", "[]", "{}"],
@@ -41,7 +41,7 @@ test("the scanner accepts exactly what JSON.parse accepts", () => {
   const property = fc.property(fc.oneof(damaged, tokens), (text) => {
     return (finish(scanJson(text)).errorAt === undefined) === parses(text);
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 test("the scanner counts elements and members", () => {
@@ -54,21 +54,21 @@ test("the scanner counts elements and members", () => {
   });
 });
 
-test("compacting removes only the white space outside strings", () => {
+test("compacting removes only the white space outside strings", async () => {
   const property = fc.property(fc.jsonValue(), (value) => {
     const spaced = Buffer.from(JSON.stringify(value, null, 2));
     return String(finish(compact(spaced))) === JSON.stringify(value);
   });
-  fc.assert(property, { ...SEEDED, numRuns: 200 });
+  await fc.assert(property, { ...SEEDED, numRuns: 200 });
 });
 
-test("parsing in steps gives what JSON.parse gives", () => {
+test("parsing in steps gives what JSON.parse gives", async () => {
   const padding = " ".repeat(20_000);
   const property = fc.property(fc.json(), fc.json(), (first, second) => {
     const text = `{"__proto__":${first},"a":0,"\\u0061":[${padding}${second},[${padding}]]}`;
     expect(JSON.stringify(finish(parseInSteps(text)))).toBe(JSON.stringify(JSON.parse(text)));
   });
-  fc.assert(property, { ...SEEDED, numRuns: 50 });
+  await fc.assert(property, { ...SEEDED, numRuns: 50 });
 });
 
 test("validation stops at the first invalid element", () => {

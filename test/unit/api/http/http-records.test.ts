@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseDump } from "../../../../console/pages/records/dump.ts";
 import { textOf } from "../../../../src/api/http/json-body.ts";
@@ -22,12 +22,12 @@ const stored = fc.record({
   headers: fc.array(fc.record({ key: fc.string(), value: payload }), { maxLength: 3 }),
 });
 
-test("the parts of a list are its elements as they were written", () => {
+test("the parts of a list are its elements as they were written", async () => {
   const texts = fc.array(fc.jsonValue().map((value) => JSON.stringify(value, null, 1)));
   const property = fc.property(texts, (each) => {
     expect(partsOf(` [ ${each.join(" ,\n")} ]`)).toEqual(each);
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 test("a page, a line of kcat and an ISO time are read, and a decoded record is refused", () => {
@@ -42,7 +42,7 @@ test("a page, a line of kcat and an ISO time are read, and a decoded record is r
   expect(() => read('{"value":{"a":1},"valueSchema":1}')).toThrow("give valueSubject");
 });
 
-test("a record that was read, or that the command printed, is written with the same bytes", () => {
+test("a record that was read, or that the command printed, is written with the same bytes", async () => {
   const property = fc.property(stored, (data) => {
     const record = { topic: "t", partition: 1, offset: 2, timestamp: 3, ...data };
     const printed = (["auto", "text", "base64"] as const).map((each) =>
@@ -62,7 +62,7 @@ test("a record that was read, or that the command printed, is written with the s
       expect([bytes(resent?.key), bytes(resent?.value)]).toEqual([data.key, data.value]);
     }
   });
-  fc.assert(property, SEEDED);
+  await fc.assert(property, SEEDED);
 });
 
 test("an embedded value with line breaks stays in one line", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { FrameSplitter } from "../../../../src/api/kafka/frames.ts";
 import { concatBytes, utf8, writeInt32 } from "../../../../src/core/base/bytes.ts";
@@ -19,9 +19,9 @@ function length(size: number, rest = 0): Uint8Array {
 }
 
 describe("FrameSplitter", () => {
-  it("gives back the frames, however the stream was cut", () => {
+  it("gives back the frames, however the stream was cut", async () => {
     const bodies = fc.array(fc.uint8Array({ minLength: 10, maxLength: 60 }), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(bodies, fc.array(fc.integer({ min: 1, max: 30 })), (frames, cuts) => {
         const splitter = new FrameSplitter(LIMIT_BYTES);
         const stream = concatBytes([new Uint8Array(0), ...frames.map(framed)]);

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type FetchTarget, onceEach } from "../../../../src/api/kafka/fetch-sessions.ts";
 import { ZERO_UUID } from "../../../../src/core/kafka-wire/reader.ts";
 
-test("a fetch reads each partition once, at the last offset that it names", () => {
+test("a fetch reads each partition once, at the last offset that it names", async () => {
   const named = fc.array(fc.tuple(fc.constantFrom("a", "b", "c"), fc.nat(3)), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(named, (pairs) => {
       const targets = pairs.map(
         ([topic, partition], fetchOffset): FetchTarget => ({

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { encodeNotes } from "../../../../src/client/consumer/group/core/leader-notes.ts";
+import { compareText } from "../../../../src/core/base/text.ts";
 import type { GroupResults } from "../../../../src/core/group/calls.ts";
 import { ConsumerGroups } from "../../../../src/core/group/consumer/consumer-groups.ts";
 import {
@@ -58,7 +59,7 @@ describe("heartbeats", () => {
     world.advance(10);
     expect(world.shard.takeRebalancing()).toEqual(["g"]);
     expect(b.step()).toMatchObject({ heartbeatIntervalMs: 1_500, isPending: false });
-    expect([...a.owned, ...b.owned].sort()).toEqual([0, 1, 2, 3]);
+    expect([...a.owned, ...b.owned].sort(compareText)).toEqual([0, 1, 2, 3]);
     expect(world.shard.list()).toMatchObject([{ type: "consumer", state: "Stable" }]);
   });
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { Prng } from "../../../../src/core/base/prng.ts";
+import { compareText } from "../../../../src/core/base/text.ts";
 import type {
   Assignment,
   AssignorInput,
@@ -72,7 +73,7 @@ describe.each([UNIFORM_ASSIGNOR, RANGE_ASSIGNOR])("the $name assignor", (assigno
       const wanted = [...input.partitionCounts].flatMap(([topic, count]) =>
         Array.from({ length: count }, (_, n) => `${topic}/${n}`),
       );
-      expect([...owners.keys()].sort()).toEqual(wanted.sort());
+      expect([...owners.keys()].sort(compareText)).toEqual(wanted.sort(compareText));
       for (const { memberId, topics } of input.members) {
         expect([...(result.get(memberId)?.keys() ?? [])].filter((t) => !topics.has(t))).toEqual([]);
       }

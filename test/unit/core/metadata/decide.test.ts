@@ -529,7 +529,7 @@ describe("alter configs", () => {
     const resources = [{ resource: "topic", name: "u", operations }] as const;
     const context = { properties: cluster.properties, limit: 2 };
     const seen: unknown[] = [];
-    for (let isPart: boolean | undefined = true; isPart === true; ) {
+    for (let isPart: boolean | undefined = true; isPart === true;) {
       const decision = decideAlterConfigs(
         cluster.image,
         { resources, validateOnly: false },

@@ -1,6 +1,8 @@
 /** The controller's decisions in a cluster of three machines with four brokers each. */
+
 import { beforeEach, describe, expect, it } from "vitest";
 import { clusterProblems } from "../../../../src/api/services/inspect/cluster-problems.ts";
+import { compareText } from "../../../../src/core/base/text.ts";
 import {
   awaitsSpread,
   badlySpreadTopics,
@@ -51,7 +53,7 @@ const replicas = () =>
     partitions.map((each) => each.replicas),
   );
 const machineSets = () => [
-  ...new Set(replicas().map((ids) => [...new Set(ids.map(tens))].sort().join())),
+  ...new Set(replicas().map((ids) => [...new Set(ids.map(tens))].sort(compareText).join())),
 ];
 const step = () => cluster.apply(decideReassignmentStep(cluster.image, 0));
 
@@ -254,7 +256,7 @@ describe("a repair", () => {
     const full = [...storage(5)].filter(([id]) => tens(id) === 1);
     expect(repair({ storage: new Map([...storage(90), ...full]) })).toContain("did not return");
     finishJob();
-    expect(machineSets().sort()).toEqual(["1,2,3", "2,3"]);
+    expect(machineSets().sort(compareText)).toEqual(["1,2,3", "2,3"]);
   });
 
   it("copies only as much as each machine's disk can take", () => {

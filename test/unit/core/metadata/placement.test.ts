@@ -1,5 +1,5 @@
 /** Placement is compared with a search of all possible replica sets, not with its own rule. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkPlan } from "../../../../src/client/admin/core/check-plan.ts";
 import { planDecommission, planRebalance } from "../../../../src/client/admin/core/planner.ts";
@@ -87,7 +87,7 @@ const clusters = (live: fc.Arbitrary<boolean>) =>
 const factors = fc.integer({ min: 1, max: 5 });
 
 describe("new partitions", () => {
-  it("are writable, and on as many racks and machines as any writable choice", () => {
+  it("are writable, and on as many racks and machines as any writable choice", async () => {
     const property = fc.property(
       clusters(fc.boolean()),
       factors,
@@ -115,7 +115,7 @@ describe("new partitions", () => {
         }
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it("avoid a broker that is down if the spread allows", () => {
@@ -168,7 +168,7 @@ describe("new partitions", () => {
 });
 
 describe("existing partitions", () => {
-  it("are reported if they could be spread better, and a rebalance ends that", () => {
+  it("are reported if they could be spread better, and a rebalance ends that", async () => {
     const property = fc.property(
       clusters(fc.constant(true)),
       factors,
@@ -190,7 +190,7 @@ describe("existing partitions", () => {
         }
       },
     );
-    fc.assert(property, RUNS);
+    await fc.assert(property, RUNS);
   });
 
   it("keep their machines in a decommission, or the plan warns", () => {

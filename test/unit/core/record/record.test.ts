@@ -1,6 +1,6 @@
 /** RecordBatch v2: what is built is read back, and what is damaged is refused by name. */
 import { crc32c } from "@node-rs/crc32";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   Reader,
@@ -87,8 +87,8 @@ const recordArbitrary = fc.record({
 });
 
 describe("varints", () => {
-  it("come back as they went, in the size announced", () => {
-    fc.assert(
+  it("come back as they went, in the size announced", async () => {
+    await fc.assert(
       fc.property(fc.integer(), fc.maxSafeInteger(), (small, large) => {
         const bytes = new Uint8Array(20);
         const middle = writeVarint(bytes, 0, small);
@@ -112,8 +112,8 @@ describe("varints", () => {
 });
 
 describe("a sealed batch", () => {
-  it("holds the records that went in", () => {
-    fc.assert(
+  it("holds the records that went in", async () => {
+    await fc.assert(
       fc.property(fc.array(recordArbitrary, { minLength: 1, maxLength: 20 }), (records) => {
         const batch = validateProducedBatch(seal(records), rules);
         const decoded = decodeRecords(batch.header, recordsSection(batch));
@@ -238,8 +238,8 @@ describe("validation refuses", () => {
     );
   });
 
-  it("any damage with an OttlaError, never another throw", () => {
-    fc.assert(
+  it("any damage with an OttlaError, never another throw", async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 300 }),
         fc.nat(90),

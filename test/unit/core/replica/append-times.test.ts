@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   agesFrom,
@@ -35,7 +35,7 @@ test("the times of truncated and of deleted records go", () => {
   ]);
 });
 
-test("no record ages from before its append, or from much later, and the times stay few", () => {
+test("no record ages from before its append, or from much later, and the times stay few", async () => {
   const pauses = fc.array(fc.integer({ min: 0, max: 600_000 }), {
     minLength: 1_000,
     maxLength: 2_000,
@@ -52,7 +52,7 @@ test("no record ages from before its append, or from much later, and the times s
     expect(Math.min(...gains)).toBeGreaterThanOrEqual(0);
     expect(Math.max(...gains)).toBeLessThanOrEqual(60_000 + (nowMs - DAY_MS) / 50);
   });
-  fc.assert(property, { seed: 1, numRuns: 10 });
+  await fc.assert(property, { seed: 1, numRuns: 10 });
 });
 
 test("a mirror keeps the times of records that its source no longer has", () => {

@@ -10,7 +10,7 @@ function flood() {
   let [nowMs, freeMs] = [0, 0];
   return (bytesPerMs: number, delayMs: number, forMs = 40_000) => {
     let [bytes, longestMs] = [0, 0];
-    for (const endMs = nowMs + forMs; nowMs < endMs; ) {
+    for (const endMs = nowMs + forMs; nowMs < endMs;) {
       while (!window.isFull) {
         freeMs = Math.max(freeMs, nowMs) + BATCH_BYTES / bytesPerMs;
         sent.push({ entry: window.add(BATCH_BYTES, nowMs), dueMs: freeMs + delayMs });

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EMPTY_IMAGE } from "../../../../src/core/metadata/image.ts";
 import { aclKey } from "../../../../src/core/security/acl/binding.ts";
@@ -25,15 +25,15 @@ test.each(["localhost", "10.0.0.*", "10.0.0", "10.0.0.0/33", "::1/129", "[::1]",
   (pattern) => expect(isHostPattern(pattern)).toBe(false),
 );
 
-test("addresses and ranges agree with Node's", () => {
+test("addresses and ranges agree with Node's", async () => {
   const text = fc.oneof(fc.ipV4(), fc.ipV6(), fc.stringMatching(/^[01f:.]{1,12}$/));
-  fc.assert(fc.property(text, (one) => isHostPattern(one) === (isIP(one) !== 0)));
+  await fc.assert(fc.property(text, (one) => isHostPattern(one) === (isIP(one) !== 0)));
   const property = fc.property(fc.ipV4(), fc.ipV4(), fc.nat(32), (network, host, prefix) => {
     const list = new BlockList();
     list.addSubnet(network, prefix);
     return coversHost(`${network}/${prefix}`, host) === list.check(host);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("clients inside and outside a range do not share their decisions", () => {

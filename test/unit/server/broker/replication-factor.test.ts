@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { compareText } from "../../../../src/core/base/text.ts";
 import type { NewTopic } from "../../../../src/core/metadata/commands.ts";
 import { topicByName } from "../../../../src/core/metadata/image.ts";
 import { OFFSETS_TOPIC } from "../../../../src/core/model/internal-topics.ts";
@@ -70,8 +71,8 @@ test("every way to create partitions gives three replicas while one of three bro
     );
   await cluster.until(() => partitions().length === 11);
   for (const { isr, leader, replicas } of partitions()) {
-    expect([...replicas].sort()).toEqual([1, 2, 3]);
-    expect([...isr].sort()).toEqual([1, 2]);
+    expect([...replicas].sort(compareText)).toEqual([1, 2, 3]);
+    expect([...isr].sort(compareText)).toEqual([1, 2]);
     expect(isr).toContain(leader);
   }
   await cluster.run([3]);

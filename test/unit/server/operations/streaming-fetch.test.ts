@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { compareText } from "../../../../src/core/base/text.ts";
 import { OttlaError } from "../../../../src/core/model/errors.ts";
 import { AnswerMemory } from "../../../../src/server/operations/answer-memory.ts";
 import type {
@@ -337,7 +338,10 @@ describe("a fetch that cannot be served", () => {
     const topics = new Map([[anew.id, anew]]);
     await fixture.publish(image([], { topics, topicIds: new Map([[TOPIC, anew.id]]) }));
     await fixture.cluster.until(() => errors().length === 3);
-    expect(errors().slice(1).sort()).toEqual(["1 UNKNOWN_TOPIC_ID", "3 UNKNOWN_TOPIC_ID"]);
+    expect(errors().slice(1).sort(compareText)).toEqual([
+      "1 UNKNOWN_TOPIC_ID",
+      "3 UNKNOWN_TOPIC_ID",
+    ]);
   });
 
   test("ends with the topic", async () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Batch } from "../../../../src/core/record/batch.ts";
 import { BufferPool } from "../../../../src/server/storage/log/read/buffer-pool.ts";
@@ -24,13 +24,13 @@ test("a buffer is reused after its last holder, however often the others release
   expect(buffersOf(pool, 9_990)[0]).toBe(bytes.buffer);
 });
 
-test("a buffer is at most an eighth larger than its use", () => {
+test("a buffer is at most an eighth larger than its use", async () => {
   const property = fc.property(fc.nat(2_000_000), (sizeBytes) => {
     const bytes = new BufferPool().lend().allocate(sizeBytes);
     expect(bytes.length).toBe(sizeBytes);
     expect(bytes.buffer.byteLength).toBeLessThanOrEqual(1.125 * sizeBytes);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("the pool keeps 32 MiB, and only while reads use them", () => {

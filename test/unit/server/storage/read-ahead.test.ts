@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { type Batch, lastOffset, splitBatches } from "../../../../src/core/record/batch.ts";
 import { BulkPace } from "../../../../src/server/concurrency/bulk-pace.ts";

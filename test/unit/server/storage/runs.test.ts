@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { concatBytes } from "../../../../src/core/base/bytes.ts";
 import { RUNS_METADATA_VERSION } from "../../../../src/core/model/metadata-version.ts";
@@ -89,8 +89,8 @@ const anyBatches = fc
     }),
   );
 
-test("entries give back their batches, and a run hides no epoch or empty batch", () => {
-  fc.assert(
+test("entries give back their batches, and a run hides no epoch or empty batch", async () => {
+  await fc.assert(
     fc.property(anyBatches, fc.boolean(), (batches, isPacked) => {
       const given = isPacked ? runsOf(concatBytes(batches.map(({ bytes }) => bytes))) : batches;
       const read = entriesOf(given).map((entry) => parseEntry(entry, crc32c));
@@ -110,10 +110,10 @@ test("entries give back their batches, and a run hides no epoch or empty batch",
   );
 });
 
-test("limits cut runs exactly where they cut single batches", () => {
+test("limits cut runs exactly where they cut single batches", async () => {
   const maxBytes = fc.oneof(fc.nat(500), fc.nat(300_000));
   const anyLimits = fc.record({ maxBytes, upTo: fc.nat(62), takesRuns: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(anyBatches, anyLimits, (batches, limits) => {
       let sum = 0;
       const expected = batches.filter(({ header }, index) => {

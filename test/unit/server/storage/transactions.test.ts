@@ -46,7 +46,7 @@ async function editAborts(edit: (keys: Uint8Array[]) => WriteOperation[]): Promi
   });
   const iterator = store.iterate({ gte: utf8("a/"), lt: utf8("a0") });
   const keys: Uint8Array[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const entries = await iterator.next(100, 65_536);
     keys.push(...entries.map(({ key }) => key));
     more = entries.length > 0;

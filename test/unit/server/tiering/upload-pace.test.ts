@@ -31,7 +31,7 @@ it("finishes the oldest reads first, so that sending begins before all are done"
   const pace = new UploadPace(ports, () => 200_000, new AbortController().signal);
   const done: number[] = [];
   const reads = Array.from({ length: 16 }, async (_, sinceMs) => {
-    for (let left = 100_000; left > 0; ) left -= await pace.take(left, sinceMs);
+    for (let left = 100_000; left > 0;) left -= await pace.take(left, sinceMs);
     done.push(sinceMs);
   });
   await world.runFor(2_100);

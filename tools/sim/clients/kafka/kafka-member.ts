@@ -3,12 +3,14 @@
  * leads, keeps its session, and gives up what goes elsewhere. Eager or cooperative, as its assignor
  * says; assignors and their messages are those of the SDK, since both kinds of members meet in one group.
  */
+
 import type {
   OffsetCommit,
   RebalanceCallbacks,
   Subscription,
   TopicPartition,
 } from "../../../../src/client/index.ts";
+import { compareText } from "../../../../src/core/base/text.ts";
 import { ASSIGNORS } from "../../../../src/core/group/assignors/all.ts";
 import type { Assignor } from "../../../../src/core/group/assignors/assignor.ts";
 import {
@@ -248,7 +250,9 @@ export class KafkaMember {
       groupInstanceId,
       subscription: decodeSubscription(metadata),
     }));
-    const topics = [...new Set(list.flatMap(({ subscription }) => subscription.topics))].sort();
+    const topics = [...new Set(list.flatMap(({ subscription }) => subscription.topics))].sort(
+      compareText,
+    );
     await this.#reader.link.refresh(topics);
     const counts = new Map(
       topics.flatMap((name) => {

@@ -184,7 +184,7 @@ export class ScheduleWorkload {
       transactionalId: "schedules",
       transactionTimeoutMs: 10_000,
     });
-    for (let isUsable = true; isUsable && !instance.ending; ) {
+    for (let isUsable = true; isUsable && !instance.ending;) {
       const records = Array.from({ length: prng.between(1, 3) }, () => this.#record(prng, 300));
       const aborts = prng.chance(1, 3);
       for (const { value } of aborts ? records : []) this.#ledger.settle(value, "must not arrive");

@@ -74,7 +74,7 @@ export class Originals {
     recordsCount,
   }: ObservedBatch): readonly ObservedBatch[] | undefined {
     const covered: ObservedBatch[] = [];
-    for (let at = this.#beginning({ baseOffset, leaderEpoch, recordsCount }); at < endOffset; ) {
+    for (let at = this.#beginning({ baseOffset, leaderEpoch, recordsCount }); at < endOffset;) {
       const batch = this.find({ leaderEpoch, baseOffset: at });
       if (batch === undefined || batch.endOffset > endOffset) return undefined;
       covered.push(batch);

@@ -85,7 +85,7 @@ class KafkaClient {
     const batches = values.map((value, index) => this.#batch(value, producerId, index));
     while (this.acknowledgedCount < values.length) {
       const leader = await this.#leader();
-      for (let good = true; good && this.acknowledgedCount < values.length; ) {
+      for (let good = true; good && this.acknowledgedCount < values.length;) {
         const from = this.acknowledgedCount;
         const asked = batches.slice(from, from + IN_FLIGHT).map((records) =>
           leader.ask("Produce", 9, {

@@ -19,7 +19,7 @@ async function write(script: Script, durationMs: number, isDone = () => false): 
   const { world } = script;
   const producer = script.clients.producer();
   let slowestMs = 0;
-  for (const endMs = world.nowMs + durationMs; world.nowMs < endMs && !isDone(); ) {
+  for (const endMs = world.nowMs + durationMs; world.nowMs < endMs && !isDone();) {
     const sentMs = world.nowMs;
     await script.deliver(script.clients.prepare(`at ${sentMs}`, { producer }));
     slowestMs = Math.max(slowestMs, world.nowMs - sentMs);

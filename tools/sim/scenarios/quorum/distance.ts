@@ -36,7 +36,7 @@ const resets = scenario(
 async function write(script: Script, maxMs: number, isDone = () => false): Promise<void> {
   const { clients, world } = script;
   const producer = clients.producer();
-  for (const endMs = world.nowMs + maxMs; world.nowMs < endMs && !isDone(); ) {
+  for (const endMs = world.nowMs + maxMs; world.nowMs < endMs && !isDone();) {
     await script.deliver(clients.prepare(`at ${world.nowMs}`, { producer }));
     await script.wait(400);
   }

@@ -1,4 +1,5 @@
 /** fsyncgate: a successful fsync after a failed one does not mean that the data is on disk. */
+import { compareText } from "../../../../src/core/base/text.ts";
 import { DEDICATED_CONTROLLER, scenario } from "../script/script.ts";
 
 const [A, B, C] = [2, 3, 4];
@@ -19,7 +20,7 @@ export const failedSync = scenario(
     await script.deliver(sent);
     await script.untilAtRest();
     const { values } = await script.read();
-    script.expectEqual("everything once", [...values].sort(), ["m1", "m2", "m3"]);
+    script.expectEqual("everything once", [...values].sort(compareText), ["m1", "m2", "m3"]);
     script.expectEqual("A has it, too", script.logEnd(A), script.logEnd(B));
   },
 );

@@ -175,7 +175,7 @@ export class RecordDecoder {
     }
     try {
       const source = session.source(found);
-      for (let at = 0; at < items.length && !share.signal.aborted; ) {
+      for (let at = 0; at < items.length && !share.signal.aborted;) {
         if (spent.bytes >= DECODED_BYTES) {
           const reason = `the decoded records exceed ${DECODED_BYTES} bytes; read fewer at a time`;
           return failRest(reason, true);

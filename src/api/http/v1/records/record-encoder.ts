@@ -41,7 +41,7 @@ export async function encodeRecords(
     const version = await session.version(subject, query[`${part}Version`] ?? "latest");
     const source = session.source(version);
     const options = { messageName: query[`${part}Message`] };
-    for (let at = 0, bytes = 0; at < given.length; ) {
+    for (let at = 0, bytes = 0; at < given.length;) {
       exchange.signal.throwIfAborted();
       const texts = textsOf(given.slice(at, at + JOB.count), part);
       for (const outcome of await worker.encode(source, texts, options, exchange.owner)) {

@@ -1,5 +1,6 @@
 /** DescribeTopicPartitions (KIP-966). */
 
+import { compareText } from "../../../../core/base/text.ts";
 import type { ResponseInputs } from "../../../../core/kafka-wire/messages.ts";
 import { ZERO_UUID } from "../../../../core/kafka-wire/reader.ts";
 import type { PartitionImage, TopicImage } from "../../../../core/metadata/image.ts";
@@ -40,7 +41,9 @@ export const describeTopicPartitions: Handler<"DescribeTopicPartitions"> = async
     request.topics.length === 0
       ? [...image.topicIds.keys()]
       : [...new Set(request.topics.map(({ name }) => name))];
-  const names = asked.sort().filter((name) => cursor === null || name >= cursor.topicName);
+  const names = asked
+    .sort(compareText)
+    .filter((name) => cursor === null || name >= cursor.topicName);
   const topics: DescribedTopic[] = [];
   let remaining = limit;
   let unknownCount = 0;

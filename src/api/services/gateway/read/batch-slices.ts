@@ -47,7 +47,7 @@ export function batchSlicer(options: SlicerOptions): BatchSlicer {
     share.set("fetched", share.held("fetched") - batch.bytes.length);
     const parts = new Parts(options, request);
     try {
-      for (let from = request.fromOffset; ; ) {
+      for (let from = request.fromOffset; ;) {
         share.isBusy = true;
         const part = await parts.from(from);
         for (const slice of slicesOf(request, part)) {
@@ -92,7 +92,7 @@ class Parts {
         : runInTurns(ports, partOf(new RecordCursor(header, section), offset, mostBytes));
     share.set("batch", bytes.length);
     if (compression === "none") return await cut(recordsSection(batch), bytes.length);
-    for (let grantedBytes = 0; ; ) {
+    for (let grantedBytes = 0; ;) {
       const inflate = async (maxBytes: number): Promise<Part | number> => {
         // Only large work, which runs alone, may hold on to a large batch.
         const kept = maxBytes > PART_BYTES ? last.find(bytes) : undefined;

@@ -6,6 +6,7 @@
  * Every heartbeat is a full one. A lost response therefore needs no special care, and each
  * response carries the whole assignment.
  */
+import { compareText } from "../../../../core/base/text.ts";
 import {
   JOIN_EPOCH,
   LEAVE_EPOCH,
@@ -149,7 +150,7 @@ export class ConsumerMember implements Membership {
   }
 
   follow(topics: readonly string[], nowMs: number, regex = ""): void {
-    const sorted = [...new Set(topics)].sort();
+    const sorted = [...new Set(topics)].sort(compareText);
     const known = this.#subscription;
     const isSame = known.regex === regex && known.topics.join() === sorted.join();
     if (this.#isSubscribed && isSame) return;

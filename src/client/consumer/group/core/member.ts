@@ -8,6 +8,7 @@
  *              +-- giving-up (all, eager or lost) --+
  *              +-- revoking (some, cooperative) ----+
  */
+import { compareText } from "../../../../core/base/text.ts";
 import type {
   Assignments,
   Assignor,
@@ -82,9 +83,7 @@ export interface GroupStep {
  * a member.
  */
 export type CommitIdentity =
-  | { readonly memberId: string; readonly generationId: number }
-  | "wait"
-  | "none";
+  { readonly memberId: string; readonly generationId: number } | "wait" | "none";
 
 /** What the driver needs from a member of either group protocol. `GroupMember` documents it. */
 export interface Membership extends Omit<GroupMember, "rejoin" | "subscribe"> {
@@ -93,14 +92,7 @@ export interface Membership extends Omit<GroupMember, "rejoin" | "subscribe"> {
 }
 
 type Phase =
-  | "out"
-  | "giving-up"
-  | "joining"
-  | "assigning"
-  | "syncing"
-  | "stable"
-  | "revoking"
-  | "leaving";
+  "out" | "giving-up" | "joining" | "assigning" | "syncing" | "stable" | "revoking" | "leaving";
 
 const JOIN_REFUSALS: ReadonlySet<ErrorCode> = new Set<ErrorCode>(["MEMBER_ID_REQUIRED"]);
 const REBALANCE: ReadonlySet<ErrorCode> = new Set<ErrorCode>(["REBALANCE_IN_PROGRESS"]);
@@ -235,7 +227,7 @@ export class GroupMember {
 
   /** Updates the subscribed topics. A member that is out of the group stays out. */
   follow(topics: readonly string[], nowMs: number): void {
-    const sorted = [...new Set(topics)].sort();
+    const sorted = [...new Set(topics)].sort(compareText);
     const known = this.#topics;
     if (known?.length === sorted.length && known.every((each, at) => each === sorted[at])) return;
     this.#topics = sorted;
@@ -534,7 +526,7 @@ export class GroupMember {
     for (const { metadata } of joined.members) {
       for (const topic of subscriptionOf(metadata).topics) topics.add(topic);
     }
-    this.#watched = [...topics].sort();
+    this.#watched = [...topics].sort(compareText);
     this.#gatherTopics();
     // The current assignment stays, and the partition counts behind it are unknown (KIP-814).
     if (joined.skipAssignment) this.#sync([]);

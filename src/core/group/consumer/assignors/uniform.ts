@@ -56,7 +56,7 @@ class UniformAssignment {
     const kept = yield* this.#keepCurrent(pools);
     for (const pool of pools) yield* this.#assignFree(pool, kept);
     // Each move lowers the sum of the squared counts, so this ends.
-    for (let hasMoved = true; hasMoved; ) {
+    for (let hasMoved = true; hasMoved;) {
       hasMoved = false;
       for (const pool of pools) if (yield* this.#balance(pool)) hasMoved = true;
     }

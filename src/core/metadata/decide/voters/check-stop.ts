@@ -1,5 +1,5 @@
 /** Says whether nodes can stop now without the loss of the quorum or of a writable partition. */
-import { count, named } from "../../../base/text.ts";
+import { compareText, count, named } from "../../../base/text.ts";
 import { OttlaError } from "../../../model/errors.ts";
 import type { BrokerId } from "../../../model/ids.ts";
 import { majorityCount } from "../../../model/majority.ts";
@@ -82,5 +82,5 @@ function partitionsAtRisk(
       `${count(thinCount, "partition")} would take no writes with acks=all, and waiting does not help: fewer than min.insync.replicas replicas are elsewhere. Add or spread replicas, or accept the pause.`,
     );
   }
-  return { reasons, topics: [...topics].sort() };
+  return { reasons, topics: [...topics].sort(compareText) };
 }

@@ -42,7 +42,7 @@ export class CheckedBatches {
     const [newer, older] = [this.#newer.get(segment), this.#older.get(segment)];
     const spans: Span[] = [];
     let bytes = 0;
-    for (let offset = from; ; ) {
+    for (let offset = from; ;) {
       const checked = newer?.get(offset) ?? older?.get(offset);
       if (checked === undefined || checked.end >= upTo || bytes + checked.length > maxBytes) break;
       const { at, file, length } = checked;

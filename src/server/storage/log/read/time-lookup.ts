@@ -137,7 +137,7 @@ export class TimeLookup {
     upTo: Offset,
     visit: (batch: Batch) => Promise<TimestampedOffset | undefined>,
   ): Promise<TimestampedOffset | undefined> {
-    for (let at = from; at < upTo; ) {
+    for (let at = from; at < upTo;) {
       const batches = await this.#source.read(at, { maxBytes: SCAN_READ_BYTES, upTo });
       const last = batches.at(-1);
       if (last === undefined) return undefined;

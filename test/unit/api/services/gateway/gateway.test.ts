@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { createNodePorts } from "../../../../../src/adapters/node-ports.ts";
 import { ForwardedCalls } from "../../../../../src/api/grpc/forwarded-calls.ts";
@@ -89,7 +89,7 @@ test("the pool shares clients, evicts only idle ones, and closes them when they 
   expect(closed).toEqual(["b", "c", "a"]);
 });
 
-test("a cursor survives its text form, which needs no escaping", () => {
+test("a cursor survives its text form, which needs no escaping", async () => {
   const offset = fc.option(fc.maxSafeNat());
   const cursors = fc.record({
     topicId: fc.constant("-Ab_9"),
@@ -107,7 +107,7 @@ test("a cursor survives its text form, which needs no escaping", () => {
       lacksStarts,
     });
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 describe("a filter", () => {

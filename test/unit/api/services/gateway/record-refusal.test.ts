@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { recordRefusal } from "../../../../../src/api/services/gateway/record-refusal.ts";
 import { BatchBuilder } from "../../../../../src/core/record/records.ts";
 
-it("refuses a record exactly if a batch with only that record is too large", () => {
+it("refuses a record exactly if a batch with only that record is too large", async () => {
   const text = fc.string({ unit: "binary", maxLength: 100, size: "max" });
   const bytes = fc.option(fc.uint8Array({ maxLength: 200, size: "max" }));
   const field = fc.oneof(text, bytes);
@@ -19,5 +19,5 @@ it("refuses a record exactly if a batch with only that record is too large", () 
       "MESSAGE_TOO_LARGE",
     ]);
   });
-  fc.assert(isExact, { seed: 1 });
+  await fc.assert(isExact, { seed: 1 });
 });

@@ -2,6 +2,9 @@
  * The consumer's async iterators. Asking for the next item acknowledges the previous one. Ending an
  * iterator in any other way puts it back.
  */
+
+import { isCalledByStream } from "../../adapters/system/stream-caller.ts";
+import { OttlaError } from "../../core/model/errors.ts";
 import { abortable } from "../abort.ts";
 import type { ChangeSignal } from "../change-signal.ts";
 import type { ClusterClient } from "../cluster/cluster-client.ts";
@@ -68,6 +71,15 @@ interface Iteration<Taken> {
   readonly isOver: () => boolean;
 }
 
+/** A stream asks for the next message while earlier ones are in its buffers, and those would be committed. */
+export function readAheadError(): OttlaError {
+  return new OttlaError(
+    "INVALID_ARGUMENT",
+    "a stream reads ahead, so this consumer would commit messages that are not processed yet; use run() or a for await loop that waits for each write, or set enableAutoCommit to false and commit offsets from the stream's last stage",
+    { field: "enableAutoCommit" },
+  );
+}
+
 export class Iterators<Key, Value> {
   readonly #parts: IteratorParts<Key, Value>;
   /** The number of concurrent runs in progress. */
@@ -98,14 +110,31 @@ export class Iterators<Key, Value> {
   }
 
   messages(options: MessagesOptions): AsyncIterableIterator<Message<Key, Value>> {
-    return this.#shared(undefined, options) as AsyncIterableIterator<Message<Key, Value>>;
+    return this.#forLoops(this.#shared(undefined, options)) as AsyncIterableIterator<
+      Message<Key, Value>
+    >;
   }
 
   batches(
     limits: BatchLimits,
     options: MessagesOptions,
   ): AsyncIterableIterator<MessageBatch<Key, Value>> {
-    return this.#shared(limits, options) as AsyncIterableIterator<MessageBatch<Key, Value>>;
+    return this.#forLoops(this.#shared(limits, options)) as AsyncIterableIterator<
+      MessageBatch<Key, Value>
+    >;
+  }
+
+  get isAutoCommitting(): boolean {
+    return this.#parts.group?.offsets.isAutoCommitting === true;
+  }
+
+  #forLoops<Iterator extends AsyncIterableIterator<unknown>>(iterator: Iterator): Iterator {
+    iterator[Symbol.asyncIterator] = () => {
+      if (!(this.isAutoCommitting && isCalledByStream())) return iterator;
+      void iterator.return?.();
+      throw readAheadError();
+    };
+    return iterator;
   }
 
   /** Iterates over the shared cursor. Undecodable records go to `onError`, or are thrown. */

@@ -73,6 +73,37 @@ export function timesWithin(times: AppendTimes, from: Offset, to: Offset): Appen
   return own.length === 0 ? undefined : own.with(0, Math.max(from, own[0]!));
 }
 
+/** The offsets `[from, to)` of a stored object. */
+interface StoredPart {
+  readonly from: Offset;
+  readonly to: Offset;
+  readonly object?: { readonly appendTimes?: AppendTimes | undefined } | undefined;
+}
+
+export function joinedTimes(parts: readonly StoredPart[]): AppendTimes {
+  return parts.reduce<AppendTimes>((times, { from, object, to }) => {
+    const own = timesWithin(object?.appendTimes ?? [], from, to) ?? [];
+    // Each object repeats the pair that was in force when it began.
+    return followedBy(times, own[1] === times.at(-1) ? own.slice(2) : own, 0);
+  }, []);
+}
+
+/** A log's times, with those of a run of objects in place of its own. */
+export function withStored(
+  times: AppendTimes,
+  objects: readonly (StoredPart["object"] & {
+    readonly baseOffset: Offset;
+    readonly endOffset: Offset;
+  })[],
+): AppendTimes {
+  const stored = joinedTimes(
+    objects.map((object) => ({ from: object.baseOffset, to: object.endOffset, object })),
+  );
+  if (stored.length === 0) return times;
+  const later = timesWithin(times, objects.at(-1)!.endOffset, Infinity) ?? [];
+  return followedBy(followedBy(times, stored, 0), later, 0);
+}
+
 export function checkAppendTimes(times: AppendTimes): void {
   const { length } = times;
   if (length % 2 === 0 && length <= 2 * PAIRS_COUNT && times.every(Number.isSafeInteger)) return;

@@ -3,10 +3,10 @@
 import { RESTORE_GAPS_COUNT, type StartedTopic } from "../../../core/metadata/restores.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { TopicId } from "../../../core/model/ids.ts";
-import type { AppendTimes } from "../../../core/replica/append-times.ts";
+import { type AppendTimes, joinedTimes } from "../../../core/replica/append-times.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { inParallel } from "../../storage/in-parallel.ts";
-import { appendTimesOf, expiredEnd, firstBatches, knownGaps } from "./check-partition.ts";
+import { expiredEnd, firstBatches, knownGaps } from "./check-partition.ts";
 import type { Configured } from "./configure-topics.ts";
 import { describeOffsets, type Finding, findingOf, joined } from "./core/findings.ts";
 import { EARLIER_GAP } from "./core/log-mender.ts";
@@ -75,7 +75,7 @@ export async function checkTopics(
     const { pieces, rebuilt } = await checkLayout(bucket, backup, allowsMissing);
     if (rebuilt.length > 0 || pieces.some(({ damage }) => damage)) found.pieces.set(backup, pieces);
     found.rebuilt.push(...rebuilt);
-    found.appendTimes.set(backup, appendTimesOf(pieces));
+    found.appendTimes.set(backup, joinedTimes(pieces));
     for (const gap of await knownGaps(bucket, backup, pieces))
       found.missing.push(findingOf(name, partition, gap));
     const config = effective.get(name)!;

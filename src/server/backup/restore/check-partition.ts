@@ -4,12 +4,7 @@ import type { TopicConfig } from "../../../core/config/topic-config.ts";
 import { OttlaError } from "../../../core/model/errors.ts";
 import type { Offset } from "../../../core/model/ids.ts";
 import type { Batch } from "../../../core/record/batch.ts";
-import {
-  type AppendTimes,
-  appendedSince,
-  followedBy,
-  timesWithin,
-} from "../../../core/replica/append-times.ts";
+import { appendedSince } from "../../../core/replica/append-times.ts";
 import type { PartitionBackup } from "../../../core/tier/restore-point.ts";
 import { isExpired } from "../../../core/tier/upload-rules.ts";
 import type { Bucket } from "../../tiering/bucket.ts";
@@ -44,14 +39,6 @@ export async function firstBatches(
   for await (const { batches } of readPieces(bucket, backup, first))
     if (batches.length > 0) return batches;
   return [];
-}
-
-export function appendTimesOf(pieces: readonly Piece[]): AppendTimes {
-  return pieces.reduce<AppendTimes>((times, { from, object, to }) => {
-    const own = timesWithin(object?.appendTimes ?? [], from, to);
-    // Each object repeats the pair that was in force when it began.
-    return followedBy(times, (own?.[1] === times.at(-1) ? own?.slice(2) : own) ?? [], 0);
-  }, []);
 }
 
 /** The end of the batches that have expired. It reads one block at most. */

@@ -8,6 +8,7 @@ import {
 } from "../../../core/metadata/remote-logs.ts";
 import type { UnknownChanges } from "../../../core/metadata/remote-settings.ts";
 import type { LeaderEpoch, Offset } from "../../../core/model/ids.ts";
+import { withStored } from "../../../core/replica/append-times.ts";
 import { tieredTopicOf } from "../../../core/tier/catalog.ts";
 import { hasClone } from "../../../core/tier/clones.ts";
 import { lostMarkers, markersToCommit } from "../../../core/tier/joining.ts";
@@ -86,6 +87,8 @@ export async function rejoin(context: RejoinContext, epoch: LeaderEpoch): Promis
   const revision =
     1 + folder.reduce((max, one) => Math.max(max, one.revision), committed?.revision ?? 0);
   const saved = next && (await save(context, next, { leaderEpoch, revision }));
+  // Followers and mirrors get append times from the log, which may have missed the stored records.
+  if (next !== undefined) log.setAppendTimes(withStored(log.appendTimes, next.objects));
   const remote = { ...(saved ?? committed ?? NO_REMOTE_LOG), revision };
   await context.send({ ...at, leaderEpoch, nextEpoch: leaderEpoch, log: remote });
   await watch.until(() => (committedNow()?.revision ?? revision - 1) >= revision);

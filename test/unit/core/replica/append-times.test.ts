@@ -6,6 +6,7 @@ import {
   followedBy,
   timesWithin,
   withAppend,
+  withStored,
 } from "../../../../src/core/replica/append-times.ts";
 
 const DAY_MS = 86_400_000;
@@ -64,4 +65,13 @@ test("an object gets the pair that is in force at its start, and those within it
   expect(timesWithin(times, 0, 2)).toBeUndefined();
   expect(timesWithin(times, 0, 5)).toEqual([2, 10]);
   expect(timesWithin(times, 6, 9)).toEqual([6, 20, 8, 30]);
+});
+
+test("a log takes the times of the stored records that it has missed, and keeps its later ones", () => {
+  const objects = [
+    { baseOffset: 4, endOffset: 6, appendTimes: [5, 20] },
+    { baseOffset: 6, endOffset: 9, appendTimes: [6, 20, 8, 30] },
+  ];
+  expect(withStored([0, 10, 9, 40], objects)).toEqual([0, 10, 5, 20, 8, 30, 9, 40]);
+  expect(withStored([0, 10], [{ baseOffset: 0, endOffset: 9 }])).toEqual([0, 10]);
 });

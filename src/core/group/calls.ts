@@ -222,6 +222,8 @@ export interface FetchedOffset extends PartitionResult, WideOffset {
   readonly topicId?: TopicId | undefined;
   /** Set if the offset was committed here while the topic was a mirror: its mark's `sinceMs`. */
   readonly mirrorSinceMs?: number | undefined;
+  /** The partition's `lossEpoch` at the commit. */
+  readonly lossEpoch?: LeaderEpoch;
 }
 
 export interface OffsetFetchResult {

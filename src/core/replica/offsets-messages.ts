@@ -2,7 +2,7 @@
  * The messages with which a group coordinator computes consumer lag. It asks the partition leaders
  * for their log offsets and for the timestamps of the records at the groups' offsets.
  */
-import type { Offset, PartitionIndex, TopicId } from "../model/ids.ts";
+import type { LeaderEpoch, Offset, PartitionIndex, TopicId } from "../model/ids.ts";
 
 export interface AskedPartition {
   readonly topicId: TopicId;
@@ -11,6 +11,8 @@ export interface AskedPartition {
   readonly offsets: readonly Offset[];
   /** The share group whose locked records are counted. */
   readonly shareGroupId?: string;
+  /** The partition's `lossEpoch`, if its first offset is requested. */
+  readonly lossEpoch?: LeaderEpoch | undefined;
 }
 
 export interface OffsetsQuestion {
@@ -39,6 +41,8 @@ export interface AnsweredPartition {
   readonly unstableCount?: number;
   /** The records that members of the share group hold. Default: 0. */
   readonly lockedCount?: number;
+  /** The first offset of the requested `lossEpoch`. */
+  readonly lossOffset?: Offset | undefined;
 }
 
 export interface OffsetsAnswer {

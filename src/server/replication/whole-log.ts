@@ -76,6 +76,12 @@ export class WholeLog {
     return this.#epochsUpTo(offset + 1).endOfForClient(epoch, this.#log.logEndOffset);
   }
 
+  /** The first offset of this epoch or a later one, at least the log start. The log end if there is none. */
+  epochStart(epoch: LeaderEpoch): Offset {
+    const { logStartOffset } = this;
+    return Math.max(logStartOffset, this.epochEnd(epoch - 1, logStartOffset).endOffset);
+  }
+
   /** Whether `epochEnd` is exact at any offset. If not, the epochs are loaded for the next call. */
   knowsEpoch(epoch: LeaderEpoch): boolean {
     const { epochs, logStartOffset } = this.#log;

@@ -54,6 +54,20 @@ export const KEPT_RECORD_MUTANTS: readonly TestMutant[] = [
     test: "test/unit/core/group/share-groups.test.ts",
   },
   {
+    name: "group-skips-the-offsets-that-are-used-again",
+    file: "src/server/coordinator/groups/partition-starts.ts",
+    find: "offset < one.offset ?",
+    replace: "false ?",
+    test: "test/simulation/unclean-election.test.ts",
+  },
+  {
+    name: "group-goes-back-after-each-restart",
+    file: "src/core/group/offsets-topic/records.ts",
+    find: "if (lossEpoch !== undefined) value = { ...value, lossEpoch };",
+    replace: "",
+    test: "test/simulation/unclean-election.test.ts",
+  },
+  {
     name: "shorter-retention-needs-no-confirmation",
     file: "src/core/metadata/confirmations.ts",
     find: "if (losses.length === 0) return;",

@@ -48,6 +48,8 @@ export interface OffsetValue extends WideOffset {
   readonly isCopied?: boolean;
   /** If it was committed on a mirror, that mirror's `sinceMs`. From `metadata.version` 11. */
   readonly mirrorSinceMs?: number;
+  /** The partition's `lossEpoch` at the commit, if it had one. From `metadata.version` 14. */
+  readonly lossEpoch?: LeaderEpoch;
 }
 
 export interface MemberValue {
@@ -93,6 +95,7 @@ const COPIED_TAG = 10_002;
 const MIRROR_SINCE_TAG = 10_003;
 /** The expiry of a commit on a mirror. Version 1, which has a field for it, has no tags. */
 const EXPIRY_TAG = 10_004;
+const LOSS_EPOCH_TAG = 10_005;
 const COMPLETING = "\u0001";
 
 /** Keys and offset values are small and frequent, so they share one buffer and are copied out. */
@@ -181,18 +184,26 @@ export function encodeOffsetValue(value: OffsetValue): Uint8Array {
   writer.int64(commitTimestampMs);
   if (version === 1) writer.int64(expireTimestampMs);
   else if (topicId !== undefined) {
-    const { isCopied, mirrorSinceMs } = value;
+    const { isCopied, lossEpoch, mirrorSinceMs } = value;
     const expires = expireTimestampMs !== NONE;
-    writer.uvarint(1 + Number(mirrorSinceMs !== undefined) + Number(expires));
+    writer.uvarint(
+      1 + Number(mirrorSinceMs !== undefined) + Number(expires) + Number(lossEpoch !== undefined),
+    );
     writeTag(writer, isCopied ? COPIED_TAG : TOPIC_ID_TAG, topicId);
     if (mirrorSinceMs !== undefined) writeTag(writer, MIRROR_SINCE_TAG, String(mirrorSinceMs));
     if (expires) writeTag(writer, EXPIRY_TAG, String(expireTimestampMs));
+    if (lossEpoch !== undefined) writeTag(writer, LOSS_EPOCH_TAG, String(lossEpoch));
   }
   return writer.toBytes();
 }
 
-function offsetValueVersion({ expireTimestampMs, mirrorSinceMs, topicId }: OffsetValue): number {
-  if (expireTimestampMs !== NONE && mirrorSinceMs === undefined) return 1;
+function offsetValueVersion({
+  expireTimestampMs,
+  lossEpoch,
+  mirrorSinceMs,
+  topicId,
+}: OffsetValue): number {
+  if (expireTimestampMs !== NONE && (mirrorSinceMs ?? lossEpoch) === undefined) return 1;
   return topicId === undefined ? 3 : FLEXIBLE;
 }
 
@@ -212,9 +223,11 @@ export function decodeOffsetValue(bytes: Uint8Array, likelyTopicId?: TopicId): O
     let topicId: TopicId | undefined;
     let isCopied = false;
     let mirrorSinceMs: number | undefined;
+    let lossEpoch: LeaderEpoch | undefined;
     readTags(reader, version, (tag, end) => {
       isCopied ||= tag === COPIED_TAG;
       if (tag === EXPIRY_TAG) expireTimestampMs = Number(reader.rawString(end));
+      if (tag === LOSS_EPOCH_TAG) lossEpoch = Number(reader.rawString(end));
       if (tag === MIRROR_SINCE_TAG) mirrorSinceMs = Number(reader.rawString(end));
       if (tag === TOPIC_ID_TAG || tag === COPIED_TAG)
         topicId = reader.rawString(end, likelyTopicId);
@@ -227,6 +240,7 @@ export function decodeOffsetValue(bytes: Uint8Array, likelyTopicId?: TopicId): O
       expireTimestampMs,
       topicId,
     };
+    if (lossEpoch !== undefined) value = { ...value, lossEpoch };
     if (isCopied) return { ...value, isCopied };
     if (mirrorSinceMs !== undefined) value = { ...value, mirrorSinceMs };
     return exactOffset === undefined ? value : { ...value, exactOffset };

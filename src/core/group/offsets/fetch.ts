@@ -26,7 +26,8 @@ export function fetchOffsets(
     }
     const { offset, leaderEpoch, metadata, commitTimestampMs, topicId, mirrorSinceMs } = value;
     const found = { offset, leaderEpoch, metadata, commitTimestampMs, topicId, mirrorSinceMs };
-    return withExact({ topic, partition, error: undefined, ...found }, value);
+    const loss = value.lossEpoch !== undefined && { lossEpoch: value.lossEpoch };
+    return withExact({ topic, partition, error: undefined, ...found, ...loss }, value);
   };
   const partitions: FetchedOffset[] = [];
   if (request.partitions !== null) {

@@ -12,7 +12,7 @@ import {
   recordBytes,
 } from "../../coordinator/proposal-queue.ts";
 import { STRING_MAX_BYTES } from "../../kafka-wire/reader.ts";
-import { NONE, type TopicId } from "../../model/ids.ts";
+import { type LeaderEpoch, NONE, type PartitionIndex, type TopicId } from "../../model/ids.ts";
 import { LIMITS } from "../../model/limits.ts";
 import type {
   AnyGroupState,
@@ -52,6 +52,7 @@ export interface OffsetsConfig {
   readonly isReadOnly?: (topicId: TopicId) => boolean;
   /** When the topic became a mirror, if it is one. */
   readonly mirrorSinceMs?: (topicId: TopicId) => number | undefined;
+  readonly lossEpoch?: (topicId: TopicId, partition: PartitionIndex) => LeaderEpoch | undefined;
 }
 
 /** A classic group or a consumer group. */
@@ -111,7 +112,11 @@ export class OffsetManager {
         };
         const mirrorSinceMs = this.#config.mirrorSinceMs?.(topicId ?? "");
         if (mirrorSinceMs !== undefined) value = { ...value, mirrorSinceMs };
-        changes.push({ topic, partition, value: withExact(value, one) });
+        changes.push({
+          topic,
+          partition,
+          value: withExact(this.#withLossEpoch(value, partition), one),
+        });
       }
       return { topic, partition, error };
     });
@@ -133,11 +138,19 @@ export class OffsetManager {
       changes.push({
         topic,
         partition,
-        value: { offset, leaderEpoch, metadata, ...times, topicId, isCopied: true },
+        value: this.#withLossEpoch(
+          { offset, leaderEpoch, metadata, ...times, topicId, isCopied: true },
+          partition,
+        ),
       });
     }
     this.#propose(group, changes);
     return { error: undefined, verdicts };
+  }
+
+  #withLossEpoch(value: OffsetValue, partition: PartitionIndex): OffsetValue {
+    const lossEpoch = this.#config.lossEpoch?.(value.topicId ?? "", partition);
+    return lossEpoch === undefined ? value : { ...value, lossEpoch };
   }
 
   /** KIP-496: deletes only offsets of topics that the group does not subscribe to. */

@@ -34,9 +34,9 @@ export async function answerOffsets(
   const { clock, timers } = ports;
   const answers: AnsweredPartition[] = [];
   let sliceMs = clock.monotonicMs();
-  for (const { offsets, partition, shareGroupId, topicId } of asked) {
+  for (const { lossEpoch, offsets, partition, shareGroupId, topicId } of asked) {
     const leader = lookup(topicId, partition);
-    if (leader === undefined) continue;
+    if (leader === undefined || leader.leaderEpoch < (lossEpoch ?? NONE)) continue;
     // Read first: a record that is stable now cannot be aborted while the offsets are looked up.
     const stableOffset = leader.log.lastStableOffset(leader.highWatermark);
     const timestamps: number[] = [];
@@ -60,6 +60,7 @@ export async function answerOffsets(
       ...(skippedCounts.some((count) => count > 0) && { skippedCounts }),
       ...(log.producers.hasTransactions && { unstableCount: highWatermark - stableOffset }),
       ...(shareGroupId !== undefined && { lockedCount: leader.lockedCountOf(shareGroupId) }),
+      ...(lossEpoch !== undefined && { lossOffset: leader.whole.epochStart(lossEpoch) }),
     });
   }
   return answers;

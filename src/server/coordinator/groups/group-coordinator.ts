@@ -74,7 +74,7 @@ import {
 import { GroupCoordinatorShard } from "./group-coordinator-shard.ts";
 import { consumerEnvironment } from "./group-kinds.ts";
 import { type AskPermission, obtainPermission } from "./offsets-permission.ts";
-import { type LogStarts, withBeginnings, withStarts } from "./partition-starts.ts";
+import { afterLosses, type LogStarts, withBeginnings, withStarts } from "./partition-starts.ts";
 
 export interface GroupCoordinatorOptions {
   readonly self: BrokerId;
@@ -306,9 +306,11 @@ export class GroupCoordinator implements GroupApi {
     if (error !== undefined || "code" in shard) {
       return { error: error as GroupError, partitions: [] };
     }
-    const fetched = await this.#fetchStored(shard, request);
-    if (request.starts === undefined || fetched.error !== undefined) return fetched;
+    const stored = await this.#fetchStored(shard, request);
+    if (request.starts === undefined || stored.error !== undefined) return stored;
     const { image, newLogStarts } = this.#options;
+    const fetched = await afterLosses(this.#ports, stored, image(), newLogStarts);
+    if (fetched.error !== undefined) return fetched;
     const group = { groupId: request.groupId, groups: shard.machine, image: image() };
     if (request.starts === "times") return withBeginnings(fetched, group);
     return await withStarts(this.#ports, fetched, group, newLogStarts);

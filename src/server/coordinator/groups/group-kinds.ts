@@ -41,6 +41,8 @@ export function createGroups(ports: Ports, options: GroupKindsOptions): GroupSha
         const mark = mirrorOf(options.image(), topicId);
         return isMirror(mark) ? mark?.sinceMs : undefined;
       },
+      lossEpoch: (topicId, partition) =>
+        options.image().topics.get(topicId)?.partitions[partition]?.lossEpoch,
       commitTimeoutMs: config.offsetsCommitTimeoutMs,
     },
     consumerEnvironment(ports, options),

@@ -6,6 +6,7 @@
 import type { MetadataImage } from "../../../core/metadata/image.ts";
 import {
   type BrokerId,
+  type LeaderEpoch,
   NONE,
   type Offset,
   type PartitionIndex,
@@ -32,12 +33,15 @@ export interface WantedPartition {
   readonly offsets: ReadonlySet<Offset>;
   /** The share group that `lockedCount` is about. */
   readonly shareGroupId?: string;
+  /** The epoch that `lossOffset` is about. */
+  readonly lossEpoch?: LeaderEpoch | undefined;
 }
 
 interface KnownPartition {
   readonly logStartOffset?: Offset | undefined;
   readonly highWatermark: Offset;
   readonly lockedCount?: number | undefined;
+  readonly lossOffset?: Offset | undefined;
   /** By committed offset. */
   readonly waiting: ReadonlyMap<Offset, WaitingRecord>;
 }
@@ -76,6 +80,11 @@ export class LogEnds {
     return this.#known.get(partitionKey(topicId, partition))?.logStartOffset ?? 0;
   }
 
+  /** Undefined unless the leader has answered the last refresh. */
+  lossOffset(topicId: TopicId, partition: PartitionIndex): Offset | undefined {
+    return this.#known.get(partitionKey(topicId, partition))?.lossOffset;
+  }
+
   /** The records that the share group's members held at the last refresh. */
   lockedCount(topicId: TopicId, partition: PartitionIndex): number {
     return this.#known.get(partitionKey(topicId, partition))?.lockedCount ?? 0;
@@ -100,7 +109,7 @@ export class LogEnds {
     this.#known = new Map();
     const byLeader = new Map<BrokerId, AskedPartition[]>();
     const { topics } = this.#options.image();
-    for (const { offsets, partition, shareGroupId, topicId } of wanted) {
+    for (const { lossEpoch, offsets, partition, shareGroupId, topicId } of wanted) {
       const key = partitionKey(topicId, partition);
       const known = before.get(key);
       const waiting = new Map<Offset, WaitingRecord>();
@@ -120,7 +129,13 @@ export class LogEnds {
       const leader = topics.get(topicId)?.partitions[partition]?.leader ?? NONE;
       if (leader === NONE) continue;
       const asked = byLeader.get(leader) ?? [];
-      asked.push({ topicId, partition, offsets: unknown, ...(shareGroupId && { shareGroupId }) });
+      asked.push({
+        topicId,
+        partition,
+        offsets: unknown,
+        ...(shareGroupId && { shareGroupId }),
+        ...(lossEpoch !== undefined && { lossEpoch }),
+      });
       byLeader.set(leader, asked);
     }
     await Promise.all([...byLeader].map(([leader, asked]) => this.#ask(leader, asked)));
@@ -183,6 +198,7 @@ export class LogEnds {
         highWatermark,
         waiting,
         lockedCount: given.lockedCount,
+        lossOffset: given.lossOffset,
       });
     }
   }

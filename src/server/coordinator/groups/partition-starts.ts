@@ -1,4 +1,4 @@
-/** Completes a member's offset fetch with what it needs in partitions that are newer than its group. */
+/** Completes a member's offset fetch with what it needs in partitions that are newer than its group, or have lost records. */
 import type { FetchedOffset, OffsetFetchResult } from "../../../core/group/calls.ts";
 import { isAddedPartition } from "../../../core/group/offsets/beginning.ts";
 import type { GroupShard } from "../../../core/group/shard.ts";
@@ -7,7 +7,10 @@ import { NONE } from "../../../core/model/ids.ts";
 import type { Ports } from "../../../ports/ports.ts";
 import type { LogEnds, WantedPartition } from "./log-ends.ts";
 
-export type LogStarts = Pick<LogEnds, "refresh" | "highWatermark" | "logStartOffset">;
+export type LogStarts = Pick<
+  LogEnds,
+  "refresh" | "highWatermark" | "logStartOffset" | "lossOffset"
+>;
 
 export interface FetchedGroup {
   readonly groupId: string;
@@ -40,7 +43,7 @@ export function withBeginnings(
  * is not known, the answer is an error that clients retry.
  */
 export async function withStarts(
-  { clock, timers }: Ports,
+  ports: Ports,
   fetched: OffsetFetchResult,
   { groupId, groups, image }: FetchedGroup,
   newLogStarts: () => LogStarts,
@@ -69,14 +72,8 @@ export async function withStarts(
     starts.highWatermark(topicId, partition) === undefined
       ? undefined
       : starts.logStartOffset(topicId, partition);
-  const deadlineMs = clock.monotonicMs() + PATIENCE_MS;
-  for (;;) {
-    await starts.refresh([...added.values()]);
-    const [missing] = [...added].find(([, wanted]) => startOf(wanted) === undefined) ?? [];
-    if (missing === undefined) break;
-    if (clock.monotonicMs() >= deadlineMs) return unknownStart(missing, "no leader has answered");
-    await timers.sleep(RETRY_MS);
-  }
+  const missing = await ask(ports, starts, added, startOf);
+  if (missing !== undefined) return unknownStart(missing, "no leader has answered");
   const partitions = fetched.partitions.map((one): FetchedOffset => {
     const wanted = added.get(one);
     return wanted ? { ...one, offset: startOf(wanted) ?? NONE, topicId: wanted.topicId } : one;
@@ -84,7 +81,56 @@ export async function withStarts(
   return { error: undefined, partitions };
 }
 
+/**
+ * An unclean election or a recovery uses offsets again. An older commit goes back to the first of them,
+ * unless it has a leader epoch, with which its client finds that offset itself.
+ */
+export async function afterLosses(
+  ports: Ports,
+  fetched: OffsetFetchResult,
+  image: MetadataImage,
+  newLogStarts: () => LogStarts,
+): Promise<OffsetFetchResult> {
+  const older = new Map<FetchedOffset, WantedPartition>();
+  for (const one of fetched.partitions) {
+    const { partition, topicId = "" } = one;
+    const { leader = NONE, lossEpoch = NONE } =
+      image.topics.get(topicId)?.partitions[partition] ?? {};
+    // A recovery can leave partitions offline for good, and they must not stop the group's others.
+    if (one.leaderEpoch === NONE && leader !== NONE && (one.lossEpoch ?? NONE) < lossEpoch)
+      older.set(one, { topicId, partition, offsets: new Set(), lossEpoch });
+  }
+  if (older.size === 0) return fetched;
+  const starts = newLogStarts();
+  const startOf = ({ partition, topicId }: WantedPartition) =>
+    starts.lossOffset(topicId, partition);
+  const missing = await ask(ports, starts, older, startOf);
+  if (missing !== undefined) return unknownStart(missing, "no leader has answered");
+  const partitions = fetched.partitions.map((one): FetchedOffset => {
+    const wanted = older.get(one);
+    const offset = wanted === undefined ? Infinity : startOf(wanted)!;
+    return offset < one.offset ? { ...one, offset, exactOffset: undefined } : one;
+  });
+  return { error: undefined, partitions };
+}
+
+/** Returns a partition whose start is still unknown, if there is one. */
+async function ask(
+  { clock, timers }: Ports,
+  starts: LogStarts,
+  wanted: ReadonlyMap<FetchedOffset, WantedPartition>,
+  startOf: (one: WantedPartition) => number | undefined,
+): Promise<FetchedOffset | undefined> {
+  const deadlineMs = clock.monotonicMs() + PATIENCE_MS;
+  for (;;) {
+    await starts.refresh([...wanted.values()]);
+    const [missing] = [...wanted].find(([, one]) => startOf(one) === undefined) ?? [];
+    if (missing === undefined || clock.monotonicMs() >= deadlineMs) return missing;
+    await timers.sleep(RETRY_MS);
+  }
+}
+
 function unknownStart({ partition, topic }: FetchedOffset, why: string): OffsetFetchResult {
-  const message = `the start of the added partition ${topic}-${partition} is not known: ${why}`;
+  const message = `the start of ${topic}-${partition} is not known: ${why}`;
   return { error: { code: "COORDINATOR_LOAD_IN_PROGRESS", message }, partitions: [] };
 }

@@ -465,9 +465,7 @@ export class SharePartition implements LeaderListener {
     const epoch = this.#context.image().topics.get(name.topicId)?.partitions[
       name.partition
     ]?.lossEpoch;
-    if (epoch === undefined) return {};
-    const { endOffset } = whole.epochEnd(epoch - 1, whole.logStartOffset);
-    return { loss: { epoch, offset: Math.max(endOffset, whole.logStartOffset) } };
+    return epoch === undefined ? {} : { loss: { epoch, offset: whole.epochStart(epoch) } };
   }
 
   async #load(ifStarted: boolean): Promise<void> {

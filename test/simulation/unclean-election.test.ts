@@ -1,0 +1,58 @@
+/** An unclean election loses records. Readers that had those must still get the new ones at their offsets. */
+import { expect, test } from "vitest";
+import { Admin, Consumer, Producer, QueueConsumer } from "../../src/client/index.ts";
+import { simulate } from "../../src/simulation/index.ts";
+
+const place = { topic: "events", partition: 0 };
+const { topic } = place;
+
+test("a stopped queue, and a group that commits no leader epoch, go back once", () =>
+  simulate({ brokers: 3, checkDeterminism: false }, async (sim) => {
+    const admin = new Admin(sim.clientOptions);
+    const write = async (...values: string[]) => {
+      await using producer = new Producer(sim.clientOptions);
+      for (const value of values) await producer.send({ ...place, value });
+    };
+    /** The group commits only through `alterGroupOffsets`, which sends no leader epoch. */
+    const read = async () => {
+      const got = { queue: [] as string[], group: [] as string[] };
+      await using queue = new QueueConsumer({
+        ...sim.clientOptions,
+        groupId: "q",
+        topics: [topic],
+      });
+      await using group = new Consumer({
+        ...sim.clientOptions,
+        groupId: "g",
+        enableAutoCommit: false,
+      });
+      await group.subscribe({ topics: [topic] });
+      void queue.run({ eachMessage: ({ value }) => void got.queue.push(String(value)) });
+      void group.run({ eachMessage: ({ value }) => void got.group.push(String(value)) });
+      await sim.runFor(20_000);
+      return got;
+    };
+    const commit = (offset: number) => admin.alterGroupOffsets("g", [{ ...place, offset }]);
+    const configs = { "min.insync.replicas": 1 };
+    await admin.createTopics([{ name: topic, assignment: [[1, 2]], configs }]);
+    await write("kept");
+    await commit(0);
+    await sim.stopBroker(1);
+    await write("lost", "lost");
+    expect((await read()).queue).toEqual(["kept", "lost", "lost"]);
+    await commit(3);
+    await sim.killBroker(2);
+    await sim.startBroker(1);
+    await sim.runFor(20_000);
+    await admin.electLeaders({ type: "unclean", partitions: [place] });
+    await write("a", "b", "c");
+
+    expect(await read()).toEqual({ queue: ["a", "b", "c"], group: ["a", "b", "c"] });
+    await commit(3);
+    await sim.heal();
+    for (const id of sim.brokerIds) {
+      await sim.stopBroker(id);
+      await sim.heal();
+    }
+    expect(await read()).toEqual({ queue: [], group: ["c"] });
+  }));

@@ -27,16 +27,21 @@ async function firstFailure(
   test: string,
   mutant?: TestMutant,
 ): Promise<string | undefined> {
-  const transform = (source: string, id: string): string | undefined =>
-    mutant && join(id) === join(root, mutant.file) ? applyMutant(source, mutant) : undefined;
+  let isApplied = false;
+  const transform = (source: string, id: string): string | undefined => {
+    if (mutant === undefined || join(id) !== join(root, mutant.file)) return undefined;
+    isApplied = true;
+    return applyMutant(source, mutant);
+  };
   const vitest = await createVitest(
-    "test",
     {
       root,
       config: false,
       watch: false,
       include: [test],
       bail: 1,
+      // A cached module would pass the plugin.
+      fsModuleCache: false,
       reporters: [{}],
       testTimeout: TIMEOUT_MS,
       hookTimeout: TIMEOUT_MS,
@@ -49,6 +54,7 @@ async function firstFailure(
   const [error] = file?.errors() ?? [];
   if (file === undefined || error !== undefined)
     throw new Error(`${test} does not load: ${error?.message}`);
+  if (mutant !== undefined && !isApplied) throw new Error(`${test} does not load ${mutant.file}`);
   const [failed] = file.children.allTests("failed");
   return failed?.fullName;
 }

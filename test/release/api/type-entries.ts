@@ -16,7 +16,7 @@ import {
   SymbolFlags,
   type Type,
   type Symbol as TypeSymbol,
-} from "typescript/unstable/sync";
+} from "typescript/sync";
 import { REPOSITORY } from "../builds.ts";
 import type { Entry } from "./entry.ts";
 
@@ -53,7 +53,7 @@ export function typeEntries(root: string): Entry[] {
   );
   const api = new API({ cwd: directory });
   try {
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)!;
+    const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config)!;
     const { checker, program } = project;
     const walker = new TypeWalker(checker);
     for (const { name, file } of modules) {

@@ -287,10 +287,12 @@ describe("an application with the package", () => {
       join(tools, "node_modules/.bin/vitest"),
       "run",
       "--reporter=json",
+      "--outputFile=vitest.json",
       "--testTimeout=120000",
       "vitest/",
     ];
-    expect(JSON.parse(await output(vitest))).toMatchObject({
+    await output(vitest);
+    expect(JSON.parse(readFileSync(join(project, "vitest.json"), "utf8"))).toMatchObject({
       numPassedTests: 1 + SANDBOX_TESTS_COUNT,
       success: true,
     });

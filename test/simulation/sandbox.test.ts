@@ -13,7 +13,6 @@ import { gunzipSync, gzip, gzipSync } from "node:zlib";
 import { Producer } from "ottla";
 import { simulate } from "ottla/simulation";
 import { test } from "vitest";
-import { compareText } from "../../src/core/base/text.ts";
 
 const savedSetInterval = setInterval;
 const savedRandom = Math.random;
@@ -294,7 +293,7 @@ test("a shared fake wakes neither a frozen nor a crashed process", async () => {
     const ranIn = async (ms: number) => {
       ran.clear();
       await sim.runFor(ms);
-      return [...ran].sort(compareText).join();
+      return [...ran].sort((a, b) => String(a).localeCompare(String(b))).join();
     };
     const app = sim.process("app", ({ bind, onCrash }) => {
       const loop = async (name: string, next: () => Promise<unknown>) => {
@@ -385,9 +384,21 @@ test("a signal can be emitted, or sent by its number", async () => {
       { instances: 3 },
     );
     await sim.runFor(50);
-    assert.equal(seen.splice(0).sort(compareText).join(), "0,1");
+    assert.equal(
+      seen
+        .splice(0)
+        .sort((a, b) => String(a).localeCompare(String(b)))
+        .join(),
+      "0,1",
+    );
     process.emit("SIGWINCH");
-    assert.equal(seen.splice(0).sort(compareText).join(), "0,1,2");
+    assert.equal(
+      seen
+        .splice(0)
+        .sort((a, b) => String(a).localeCompare(String(b)))
+        .join(),
+      "0,1,2",
+    );
   });
 });
 
